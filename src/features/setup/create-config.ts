@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { lstat, readFile } from 'node:fs/promises';
+import { lstat, readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { parse } from 'yaml';
 import { findPlaceholders } from '../../config/placeholders.ts';
@@ -120,15 +120,22 @@ async function findMissingLines(file: string, lines: readonly string[]): Promise
   return lines.filter((line) => !present.includes(line) && !present.includes(`/${line}`));
 }
 
-/** Keeps the files of several configs in one folder apart: `b-` for b.yaml, and nothing for ledgerhold.yaml. */
-export function getFilePrefix(configFile: string): string {
-  const name = basename(configFile).replace(/\.ya?ml$/, '');
-  return name === 'ledgerhold' ? '' : `${name.replace(/[^\w.-]/g, '-')}-`;
+/** `b` for b.yaml, fit for the name of a file or a unit. */
+export const getConfigName = (file: string): string =>
+  basename(file)
+    .replace(/\.ya?ml$/, '')
+    .replace(/[^\w.-]/g, '-');
+
+/** Keeps the files of a new config apart from those of another in its folder: `b-` for b.yaml. Empty if it is alone. */
+export async function chooseFilePrefix(file: string): Promise<string> {
+  const names = (await readdir(dirname(file)).catch(() => [])).filter((name) => /\.ya?ml$/.test(name));
+  const texts = await Promise.all(names.map((name) => readFile(join(dirname(file), name), 'utf8').catch(() => '')));
+  return texts.some((text) => /^vault:/m.test(text)) ? `${getConfigName(file)}-` : '';
 }
 
 /** Picks a folder next to the config: `./vault` with its prefix, unless that has other files. Rejects with `FolderTaken`. */
-export async function chooseUnoccupiedVaultFolder(file: string): Promise<string> {
-  const name = `${getFilePrefix(file)}vault`;
+export async function chooseUnoccupiedVaultFolder(file: string, prefix = ''): Promise<string> {
+  const name = `${prefix}vault`;
   try {
     await assertOnlyVaultFiles(join(dirname(file), name));
     return `./${name}`;

@@ -19,8 +19,8 @@ import { UsageError } from '../shared/usage-error.ts';
 import { openStore, parseVaultLocation } from '../shared/vaults.ts';
 import {
   assertConfigAbsent,
+  chooseFilePrefix,
   chooseUnoccupiedVaultFolder,
-  getFilePrefix,
   RECIPIENT_PLACEHOLDER,
   toNewConfigJson,
   writeProjectFiles,
@@ -62,10 +62,11 @@ export async function createWorkingConfig(
   await assertConfigAbsent(file);
   if (request.network !== undefined && !NetworkName.safeParse(request.network).success)
     throw new UsageError('--network is not a valid name', 'Write up to 40 lower-case letters, digits and hyphens.');
-  const discovery = prefixFiles(await discover(ctx, request), getFilePrefix(file));
+  const prefix = await chooseFilePrefix(file);
+  const discovery = prefixFiles(await discover(ctx, request), prefix);
   const vault =
     request.vault === undefined
-      ? { folder: await chooseUnoccupiedVaultFolder(file) }
+      ? { folder: await chooseUnoccupiedVaultFolder(file, prefix) }
       : parseVaultLocation(request.vault, ctx.resolvePath('.'));
   const vaultFolder = vault.folder === undefined ? undefined : path(vault.folder);
   if (vaultFolder !== undefined && !relative(vaultFolder, file).startsWith('..'))

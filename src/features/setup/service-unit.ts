@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { BaseContext } from '../shared/context.ts';
 import { MANUAL_FOLDER, PACKAGE_ROOT } from '../shared/package-root.ts';
-import { getFilePrefix } from './create-config.ts';
+import { getConfigName } from './create-config.ts';
 import { writeIfAbsent } from './create-keys.ts';
 import { SECRETS_FOLDER } from './discover/discovery.ts';
 
@@ -40,7 +40,8 @@ export async function writeServiceUnit(
   const unit = example
     .slice(example.indexOf('[Unit]'))
     .replace(/^(\w+)=.*$/gm, (line, key: string) => (key in settings ? `${key}=${settings[key]}` : line));
-  const file = join(folder, `${`ledgerhold-${getFilePrefix(configFile)}`.slice(0, -1)}.service`);
+  const name = getConfigName(configFile);
+  const file = join(folder, `${name === 'ledgerhold' ? name : `ledgerhold-${name}`}.service`);
   if ((await writeIfAbsent(file, unit)) || (await readFile(file, 'utf8').catch(() => '')) === unit) return file;
   const message = `${file} was left as it is. Check that it has ReadWritePaths=${settings['ReadWritePaths']}`;
   report({ type: 'warning', message });

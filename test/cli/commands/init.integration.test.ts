@@ -53,7 +53,7 @@ describe('init', () => {
     const { json } = await init('-c', 'second.yaml', '--json');
     expect(json()['keys']).toMatchObject([{ isNew: false }, { isNew: false }, { isNew: false }]);
     expect(await readKeys()).toEqual(before);
-    expect(await read('second.yaml')).toBe((await read('ledgerhold.yaml')).replace('./vault', './second-vault'));
+    expect(await read('second.yaml')).toBe(await read('ledgerhold.yaml'));
   });
 
   test('init keeps the public key of a lost signing key, and says what to do with it', async () => {
@@ -168,6 +168,12 @@ describe('init with a chain’s address', () => {
     await using node = await startNode();
     const { json } = await init(`"${node.url.toUpperCase()}"`, `${node.url}/`, '--json');
     expect(json()['found']).toMatchObject([{ parts: [new URL(node.url).host] }]);
+  });
+
+  test('the only config in a folder gets ./vault, whatever its name', async () => {
+    await using node = await startNode();
+    await init(node.url, '-c', 'b.yaml');
+    expect(parseConfig('', await read('b.yaml'))).toMatchObject({ vault: { folder: './vault' } });
   });
 
   test('a second config in a folder gets its own vault and secrets', async () => {
