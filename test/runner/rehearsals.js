@@ -10,6 +10,12 @@ export const REHEARSAL_GROUPS = [
     'emulators/member-api.slow',
     'scripts/release.slow',
     'acceptance/bad-endpoint.slow',
+    'acceptance/pgbackrest-backups.slow',
+    'protocols/multichain/state.slow',
+    'cli/commands/sets/volumes.slow',
+    'acceptance/archived-logs.slow',
+    'stories/ethereum/stand-in.slow',
+    'acceptance/failover.slow',
   ],
   [
     'emulators/runbooks.slow',
@@ -18,6 +24,11 @@ export const REHEARSAL_GROUPS = [
     'acceptance/postgres-versions.slow',
     'acceptance/verify-with-public-key.slow',
     'acceptance/bad-disk.slow',
+    'emulators/recovery.slow',
+    'lib/own-policies.slow',
+    'acceptance/disasters.slow',
+    'cli/commands/sets/quiesce.slow',
+    'features/restore/killed.slow',
   ],
   [
     'acceptance/own-cdk-app.slow',
@@ -26,6 +37,12 @@ export const REHEARSAL_GROUPS = [
     'emulators/multichain.slow',
     'acceptance/one-backup-per-time.slow',
     'cli/commands/chain/memory.slow',
+    'emulators/demo-aws.slow',
+    'emulators/ministack.slow',
+    'protocols/splice/disaster/disaster.slow',
+    'stories/lightning/stand-in.slow',
+    'acceptance/mixed-logs.slow',
+    'lambdas/copy-vault/run.slow',
   ],
 ].map((names) => names.map((name) => `test/${name}.test.ts`));
 
