@@ -117,7 +117,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
       .waitFor();
     await panel('Nodes').getByRole('img', { name: 'Backups on 1 day of the last 30' }).first().waitFor();
     const problems = panel('Problems').getByRole('listitem');
-    await problems.getByText(/the run of .* failed.*password authentication failed/i).waitFor();
+    await problems.getByText(/the backup for .* failed.*password authentication failed/i).waitFor();
     const overdue = problems.filter({ hasText: 'RPO_EXCEEDED' });
     const command = await overdue.locator('.command code').first().innerText();
     expect(await findAccessibilityViolations(page)).toEqual([]);

@@ -189,7 +189,7 @@ const lastRunCheck: VaultCheck = {
       remedy = `Find the cause with \`ledgerhold doctor --node ${node.name}\`, then run \`ledgerhold backup --node ${node.name}\`.`,
     } = lease.error;
     // Only a warning, because the cause may be mended by now. A run that a person stopped raises no alarm.
-    const finding = toWarnFinding(`${node.name}: the run of ${lease.slot} failed: ${name}: ${message}`, remedy);
+    const finding = toWarnFinding(`${node.name}: the backup for ${lease.slot} failed: ${name}: ${message}`, remedy);
     if (name === 'Interrupted') return [finding];
     return [{ ...finding, alarm: getAlarmForRunError(name), code: formatAlarmReason(lease.slot, name) }];
   },

@@ -535,7 +535,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       faults.status = 403;
       await site.cli('serve', '--once');
     }),
-    message: /the run of .* failed/,
+    message: /the backup for .* failed/,
     alarm: 'RUN_FAILED',
   },
   schedule: {
