@@ -220,7 +220,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     expect(validator).toContain('validator-1 is restored');
     await site.run(findPrinted(validator, /--only identities/).replace('FILE', 'identities.json'));
     expect(JSON.parse(await readFile(join(site.home, 'identities.json'), 'utf8')).keys).not.toHaveLength(0);
-    expect(await restore('chain')).toMatch(/chain is restored from chain\/1 .*\n +head +28,/);
+    expect(await restore('chain')).toMatch(/chain is restored from chain\/1 .*, up to block 28\./);
     // 3: the fake's databases have no positions to check.
     await restore('synchronizer-1', { status: 3, env: { AWS_ENDPOINT_URL_RDS: rdsOrigin } });
     const restored = [...rds.state.instances.keys()];

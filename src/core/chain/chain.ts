@@ -23,7 +23,8 @@ export const Answer = z.strictObject({
 export type Answer = z.infer<typeof Answer>;
 
 export function describeValidatorAnswer({ validator, number, hash, outcome, detail }: Answer): string {
-  const what = hash === null ? (detail ?? `has no block ${number}`) : `has ${hash} for block ${number}`;
+  if (hash === null && detail !== undefined) return `${validator} does not answer (${detail})`;
+  const what = hash === null ? `has no block ${number}` : `has ${hash} for block ${number}`;
   return `${validator} ${outcome === 'another chain' ? 'is on another chain: it ' : ''}${what}`;
 }
 

@@ -3,6 +3,7 @@ const LABELS: ReadonlyMap<string, string> = new Map([
   ['prove the history', 'verify the chain files'],
   ['start a server of its own', 'start a temporary server'],
   ['check positions and identity', 'check the node’s id and recorded state'],
+  ['check the head', 'compare the last block with the backup'],
   ['see it stay healthy', 'watch the node’s health'],
 ]);
 

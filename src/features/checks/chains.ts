@@ -42,7 +42,7 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   const addFindings = async (find: () => Promise<readonly CheckFinding[]>) => {
     for (const finding of await catchErrorAsFinding(find)) {
       // An error's message does not name the chain.
-      const text = finding.text.startsWith(`${name}: `) ? finding.text : `${finding.text} (chain ${name})`;
+      const text = finding.text.startsWith(`${name}: `) ? finding.text : `${name}: ${finding.text}`;
       findings.push({ ...finding, text });
     }
   };

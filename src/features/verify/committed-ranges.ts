@@ -17,11 +17,11 @@ export const describeCommittedRanges = (ranges: readonly CommittedRange[]): stri
 
 function describeCommitters({ protocol, validators, quorum, least, most, byContract }: CommittedRange): string {
   if (byContract) {
-    return `sealed by ${formatRange(least, most)} keys each; not checked whether they are validators: a contract names them`;
+    return `signed by ${formatRange(least, most)} keys each; not checked whether they are validators: a contract names them`;
   }
-  if (validators === null) return `sealed by ${formatRange(least, most)} keys each; the validators are unknown`;
-  if (protocol === 'clique') return `each sealed by one of ${validators.length} signers`;
-  return `committed by ${formatRange(least, most)} of ${validators.length} validators; ${quorum} must`;
+  if (validators === null) return `signed by ${formatRange(least, most)} keys each; the validators are unknown`;
+  if (protocol === 'clique') return `each is signed by an authorized validator (${validators.length} in all)`;
+  return `signed by ${formatRange(least, most)} of ${validators.length} validators (${quorum} needed)`;
 }
 
 const formatRange = (minCount: number, maxCount: number): string =>

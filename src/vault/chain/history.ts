@@ -22,6 +22,8 @@ export interface HistoryEntry {
 export interface History {
   /** In the order in which they were sealed. */
   readonly entries: readonly HistoryEntry[];
+  /** Oldest first. */
+  readonly manifests: readonly Document<ChainManifest>[];
   readonly head: Document<ChainManifest> | undefined;
   /** The manifests that took records out of the chain, oldest first. */
   readonly reorganisations: readonly ChainManifest[];
@@ -57,7 +59,7 @@ export async function readHistory(vault: Vault, node: string, lastSeq = Number.P
     entries.push(...(await Promise.all(page)));
   }
   const reorganisations = manifests.map(({ value }) => value).filter(({ orphaned }) => orphaned.length > 0);
-  return { entries, head: manifests.at(-1), reorganisations };
+  return { entries, manifests, head: manifests.at(-1), reorganisations };
 }
 
 /** The records whose blocks are part of the chain, from genesis on. */

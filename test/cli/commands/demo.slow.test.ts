@@ -52,7 +52,9 @@ const hasPostgres = () =>
   const HEAD = { number: 148, hash: '0x597fc665ef9484ff12c1567fe74838075932bfc70ddf4a7cd47b7ef9bab8419b' };
   const CHAIN = {
     first: { outcome: 'sealed', seq: 15, files: [{ start: { number: 83 }, end: { number: 98 }, transactions: 32 }] },
-    stalled: { error: { name: 'ConsensusStalled', message: expect.stringContaining('bank-b NodeUnavailable') } },
+    stalled: {
+      error: { name: 'ConsensusStalled', message: expect.stringContaining('bank-b does not answer (NodeUnavailable)') },
+    },
     second: { outcome: 'sealed', seq: 16, fence: 2, head: HEAD, files: [{ start: { number: 99 }, end: HEAD }] },
     verify: { status: 'proven', chains: [{ node: 'consortium', head: HEAD }] },
     members: {
@@ -137,7 +139,7 @@ const hasPostgres = () =>
       await showsTheValidator(printed);
       expect(printed.stderr).toContain('a mock of');
       expect(printed.json['chain']).toMatchObject(CHAIN);
-      expect(printed.stderr).toMatch(/ConsensusStalled: .*bank-b NodeUnavailable/);
+      expect(printed.stderr).toMatch(/ConsensusStalled: .*bank-b does not answer \(NodeUnavailable\)/);
       const restored = { outcome: 'passed', set: 'consortium/16' };
       if (findGeth('1.17.8') !== undefined) expect(printed.json['chain']).toMatchObject({ drill: restored });
       if (await hasPostgres()) showsARestore(printed.json);

@@ -111,7 +111,7 @@ describe('doctor', () => {
     wiped.setHead(0);
     const after = await complaints();
     expect(after.exit).toBe(4);
-    expect(after.problems).toMatch(/^fail ConsensusStalled: .*\(chain consortium\)$/m);
+    expect(after.problems).toMatch(/^fail consortium: ConsensusStalled: /m);
   });
 
   test('doctor distinguishes a lagging RPC node from one on another chain', async () => {

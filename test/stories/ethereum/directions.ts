@@ -68,7 +68,7 @@ export interface RemainingNodes {
 }
 
 const LOST_NETWORK = 'If the network has halted or is lost:';
-const FIND_SURVIVORS = /^First find the highest surviving node.* --survivor URL/;
+const FIND_SURVIVORS = /^Save those blocks before any node connects.* --survivor URL/;
 
 /** Follows the directions for a network that commits no blocks. */
 export async function restartNetwork(
@@ -97,6 +97,7 @@ export async function restartNetwork(
     network.waitUntil('the check of all nodes', () => succeeds(operator.paste(command.replace(' --wait', ''))));
 
   await follow(plan?.text ?? printed, LOST_NETWORK, [
+    [/^First find out who has the newest blocks/, skip],
     [FIND_SURVIVORS, skip],
     [/^Replace .*: a node that has crashed/, replaceSurvivors],
     [/^check that all nodes have the newest block/, check],
@@ -170,7 +171,7 @@ function listBftActions(network: Network, operator: Operator, { restored, surviv
   }
 
   return [
-    [/^Start the survivors first/, startOneByOne(survivors)],
+    [/^Start the surviving nodes first/, startOneByOne(survivors)],
     [/^Start the restored nodes one by one/, (...step) => startOneByOne(restored)(...step).then(letNodesMeet)],
     [/after every start of a node/, async (command) => (afterStart = command)],
     [/^import the saved blocks into one restored node/, async (command) => (importCommand = command)],

@@ -74,7 +74,7 @@ export async function runRestorePlan(
     ...OUTCOMES[result.status],
     data: { ...toRestorePlanJson(result), assessment },
     schema: AssessedPlanJson,
-    text: formatRestorePlan(result),
+    text: formatRestorePlan(result, cli.flags.verbose),
   };
 }
 

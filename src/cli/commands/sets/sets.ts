@@ -1,11 +1,13 @@
 import type { Command } from 'commander';
 import type { VaultAccess } from '../../../features/shared/context.ts';
+import { readChainHistory } from '../../../features/status/history/history.ts';
 import { SetListJson, toSetListJson } from '../../../features/status/sets/json.ts';
 import { isDataGone, listVaultSets } from '../../../features/status/sets/list.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { getExitCode, KIND_EXIT_CODES, pickWorstExitCode } from '../../exit-codes.ts';
 import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
+import { formatChainBackupList } from '../../render/chain/history.ts';
 import { formatSetList } from '../../render/sets/sets.ts';
 import { getSignatureExitCode } from './signature-exit.ts';
 
@@ -24,7 +26,10 @@ export function define(command: Command, act: HandlerFactory): void {
 }
 
 async function runListSets(cli: CliContext, options: Options): Promise<CommandResult> {
-  const list = await listVaultSets(await loadVaultContext(cli, options), options);
+  const ctx = await loadVaultContext(cli, options);
+  const list = await listVaultSets(ctx, options);
+  const chains = list.sets.length > 0 || cli.flags.json ? [] : list.chains;
+  const histories = await Promise.all(chains.map((node) => readChainHistory(ctx, { node })));
   const exits = list.sets.map((set) => ('fault' in set ? getExitCode(set.fault) : getSignatureExitCode(set.signature)));
   if (list.sets.some((set) => !('fault' in set) && isDataGone(set))) exits.push(KIND_EXIT_CODES.violation);
   return {
@@ -32,6 +37,6 @@ async function runListSets(cli: CliContext, options: Options): Promise<CommandRe
     code: list.status,
     data: toSetListJson(list),
     schema: SetListJson,
-    text: formatSetList(list, cli.clock.now(), options.node),
+    text: formatChainBackupList(histories, cli.clock.now()) ?? formatSetList(list, cli.clock.now(), options.node),
   };
 }

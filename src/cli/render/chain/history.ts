@@ -1,6 +1,6 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import { formatTable } from '../../../features/shared/format.ts';
+import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainHistory } from '../../../features/status/history/history.ts';
 
 export function formatHistory(history: ChainHistory): string[] {
@@ -13,6 +13,26 @@ export function formatHistory(history: ChainHistory): string[] {
     `${node} is backed up in ${formatCount(files.length, 'file')} (${formatBytes(bytes)}), in the vault ${vault}${orphanedText}`,
     ...(head === null || head === undefined ? [] : [`The last block is ${head.number}, with the hash ${head.hash}`]),
     ...formatHistoryFiles(entries),
+  ];
+}
+
+/** One row for each backup of these chains. Undefined if they have none. */
+export function formatChainBackupList(histories: readonly ChainHistory[], now: Date): string[] | undefined {
+  const rows = histories.flatMap(({ manifests, entries }) =>
+    manifests.map(({ value: { node, seq, slot, sealedAt, reason } }) => {
+      const added = entries.filter((entry) => entry.seq === seq);
+      const files = added.map(({ record }) => record.value);
+      const range = files.length === 0 ? 'none' : `${files[0]?.start.number} to ${files.at(-1)?.end.number}`;
+      const blocks = added.every(({ canonical }) => canonical) ? range : `${range}, since replaced`;
+      const size = formatBytes(files.reduce((sum, { file }) => sum + file.size, 0));
+      return [`${node}/${seq}`, slot, formatTimeAgo(sealedAt, now), blocks, size, reason];
+    }),
+  );
+  if (rows.length === 0) return undefined;
+  return [
+    ...formatTable([['BACKUP', 'SCHEDULED', 'FINISHED', 'NEW BLOCKS', 'SIZE', 'REASON'], ...rows]),
+    '',
+    `${formatCount(rows.length, 'backup')} in ${histories[0]?.vault}. Files and signatures were not checked: \`ledgerhold verify\` does that.`,
   ];
 }
 

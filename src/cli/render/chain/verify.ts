@@ -62,12 +62,8 @@ function formatProblem({ error, text, block, offset }: ChainProblem): string {
 function formatFirstBlock(first: FirstBlock | undefined, expectedParentHash: string | undefined): string {
   if (first === undefined) return 'unknown';
   const { number, hash, parentHash } = first;
-  const parent =
-    number === 0
-      ? ''
-      : expectedParentHash === parentHash
-        ? `, after ${expectedParentHash}`
-        : `, after ${parentHash} (not checked)`;
+  const how = expectedParentHash === parentHash ? 'as expected' : 'not in these files, so not checked';
+  const parent = number === 0 ? '' : `; its parent is ${parentHash} (${how})`;
   return `${number}, ${hash}${parent}`;
 }
 

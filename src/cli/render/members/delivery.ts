@@ -1,7 +1,7 @@
 import { formatCount } from '../../../core/format-count.ts';
 import type { DeliverResult } from '../../../features/members/deliver.ts';
 import type { DeliveryResult } from '../../../vault/members/deliver.ts';
-import { buildFaultRows, formatIndentedLabelTable, formatUnreadableMember } from './members.ts';
+import { ADD_MEMBER, buildFaultRows, formatIndentedLabelTable, formatUnreadableMember } from './members.ts';
 
 const OUTCOME_LABELS: Readonly<Record<DeliveryResult['outcome'], string>> = {
   whole: 'is up to date',
@@ -14,8 +14,10 @@ const OUTCOME_LABELS: Readonly<Record<DeliveryResult['outcome'], string>> = {
 
 const STARTED = 'Deliveries have started on AWS: `ledgerhold members list` shows their progress.';
 
+const SEE_MEMBERS = '`ledgerhold members list` shows each member, and the command that starts its deliveries.';
+
 const VERDICTS: Partial<Record<DeliverResult['status'], string>> = {
-  NOBODY_TO_DELIVER_TO: 'Nothing was delivered: `ledgerhold members list` shows why.',
+  NOBODY_TO_DELIVER_TO: 'Nothing was delivered: no member has deliveries turned on.',
   DAMAGED: 'FAILED: the vault is damaged.',
   VAULT_BEHIND: 'FAILED: a member has newer backups than the vault.',
 };
@@ -33,6 +35,7 @@ export function formatDelivery(result: DeliverResult, isVerbose: boolean): strin
   const shown = results.filter(({ outcome }) => isVerbose || (outcome !== 'whole' && outcome !== 'off'));
   return [
     VERDICTS[status] ?? `${status === 'DELIVERED' ? '' : 'FAILED: '}${summary}`,
+    ...(status === 'NOBODY_TO_DELIVER_TO' ? [results.length === 0 ? ADD_MEMBER : SEE_MEMBERS] : []),
     ...shown.flatMap(({ member, outcome, fault }) => [
       `${member} ${OUTCOME_LABELS[outcome].replace('ID', member)}`,
       ...formatIndentedLabelTable(buildFaultRows({ fault: fault ?? null, check: null })),

@@ -45,11 +45,13 @@ export function formatMemberList(list: MemberList, now: Date, isVerbose: boolean
       .flatMap(({ status, isDisabled }) => ['', ...formatMemberStatus(status, now, isDisabled)]),
     ...list.unreadable.flatMap((each) => ['', ...formatUnreadableMember(each)]),
     ...list.warnings,
-    ...list.unregistered.map((id) => `${id}  is only in the config: register it with \`ledgerhold members add ${id}\``),
+    ...list.unregistered.map((id) => `${id} is only in the config: register it with \`ledgerhold members add ${id}\``),
   ];
 }
 
-const NO_MEMBERS = 'There are no members: `ledgerhold members add` registers one.';
+export const ADD_MEMBER =
+  'To send a member a copy of the chain: `ledgerhold members add NAME --folder PATH --deliver`.';
+const NO_MEMBERS = `There are no members. ${ADD_MEMBER}`;
 
 function formatMemberListVerdict({ members, unreadable, warnings }: MemberList): string {
   const total = members.filter(({ status }) => status.member.state !== 'left').length + unreadable.length;
@@ -107,19 +109,19 @@ export const buildCheckRow = ({ check }: Pick<Member, 'check'>, now: Date): stri
 
 const STATE_LABELS: Readonly<Record<Member['state'], string>> = {
   invited: 'gets no files until its destination passes a check (a test upload)',
-  checked: 'ready',
-  active: 'active',
-  degraded: 'active, but deliveries fail',
-  suspended: 'suspended',
-  left: 'has left, and keeps its files',
+  checked: 'is ready',
+  active: 'receives the backups',
+  degraded: 'gets no files at the moment: the last delivery failed',
+  suspended: 'is suspended, and gets no files',
+  left: 'is removed: it gets no more files, and keeps those it has',
 };
 
 function formatMemberStateHeading(member: Member, isDisabled: boolean): string {
   const { member: id, state } = member;
-  const label = `${id}  ${STATE_LABELS[state]}${wantsChainFiles(member) ? '' : ', takes no chain files'}`;
-  if (state === 'left') return `${id}  ${STATE_LABELS[state]}`;
-  if (isDisabled) return `${label}, but disabled in the config`;
-  return state === 'checked' ? `${label}; deliveries are off until \`ledgerhold members resume ${id}\`` : label;
+  const label = `${id} ${STATE_LABELS[state]}${wantsChainFiles(member) ? '' : ' (set to get only signed records, not the blocks)'}`;
+  if (state === 'left') return `${id} ${STATE_LABELS[state]}`;
+  if (isDisabled) return `${id} gets no files: it is disabled in the config`;
+  return state === 'checked' ? `${label}, but gets no files until you run \`ledgerhold members resume ${id}\`` : label;
 }
 
 export const formatIndentedLabelTable = (rows: readonly string[][]): string[] =>
@@ -202,6 +204,6 @@ export function buildReadBackRows({ readBack }: { readonly readBack: ReadBackVie
 }
 
 export const formatUnreadableMember = ({ id, fault }: UnreadableMember): string[] => [
-  `${id}  its records in the vault cannot be read`,
+  `${id}: its records in the vault cannot be read`,
   ...formatIndentedLabelTable(buildFaultRows({ fault, check: null })),
 ];

@@ -5,7 +5,7 @@ import { formatTable } from '../../../features/shared/format.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 export const formatChainRestoreDryRun = ({ plan, datadir, survivors }: ChainPreviewed): string[] => [
-  `The history of ${plan.node} is valid up to ${plan.set}, and its client is installed. Nothing was changed.`,
+  `Dry run: the signed records of ${plan.set} are valid, and the client is installed. Nothing was changed.`,
   `A restore would import ${formatCount(plan.files.length, 'file')}, blocks 0 to ${plan.head.number}, into ${datadir}. The files are verified during the restore.`,
   ...formatSurvivors(survivors),
 ];
@@ -17,27 +17,47 @@ const PRIVATE_STATE_ROWS: Readonly<Record<ChainRestored['privateState'], readonl
 };
 
 export function renderRestoredChain(result: ChainRestored): string[] {
-  const { plan, datadir, head, privateState } = result;
+  const { plan, datadir, head, privateState, start } = result;
   return [
-    `${plan.node} is restored from ${plan.set} into ${datadir}${privateState === 'left-out' ? ', without private state' : ''}.`,
+    `${plan.node} is restored from ${plan.set} into ${datadir}, up to block ${head.number}${privateState === 'left-out' ? ', without private state' : ''}.`,
     ...formatTable([
-      ['  head', `${head.number}, ${head.hash}`],
-      ['  state root', head.stateRoot],
-      ['  client', head.client],
       ...PRIVATE_STATE_ROWS[privateState],
       ...result.conflicts.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
-    ...formatSurvivors(result.survivors),
-    ...formatBulletSectionIfAny('Still missing; get it from another place:', plan.notInFiles),
-    ...formatBulletSectionIfAny('And then:', result.after),
-    ...formatNodeStartCommands(result.start),
+    ...formatBulletSectionIfAny('Before you start the node:', listPreparations(plan.notInFiles, result.after)),
+    ...(hasNetworkGrown(result)
+      ? [...formatNodeStartCommands({ join: start.join, network: [] }), '', IF_HALTED]
+      : [...formatSurvivors(result.survivors), ...formatNodeStartCommands(start)]),
   ];
 }
 
+export const formatRestoredChainDetails = ({ head }: ChainRestored): string[] => [
+  '',
+  `The last block has the hash ${head.hash} and the state root ${head.stateRoot}, says ${head.client}.`,
+];
+
+const IF_HALTED =
+  'If the network has halted, start no node yet: follow docs/restore-chain.md#the-whole-network-is-lost';
+
+/** A node has got new blocks since the plan was made, so the steps for a halted network are probably not needed. */
+const hasNetworkGrown = ({ plan, survivors }: ChainRestored): boolean =>
+  survivors.some(({ name, kind, state, head = 0 }) => {
+    const before = plan.survivors?.find((each) => each.name === name)?.head ?? head;
+    return kind === 'node' && state === 'ahead' && head > before;
+  });
+
+export const listPreparations = (notInFiles: readonly string[], after: readonly string[]): string[] => [
+  ...notInFiles.map((each) => `The backup does not have ${each}.`),
+  ...after,
+];
+
+export const explainMonitor = (text: string): string =>
+  text.replace(/^the monitor /, 'the monitor (the node that backups read from) ');
+
 export function formatSurvivors(survivors: readonly Survivor[]): string[] {
-  const lines = survivors.map(({ text }) => text);
+  const lines = survivors.map(({ text }) => explainMonitor(text));
   return formatBulletSectionIfAny(
-    'Other nodes and copies:',
+    'Other nodes and copies of the chain, compared with the backup:',
     lines.length > 0 ? lines : ['none was compared: any of them may have newer blocks'],
   );
 }

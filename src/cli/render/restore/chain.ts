@@ -1,24 +1,33 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
+import { formatCount } from '../../../core/format-count.ts';
 import type { ChainPlanResult } from '../../../features/restore/chain-plan.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
-import { formatNodeStartCommands, formatSurvivors } from './apply-chain.ts';
+import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
+import { formatNodeStartCommands, formatSurvivors, listPreparations } from './apply-chain.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 /** The maximum number of commands shown. The plan file has all of them. */
 const MAX_STEPS = 12;
 
-export function formatChainRestorePlan({ plan, file, genesis, now, apply }: ChainPlanResult): string[] {
+/** Without `isVerbose`, the hashes and all that concerns only a restore by hand are left out. */
+export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boolean): string[] {
+  const { plan, file, genesis, now, apply } = result;
   const { set, sealedAt, files, head, steps, accepted } = plan;
   const bytes = files.reduce((sum, each) => sum + each.file.size, 0);
   const more = steps.length - MAX_STEPS;
+  const hazards = plan.hazards.filter((each) => isVerbose || !CLIENT_COMMANDS[plan.client].hazards.includes(each));
   return [
-    `Plan to restore the chain ${plan.node} from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)}), by ${plan.client}`,
+    `Plan to restore ${plan.node} from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)})`,
     ...formatTable([
       ['  vault', plan.vault],
-      ['  manifest', plan.manifest],
-      ['  files', `${files.length}, ${formatBytes(bytes)}`],
-      ['  blocks', `0 to ${head.number}`],
-      ['  head', head.hash],
+      ['  blocks', `0 to ${head.number}, in ${formatCount(files.length, 'file')} (${formatBytes(bytes)})`],
+      ['  client', `${CLIENT_COMMANDS[plan.client].title}, which imports the blocks`],
+      ...(isVerbose
+        ? [
+            ['  manifest hash', plan.manifest],
+            ['  last block', head.hash],
+          ]
+        : []),
       ...(genesis === undefined ? [] : [['  genesis', `${genesis}, changed for the import: same genesis hash`]]),
       ...accepted.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
@@ -27,16 +36,20 @@ export function formatChainRestorePlan({ plan, file, genesis, now, apply }: Chai
       'Do not restore yet; `restore apply` refuses this plan, unless --accept names the hazard:',
       (plan.conflicts ?? []).map(({ hazard, why, remedy }) => `${hazard}: ${why}. ${remedy}`),
     ),
-    ...formatBulletSectionIfAny('Not in the files; get it from another place:', plan.notInFiles),
-    ...formatBulletSectionIfAny('Beware:', plan.hazards),
+    ...formatBulletSectionIfAny('Beware:', hazards),
     '',
-    'If the client is installed:',
+    'Restore it into a new data directory, on a machine that has the client:',
     `  ${apply}`,
-    ...formatCommandSectionIfAny('By hand:', steps.slice(0, MAX_STEPS)),
-    ...(more > 0 ? [`  … and ${more} more: \`steps\` in ${file} has them all`] : []),
-    ...formatBulletSectionIfAny('And afterwards:', plan.after),
+    ...(isVerbose ? formatCommandSectionIfAny('Or by hand:', steps.slice(0, MAX_STEPS)) : []),
+    ...(isVerbose && more > 0 ? [`  … and ${more} more: \`steps\` in ${file} has them all`] : []),
+    ...formatBulletSectionIfAny('Before you start the node:', listPreparations(plan.notInFiles, plan.after)),
     ...formatNodeStartCommands(plan.start),
     '',
     `Written to ${file}. Nothing has been changed.`,
+    ...(isVerbose
+      ? []
+      : [
+          `For a restore by hand, the client’s commands are under \`steps\` in ${file}, and its pitfalls under \`hazards\`.`,
+        ]),
   ];
 }

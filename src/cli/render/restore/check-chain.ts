@@ -1,9 +1,10 @@
 import type { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
 import type { ChainCheck } from '../../../features/restore/plan/check/chain.ts';
+import { explainMonitor } from './apply-chain.ts';
 
 export function formatChainCheck({ status, block, nodes }: ChainCheck, { saved }: ChainRestorePlan): string[] {
   const verdicts = {
-    fits: `All checked nodes have block ${block}, on one branch.`,
+    fits: `All checked nodes have reached block ${block}, and none has forked.`,
     forked: 'Stop: the nodes are on different branches.',
     behind: `Not yet: not all nodes show block ${block}. Do not produce blocks or send transactions.`,
     'not-compared': 'Unknown: not all nodes answer. Do not produce blocks or send transactions.',
@@ -17,5 +18,9 @@ export function formatChainCheck({ status, block, nodes }: ChainCheck, { saved }
     unknown: 'Start the nodes that do not answer, or name the others with --rpc.',
   };
   const needed = Object.entries(remedies).filter(([state]) => nodes.some((node) => node.state === state));
-  return [verdicts[status], ...nodes.map(({ text }) => `  ${text}`), ...needed.map(([, remedy]) => remedy)];
+  return [
+    verdicts[status],
+    ...nodes.map(({ text }) => `  ${explainMonitor(text)}`),
+    ...needed.map(([, remedy]) => remedy),
+  ];
 }

@@ -3,19 +3,19 @@ import { formatChainRestorePlan } from './chain.ts';
 import { formatNetworkPlan, formatPgBackRestRestorePlan } from './network-plan.ts';
 import { formatNodePlan } from './node-plan.ts';
 
-export function formatRestorePlan(result: RestorePlanResult): string[] {
+export function formatRestorePlan(result: RestorePlanResult, isVerbose = false): string[] {
   switch (result.kind) {
     case 'node':
       return formatNodePlan(result);
     case 'chain':
-      return formatChainRestorePlan(result);
+      return formatChainRestorePlan(result, isVerbose);
     case 'network':
       return formatNetworkPlan(result.plan, result.folder, result.now);
     case 'servers':
       return formatPgBackRestRestorePlan(result);
     case 'nodes':
       return [
-        ...result.plans.flatMap((each) => [...formatRestorePlan(each), '']),
+        ...result.plans.flatMap((each) => [...formatRestorePlan(each, isVerbose), '']),
         ...formatRestoreAdvice(result.conflicts),
       ];
   }

@@ -3,7 +3,10 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { PrunedNode, PruneResult } from '../../../features/serve/prune.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 
-const SKIPPED = { chain: 'all files of a chain are always kept', aws: 'its retention runs on AWS, not here' } as const;
+const SKIPPED = {
+  chain: 'all its backups are kept, because a restore needs every block',
+  aws: 'its retention runs on AWS, not here',
+} as const;
 
 /** The verdict, and what was skipped or failed. Nodes and backups are listed in a dry run, and with `isVerbose`. */
 export function formatPruneResult({ dryRun, nodes }: PruneResult, isVerbose = false): string[] {
@@ -11,9 +14,11 @@ export function formatPruneResult({ dryRun, nodes }: PruneResult, isVerbose = fa
   const bytes = nodes.reduce((sum, node) => sum + node.bytes, 0);
   const removed = count === 0 ? 'no backup' : `${formatCount(count, 'backup')} (${formatBytes(bytes)})`;
   const kept = nodes.reduce((sum, node) => sum + node.kept.length, 0);
+  // The backups of a skipped node are not counted.
+  const rest = kept === 0 ? '' : `, and ${dryRun ? 'keep' : 'kept'} ${kept}`;
   const verdict = dryRun
-    ? `Dry run: would remove ${removed}, and keep ${kept}. Nothing was changed.`
-    : `Removed ${removed}, and kept ${kept}.`;
+    ? `Dry run: would remove ${removed}${rest}. Nothing was changed.`
+    : `Removed ${removed}${rest}.`;
   return [
     `${nodes.some(({ error }) => error !== undefined) ? 'INCOMPLETE: ' : ''}${verdict}`,
     ...nodes.flatMap((node) => formatPrunedNode(node, dryRun, dryRun || isVerbose)),

@@ -11,23 +11,19 @@ const HEADER = ['BACKUP', 'SCHEDULED', 'FINISHED', 'DATABASE ORDER', 'SIZE', 'RE
 
 export function formatSetList(list: SetList, now: Date, node?: string): string[] {
   const { vault, sets } = list;
-  if (sets.length === 0 && node !== undefined && !list.chains.includes(node))
+  if (sets.length === 0 && node !== undefined)
     return [`No backups of ${node} in ${vault}. Leave out --node to see those of all nodes.`];
-  if (sets.length === 0) return [formatNoSets(list)];
+  if (sets.length === 0) return [`No backups in ${vault} yet. Take the first with \`ledgerhold backup\`.`];
   const rows = [HEADER, ...sets.map((set) => buildSetTableRow(set, now))];
   return [
     ...formatTable(list.areSignaturesChecked ? rows : rows.map((row) => row.slice(0, -1))),
     '',
     ...sets.flatMap((set) => ('fault' in set ? [`${set.id}: ${set.fault.message}. ${set.fault.remedy}`] : [])),
     ...formatPhysicalBackupProblems(sets.filter((set): set is ReadableSet => !('fault' in set))),
+    ...list.chains.map((name) => `The backups of ${name} are listed apart: \`ledgerhold list --node ${name}\`.`),
     `${formatCount(sets.length, 'backup')} in ${vault}. Their files were not read: \`ledgerhold verify\` does that.`,
   ];
 }
-
-const formatNoSets = ({ vault, chains }: SetList): string =>
-  chains.length === 0
-    ? `No backups in ${vault} yet. Take the first with \`ledgerhold backup\`.`
-    : `${vault} has only backups of chains (${chains.join(', ')}). \`ledgerhold history\` lists them.`;
 
 function buildSetTableRow(set: ListedSet, now: Date): string[] {
   if ('fault' in set) return [set.id, '-', '-', set.state, '-', '-', '-'];

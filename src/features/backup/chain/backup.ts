@@ -82,12 +82,17 @@ export function createChainProgressCallbacks(
     reportedAt = performance.now();
     note(`blocks ${start} to ${end}: ${count} of ${end - start + 1} read`);
   };
-  return { onStep: (step) => note(describeChainStep(step), step.kind === 'stored'), onBlocks };
+  let previous = '';
+  const onStep = (step: ChainProgress) => {
+    const line = describeChainStep(step);
+    if (line !== previous) note(line, step.kind === 'stored');
+    previous = line;
+  };
+  return { onStep, onBlocks };
 }
 
 function describeChainStep(step: ChainProgress): string {
-  if (step.kind === 'unreachable')
-    return `${step.message}; retrying for up to 4 minutes in all. Check the node and its URL in the config.`;
+  if (step.kind === 'unreachable') return `${step.message}; waiting about 5 minutes for it to come back`;
   if (step.kind === 'stored') {
     const action = step.adopted ? 'verified again, from an earlier attempt' : 'verified and stored';
     return `${step.file}: ${formatCount(step.blocks, 'block')} ${action}, ${formatBytes(step.size)}`;
@@ -95,8 +100,8 @@ function describeChainStep(step: ChainProgress): string {
   const next = step.start > step.end ? 'it is backed up already' : `backing up from block ${step.start}`;
   const agreed = `the validators agreed on block ${step.end}; ${next}`;
   if (step.orphaned === 0) return agreed;
-  const orphaned = formatCount(step.orphaned, 'file of the history is', 'files of the history are');
-  return `${agreed}; ${orphaned} no longer part of the chain`;
+  const orphaned = formatCount(step.orphaned, 'older file has', 'older files have');
+  return `${agreed}; ${orphaned} blocks that the chain has replaced`;
 }
 
 /** Summarizes a chain file for JSON results. `ChainFileJson` is the schema. */

@@ -49,22 +49,20 @@ export async function runChainBackupLocally(
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason });
   const vault = await openWritableVault(ctx.config.vault, ctx);
   await assertNoSlotCaseConflict(vault, node.name, slot);
-  const source = await addSealCheckIfGenesisConfigured(
-    await openConfiguredChain(ctx, node, { clock, warn }),
-    ctx,
-    node,
-    {
-      signal,
-      report: ({ message }) => warn(message),
-    },
-  );
+  const source = await openConfiguredChain(ctx, node, { clock, warn });
+  let checked: ChainSource | undefined;
+  const openChecked = async () => {
+    // Fails while the monitor is down, so that the workflow waits for it instead of going on without the seal check.
+    await source.monitor.fetchHead(signal);
+    return addSealCheckIfGenesisConfigured(source, ctx, node, { signal, report: ({ message }) => warn(message) });
+  };
   const ports = {
     vault,
     clock,
     isHolderGone: isHolderProcessCertainlyDead,
     signer: await openVaultSigner(ctx, vault),
     onBlocks,
-    openChain: async () => source,
+    openChain: async () => (checked ??= await openChecked()),
     blocksPerFile: () => node.blocksPerFile,
   };
   const workflow = createChainRuntime(await readWorkflowDefinition('chain'), ports, onStep);

@@ -41,6 +41,7 @@ export async function resolveRpcAddressSecrets(
   return {
     name,
     url: await resolveLiteralOrSecret(rpc),
+    isHostShown: typeof rpc === 'string',
     ...(auth !== undefined && { auth: await resolveAuthSecrets(auth, resolveLiteralOrSecret) }),
   };
 }

@@ -4,7 +4,7 @@ import { listVaultSubfolderNames } from '../../../vault/manifests.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 
-export interface ChainHistory extends Pick<History, 'entries' | 'head'> {
+export interface ChainHistory extends Pick<History, 'entries' | 'manifests' | 'head'> {
   readonly status: 'HISTORY' | 'NO_HISTORY';
   /** The vault's URL. */
   readonly vault: string;
@@ -20,9 +20,9 @@ export async function readChainHistory(
 ): Promise<ChainHistory> {
   const vault = await ctx.openVault();
   const node = requireNamedOrOnlyChain(request.node, await listVaultSubfolderNames(vault, 'chain'), vault.url);
-  const { entries, head } = await readHistory(vault, node);
+  const { entries, manifests, head } = await readHistory(vault, node);
   const status = entries.length === 0 ? 'NO_HISTORY' : 'HISTORY';
-  return { status, vault: vault.url, node, entries, head, canonical: getCanonicalRecords({ entries }) };
+  return { status, vault: vault.url, node, entries, manifests, head, canonical: getCanonicalRecords({ entries }) };
 }
 
 /** Returns the named chain, else the only one. Throws for a wrong name, which would look like a chain without files. */
@@ -38,7 +38,8 @@ function requireNamedOrOnlyChain(
   const [only, another] = nodes;
   if (only !== undefined && another === undefined) return only;
   if (only === undefined) {
-    throw new UsageError(`${vaultUrl} has no chain`, 'Back one up first: `ledgerhold backup --node NAME`.');
+    const remedy = 'This command is only for Ethereum chains. `ledgerhold list` shows all backups that there are.';
+    throw new UsageError(`${vaultUrl} has no backup of a chain`, remedy);
   }
   throw new UsageError(`${vaultUrl} has ${nodes.length} chains`, `Name one with --node: ${nodes.join(', ')}.`);
 }

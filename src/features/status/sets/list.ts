@@ -40,7 +40,7 @@ export interface SetList {
   readonly vault: string;
   readonly sets: readonly ListedSet[];
   readonly areSignaturesChecked: boolean;
-  /** The vault's chains. Listed only if there are no sets, to show what the vault has instead. */
+  /** The names of the requested chains. Their backups are not among `sets`. */
   readonly chains: readonly string[];
 }
 
@@ -84,7 +84,7 @@ export async function listVaultSets(ctx: VaultContext, request: SetListRequest =
     vault: vault.url,
     sets,
     areSignaturesChecked: signatures !== undefined,
-    chains: sets.length === 0 ? await listVaultSubfolderNames(vault, 'chain') : [],
+    chains: (await listVaultSubfolderNames(vault, 'chain')).filter((name) => name === (request.node ?? name)),
   };
 }
 

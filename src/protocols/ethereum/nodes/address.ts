@@ -17,6 +17,8 @@ export interface RpcAddress {
   readonly name: string;
   readonly url: string;
   readonly auth?: NodeAuth;
+  /** Messages may show the host and port, because the config has `url` in the clear. */
+  readonly isHostShown?: boolean;
 }
 
 /** A URL without user and password, and the header with the login. */

@@ -231,7 +231,7 @@ function createStalledError(
   const silent = getLastAnswers().find(({ outcome }) => outcome === 'silent');
   return new ConsensusStalled(
     `the validators do not agree on any block from ${lowestBlockNumber} on: ${getLastAnswers().map(describeValidatorAnswer).join('; ')}`,
-    'Check the validators that differ, lack the block or do not answer. Immediately stop any that add blocks on top of an older block. If one no longer exists, remove it from the config, or set `agreement` to the number that must agree.',
+    'Start or repair these validators, and at once stop any that makes blocks on another branch. If one is gone for good, remove it from the config, or set `agreement` to the number that must agree.',
     silent && { cause: new NodeUnavailable(describeValidatorAnswer(silent), 'Start it.') },
   );
 }

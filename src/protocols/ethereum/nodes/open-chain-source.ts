@@ -4,10 +4,11 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { normalizeServerUrl } from '../../../core/normalize-url.ts';
 import type { Clock } from '../../../core/ports.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
+import { HostUnreachable } from '../../../io/http-errors.ts';
 import { createOriginAllowlist, type Resolve, resolveWithSystemDns } from '../../../io/http-guard.ts';
 import { systemRetryTiming } from '../../retry.ts';
 import type { Client } from '../clients.ts';
-import { type RpcAddress, type RpcEndpoint, toRpcEndpoint } from './address.ts';
+import { type RpcAddress, toRpcEndpoint } from './address.ts';
 import {
   compareBlockWithValidators,
   fetchExportableHeight,
@@ -36,12 +37,15 @@ export async function openChainNodes(
   warn: (text: string) => void = () => {},
   resolve: Resolve = resolveWithSystemDns,
 ) {
-  const endpoints = (await deduplicateValidators(validators, warn, resolve)).map(toRpcEndpoint);
-  const outbound = createOriginAllowlist([toRpcEndpoint(monitor), ...endpoints].map(({ url }) => url));
+  const distinct = await deduplicateValidators(validators, warn, resolve);
+  const outbound = createOriginAllowlist([monitor, ...distinct].map((address) => toRpcEndpoint(address).url));
   const http = createGuardedHttp(outbound, { maxBytes: RPC_BODY_BYTES, keepAlive: true });
-  const openNode = (endpoint: RpcEndpoint) =>
-    withUnavailableErrors(openChainNode({ ...endpoint, ...systemRetryTiming, client, http, warn }));
-  return { monitor: openNode(toRpcEndpoint(monitor)), validators: endpoints.map(openNode) };
+  const openNode = (address: RpcAddress) =>
+    withUnavailableErrors(
+      openChainNode({ ...toRpcEndpoint(address), ...systemRetryTiming, client, http, warn }),
+      address,
+    );
+  return { monitor: openNode(monitor), validators: distinct.map(openNode) };
 }
 
 /** Config validation cannot find all duplicates: it cannot compare secret URLs, or a hostname with an IP address. */
@@ -106,12 +110,12 @@ export async function openChainSource(
 }
 
 /** Converts every transient failure to `NodeUnavailable`, the only node error that the workflow retries. */
-function withUnavailableErrors(node: ChainNode): ChainNode {
+function withUnavailableErrors(node: ChainNode, address: RpcAddress): ChainNode {
   const mapErrors = async <T>(work: Promise<T>): Promise<T> => {
     try {
       return await work;
     } catch (error) {
-      throw toNodeUnavailable(error);
+      throw toNodeUnavailable(error, address);
     }
   };
   return {
@@ -123,13 +127,17 @@ function withUnavailableErrors(node: ChainNode): ChainNode {
       try {
         yield* node.streamBlocks(first, last, signal);
       } catch (error) {
-        throw toNodeUnavailable(error);
+        throw toNodeUnavailable(error, address);
       }
     },
   };
 }
 
-function toNodeUnavailable(error: unknown): unknown {
+const START_NODE_REMEDY = 'Start that node, or correct its `rpc` address in the config. Then try again.';
+
+function toNodeUnavailable(error: unknown, { name, url, isHostShown }: RpcAddress): unknown {
   if (!(error instanceof LedgerholdError) || error.kind !== 'external') return error;
-  return new NodeUnavailable(`${error.name}: ${error.message}`, error.remedy, { cause: error });
+  const message = isHostShown ? error.message.replace(name, `${name} at ${URL.parse(url)?.host}`) : error.message;
+  const remedy = error instanceof HostUnreachable ? START_NODE_REMEDY : error.remedy;
+  return new NodeUnavailable(message, remedy, isHostShown ? {} : { cause: error });
 }

@@ -113,7 +113,7 @@ const buildBesuIsolationArgs = ({ rpc }: Isolation): string[] => [
 
 const ONE_AT_A_TIME =
   'Import one file at a time. With several files, a client continues after one that fails, and blocks are missing without a warning.';
-const ONE_NODE_PER_KEY = 'Never start it while another node with the same key runs: the two can split the chain.';
+const ONE_NODE_PER_KEY = 'Never start the node while another node with the same key runs: the two can split the chain.';
 const KEYS =
   'the node’s keys: nodekey (its identity, which a validator needs to sign blocks) and the keystore, which signs transactions';
 
@@ -136,13 +136,13 @@ const geth: ClientCommands = {
   ],
   hazards: [
     ONE_AT_A_TIME,
-    'geth skips block 0 of a file: the genesis must come from `init`. If it is the wrong genesis, the only sign is “unknown ancestor” at block 1.',
+    'geth takes block 0 from `geth init`, not from the backup. If that got the wrong genesis file, the import fails with “unknown ancestor” at block 1.',
     'Never import with --nocompaction: geth then exits with status 0 even after an error.',
     'geth recognises gzip only by the file name: the name of a gzip file must end with .gz, and no other name may.',
   ],
-  notInFiles: [KEYS, 'receipts and state: the import creates them again, because it executes every block'],
+  notInFiles: [KEYS],
   after: [
-    'Copy the node’s own keys and other files into the data directory; its nodekey belongs in geth/nodekey.',
+    'Copy the node’s keys and other files into the restored data directory; the nodekey belongs in geth/nodekey.',
     ONE_NODE_PER_KEY,
   ],
 };
@@ -192,7 +192,6 @@ const besu: ClientCommands = {
     'the node’s key (the file `key` in its data path): its identity, which a validator needs to sign blocks',
     'private payloads of Tessera, and the state of private transactions in Besu',
     'permissioning files: static-nodes.json, permissions_config.toml, or the files that --permissions-nodes-config-file and --permissions-accounts-config-file name',
-    'receipts and state: the import creates them again, because it executes every block',
   ],
   after: [
     'Copy the node’s own key into the data path before the first start with peers. Otherwise Besu creates a new identity.',

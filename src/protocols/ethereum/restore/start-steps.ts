@@ -50,14 +50,14 @@ function findHighestSurvivor({ survivors }: StartInput): Survivor | undefined {
 function listSaveSteps(input: StartInput): Command[] {
   const { head, saved, survivors } = input;
   const highest = findHighestSurvivor(input);
-  const known = highest === undefined ? '' : `. So far ${highest.name} is the highest, at block ${highest.head}`;
+  const known = highest === undefined ? '' : `. So far ${highest.name} has the most, up to block ${highest.head}`;
   const find = createCommentOnlyStep(
-    'First find the highest surviving node or copy, before any node gets a peer',
-    `ask every member for nodes, disks and copies. Start each node without peers, and make a new plan with --survivor URL and --compare COPY, which saves their blocks. A crashed node shows fewer blocks than it has, and drops them when it meets a peer. Blocks after ${head} are lost if validators go on without them${known}`,
+    'First find out who has the newest blocks',
+    `ask every member for surviving nodes, disks and backups. Blocks after ${head} are lost if the validators restart without them${known}`,
   );
   const unsaved = createCommentOnlyStep(
-    `Do not go on: the newest blocks of ${highest?.name} are not saved`,
-    `make a new plan while it runs without peers. If that cannot save them, export blocks ${head + 1} to ${highest?.head} with its client, and give the file to restore plan with --survivor FILE`,
+    `Stop here until the newest blocks of ${highest?.name} are saved`,
+    `run ledgerhold restore plan again while that node runs with no peers. If that fails, export blocks ${head + 1} to ${highest?.head} with its client, and give the file to restore plan with --survivor FILE`,
   );
   const unfit = survivors.filter(
     ({ kind, state, shown }) => kind === 'node' && (state === 'other-branch' || shown !== undefined),
@@ -67,12 +67,17 @@ function listSaveSteps(input: StartInput): Command[] {
     'a node that has crashed or is on another branch may never catch up. Stop it, keep its directory, and restore it into a new one with this plan. From here on it counts as restored',
   );
   const isSaved = (highest?.head ?? 0) <= (saved?.last.number ?? head);
-  return [find, ...(isSaved ? [] : [unsaved]), ...(unfit.length > 0 ? [setAside] : [])];
+  return [find, SAVE_STEP, ...(isSaved ? [] : [unsaved]), ...(unfit.length > 0 ? [setAside] : [])];
 }
+
+const SAVE_STEP = createCommentOnlyStep(
+  'Save those blocks before any node connects to another, because a crashed node would drop them',
+  'start each surviving node with no peers, and run ledgerhold restore plan again, with --survivor URL for each node and --compare FOLDER for each backup',
+);
 
 const LATE_NODE_STEP = createCommentOnlyStep(
   'If an old node turns up later, keep it off the network',
-  'start it without peers, run ledgerhold backup, and give the node to restore plan with --survivor URL. If it is on another branch, keep its directory, which is the only copy of that branch, and restore the node into a new one',
+  'start it without peers, run ledgerhold backup, and compare it with ledgerhold restore plan --survivor URL. If it has forked, restore it into a new directory, and keep the old one as the only copy of the fork',
 );
 
 function listBftOrCliqueStartSteps(input: StartInput): StartSteps {
@@ -95,8 +100,8 @@ function listBftOrCliqueStartSteps(input: StartInput): StartSteps {
     network: [
       ...reload,
       createCommentOnlyStep(
-        `Start the survivors first, the highest one first${off}`,
-        'they pass on the newest blocks. One that is behind the backup starts last',
+        `Start the surviving nodes first${off}`,
+        'begin with the one that has the most blocks, so that the others get them. A node with fewer blocks than the backup starts last',
       ),
       ...(canHoldBack ? [] : listOfflineImportSteps(input, 'for every restored node')),
       createCommentOnlyStep(
@@ -112,7 +117,7 @@ function listBftOrCliqueStartSteps(input: StartInput): StartSteps {
 
 const RESTART_SEALING = createCommentOnlyStep(
   'Only when all nodes have the same newest block, restart each validator with --mine',
-  'any earlier, they could replace blocks that exist already',
+  'a validator that makes blocks earlier could fork the chain',
 );
 
 /**

@@ -3,6 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { createChainProgressCallbacks } from '../../../../src/features/backup/chain/backup.ts';
 import { type EthereumNode, startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
 import { makeNetwork } from '../../../fakes/multichain/network.ts';
 import { buildSealedChain, createMembers } from '../../../support/chain/sealed-chain.ts';
@@ -69,7 +70,25 @@ async function backupOf(blocks: readonly Uint8Array[]): Promise<{ readonly exit:
   return { exit, json: json() };
 }
 
+test('a node that stays down is reported once, not at each retry', () => {
+  const lines: string[] = [];
+  const { onStep } = createChainProgressCallbacks({ report: ({ message }) => void lines.push(message) });
+  for (const message of ['a is down', 'a is down', 'b is down']) onStep({ kind: 'unreachable', message });
+  expect(lines).toEqual([expect.stringMatching(/^a is down/), expect.stringMatching(/^b is down/)]);
+});
+
 describe('the chain of a consortium', () => {
+  test('a backup names the address of a node that is down, and checks signatures when it is back', async () => {
+    const config = join(cwd, 'ledgerhold.yaml');
+    await writeFile(config, `${await readFile(config, 'utf8')}    restore: { genesis: genesis.json }\n`);
+    await writeFile(join(cwd, 'genesis.json'), '{"config":{"chainId":1},"gasLimit":"0x1","alloc":{}}');
+    nodes[0]?.plan('drop', 'drop', 'drop');
+    const { exit, stderr } = await cli('backup');
+    const host = new URL(nodes[0]?.url ?? '').host;
+    expect([exit, stderr.match(/.*cannot be reached/g)]).toEqual([0, [`the monitor at ${host} cannot be reached`]]);
+    expect(stderr).toContain('belongs to another chain');
+  });
+
   test('a chain’s second backup continues from the last block of the first', async () => {
     const first = await cli('backup', '--slot', '2026-11-24T06:00:00Z');
     expect(first.json()).toMatchObject({ code: 'SEALED', node: 'consortium', seq: 1, head: { number: 19 } });
@@ -178,7 +197,7 @@ describe('the chain of a consortium', () => {
     for (const chain of [blocks, grown]) expect(await backupOf(chain)).toMatchObject({ exit: 0 });
     const verified = await cli('verify', '--deep', '--all');
     expect(verified.exit).toBe(0);
-    expect(JSON.stringify(verified.json()['chains'])).toContain('committed by 4 of 4 validators');
+    expect(JSON.stringify(verified.json()['chains'])).toContain('signed by 4 of 4 validators');
     // It reads only the newest files, which do not have block 0.
     const newest = await cli('verify');
     expect([newest.exit, newest.stderr]).toEqual([0, expect.not.stringContaining('another chain')]);
@@ -205,7 +224,7 @@ describe('the chain of a consortium', () => {
 
     expect(await audit()).toEqual(says(0, '"SEALS"'));
     for (const word of ['ours.json', 'consortium=ours.json'])
-      expect(await audit('--genesis', word)).toEqual(says(0, 'committed by 4 of 4 validators'));
+      expect(await audit('--genesis', word)).toEqual(says(0, 'signed by 4 of 4 validators'));
     expect(await audit('--genesis', 'other.json')).toEqual(says(1, 'belongs to another chain'));
     expect(await audit('--genesis', 'none.json')).toEqual(says(2, 'none.json is missing'));
     expect(await audit('--genesis', 'ours.json', 'other.json')).toEqual(says(2, 'not clear which chain'));

@@ -7,6 +7,16 @@ import { buildBranch } from '../../../support/chain/toy-network.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
+test('`list` shows each backup of a chain with the blocks that it added', async () => {
+  await using network = await openNetworkCli();
+  const blocks = await buildToyChain([{}, ...buildBranch(5, 1)]);
+  await network.start([blocks, blocks]);
+  await network.run(1, 'backup');
+  await network.run(2, 'backup');
+  const { stdout } = await runCli(['list'], { cwd: network.cwd });
+  expect(stdout).toMatch(/^consortium\/1 .* 0 to 5 .*\nconsortium\/2 .* none .*\n\n2 backups in /m);
+});
+
 test('`show` names the blocks and files of a chain’s backup', async () => {
   await using network = await openNetworkCli();
   const { cwd } = network;

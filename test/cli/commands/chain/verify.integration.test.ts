@@ -137,7 +137,9 @@ describe('chain verify', () => {
 
   test('chain verify prints the number and hash of the first and last block', async () => {
     const { stdout } = await runCli(['chain', 'verify', 'b.rlp.gz'], { cwd });
-    expect(stdout).toContain(`first block  10, ${chain.hashes[10]}, after ${chain.hashes[9]} (not checked)`);
+    expect(stdout).toContain(
+      `first block  10, ${chain.hashes[10]}; its parent is ${chain.hashes[9]} (not in these files, so not checked)`,
+    );
     expect(stdout).toContain(`last block   19, ${chain.hashes[19]}`);
     expect(stdout).not.toContain('b.rlp.gz');
     const verbose = await runCli(['chain', 'verify', 'b.rlp.gz', '--verbose'], { cwd });
@@ -319,7 +321,7 @@ describe('chain verify --genesis', () => {
     const args = ['chain', 'verify', '--genesis', 'genesis.json', 'sealed-2.rlp', 'sealed-1.tar'];
     const { stdout, exit } = await runCli(args, { cwd });
     expect(exit).toBe(0);
-    expect(stdout).toContain('blocks 1 to 3 (qbft): committed by 3 of 4 validators; 3 must');
+    expect(stdout).toContain('blocks 1 to 3 (qbft): signed by 3 of 4 validators (3 needed)');
     expect(stdout).toContain(`never signed: ${four[0]?.name}`);
     expect(stdout).not.toContain('Not checked');
     execFileSync('split', ['-n', '3', 'sealed-1.rlp', 'split.rlp.'], { cwd });

@@ -42,7 +42,9 @@ describe('a consortium member that receives only manifests', () => {
       ['members', 'list', '--verbose'],
       ['status', '--verbose'],
     ]) {
-      expect((await runCli(verb, { cwd: fixture.cwd })).stdout).toContain('bank-a  active, takes no chain files');
+      expect((await runCli(verb, { cwd: fixture.cwd })).stdout).toContain(
+        'bank-a receives the backups (set to get only signed records, not the blocks)',
+      );
     }
   });
 

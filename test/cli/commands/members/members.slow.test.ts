@@ -176,7 +176,7 @@ describe('members of a network on one machine', () => {
     now = new Date('2026-11-01T02:00:00Z');
     const before = (await runCli(['status', '--verbose'], { cwd: fixture.cwd, now: () => now })).stdout;
     expect(before).toMatch(
-      /bank-a {2}active\n +delivered +nothing yet\n +not delivered +24 blocks of consortium, the oldest backed up 2 h ago\n/,
+      /bank-a receives the backups\n +delivered +nothing yet\n +not delivered +24 blocks of consortium, the oldest backed up 2 h ago\n/,
     );
     await rename(join(fixture.cwd, 'bank-a'), join(fixture.cwd, 'away'));
     await mkdir(join(fixture.cwd, 'bank-a'));
@@ -198,8 +198,8 @@ describe('members of a network on one machine', () => {
       ((await cli('members', 'list')).json() as { members: object[] }).members,
     );
     const after = (await runCli(['status', '--verbose'], { cwd: fixture.cwd, now: () => now })).stdout;
-    expect(after).toMatch(/bank-a {2}suspended\n +ANOTHER_FOLDER .*\n +Mount its disk/);
-    expect(after).toMatch(/bank-b {2}active\n +delivered +3 chain files, /);
+    expect(after).toMatch(/bank-a is suspended, and gets no files\n +ANOTHER_FOLDER .*\n +Mount its disk/);
+    expect(after).toMatch(/bank-b receives the backups\n +delivered +3 chain files, /);
   });
 
   test('status shows a consortium member as DAMAGED if its registration was altered', async () => {

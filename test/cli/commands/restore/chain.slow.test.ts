@@ -234,6 +234,7 @@ describe('restore apply of a chain', () => {
     const { exit, json } = await apply('damaged.json', 'from-damaged');
     const remedy = expect.stringMatching(/second vault.*member/);
     expect([exit, json()]).toMatchObject([1, { error: { name: 'ArtifactDamaged', remedy } }]);
+    expect(JSON.stringify(json()).match(/is damaged/g)).toHaveLength(1);
     expect((await client.listSubcommands()).at(-1)).toBe('init');
     expect(existsSync(join(folder, 'from-damaged', 'chain.rlp'))).toBe(false);
   });

@@ -202,11 +202,22 @@ describe('other nodes and copies', () => {
       'unknown -',
     ]);
     expect(conflicts).toEqual([]);
-    expect(start?.network[0]?.why).toContain(`${new URL(urls[1] ?? '').host} is the highest, at block 14`);
+    expect(start?.network[0]?.why).toContain(`${new URL(urls[1] ?? '').host} has the most, up to block 14`);
     expect(start?.network.map(({ run }) => run).join()).toMatch(
-      /survivors first.*one by one, without --mine.*with --mine/,
+      /surviving nodes first.*one by one, without --mine.*with --mine/,
     );
     expect(await read('plan.json')).not.toContain('secret');
+  });
+
+  test('a chain restore prints the steps for a halted network unless a node has grown since the plan', async () => {
+    const print = (to: string) => runCli(['restore', 'apply', 'plan.json', '--to', to], { cwd, env: getEnvironment() });
+    await plan();
+    const halted = await print('halted');
+    expect([halted.stderr, halted.stdout]).toEqual(['', expect.stringContaining('Start the surviving nodes first')]);
+    await configure(await startNode(await extendChain(chain, 10, buildBranch(2, 1))));
+    expect((await print('running')).stdout).toMatch(
+      /^consortium is restored .*If the network has halted, start no node yet[^\n]*\n$/s,
+    );
   });
 
   test('a restore plan saves blocks that a crashed node has on disk but no longer serves', async () => {

@@ -71,8 +71,8 @@ describe('agreeing with the validators on the last block to export', () => {
 
   test('a validator that is silent, down or on another chain stops the block export at once', async () => {
     for (const [odd, words] of [
-      [silent('quiet'), 'quiet no answer within 50 ms'],
-      [failing('broken'), 'broken NodeUnavailable'],
+      [silent('quiet'), 'quiet does not answer (no answer within 50 ms)'],
+      [failing('broken'), 'broken does not answer (NodeUnavailable)'],
       [node('stranger', 100, 0, 9), 'stranger is on another chain'],
     ] as const) {
       const stalled = findHighestAgreedBlock(0, 1e9, asked(node('m', 100), [node('a', 100), odd]));

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { ChainRecord } from '../../../../core/chain/chain.ts';
 import { getErrorCode } from '../../../../core/errors.ts';
 import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
+import { getStepLabel } from '../../../../core/sets/drill-step-labels.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
 import { PlanOutdated } from '../errors.ts';
@@ -146,8 +147,9 @@ function doesPlanMatchHistory(
 const createReportingStepRunner =
   (report: (text: string) => void): RestoreStepRunner =>
   async (name, work) => {
-    report(name);
+    const label = getStepLabel(name);
+    report(label);
     const { value, text } = await work();
-    report(`${name}: done, ${text}`);
+    report(`${label}: done, ${text}`);
     return value;
   };

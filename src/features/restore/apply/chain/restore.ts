@@ -245,10 +245,9 @@ async function writeVerifiedBlocks(
   const expected = { start: start.number, end: end.number, parentHash: start.parentHash, endHash: end.hash };
   const key = getChainFileKey(node, file.name);
   await verifyRangeFile(teeBlocksToFile(), expected, await createKeccak256()).catch((error: unknown) => {
-    // Any damage in the file has the same remedy: another copy of it.
-    throw isFileContentError(error) && error.name !== 'ArtifactDamaged'
-      ? createDamagedChainFileError(key, error.message)
-      : error;
+    if (!isFileContentError(error)) throw error;
+    // Any damage in the file has the same remedy: another copy of it. A failed decompression names the file already.
+    throw createDamagedChainFileError(key, error.message.replace(`file ${key} is damaged: `, ''));
   });
   const { size, sha256 } = getStoredDigest();
   if (size !== file.size) throw createDamagedChainFileError(key, `it has ${size} bytes, not ${file.size}`);

@@ -74,7 +74,7 @@ async function saveBlocks(
   const label = state === 'ahead' ? 'blocks' : 'other-branch';
   const file = join(folder, `${node}-${label}-${start}-${end}-${endHash.slice(2, 10)}.rlp`);
   if (!(await hasBlocks(file, range))) {
-    report({ type: 'progress', message: `saving blocks ${start} to ${end} of ${name}` });
+    report({ type: 'detail', message: `saving blocks ${start} to ${end} of ${name}, which the backup lacks` });
     await writeBlocks(file, verifyBlockStream(source.streamBlocks(start, end), range, await createKeccak256()).bytes);
   }
   return { file, first: start, last: { number: end, hash: endHash } };

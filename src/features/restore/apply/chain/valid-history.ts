@@ -53,7 +53,7 @@ export async function readValidHistory(
   const doubts = listFindingTextsOfLevel('unknown');
   if (violations.length > 0) {
     const remedy = 'Put back the changed files from another copy of the vault; `ledgerhold verify --all` lists them.';
-    throw new HistoryDamaged(`the history of ${node} must not be restored: ${violations.join('; ')}`, remedy);
+    throw new HistoryDamaged(`the backup of ${node} is damaged: ${violations.join('; ')}`, remedy);
   }
   // Accepting doubts must not lead to a restore that silently ends before a manifest of a newer release.
   const unreadable = findings.find(

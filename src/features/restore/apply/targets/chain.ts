@@ -48,9 +48,6 @@ async function applyChain(job: ChainJob): Promise<ChainRestored> {
   const { client } = plan;
   const { options, checked, genesis, survivors, conflicts } = await checkChainJob(job);
   const { places } = options;
-  for (const { state, text } of survivors) {
-    if (state !== 'same' && state !== 'unknown') ctx.report({ type: 'progress', message: text });
-  }
   const { head, privateState } = await applyChainPlan(plan, checked, options);
   // Tessera is needed even if this node has no private state: a Raft restore imports the blocks into every node, and
   // other nodes may be parties to private transactions.
@@ -121,7 +118,7 @@ async function prepareApplyOptions(job: ChainJob, loaded: LoadedConfig | undefin
       plan.client === 'quorum' && (config?.components !== undefined || (await hasPayloadSets(vault, plan.node))),
     acceptsNoPrivateState: accept.includes('no-private-state'),
     signal: ctx.signal,
-    onStep: (message) => ctx.report({ type: 'progress', message }),
+    onStep: (message) => ctx.report({ type: 'detail', message }),
   };
 }
 
