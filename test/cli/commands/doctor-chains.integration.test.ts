@@ -120,13 +120,13 @@ describe('doctor', () => {
     await configure(monitor.url, [one.url]);
     expect((await cli(['backup', '--slot', 'first'])).exit).toBe(0);
     monitor.setHead(50);
-    expect((await complaints()).problems).toContain('fail NodeBehind');
+    expect((await complaints()).problems).toContain('fail consortium: NodeBehind');
     const others = [await buildToyChain(buildBranch(40, 2)), await extendChain(chain, 1, buildBranch(40, 3))];
     for (const { blocks } of others) {
       const other = await node(blocks);
       await configure(other.url, [other.url]);
       const { exit, problems } = await complaints();
-      expect([exit, problems]).toEqual([5, expect.stringContaining('fail AnotherChain')]);
+      expect([exit, problems]).toEqual([5, expect.stringContaining('fail consortium: AnotherChain')]);
       expect((await cli(['backup', '--slot', 'next'])).json()).toMatchObject({ error: { name: 'AnotherChain' } });
     }
   });
