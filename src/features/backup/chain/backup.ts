@@ -92,7 +92,7 @@ export function createChainProgressCallbacks(
 }
 
 function describeChainStep(step: ChainProgress): string {
-  if (step.kind === 'unreachable') return `${step.message}; waiting about 5 minutes for it to come back`;
+  if (step.kind === 'unreachable') return `${step.message}; waiting up to 5 minutes for it to come back`;
   if (step.kind === 'stored') {
     const action = step.adopted ? 'verified again, from an earlier attempt' : 'verified and stored';
     return `${step.file}: ${formatCount(step.blocks, 'block')} ${action}, ${formatBytes(step.size)}`;
