@@ -75,7 +75,7 @@ function findConfigOrWarn(ctx: VaultContext): LoadedConfig | undefined {
     return ctx.findConfig();
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    ctx.report({ type: 'warning', message: `the validators’ signatures on blocks are not checked: ${error.message}` });
+    ctx.report({ type: 'warning', message: `the blocks’ signatures are not checked: ${error.message}` });
     return undefined;
   }
 }
@@ -114,7 +114,7 @@ async function readConsensusFindings(
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     const about = getRecordChainFileKey(record);
-    const text = `the validators’ signatures on blocks are not checked: ${error.message}`;
+    const text = `the blocks’ signatures are not checked: ${error.message}`;
     return {
       findings: [
         error instanceof OtherGenesis

@@ -100,10 +100,7 @@ export async function addSealCheckIfGenesisConfigured(
   const consensus = await readConsensusFromNodeGenesis(config, node, source.monitor.streamBlocks(0, 0, signal)).catch(
     (error: unknown) => {
       if (!(error instanceof LedgerholdError)) throw error;
-      report({
-        type: 'warning',
-        message: `${node.name}: the validators’ signatures on new blocks are not checked: ${error.message}`,
-      });
+      report({ type: 'warning', message: `${node.name}: the blocks’ signatures are not checked: ${error.message}` });
       return undefined;
     },
   );

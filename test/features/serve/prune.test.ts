@@ -34,7 +34,7 @@ test('a dry run of prune changes nothing, and lists what the real run then remov
   expect(real.nodes).toMatchObject([...dry.nodes]);
   expect(formatPruneResult(real)).toEqual([
     expect.stringMatching(/^Removed 2 backups \(.*\), and kept 1\.$/),
-    'consortium: all its backups are kept, because a restore needs every block',
+    'consortium: kept in full: a restore needs every block',
   ]);
   assertMatchesSchema(PruneJson, toPruneJson(real));
   expect(formatPruneResult(await pruneBackups(ctx, { node: 'consortium' }))[0]).toBe('Removed no backup.');

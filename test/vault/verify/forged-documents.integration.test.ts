@@ -301,7 +301,7 @@ describe('documents signed by someone who has the signing key', () => {
     const { status } = await prove(fixture.vault, () => void parseConfig('ledgerhold.yaml', 'not a config'), events);
     const warnings = events.filter(({ type }) => type === 'warning').map(({ message }) => message);
     expect(status).toBe('proven');
-    expect(warnings).toEqual([expect.stringContaining('signatures on blocks are not checked')]);
+    expect(warnings).toEqual([expect.stringContaining('blocks’ signatures are not checked')]);
   });
 
   test.each(OF_A_CHAIN)('verify detects forged metadata, also in a member’s bucket: %s', async (_, tell, code) => {

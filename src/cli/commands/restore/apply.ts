@@ -9,7 +9,6 @@ import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { JOBS_OPTION } from '../../options.ts';
-import { formatRestoredChainDetails } from '../../render/restore/apply-chain.ts';
 import { openRestoreProgress } from '../../render/restore/apply-progress.ts';
 import { renderApplyResult } from '../../render/restore/apply-result.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
@@ -77,9 +76,7 @@ export async function runApply(
   const isChain = plan.format === 'ledgerhold/chain-restore-plan/1';
   const ctx = isChain ? await loadContextWithOptionalConfig(cli, flags) : await loadContext(cli, flags);
   const result = await applyRestore(ctx, { ...request, plan });
-  const text = renderApplyResult(result);
-  const details = result.kind === 'chain-restored' ? formatRestoredChainDetails(result) : [];
-  return { ...OUTCOMES[result.status], data: toApplyJson(result), schema: ApplyJson, text, details };
+  return { ...OUTCOMES[result.status], data: toApplyJson(result), schema: ApplyJson, text: renderApplyResult(result) };
 }
 
 /** Works without a config too, since a chain's plan names its vault. Trusted keys then need --public-key or --vault. */

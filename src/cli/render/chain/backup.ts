@@ -61,5 +61,5 @@ export function formatImportedHistory({ manifest, records }: ImportedHistory): s
   ];
 }
 
-const formatTotalSize = (records: readonly ChainRecord[]): string =>
+export const formatTotalSize = (records: readonly ChainRecord[]): string =>
   formatBytes(records.reduce((sum, { file }) => sum + file.size, 0));

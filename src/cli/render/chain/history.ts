@@ -2,15 +2,15 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainHistory } from '../../../features/status/history/history.ts';
+import { formatTotalSize } from './backup.ts';
 
 export function formatHistory(history: ChainHistory): string[] {
   const { node, vault, entries, canonical: files } = history;
-  const bytes = files.reduce((sum, { file }) => sum + file.size, 0);
   const orphaned = entries.length - files.length;
   const orphanedText = orphaned === 0 ? '' : `; ${orphaned} no longer part of the chain`;
   const head = history.head?.value.head;
   return [
-    `${node} is backed up in ${formatCount(files.length, 'file')} (${formatBytes(bytes)}), in the vault ${vault}${orphanedText}`,
+    `${node} is backed up in ${formatCount(files.length, 'file')} (${formatTotalSize(files)}), in the vault ${vault}${orphanedText}`,
     ...(head === null || head === undefined ? [] : [`The last block is ${head.number}, with the hash ${head.hash}`]),
     ...formatHistoryFiles(entries),
   ];
@@ -24,8 +24,7 @@ export function formatChainBackupList(histories: readonly ChainHistory[], now: D
       const files = added.map(({ record }) => record.value);
       const range = files.length === 0 ? 'none' : `${files[0]?.start.number} to ${files.at(-1)?.end.number}`;
       const blocks = added.every(({ canonical }) => canonical) ? range : `${range}, since replaced`;
-      const size = formatBytes(files.reduce((sum, { file }) => sum + file.size, 0));
-      return [`${node}/${seq}`, slot, formatTimeAgo(sealedAt, now), blocks, size, reason];
+      return [`${node}/${seq}`, slot, formatTimeAgo(sealedAt, now), blocks, formatTotalSize(files), reason];
     }),
   );
   if (rows.length === 0) return undefined;

@@ -24,20 +24,14 @@ export function renderRestoredChain(result: ChainRestored): string[] {
       ...PRIVATE_STATE_ROWS[privateState],
       ...result.conflicts.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
-    ...formatBulletSectionIfAny('Before you start the node:', listPreparations(plan.notInFiles, result.after)),
+    ...formatBulletSectionIfAny('Before you start the node:', listPreparations(plan, result.after)),
     ...(hasNetworkGrown(result)
       ? [...formatNodeStartCommands({ join: start.join, network: [] }), '', IF_HALTED]
       : [...formatSurvivors(result.survivors), ...formatNodeStartCommands(start)]),
   ];
 }
 
-export const formatRestoredChainDetails = ({ head }: ChainRestored): string[] => [
-  '',
-  `The last block has the hash ${head.hash} and the state root ${head.stateRoot}, says ${head.client}.`,
-];
-
-const IF_HALTED =
-  'If the network has halted, start no node yet: follow docs/restore-chain.md#the-whole-network-is-lost';
+const IF_HALTED = 'If the network has halted, start no node yet: read docs/restore-chain.md first.';
 
 /** A node has got new blocks since the plan was made, so the steps for a halted network are probably not needed. */
 const hasNetworkGrown = ({ plan, survivors }: ChainRestored): boolean =>
@@ -46,10 +40,8 @@ const hasNetworkGrown = ({ plan, survivors }: ChainRestored): boolean =>
     return kind === 'node' && state === 'ahead' && head > before;
   });
 
-export const listPreparations = (notInFiles: readonly string[], after: readonly string[]): string[] => [
-  ...notInFiles.map((each) => `The backup does not have ${each}.`),
-  ...after,
-];
+export const listPreparations = ({ notInFiles }: ChainRestorePlan, after: readonly string[]): string[] =>
+  notInFiles.map((each) => `The backup does not have ${each}.`).concat(after);
 
 export const explainMonitor = (text: string): string =>
   text.replace(/^the monitor /, 'the monitor (the node that backups read from) ');

@@ -9,7 +9,7 @@ import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts'
 /** The maximum number of commands shown. The plan file has all of them. */
 const MAX_STEPS = 12;
 
-/** Without `isVerbose`, the hashes and all that concerns only a restore by hand are left out. */
+/** Without `isVerbose`, all that concerns only a restore by hand is left out. */
 export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boolean): string[] {
   const { plan, file, genesis, now, apply } = result;
   const { set, sealedAt, files, head, steps, accepted } = plan;
@@ -22,12 +22,6 @@ export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boole
       ['  vault', plan.vault],
       ['  blocks', `0 to ${head.number}, in ${formatCount(files.length, 'file')} (${formatBytes(bytes)})`],
       ['  client', `${CLIENT_COMMANDS[plan.client].title}, which imports the blocks`],
-      ...(isVerbose
-        ? [
-            ['  manifest hash', plan.manifest],
-            ['  last block', head.hash],
-          ]
-        : []),
       ...(genesis === undefined ? [] : [['  genesis', `${genesis}, changed for the import: same genesis hash`]]),
       ...accepted.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
@@ -42,14 +36,9 @@ export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boole
     `  ${apply}`,
     ...(isVerbose ? formatCommandSectionIfAny('Or by hand:', steps.slice(0, MAX_STEPS)) : []),
     ...(isVerbose && more > 0 ? [`  … and ${more} more: \`steps\` in ${file} has them all`] : []),
-    ...formatBulletSectionIfAny('Before you start the node:', listPreparations(plan.notInFiles, plan.after)),
+    ...formatBulletSectionIfAny('Before you start the node:', listPreparations(plan, plan.after)),
     ...formatNodeStartCommands(plan.start),
     '',
-    `Written to ${file}. Nothing has been changed.`,
-    ...(isVerbose
-      ? []
-      : [
-          `For a restore by hand, the client’s commands are under \`steps\` in ${file}, and its pitfalls under \`hazards\`.`,
-        ]),
+    `Written to ${file}, which also has the client’s commands for a restore by hand. Nothing has been changed.`,
   ];
 }

@@ -17,10 +17,7 @@ export function formatChainCheck({ status, block, nodes }: ChainCheck, { saved }
     behind: `A node that is behind needs a peer that has the blocks${saved ? `, or the import of ${saved.file}` : ''}.`,
     unknown: 'Start the nodes that do not answer, or name the others with --rpc.',
   };
-  const needed = Object.entries(remedies).filter(([state]) => nodes.some((node) => node.state === state));
-  return [
-    verdicts[status],
-    ...nodes.map(({ text }) => `  ${explainMonitor(text)}`),
-    ...needed.map(([, remedy]) => remedy),
-  ];
+  const states = new Set<string>(nodes.map(({ state }) => state));
+  const needed = Object.entries(remedies).flatMap(([state, remedy]) => (states.has(state) ? remedy : []));
+  return [verdicts[status], ...nodes.map(({ text }) => `  ${explainMonitor(text)}`), ...needed];
 }

@@ -3,22 +3,16 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { PrunedNode, PruneResult } from '../../../features/serve/prune.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 
-const SKIPPED = {
-  chain: 'all its backups are kept, because a restore needs every block',
-  aws: 'its retention runs on AWS, not here',
-} as const;
+const SKIPPED = { chain: 'kept in full: a restore needs every block', aws: 'its retention runs on AWS, not here' };
 
 /** The verdict, and what was skipped or failed. Nodes and backups are listed in a dry run, and with `isVerbose`. */
 export function formatPruneResult({ dryRun, nodes }: PruneResult, isVerbose = false): string[] {
   const count = nodes.reduce((sum, { expired }) => sum + expired.length, 0);
   const bytes = nodes.reduce((sum, node) => sum + node.bytes, 0);
-  const removed = count === 0 ? 'no backup' : `${formatCount(count, 'backup')} (${formatBytes(bytes)})`;
+  const gone = count === 0 ? 'no backup' : `${formatCount(count, 'backup')} (${formatBytes(bytes)})`;
   const kept = nodes.reduce((sum, node) => sum + node.kept.length, 0);
-  // The backups of a skipped node are not counted.
-  const rest = kept === 0 ? '' : `, and ${dryRun ? 'keep' : 'kept'} ${kept}`;
-  const verdict = dryRun
-    ? `Dry run: would remove ${removed}${rest}. Nothing was changed.`
-    : `Removed ${removed}${rest}.`;
+  const removed = kept === 0 ? gone : `${gone}, and ${dryRun ? 'keep' : 'kept'} ${kept}`;
+  const verdict = dryRun ? `Dry run: would remove ${removed}. Nothing was changed.` : `Removed ${removed}.`;
   return [
     `${nodes.some(({ error }) => error !== undefined) ? 'INCOMPLETE: ' : ''}${verdict}`,
     ...nodes.flatMap((node) => formatPrunedNode(node, dryRun, dryRun || isVerbose)),

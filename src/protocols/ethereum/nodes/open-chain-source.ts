@@ -40,11 +40,8 @@ export async function openChainNodes(
   const distinct = await deduplicateValidators(validators, warn, resolve);
   const outbound = createOriginAllowlist([monitor, ...distinct].map((address) => toRpcEndpoint(address).url));
   const http = createGuardedHttp(outbound, { maxBytes: RPC_BODY_BYTES, keepAlive: true });
-  const openNode = (address: RpcAddress) =>
-    withUnavailableErrors(
-      openChainNode({ ...toRpcEndpoint(address), ...systemRetryTiming, client, http, warn }),
-      address,
-    );
+  const shared = { ...systemRetryTiming, client, http, warn };
+  const openNode = (at: RpcAddress) => withUnavailableErrors(openChainNode({ ...toRpcEndpoint(at), ...shared }), at);
   return { monitor: openNode(monitor), validators: distinct.map(openNode) };
 }
 
@@ -111,13 +108,7 @@ export async function openChainSource(
 
 /** Converts every transient failure to `NodeUnavailable`, the only node error that the workflow retries. */
 function withUnavailableErrors(node: ChainNode, address: RpcAddress): ChainNode {
-  const mapErrors = async <T>(work: Promise<T>): Promise<T> => {
-    try {
-      return await work;
-    } catch (error) {
-      throw toNodeUnavailable(error, address);
-    }
-  };
+  const mapErrors = <T>(work: Promise<T>) => work.catch((error) => Promise.reject(toNodeUnavailable(error, address)));
   return {
     name: node.name,
     fetchHead: (signal) => mapErrors(node.fetchHead(signal)),
