@@ -17,7 +17,7 @@ export function formatVerifyResult(result: VerifyResult): string[] {
   const hasChainFailed = [...chains, ...members].some((each) => each.status === 'violated');
   return [
     status === 'proven' ? formatSuccess(result) : formatProblems(result),
-    ...all.filter(({ code }) => code !== 'EXPIRED' && code !== 'BLOCKS_COMMITTED').map(formatFinding),
+    ...all.filter(({ code }) => code !== 'EXPIRED').map(formatFinding),
     ...(isOtherKey ? ['Check that this is the vault’s public key. After a key rotation, give the old one too.'] : []),
     ...(result.mode === 'structure' || isOtherKey ? [] : formatIntactBackups(sets)),
     ...(hasChainFailed ? ['What to do about each problem of a chain: docs/check-us.md'] : []),
@@ -29,9 +29,9 @@ export function formatVerifyResult(result: VerifyResult): string[] {
 const listFindings = ({ report: { sets, chains, members, findings } }: VerifyResult): Finding[] =>
   [...sets, ...chains, ...members].flatMap((each) => each.findings).concat(findings);
 
-/** The manual explains a finding by its code. */
+/** The manual explains a finding by its code. The routine note on a chain’s signatures needs none. */
 export const formatFinding = ({ level, code, text }: Finding): string =>
-  `  ${level === 'violation' ? 'problem' : level}: ${text} [${code}]`;
+  `  ${level === 'violation' ? 'problem' : level}: ${text}${code === 'BLOCKS_COMMITTED' ? '' : ` [${code}]`}`;
 
 /** One line for each backup, chain and member. */
 export function formatVerifyDetails(result: VerifyResult): string[] {
@@ -42,7 +42,6 @@ export function formatVerifyDetails(result: VerifyResult): string[] {
     `vault ${result.vault}`,
     ...sets.flatMap((set) => formatSetReport(set, mode === 'structure')),
     ...chains.map((chain) => formatChainReport(chain, mode === 'structure' || mode === 'without-chain-files')),
-    ...listFindings(result).flatMap(({ code, text }) => (code === 'BLOCKS_COMMITTED' ? `          ${text}` : [])),
     ...members.map(formatMemberReport),
     ...formatSecondVaultLine(result),
     ...heads.map(({ node, seq, sha256 }) => `head of ${node}: ${seq}, ${sha256}`),
