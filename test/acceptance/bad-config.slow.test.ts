@@ -139,7 +139,7 @@ nodes:
     },
   );
 
-  test('control: with a valid config, the command does contact the database server', async () => {
+  test('with a valid config, `backup` does connect to the database server', async () => {
     expect(await cli(good, ['backup'])).toMatchObject({ status: 4 });
     expect(there.calls).toBeGreaterThan(0);
   });

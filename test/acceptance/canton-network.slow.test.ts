@@ -92,7 +92,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
         }),
     });
 
-  test('correctly ordered dumps of a real Canton network verify, and contain the recorded ledger offsets', async () => {
+  test('dumps of a real Canton network taken in the right order pass verification, with correct offsets', async () => {
     const set = (await backup('a', 'ordered')).sealManifest?.set ?? '';
     const report = await prove([set]);
     expect(report.sets).toMatchObject([{ set, status: 'proven', findings: [] }]);

@@ -115,7 +115,7 @@ nodes:
     }
   });
 
-  test(`deep verification rejects ${ROUNDS} wrongly ordered backups with forged offsets in their metadata`, async () => {
+  test(`deep verification rejects ${ROUNDS} backups taken in the wrong order whose metadata hides that`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await forge(vault, slot);
     const believed = await verifyVault({

@@ -169,7 +169,7 @@ nodes:
   ];
 
   test.each(disasters)(
-    'a synchronizer is restored from a plan and keeps working after $name',
+    'a Canton network is restored from a plan and keeps working after $name',
     async ({ lost, copied, happens, goesBack }) => {
       network.start();
       const older = await backup('bank');

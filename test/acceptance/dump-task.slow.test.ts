@@ -206,7 +206,7 @@ describeWithPostgres('the program of the dump task', () => {
     }
   });
 
-  test('a duplicate dump task for the same attempt does not disturb the first', async () => {
+  test('a second Fargate task started for the same dump fails, and the first keeps running', async () => {
     const order = await claimed(orderAt('twice'));
     const first = start({ ...order, ...slow });
     await untilBeating(order, 1);
@@ -232,7 +232,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect(await keysOf(order)).toEqual([]);
   });
 
-  test('the dump task stops cleanly on request, and says so', async () => {
+  test('on SIGTERM, a Fargate dump task exits with 143, records the interruption, and leaves no dump', async () => {
     const order = await claimed(orderAt('asked', slow));
     const { program, ended } = start(order);
     await untilBeating(order, 2);
@@ -255,7 +255,7 @@ describeWithPostgres('the program of the dump task', () => {
     ['a secret that is not there', { source: { urlSecretArn: `${SECRETS}none` } }, 'SecretUnavailable', 4],
     ['a database that is not there', { source: { url: 'postgres://u@127.0.0.1:9/none' } }, 'DatabaseUnavailable', 4],
     ['a database of another role', { source: { urlSecretArn: `${SECRETS}app` } }, 'WrongDatabase', 1],
-  ])('the dump task reports %s by name, with the documented exit code', async (what, changes, name, exit) => {
+  ])('a Fargate dump task given %s fails with a named error and its exit code', async (what, changes, name, exit) => {
     const order = await claimed(orderAt(what.replaceAll(' ', '-'), changes));
     const { code, log } = await start(order).ended;
     expect({ code, log }).toMatchObject({ code: exit });
@@ -371,7 +371,7 @@ describeWithPostgres('the program of the dump task', () => {
       expect(ecs.tasks()).toHaveLength(before + 2);
     });
 
-    test('a killed dump task fails the run with a named error, and no backup is stored', async () => {
+    test('killing a Fargate dump task fails the backup with DumpTaskStopped', async () => {
       const ended = backup('killed-in-run').then(
         () => undefined,
         (error: unknown) => error,

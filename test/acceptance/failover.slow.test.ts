@@ -194,7 +194,7 @@ nodes:
   );
 
   test(
-    'failover succeeds once the sequencer’s standby has replayed all the log it received',
+    'a failover is refused until the standby database has replayed all its WAL, and then succeeds',
     async () => {
       const monitor = `CREATE ROLE monitor LOGIN PASSWORD '${network.server('participant').password}'`;
       await tell(superuser('participant'), `${monitor} IN ROLE pg_read_all_data, pg_monitor`);

@@ -90,7 +90,7 @@ nodes:
     );
   }
 
-  test('a lost participant is restored, together with an app that was ahead of its backup', async () => {
+  test('restoring a lost Canton participant also rolls back its app if the app has newer data', async () => {
     await backup('bank');
     const all = ['restore', 'plan', '--lost', 'sync', 'bank', '--out', 'repaired'];
     expect(await cli(...all)).toMatchObject({ exit: 5, json: { code: 'REPAIR_NEEDED', folder: null } });
@@ -106,7 +106,7 @@ nodes:
     });
   });
 
-  test('a lost sequencer is restored, and nodes that were ahead of it go back to earlier backups', async () => {
+  test('restoring a lost Canton sequencer also rolls back the nodes that have newer events', async () => {
     await backup('sync');
     await backup('bank');
     // It is damaged, and still there.
@@ -128,7 +128,7 @@ nodes:
     });
   });
 
-  test('restoring one node is refused if that would fork others, until they are rolled back', async () => {
+  test('restoring a single node is refused until the nodes that have newer events are rolled back', async () => {
     for (const node of ['bank', 'sync']) await backup(node);
     await network.oneEvent();
     await network.stop();

@@ -82,7 +82,7 @@ const suite = (): void => {
   }
 
   test(
-    'a point-in-time restore across RDS and self-hosted servers leaves no node ahead of its sequencer',
+    'a point-in-time restore across RDS and self-hosted servers leaves all Canton nodes consistent',
     async () => {
       toy.start();
       await sleep(3 * APART * 1000 + 3000);

@@ -123,7 +123,7 @@ describeWithPostgres('one scheduled time', () => {
     await expectOneMoreSet();
   });
 
-  test('three simultaneous runs make one backup; the late ones exit with 0 or 4', async () => {
+  test('three simultaneous `backup` runs make one backup; the other two exit with 0 or 4', async () => {
     const all = await Promise.all([1, 2, 3].map(() => backup('thrice')));
     const codes = all.map(({ status, json }) => `${status} ${json.code}`).sort();
     expect(codes.filter((code) => code === '0 SEALED')).toHaveLength(1);

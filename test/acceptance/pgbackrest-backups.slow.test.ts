@@ -239,7 +239,7 @@ nodes:
     await succeed('list');
   });
 
-  test('a full pgBackRest backup that failed its restore test is not used as a base again', async () => {
+  test('after a full pgBackRest backup fails its restore test, the next backup is full, not incremental', async () => {
     await rm(join(cwd, 'vault'), { recursive: true });
     await succeed('backup', '--slot', 'good');
     await configure('app', VIA, 'backup: true, fullEvery: 1 second');

@@ -122,7 +122,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
     return artifacts;
   };
 
-  test('a Tessera dump taken after the chain’s last block has the payload of every exported block', async () => {
+  test('dumping Tessera after the chain’s backup saves the private data of every backed-up block', async () => {
     for (const slot of rounds) {
       const { named, missing } = await lost(slot, chainFirst);
       expect(named).toBeGreaterThan(20);
@@ -130,7 +130,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
     }
   });
 
-  test('a Tessera dump taken before the chain’s last block always lacks some payloads', async () => {
+  test('dumping Tessera before the chain’s backup always misses some private transactions', async () => {
     for (const slot of rounds) {
       const { missing } = await lost(slot, payloadsFirst);
       expect({ slot, some: missing > 0 }).toEqual({ slot, some: true });

@@ -145,7 +145,7 @@ describeWithPostgres('secrets', () => {
     expect(files.filter(({ name }) => name.startsWith(scratch))).toEqual([]);
   });
 
-  test('control: the search for leaked secrets does find them in decrypted files', async () => {
+  test('the tests’ secret-leak scanner does find the node’s keys once backup files are decrypted', async () => {
     const decrypt = createAgeDecryption(await readText(fixture, 'identity.txt'));
     const found = new Map<string, string[]>();
     for (const { name } of (await readAllFiles(join(fixture.folder, 'vault'))).filter(({ name }) =>
@@ -162,7 +162,7 @@ describeWithPostgres('secrets', () => {
     });
   });
 
-  test('control: the search for leaked secrets does find them with `encryption: none`', async () => {
+  test('the tests’ secret-leak scanner does find the node’s keys in an unencrypted backup', async () => {
     const yaml = fixture.yaml.replace(/encryption: .*/, 'encryption: none').replace('./vault', './clear');
     const outcome = await fixture.run(['backup', '--config', await fixture.config('clear.yaml', yaml)], env);
     expect(outcome).toMatchObject({ status: 0, stderr: expect.stringContaining('encryption: none') });

@@ -68,18 +68,18 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     return { exit, json: json() };
   };
 
-  test('a backup of a Canton node with eleven components passes `verify --deep`', async () => {
+  test('a backup of a Canton node with eleven databases passes `verify --deep`', async () => {
     const { exit, json } = await cli('backup');
     expect({ exit, json }).toMatchObject({ exit: 0, json: { code: 'SEALED', verdict: 'proven' } });
     const proved = await cli('verify', '--deep', '--identity', 'identity.txt');
     expect(proved).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
   });
 
-  test('a backup of a Canton node with eleven components passes its restore test', async () => {
+  test('a backup of a Canton node with eleven databases passes its restore test', async () => {
     expect(await cli('drill', '--identity', 'identity.txt')).toMatchObject({ exit: 0 });
   });
 
-  test('an app with no configured participant is checked against all participants, and `plan` says so', async () => {
+  test('an app not assigned to a Canton participant is checked against all of them, and `plan` says so', async () => {
     const planned = await cli('plan', '--config', 'unclear.yaml');
     expect(JSON.stringify(planned.json)).toContain('shop, ledger-view: compared with every participant');
     const refused = await cli('backup', '--config', 'unclear.yaml');
@@ -87,7 +87,7 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     expect((await readdir(join(folder, 'vault-of-unclear'))).includes('manifests')).toBe(false);
   });
 
-  test('each of a node’s two synchronizers is checked for consistency separately', async () => {
+  test('a backup of a node that spans two Canton networks passes the consistency check', async () => {
     const { exit, json } = await cli('backup', '--config', 'two.yaml');
     expect({ exit, json }).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
   });

@@ -56,7 +56,7 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
     expect(await fixture.run(['verify', '--vault', url, ...key])).toMatchObject({ status: 0 });
   });
 
-  test('an expired backup is reported as expired, with the reason', async () => {
+  test('`verify` marks expired backups as expired, and `show` gives the reason', async () => {
     const { json } = await verify(...key);
     const reports = json['sets'] as { set: string; expired: boolean; status: string }[];
     expect(reports.map(({ expired, status }) => `${status} ${expired}`)).toEqual([
@@ -86,7 +86,7 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
     expect(stdout).not.toMatch(/^Verified/m);
   });
 
-  test('verify --deep without a decryption key does not claim to have checked the ledger offsets', async () => {
+  test('`verify --deep` passes only if it is given a decryption key', async () => {
     expect((await verify('--deep', ...key)).status).not.toBe(0);
     expect(await verify('--deep', '--identity', 'identity.txt', ...key)).toMatchObject({
       status: 0,
@@ -120,7 +120,7 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
     [['verify'], 2, 'ConfigMissing'],
     [['back'], 2, 'UsageError'],
     [[], 2, 'UsageError'],
-  ])('the command %j exits with %i %s', async (args, status, name) => {
+  ])('the invalid command %j exits with %i and the error %s', async (args, status, name) => {
     const result = await fixture.run(args);
     expect(result).toMatchObject({ status, json: { ok: false, error: { name, remedy: expect.stringMatching(/\w/) } } });
   });

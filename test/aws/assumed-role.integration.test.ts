@@ -21,7 +21,7 @@ test('an IAM role is assumed for an hour, and its credentials carry their expiry
   expect(sts.call(0).args[0].input).toEqual({ RoleArn: ROLE, RoleSessionName: 'session', DurationSeconds: 3600 });
 });
 
-test('a denied AssumeRole keeps its error name and remedy when it surfaces in an RDS call', async () => {
+test('an RDS call whose AssumeRole is denied fails with SecondAccountRefused, naming the role', async () => {
   sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('no'), { name: 'AccessDenied' }));
   const refused = { name: 'SecondAccountRefused', message: expect.stringContaining(ROLE) };
   await expect(assume()).rejects.toMatchObject(refused);

@@ -57,7 +57,7 @@ test('the AWS resources that a deleted vault stack left behind are found', async
   });
 });
 
-test('a deleted stack’s remaining KMS keys are found even if others are gone', async () => {
+test('the search for a deleted stack’s resources finds its remaining KMS keys even if some are gone', async () => {
   const { keys } = await findRetainedResources(clientsWith({}), { network: 'acme' });
   expect(keys).toEqual({ vault: keyNumber(1), identities: keyNumber(4) });
 });
@@ -80,7 +80,7 @@ describe('retained resources in a deployed network', () => {
     DescribeKeyCommand: () => ({ KeyMetadata: { KeyState: 'Enabled', Arn } }),
   });
 
-  test('the search for retained secrets omits a KMS key that a deployed stack still uses', async () => {
+  test('the search for a deleted stack’s secrets omits a KMS key that a deployed stack still uses', async () => {
     const clients = clientsWith(deployed(keyNumber(4)));
     expect([await isVaultStackDeployed(clients, 'acme'), await isVaultStackDeployed(clientsWith({}), 'acme')]).toEqual([
       true,
@@ -89,7 +89,7 @@ describe('retained resources in a deployed network', () => {
     expect(await findRetainedSecrets(clients, 'acme')).toEqual({ keys: {}, secrets: ['arn:secret'] });
   });
 
-  test('a deployed stack without KMS aliases is detected by its state machine', async () => {
+  test('a stack without KMS aliases still counts as deployed if its state machine exists', async () => {
     const ListStateMachinesCommand: Answers[string] = ({ nextToken }) =>
       nextToken === undefined
         ? { stateMachines: [], nextToken: 'more' }
@@ -101,7 +101,7 @@ describe('retained resources in a deployed network', () => {
     expect(await findRetainedSecrets(clientsWith({}), 'acme')).toMatchObject({ keys: { identities: keyNumber(4) } });
   });
 
-  test('a retained secret is refused if its KMS key differs from the new stack’s', async () => {
+  test('reusing a deleted stack’s secret is refused if its KMS key differs from the new stack’s', async () => {
     const remedy = expect.stringContaining(`update-secret --secret-id ${SECRET.Name} --kms-key-id ${keyNumber(5)}`);
     const refused = { name: 'RetainedUnusable', remedy };
     await expect(findRetainedSecrets(clientsWith(deployed(keyNumber(5))), 'acme')).rejects.toMatchObject(refused);

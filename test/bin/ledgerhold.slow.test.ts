@@ -82,7 +82,7 @@ describe('the program’s output', () => {
   test.each([
     ['is full from the start', { after: '> /dev/full' }],
     ['fills up halfway', { before: "trap '' XFSZ; ulimit -f 8;", after: '> half' }],
-  ])('the command fails if its output goes to a disk that %s', async (_what, shell) => {
+  ])('the CLI exits with 4 if its output is redirected to a disk that %s', async (_what, shell) => {
     const { child, ended } = start(['plan', '--json'], shell);
     expect(await text(child.stderr)).toMatch(/not all of the output could be written/);
     expect(await ended).toBe(4);

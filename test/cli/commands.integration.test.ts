@@ -29,7 +29,7 @@ describe('the commands that read a vault', () => {
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-  test('the `sets` command lists backups oldest first, even with only the vault’s address', async () => {
+  test('listing backups shows the oldest first, and needs only the vault’s address', async () => {
     const { exit, json } = await cli('sets', '--vault', './vault');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -42,7 +42,7 @@ describe('the commands that read a vault', () => {
     expect((await cli('sets')).stdout).toBe((await cli('sets', '--vault', `file://${cwd}/vault`)).stdout);
   });
 
-  test.each(['latest', '2', 'toy-1/2', '2026-11-02T08:00:00Z'])('show finds a backup by %s', async (name) => {
+  test.each(['latest', '2', 'toy-1/2', '2026-11-02T08:00:00Z'])('`show` finds a backup by %s', async (name) => {
     const { exit, json } = await cli('show', name, '--vault', './vault');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -89,7 +89,7 @@ describe('the commands that read a vault', () => {
     await rm(join(cwd, 'vault', getLeaseKey('toy-1', '2026-11-02T09:59:00Z', 1)));
   });
 
-  test('`plan` previews a backup’s order, calls and retention, and writes nothing', async () => {
+  test('`plan` shows the backup order, the dump commands and what retention keeps, and writes nothing', async () => {
     const before = await readFile(join(cwd, 'vault/format.json'));
     const { exit, json } = await cli('plan');
     expect(exit).toBe(0);

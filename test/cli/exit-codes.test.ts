@@ -32,7 +32,7 @@ describe('exit codes', () => {
     expect(getExitCode(new Interrupted('SIGTERM'))).toBe(143);
   });
 
-  test('the worst result decides the exit code: violation, then unknown, external failure, success', () => {
+  test('the worst result sets the exit code: 1 (failed) beats 3 (unknown), which beats 4 (outage)', () => {
     expect(pickWorstExitCode([0, 4, 3, 1])).toBe(1);
     expect(pickWorstExitCode([0, 4, 3])).toBe(3);
     expect(pickWorstExitCode([0, 4])).toBe(4);

@@ -49,7 +49,7 @@ describe.each(paths)('the help of `ledgerhold %s`', (path) => {
   });
 });
 
-test('help has at most six command groups, starts with everyday commands, and leaves out old names', async () => {
+test('`--help` lists six command groups, everyday commands first, and no deprecated command names', async () => {
   const { stdout } = await runCli(['--help'], { cwd, env: {} });
   const commands = stdout.slice(stdout.indexOf('Everyday:'), stdout.indexOf('Examples:'));
   expect(commands).toMatch(/^Everyday:\n {2}status /);
@@ -105,7 +105,7 @@ const COMPLETE = {
   fish: (script: string, line: string) => `${script}\ncomplete -C '${line}' | cut -f1`,
 };
 
-describe.each(['bash', 'zsh', 'fish'] as const)('completion in %s', (shell) => {
+describe.each(['bash', 'zsh', 'fish'] as const)('shell completion in %s', (shell) => {
   const testIfInstalled = spawnSync(shell, ['-c', 'true']).status === 0 ? test : test.skip;
 
   testIfInstalled.each([

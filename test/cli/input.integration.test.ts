@@ -30,7 +30,7 @@ describe('a public key', () => {
     expect((await verify('keys.pem')).exit).toBe(0);
   });
 
-  test('a public key may have a compressed point', async () => {
+  test('`verify` accepts an EC public key in compressed form', async () => {
     const point = Buffer.from(readKey().replace(/-----.*/g, ''), 'base64').subarray(-65);
     const compressed = ECDH.convertKey(point, 'prime256v1', undefined, 'hex', 'compressed');
     const der = Buffer.from(`3039301306072a8648ce3d020106082a8648ce3d030107032200${String(compressed)}`, 'hex');
@@ -49,7 +49,7 @@ test.each([
   ['a config', ['sets', '--config'], '4 MiB'],
   ['a public key', ['verify', '--vault', 'vault', '--public-key'], '1 MiB'],
   ['a genesis', ['verify', '--vault', 'vault', '--public-key', 'public-key.pem', '--genesis'], '64 MiB'],
-])('%s of 600 MB is refused, and the limit is named', async (_, args, limit) => {
+])('%s file of 600 MB is refused with an error that states the size limit', async (_, args, limit) => {
   writeFileSync(at('large'), '');
   truncateSync(at('large'), 600e6);
   const result = await runCli([...args, 'large'], { cwd });

@@ -21,7 +21,7 @@ describe('the command line', () => {
     expect(stderr).toBe('');
   });
 
-  test.each([[['backup', '--help']], [['help', 'backup']]])('%j shows the options of the command', async (args) => {
+  test.each([[['backup', '--help']], [['help', 'backup']]])('%j prints the command’s help', async (args) => {
     const { exit, stdout } = await runCli(args, { cwd });
     expect(exit).toBe(0);
     expect(stdout).toContain('--slot');
@@ -82,7 +82,7 @@ describe('the command line', () => {
     expect(after.stdout).toBe(before.stdout);
   });
 
-  test('`list` with a mistyped node does not call the vault empty', async () => {
+  test('`list --node` with an unknown name says that this node has no backups', async () => {
     const { stdout } = await runCli(['list', '--vault', './none', '--node', 'typo'], { cwd });
     expect(stdout).toContain('No backups of typo in');
   });

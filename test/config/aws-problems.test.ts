@@ -66,14 +66,14 @@ test.each([
   expect(summarize(parse([node]))).toEqual(expected);
 });
 
-test('a config without `aws` is reported as a problem only when deploying', () => {
+test('without an `aws` section, nodes unreachable from AWS are reported only when deploying', () => {
   const config = parse([validator('https://10.0.0.5/api/validator'), chain({ env: 'RPC' })], {});
   expect(summarize(config)).toEqual([]);
   expect(summarize(config, { isDeploying: true })).toEqual(['fail unreachable v', 'fail elsewhere c']);
   expect(findAwsProblems(config, { isDeploying: true })[0]?.remedy).toContain('`vpc: {');
 });
 
-test('a default retention of only a few hours gives a warning, and an explicit one does not', () => {
+test('a warning is given if the default retention would keep only hours of backups, unless one is set', () => {
   const nodes = Array.from({ length: 10 }, (_, n) => canton(`n-${n}`));
   expect(findAwsProblems(parse(nodes))).toMatchObject([
     { severity: 'warn', subject: 'acme', message: expect.stringContaining('keeps at most 8 hours') },
@@ -98,14 +98,14 @@ describe('copies in the second vault', () => {
   const other = { account: '222222222222', region: 'eu-west-1' };
   const keep = { keepLast: 12, daily: 14, weekly: 4 };
 
-  test('RDS snapshot copies have their own retention, and count against their own quota', () => {
+  test('off-site RDS snapshot copies are checked against the second account’s quota, by their retention', () => {
     expect(computeCopyBudgets(withSecond(other, keep))).toEqual([{ kind: 'instance', most: 54, limit: 100 }]);
     expect(findAwsProblems(withSecond(other, { keepLast: 60 }))).toMatchObject([
       { id: 'instance-copy-quota', message: expect.stringMatching(/^from day 9 on .* 122 copies/) },
     ]);
   });
 
-  test('snapshot copies without a retention get a warning that they would fill the quota', () => {
+  test('a config with no retention for off-site snapshot copies is warned that they will fill the quota', () => {
     expect(findAwsProblems(withSecond(other))).toMatchObject([
       {
         message: expect.stringMatching(/^from day 9 on/),
@@ -135,7 +135,7 @@ describe('copies in the second vault', () => {
     expect(findPlaceholders('ledgerhold.yaml', text)[0]?.message).toContain('write your own value');
   });
 
-  test('a retention setting for the off-site vault is refused where nothing would enforce it', () => {
+  test('a retention setting is refused for an off-site vault on a non-AWS S3 server', () => {
     expect(() => withSecond({ endpoint: 'https://s3.example.com' }, keep)).toThrow(
       'only a folder, or a bucket that `cdk` deploys',
     );
@@ -155,12 +155,12 @@ describe('subnets in another order', () => {
     expect(group(reordered)).toEqual({ stacks: [['a', 'b']], problems: ['warn vpc-order b'] });
   });
 
-  test('`stackGroup` keeps nodes with reordered subnets in separate stacks', () => {
+  test('nodes with the same subnets get separate CloudFormation stacks if `stackGroup` differs', () => {
     expect(group({ ...reordered, stackGroup: 'b' })).toEqual({ stacks: [['a'], ['b']], problems: [] });
   });
 });
 
-test('an AWS deployment with no alarm recipients gets a warning, even if `serve` has some', () => {
+test('deploying to AWS without an alarm email address gives a warning, even if Slack is configured', () => {
   const warn = (notify?: object) => summarize(parse([canton('a')], { aws, notify }), { isDeploying: true });
   expect(warn()).toEqual(['warn notifies-nobody acme']);
   expect(warn({ slack: { url: 'https://chat.example.com/hook' } })).toEqual(['warn notifies-nobody acme']);

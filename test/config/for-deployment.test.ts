@@ -4,7 +4,7 @@ import { type ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
 
 const NODE = 'nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]';
 
-test('vault, signing and encryption settings are optional for a deployment, but not for the CLI', () => {
+test('a config may omit vault, signing and encryption for `cdk deploy`, but not for the CLI', () => {
   const text = `network: acme\n${NODE}\n`;
   expect(parseConfigForCdkDeploy('ledgerhold.yaml', text)).toMatchObject({ network: 'acme' });
   const problems = (): readonly string[] => {

@@ -37,7 +37,7 @@ describe('parseConfig', () => {
     expect(timeZone).toBe('UTC');
   });
 
-  test('the config parser accepts node and consortium member settings meant for later versions', () => {
+  test('the config parser accepts a config with a chain, consortium members and notifications', () => {
     const text = `
 network: acme-prod
 vault: { s3: { bucket: acme-backups, prefix: ledgers, region: eu-central-1, account: '111111111111' } }
@@ -83,7 +83,7 @@ describe('a config that is not valid', () => {
       'vault.s3.account',
       undefined,
     ],
-  ])('%s in a config is reported with its line, path and nearest valid word', (_what, from, to, path, nearest) => {
+  ])('%s in a config is reported with its line, path and any spelling hint', (_what, from, to, path, nearest) => {
     const text = changed(splice, from, to);
     const problem = problemsOf(text).find((each) => each.path === path);
     expect(problem).toMatchObject({ file: 'ledgerhold.yaml', path });
@@ -115,7 +115,7 @@ describe('a config that is not valid', () => {
       expect(problemsOf(withSecond('{ bucket: second }'))).toHaveLength(2);
     });
 
-    test('an off-site vault needs AWS settings only if it is deployed on AWS', () => {
+    test('an off-site S3 vault needs no AWS deployment settings unless the CDK stack creates it', () => {
       for (const text of [
         withSecond("{ bucket: second, region: eu-west-1, account: '222222222222' }"),
         withSecond('{ bucket: second, endpoint: https://s3.example.com }'),
@@ -126,7 +126,7 @@ describe('a config that is not valid', () => {
     });
   });
 
-  test('a network name with its Region must fit into IAM role names', () => {
+  test('with `regionInNames`, a network name over 28 characters is refused as too long for IAM roles', () => {
     const aws = "aws: { account: '111111111111', region: eu-central-1, regionInNames: true }";
     const named = (length: number) => `${splice.replace(/^network: .*$/m, `network: ${'n'.repeat(length)}`)}\n${aws}\n`;
     expect(parseConfig('ledgerhold.yaml', named(28)).network).toHaveLength(28);
@@ -158,7 +158,7 @@ describe('a config that is not valid', () => {
     ).toContain('no component is the participant');
   });
 
-  test('a config is refused when two components point to the same database', () => {
+  test('a config is refused if it lists the same database twice for one node', () => {
     const [problem] = problemsOf(changed(splice, 'localhost/participant', 'localhost/validator'));
     expect(problem).toMatchObject({ path: 'nodes[0].components.participant' });
     expect(problem?.message).toContain('the same database');
@@ -202,7 +202,7 @@ describe('a config that is not valid', () => {
     ['a duplicate key', 'network: a\nnetwork: b'],
     ['nothing', ''],
     ['an alias without an anchor', 'network: *gone'],
-  ])('%s in a config is reported with its position', (_what, text) => {
+  ])('%s in a config is reported with a line number', (_what, text) => {
     expect(problemsOf(text)[0]?.line).toBeGreaterThan(0);
   });
 });

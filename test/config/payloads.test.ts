@@ -25,7 +25,7 @@ ${second}`,
   );
 
 describe('a chain’s private payloads in the config', () => {
-  test('Tessera’s private payloads count as a separate node, backed up whenever its chain is', () => {
+  test('a chain’s Tessera database is listed as a separate node, with the chain’s backup schedule', () => {
     const [payloads, another] = listChainCompanionNodes(config());
     expect(payloads).toMatchObject({ name: 'consortium-tessera', protocol: 'tessera', enabled: true });
     expect(another).toBeUndefined();

@@ -21,7 +21,7 @@ const createConfig = (account: string, region: string) =>
     ],
   });
 
-test('the config for recovering in the second AWS account names no KMS key of the first', () => {
+test('the disaster recovery config for the second AWS account uses only that account’s KMS keys', () => {
   expect(moveToSecondAccount(createConfig('222222222222', 'eu-central-1'))).toEqual({
     aws: { account: '222222222222', region: 'eu-central-1' },
     signing: { kms: 'arn:aws:kms:eu-central-1:222222222222:alias/ledgerhold-acme_Signing' },

@@ -42,7 +42,7 @@ describe('a config’s text encoding', () => {
     ['UTF-16, big endian, with a BOM', utf16(`\ufeff${text}`, true)],
     ['text with Windows line endings', Buffer.from(text.replaceAll('\n', '\r\n'))],
     ['text with old Macintosh line endings', Buffer.from(text.replaceAll('\n', '\r'))],
-  ])('a config file is read as %s', (_what, bytes) => {
+  ])('a config file encoded as %s is parsed correctly', (_what, bytes) => {
     expect(parseConfig('a.yaml', decodeText(bytes))).toEqual(right);
   });
 

@@ -82,7 +82,7 @@ test.each([
     'cantonbft: { rds: a }',
     ['cantonbft: no sequencer is in this node, so no backup can verify that they are consistent.'],
   ],
-])('a node with %s gets a warning for each consistency check that cannot run', (components, warnings) => {
+])('a node configured as %s is warned of each consistency check that cannot run', (components, warnings) => {
   const node = parsed(components);
   if (node === undefined || !isSetNode(node)) throw new Error('no node');
   expect(getTopologyWarnings(getComponents(node, []), canton)).toEqual(warnings);
@@ -107,7 +107,7 @@ describe('a node whose writers are stopped', () => {
     ]);
   });
 
-  test('two sequencers on one instance are refused, since both would be lost together', () => {
+  test('a config with two Canton sequencers on one RDS instance is refused, as both would be lost together', () => {
     const components = `s-1: { role: sequencer, ${db} }, s-2: { role: sequencer, ${db} }`;
     expect(problemsOf(components, quiesce)).toEqual([expect.stringContaining('both would be lost together')]);
   });

@@ -54,7 +54,7 @@ test('the config stored with backups omits notification URLs and commands, but k
   expect(omitted).toEqual(['notify.slack', 'notify.deadMansSwitch', 'notify.command']);
 });
 
-test('a tenant id in a login URL is not masked', () => {
+test('redacting a config’s secrets leaves the tenant id in an OAuth token URL unmasked', () => {
   const text = 'nodes: [{ auth: { tokenUrl: https://login.example.org/0b1c2d3e-0000-4000-8000-123456789abc/token } }]';
   expect(removeSecrets(text).omitted).toEqual([]);
 });

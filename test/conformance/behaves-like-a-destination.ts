@@ -111,7 +111,7 @@ function testNoOverwrite(subject: () => DestinationUnderTest): void {
     expect(await subject().held('planted')).toEqual(toBytes('theirs'));
   });
 
-  test('exactly one of ten concurrent puts to a key writes it', async () => {
+  test('of ten concurrent uploads to the same object key, exactly one is written', async () => {
     const bytes = generateNoise(200_000);
     await subject().provide('race', bytes);
     const results = await Promise.all(

@@ -13,7 +13,7 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       expect(parseSampleNode().protocol).toBe(name);
     });
 
-    test('a ledger adapter can back up each required component that is not a database', () => {
+    test('each ledger adapter can fetch all the non-database data that its backups require', () => {
       const roles = Object.entries(protocol.roles).filter(([, { kind }]) => kind !== 'database');
       const fetched = (ledger.fetched?.(parseSampleNode()) ?? []).map(({ component }) => component);
       expect(roles.map(([role]) => role)).toEqual(expect.arrayContaining(fetched));
@@ -22,7 +22,7 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       );
     });
 
-    test('a ledger adapter describes where and how it fetches each non-database component', () => {
+    test('each ledger adapter gives a source address and an API call for the non-database data it fetches', () => {
       for (const { source, call } of ledger.fetched?.(parseSampleNode()) ?? []) {
         for (const text of [source.kind, source.at, call]) expect(text).not.toBe('');
       }
@@ -37,7 +37,7 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       }
     });
 
-    test('a ledger adapter’s checks have unique names', () => {
+    test('each ledger adapter’s health checks have unique ids', () => {
       const ids = (ledger.checks ?? []).map(({ id }) => id);
       expect(new Set(ids).size).toBe(ids.length);
     });

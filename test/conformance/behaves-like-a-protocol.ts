@@ -13,7 +13,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     const declared = Object.keys(protocol.roles);
     const sampled = Object.entries(samples);
 
-    test('a ledger protocol’s rules refer only to component types that it declares', () => {
+    test('a ledger’s backup and restore rules mention only kinds of data that the ledger declares', () => {
       const named = [
         ...protocol.order.flat(),
         ...protocol.laws.flatMap(({ lower, upper }) => [lower.role, upper.role]),
@@ -80,7 +80,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       },
     );
 
-    test.each(sampled)('a valid %s database is not mistaken for another kind of component', (role, facts) => {
+    test.each(sampled)('a valid %s database is not mistaken for another kind of database', (role, facts) => {
       for (const other of declared.filter((each) => each !== role)) {
         expect(protocol.positions.read(other, facts).status).not.toBe('known');
       }

@@ -97,7 +97,7 @@ function testWriteOnce(vault: () => Vault): void {
     expect(await vault().get('stream/gaps')).toEqual(Buffer.from('ab'));
   });
 
-  test('a stream written to the vault may reuse its buffer for the next chunk', async () => {
+  test('the vault stores a stream correctly even if the stream reuses one buffer for all chunks', async () => {
     const buffer = Buffer.alloc(5);
     async function* streamReusedBuffer(): AsyncGenerator<Uint8Array> {
       for (const word of ['first', 'after']) yield buffer.fill(word);
@@ -244,7 +244,7 @@ function testReads(vault: () => Vault): void {
     expect(middle.equals(bytes.subarray(4_999_999, 11_000_001))).toBe(true);
   });
 
-  test('chunks from a read stay valid, unless the reader allows buffer reuse', async () => {
+  test('reading a large object from the vault returns the right bytes, with and without buffer reuse', async () => {
     const bytes = generateNoise(2_500_000);
     await vault().writeOnce('read/reused', streamChunks(bytes));
     expect(Buffer.concat(await Array.fromAsync(vault().read('read/reused'))).equals(bytes)).toBe(true);

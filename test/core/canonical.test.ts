@@ -28,7 +28,7 @@ describe('canonicalText', () => {
     ['{"a":"\\u0061"}', false],
     ['{"a":"\\ud800"}', false],
     ['{"\\ud800":1}', false],
-  ])('the text %s is canonical JSON: %s', (text, expected) => {
+  ])('whether the text %s counts as canonical JSON: %s', (text, expected) => {
     expect(serializeCanonicalJson(JSON.parse(text)) === text).toBe(expected);
   });
 });

@@ -94,7 +94,7 @@ describe('a schedule’s most recent start time', () => {
   test.each([
     ['Europe/Zurich', '2026-03-28T23:00Z', '2026-10-24T22:00Z', '2026-10-25T00:00'],
     ['America/New_York', '2026-03-08T05:00Z', '2026-11-01T04:00Z', '2026-11-01T05:00'],
-  ])('a schedule skips an hour that %s skips, and uses the first of a repeated hour', (zone, spring, autumn, first) => {
+  ])('an hourly schedule in %s runs 23 and 24 times on the two DST change days', (zone, spring, autumn, first) => {
     const dayFrom = (from: string, hours: number) =>
       starts(HOUR, zone, from, new Date(Date.parse(from) + hours * 3_600_000).toISOString());
     expect(dayFrom(spring, 23)).toHaveLength(23);
@@ -113,7 +113,7 @@ describe('a schedule’s most recent start time', () => {
     expect(week.toISOString()).toBe('2026-11-22T23:00:00.000Z');
   });
 
-  test('the cron schedule matches the local one on days without a clock change, for all periods, zones and times', () => {
+  test('the AWS cron schedule and the local scheduler agree in any time zone, except on DST change days', () => {
     const zone = fc.constantFrom('UTC', 'Europe/Zurich', 'America/New_York', 'Australia/Lord_Howe', 'Asia/Kathmandu');
     const at = fc.integer({ min: Date.UTC(2012, 0), max: Date.UTC(2040, 0) });
     fc.assert(

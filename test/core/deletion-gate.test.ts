@@ -36,11 +36,11 @@ test('verifying a backup protects it from deletion only in the vault where it wa
   expect([...listDeletionRefusals({ ...request, store: { ...store, role: 'second' } }).keys()]).toEqual([2]);
 });
 
-test('a backup that failed its restore test or is unverified does not allow deleting an older one', () => {
+test('retention keeps the last good backup if newer ones are unverified or failed their restore test', () => {
   expect(listRefused([{}, {}, {}, { isVerified: false }], [{ kind: 'restore', seq: 3, failure: 'no' }])).toEqual([2]);
 });
 
-test('retention keeps an old encryption key’s last backup until a newer key passes a decryption test', () => {
+test('after an encryption key change, the old key’s last backup is kept until the new key is tested', () => {
   const backups = [{}, {}, { recipients: 'a' }, { recipients: 'a' }, { recipients: 'b' }, { recipients: 'b' }];
   const tryKey = (recipients: string, opened: boolean): Result => ({ kind: 'key', seq: 3, recipients, opened });
   expect(listRefused(backups)).toEqual([2, 4, 6]);
@@ -48,7 +48,7 @@ test('retention keeps an old encryption key’s last backup until a newer key pa
   expect(listRefused(backups, [tryKey('a', true), tryKey('b', true)])).toEqual([6]);
 });
 
-test('a damaged backup may be deleted only if a newer one is intact and no other vault might have a copy', () => {
+test('retention deletes a damaged backup only if a newer one is intact and no good copy may exist off-site', () => {
   const elsewhere = [
     { ...damaged, isWholeElsewhere: true },
     { ...damaged, isWholeElsewhere: 'unknown' },

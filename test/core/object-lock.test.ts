@@ -25,12 +25,12 @@ describe('the Object Lock period for each kind of file', () => {
     getTombstoneKey('validator-1', 7),
     getReceiptKey(run, 'participant', 'end'),
     getDrillKey('validator-1', 1),
-  ])('the file %s gets the Object Lock period for metadata', (key) =>
+  ])('the vault file %s is locked in S3 for the retention period configured for metadata', (key) =>
     expect(getLockDays(key, DEFAULT_LOCK)).toBe(DEFAULT_LOCK.recordDays),
   );
 
   test.each(['participant.dump.zst.sealed', 'participant.snapshot.json'])(
-    '%s gets the Object Lock period of a backup file',
+    'the vault file %s is locked in S3 for the retention period configured for backup data',
     (name) => {
       const key = `${getAttemptPrefix(run.node, run.slot, run.fence)}${name}`;
       expect(getLockDays(key, DEFAULT_LOCK)).toBe(DEFAULT_LOCK.artifactDays);

@@ -79,7 +79,7 @@ describe('the state that a verification saves', () => {
     expect(mergeSeenRecords(late, other).chains.map(({ node }) => node)).toEqual(['alpha', 'consortium']);
   });
 
-  test('between runs, verify remembers only a chain’s latest consecutive backups', () => {
+  test('the state file of `verify --remember` holds only a chain’s most recent backups, without gaps', () => {
     const much = seen(trail(seals(1000)));
     expect(much.chains[0]?.seals).toEqual(seals(1000, { from: 1001 - SEALS_REMEMBERED }));
     const [chain] = much.chains;

@@ -62,7 +62,7 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     expect(parse(read(`${CHART}/Chart.yaml`))).toMatchObject({ version, appVersion: version });
   });
 
-  test('the Helm chart fits the schemas of Kubernetes, with all values and with the fewest', () => {
+  test('the Helm chart renders valid Kubernetes resources with both full and minimal values', () => {
     const all = [...resources, ...renderChart({ config: 'network: acme' })];
     const builtIn = all.filter(({ kind }) => !['ServiceMonitor', 'PrometheusRule'].includes(kind));
     const report = runProgram(['kubernetes-validate', '--strict', write('built-in.yaml', builtIn)]);

@@ -39,7 +39,7 @@ describeWithPostgres('the commands of the manual, on Canton', () => {
     expect(await guide.run('ledgerhold verify --json')).toContain('"code":"PROVEN"');
   });
 
-  test('the Canton guide’s commands back up and restore a synchronizer', async () => {
+  test('the Canton guide’s commands back up and restore a Canton network', async () => {
     const env = {
       PARTICIPANT_DB_URL: canton.url('participant'),
       MEDIATOR_DB_URL: canton.url('mediator'),

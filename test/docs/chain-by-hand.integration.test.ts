@@ -79,7 +79,7 @@ describe('the manual procedures in the docs', () => {
     expect(verified.json()).toMatchObject({ code: 'PROVEN', blocks: 90 });
   });
 
-  test('the documented steps turn a consortium member’s files into a vault in which backups continue', async () => {
+  test('following the docs turns a consortium member’s copy into a working vault for new backups', async () => {
     await using it = await delivered();
     await cp(await copyIn(join(it.cwd, 'bank-b')), join(it.cwd, 'new-vault'), { recursive: true });
     const door = ['--vault', 'new-vault', '--public-key', 'public-key.pem'];

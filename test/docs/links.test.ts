@@ -71,7 +71,7 @@ describe('the manual', () => {
     expect(words.length).toBeLessThanOrEqual(MAX_WORDS);
   });
 
-  test('the manual keeps the runbooks of earlier releases', () => {
+  test('the docs still have a page for every runbook that an earlier release linked to', () => {
     expect(RELEASED_RUNBOOKS.filter((name) => !manual.includes(`docs/runbooks/${name}.md`))).toEqual([]);
   });
 });

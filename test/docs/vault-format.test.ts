@@ -8,7 +8,7 @@ const rows = PAGE.split('\n').filter((line) => line.startsWith('| `'));
 const namesIn = (cell = ''): string[] => [...cell.matchAll(/`([^`]+)`/g)].flatMap(([, name]) => name ?? []);
 
 test.each(protocols.map((protocol) => [protocol.name, protocol] as const))(
-  'the vault format spec lists the components, backup order and consistency rules of %s',
+  'the vault format spec matches the code on what is backed up, in what order and with what checks, for %s',
   (name, { roles, order, laws }) => {
     const [, , own = '', ordered = ''] = rows.find((row) => row.startsWith(`| \`${name}\` | `))?.split('|') ?? [];
     expect(namesIn(own).toSorted()).toEqual(Object.keys(roles).toSorted());

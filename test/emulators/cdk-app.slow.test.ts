@@ -28,7 +28,7 @@ describeWithEmulator('ministack', 'the example app that defines its databases in
     expect(assessment.recovery).toMatchObject([{ node: 'canton-1', restorable: 'yes', backup: 'canton-1/1' }]);
   });
 
-  test('a deployed stack stores its config once, and a new machine gets it from the vault', async () => {
+  test('a deployed stack saves its config in the vault once, and `init` on a new machine recovers it', async () => {
     const config = JSON.parse(await app.output('LedgerholdConfig'));
     const lambda = new LambdaClient(ministack.connection);
     const { Functions = [] } = await lambda.send(new ListFunctionsCommand());

@@ -97,7 +97,7 @@ describeWithEmulator('ministack', 'uploads to members, on an emulator that enfor
     ['DeliverMember', 'sts:AssumeRole', 'DeliveryRoleUnusable', 'bank-i'],
     ['DeliverMember', 's3:PutObject', 'VaultUnavailable', 'bank-j'],
     ['DeliverMember', 'kms:Sign', 'KmsKeyUnusable', 'bank-k'],
-  ])('a missing IAM permission fails the upload to a member: %s may not %s', async (role, action, name, member) => {
+  ])('an upload to a member fails if the Lambda %s lacks the permission %s', async (role, action, name, member) => {
     await fixture.join(member);
     const grantAgain = await fixture.withhold(role, action);
     try {

@@ -81,7 +81,7 @@ describeWithEmulator('ministack', 'the members’ API, on an emulator that enfor
     return { status: answer.statusCode, text: Buffer.concat(await Array.fromAsync(answer)).toString() };
   };
 
-  test('the API registers a consortium member as the principal that AWS authenticated', async () => {
+  test('registering a consortium member through the API records the caller’s IAM identity', async () => {
     const ann = await user('ann', ['members/*']);
     const put = await call(ann, 'PUT', '/members/bank-a/destination', BUCKET);
     const by = `arn:aws:iam::${ACCOUNT}:user/ann`;
@@ -103,7 +103,7 @@ describeWithEmulator('ministack', 'the members’ API, on an emulator that enfor
     expect(back).toMatchObject({ status: 200, json: { state: 'invited', n: 3 } });
   });
 
-  test('no consortium member can call the API for another, whatever IAM allows', async () => {
+  test('the API refuses a consortium member’s requests about another member, even if IAM allows them', async () => {
     const bob = await user('bob', ['*']);
     const refused = { status: 403, json: { error: { name: 'NotYourMember' } } };
     expect(await call(bob, 'PUT', '/members/bank-b/destination', BUCKET)).toMatchObject(refused);
@@ -123,7 +123,7 @@ describeWithEmulator('ministack', 'the members’ API, on an emulator that enfor
     expect((await call(olga, 'GET', '/nodes/consortium/backup')).json).toMatchObject({ enabled: true, version: 1 });
   });
 
-  test('only the operator can list and download a chain’s backups through the operator’s API route', async () => {
+  test('the API lets the operator list and download a chain’s backups, but refuses a consortium member', async () => {
     const eve = await user('eva', ['members/*']);
     const omar = await user('omar', ['nodes/*']);
     const { vault, close } = await opened();

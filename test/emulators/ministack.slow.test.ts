@@ -125,7 +125,7 @@ describeWithEmulator('ministack', 'the CDK app, on an emulator that enforces IAM
     ['StartCapture', 'rds:CreateDBSnapshot'],
     ['PollCapture', 'rds:DescribeDBSnapshots'],
     ['SealManifest', 'kms:Sign'],
-  ])('a missing IAM permission fails a backup: %s may not %s', async (name, action) => {
+  ])('a backup on AWS fails if the Lambda %s lacks the IAM permission %s', async (name, action) => {
     const grantAgain = await withholdGrant(iam, name, action);
     try {
       const ended = await network.run({ run: buildRunRequest('2026-11-24T17:00:00Z') });

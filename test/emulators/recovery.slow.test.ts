@@ -266,7 +266,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     expect(parse(await seconds.region.site.readConfig()).aws).toMatchObject({ ...PLACES.region, regionInNames: true });
   }, 1_800_000);
 
-  test.concurrent('if an AWS account is lost, the second one restores its copies and takes over', async () => {
+  test.concurrent('after losing an AWS account, nodes are restored and backed up in the second account', async () => {
     const { owner, address } = seconds.account;
     const access = `--vault '${address}' --public-key ${oldKey} --identity identity.txt`;
     const tested = await owner.run(`ledgerhold restore test --verbose --node validator-1 ${access}`);
@@ -274,7 +274,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     await continueInSecondVault('account');
   }, 1_800_000);
 
-  test.concurrent('after a key theft, only earlier backups are restored, and new ones go to a new vault', async () => {
+  test.concurrent('after a signing key theft, restores use pre-theft backups, and a new vault is set up', async () => {
     const { site, address } = seconds.key;
     const steps = await fetchConfig(site, `${address}&asOf=${theft}`);
     expect(await site.readConfig()).not.toContain(THIEFS_ZONE);

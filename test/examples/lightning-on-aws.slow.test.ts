@@ -43,7 +43,7 @@ describe('the example of a replica on AWS', () => {
     });
   });
 
-  test('the AWS replica example cannot remove anything from the vault', () => {
+  test('the AWS Lightning replica example has no IAM permission to delete from the vault', () => {
     const policies = JSON.stringify(template.findResources('AWS::IAM::Policy'));
     expect(policies).toContain('s3:PutObject');
     expect(policies).not.toMatch(/s3:Delete|s3:\*/);

@@ -186,7 +186,7 @@ describe('the input stream of encryption', () => {
   test.each<[string, (source: AsyncIterable<Uint8Array>) => Promise<unknown>]>([
     ['when the header is refused', (source) => collect(createAgeDecryption(other.identity)(source))],
     ['when the reader stops early', (source) => firstOf(createAgeDecryption(key.identity)(source))],
-  ])('the input stream of encryption is closed %s', async (_, read) => {
+  ])('age decryption closes its input stream %s', async (_, read) => {
     let closed = false;
     const sealed = await encrypt(createSampleBytes(3 * KIB64));
     async function* source() {

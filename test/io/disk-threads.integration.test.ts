@@ -19,7 +19,7 @@ function threads(environment: NodeJS.ProcessEnv): number {
   return Number(stdout);
 }
 
-test('the thread pool is sized for several disks, unless the user has set its size', () => {
+test('Node’s thread pool is enlarged at startup, unless the user has set UV_THREADPOOL_SIZE', () => {
   const own = threads({ UV_THREADPOOL_SIZE: '4' });
   const { UV_THREADPOOL_SIZE: _, ...unset } = process.env;
   expect(own).toBeGreaterThan(0);

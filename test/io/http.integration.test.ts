@@ -71,7 +71,7 @@ describe('an HTTP call to an allowed host', () => {
   test.each([
     ['announced', true],
     ['not announced', false],
-  ])('an HTTP call stops reading a body that is too large, with its length %s', async (_, announced) => {
+  ])('an HTTP call stops reading an oversized response, whose Content-Length is %s', async (_, announced) => {
     let sent = 0;
     await using server = await serve((request, response) => {
       if (announced) response.setHeader('content-length', 40 << 20);
@@ -93,7 +93,7 @@ describe('an HTTP call to an allowed host', () => {
     expect(await failure(server.origin, { maxBytes: 999 })).toMatchObject({ name: 'BodyTooLarge' });
   });
 
-  test('an HTTP call zeroes each chunk of a streamed response after use', async () => {
+  test('an HTTP call wipes each chunk of a streamed response from memory after use', async () => {
     await using server = await serve((_, response) => response.end(Buffer.alloc(300_000, 'a')));
     const pieces: Uint8Array[] = [];
     let size = 0;

@@ -95,7 +95,7 @@ describe('calls over JSON-RPC', () => {
     ['RpcRefused', '404', () => 'no', 404],
     ['RpcUnavailable', '429', () => 'slowly', 429],
     ['RpcUnavailable', '503', () => 'no', 503],
-  ])('JSON-RPC calls reject with %s for an answer of %s, and never show the URL', async (name, _, reply, status) => {
+  ])('a JSON-RPC call fails with %s if the server answers %s, and hides the URL', async (name, _, reply, status) => {
     const error = await captureRejection(asked(status === 404 ? 1 : 2, reply, { status }));
     expect(error).toMatchObject({ name, message: expect.stringContaining('validator-1') });
     expect(dumpError(error)).not.toContain('secret-path');

@@ -57,7 +57,7 @@ describe('a program with large writes', () => {
     ['works', 'export BUFFER="$1"; shift; exec "$@"', '-o256K'],
     ['cannot run it', 'echo broken >&2; exit 125', ''],
     ['is missing', undefined, ''],
-  ])('a program keeps its arguments, input and exit status if stdbuf %s', async (_, stdbuf, buffer) => {
+  ])('a child program keeps its arguments, input and exit status if the stdbuf tool %s', async (_, stdbuf, buffer) => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     const writeScript = (name: string, text: string) =>
       writeFile(join(folder, name), `#!/bin/sh\n${text}`, { mode: 0o755 });

@@ -53,7 +53,7 @@ describe('OAuth client credentials', () => {
     expect(Object.fromEntries(server.asked[1] ?? [])).toEqual(login);
   });
 
-  test('OAuth client credentials go URL-encoded into the Authorization header if the server wants them there', async () => {
+  test('with client_secret_basic, OAuth credentials are sent URL-encoded in the Authorization header', async () => {
     await using server = await tokenServer(token('one'));
     const auth = { ...server.auth, clientId: 'my client', method: 'client_secret_basic' } as const;
     expect(await createTokenProvider(auth, API, server.http, () => new Date())()).toBe('one');
@@ -71,7 +71,7 @@ describe('OAuth client credentials', () => {
     ['ES256', newKey('ec', { namedCurve: 'P-256' })],
     ['EdDSA', newKey('ed25519')],
   ])(
-    'an OAuth client can authenticate with a JWT signed with %s, for this token endpoint',
+    'an OAuth client can log in with a JWT signed with %s instead of a client secret',
     async (alg, { privateKey, publicKey }) => {
       await using server = await tokenServer(token('one'));
       const pem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
@@ -89,7 +89,7 @@ describe('OAuth client credentials', () => {
     },
   );
 
-  test('an invalid private key is refused before any request, and is not printed', async () => {
+  test('an OAuth login with an invalid private key fails before any request, without printing the key', async () => {
     await using server = await tokenServer(token('one'));
     const error = await captureRejection(
       createTokenProvider({ ...server.auth, method: 'private_key_jwt' }, API, server.http, () => new Date())(),
@@ -153,7 +153,7 @@ describe('unsafe auth', () => {
   const never = () => Promise.reject(new Error('called'));
   const at = new Date('2026-11-21T10:00:00.900Z');
 
-  test('the `unsafe` auth mode signs an HS256 token with the secret "unsafe", as in Splice’s Compose', async () => {
+  test('Splice’s `unsafe` auth mode creates an HS256 token signed with the secret "unsafe"', async () => {
     const made = await createTokenProvider({ unsafe }, 'http://wallet.localhost/api/validator', never, () => at)();
     const [header = '', claims = '', signature] = made.split('.');
     const read = (part: string) => JSON.parse(Buffer.from(part, 'base64url').toString());

@@ -27,11 +27,11 @@ describe('proxy environment variables', () => {
     ['10.0.0.0/8', 'https://11.1.2.3', ' through the proxy proxy.bank:3128'],
     ['192.168.7.9/31', 'https://192.168.7.8', ''],
     ['*', 'https://example.com', ''],
-  ])('with NO_PROXY=%s, a call to %s is sent%s', (none, url, by) => {
+  ])('NO_PROXY=%s decides whether a call to %s is sent directly or by proxy%s', (none, url, by) => {
     expect(chooseProxyFor(none, url)).toBe(by);
   });
 
-  test('lowercase proxy variables win, empty ones are ignored, and credentials are not printed', () => {
+  test('https_proxy overrides HTTPS_PROXY, an empty value is ignored, and the proxy login is not printed', () => {
     const env = { https_proxy: `http://${LOGIN}@small:1`, HTTPS_PROXY: 'http://capital:2' };
     expect(chooseProxyFor('', 'https://example.com', env)).toBe(' through the proxy small:1');
     expect(readProxySettings({ HTTPS_PROXY: '', NO_PROXY: 'x' })).toBeUndefined();
@@ -97,7 +97,7 @@ describe('behind a proxy', () => {
     await expect(call()).rejects.toMatchObject({ name: 'HostUnreachable', message: expect.stringContaining(name) });
   });
 
-  test('the AWS SDK’s clients use the proxy, and say so on failure', async () => {
+  test('AWS SDK calls go through the configured proxy, and their errors name the proxy', async () => {
     await using proxy = await startForwardProxy();
     await using s3 = await serve((_, answer) => answer.end('<ListAllMyBucketsResult/>'));
     const connection = { region: 'us-east-1', credentials: { accessKeyId: 'a', secretAccessKey: 'b' } };

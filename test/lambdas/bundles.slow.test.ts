@@ -103,7 +103,7 @@ const LARGEST: Readonly<Record<string, number>> = {
   'write-report': 650_000,
 };
 
-test.each(steps)('the bundle of %s loads by itself and is not larger than it has to be', async (step) => {
+test.each(steps)('the bundled Lambda %s loads without other packages, and is within its size limit', async (step) => {
   expect(await inNode(step, 'return typeof (await bundle()).handler')).toBe('function');
   expect(statSync(fileOf(step)).size).toBeLessThanOrEqual(LARGEST[step] ?? 600_000);
 });
@@ -129,7 +129,7 @@ describe('a Lambda’s bundle', () => {
     ]);
   });
 
-  test.each(Object.entries(LISTS))('the bundle of %s does not load without the member list', async (step, list) => {
+  test.each(Object.entries(LISTS))('Lambda %s fails to load if its member list file is missing', async (step, list) => {
     rmSync(listOf(step));
     try {
       expect(await inNode(step, `try { await bundle() } ${catchClause}`)).toEqual([
@@ -151,7 +151,7 @@ describe('a Lambda’s bundle', () => {
     ]);
   });
 
-  test('a Lambda’s bundle calls S3 with its environment’s credentials, and keeps the errors’ names', async () => {
+  test('a bundled Lambda calls S3 with its own credentials, and reports a denial as VaultUnavailable', async () => {
     const seen: string[] = [];
     const server = createServer(({ headers }, response) => {
       seen.push(`${String(headers.authorization).split('/eu-')[0]} ${String(headers['x-amz-security-token'])}`);

@@ -47,7 +47,7 @@ describe('a network’s stacks', () => {
     small?.hasResourceProperties('AWS::S3::Bucket', { Tags: Match.arrayWith(tags) });
   });
 
-  test('only a stack’s state machine and KMS aliases have fixed names', () => {
+  test('a stack sets fixed resource names only for its state machine and KMS aliases', () => {
     small?.hasResourceProperties('AWS::StepFunctions::StateMachine', { StateMachineName: 'ledgerhold-acme_Backup' });
     const named = Object.values<{ Type: string; Properties?: object }>(small?.toJSON().Resources ?? {}).filter(
       ({ Type, Properties = {} }) =>
@@ -137,7 +137,7 @@ describe('a node in a private network', () => {
     expect(own && schedulesOf(own)).toHaveLength(1);
   });
 
-  test('only the dump steps run inside the VPC', () => {
+  test('for a node in a private network, only the Lambda that starts its backup runs inside the VPC', () => {
     const inside = Object.entries(own?.findResources('AWS::Lambda::Function') ?? {}).filter(
       ([, { Properties }]) => Properties.VpcConfig !== undefined,
     );
@@ -172,18 +172,15 @@ describe('a node in a private network', () => {
   });
 });
 
-test.each(['strong', 'both', 'weak'])(
-  'cdk-nag has only acknowledged findings in all stacks, with %s references between them',
-  (strength) => {
-    const context = { [UNBUNDLED]: true, [DEFAULT_CROSS_STACK_REFERENCES]: strength };
-    const app = new App({ context });
-    createBackupStacks(app, configOf([canton('public'), canton('private', { vpc: place })]));
-    Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
-    expect(() => app.synth()).not.toThrow();
-  },
-);
+test.each(['strong', 'both', 'weak'])('all stacks pass cdk-nag with cross-stack references set to %s', (strength) => {
+  const context = { [UNBUNDLED]: true, [DEFAULT_CROSS_STACK_REFERENCES]: strength };
+  const app = new App({ context });
+  createBackupStacks(app, configOf([canton('public'), canton('private', { vpc: place })]));
+  Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
+  expect(() => app.synth()).not.toThrow();
+});
 
-test('each KMS key states its purpose and what deleting it loses, in fields that outlive the stack', () => {
+test('each KMS key’s description and tags say what it is for, and what deleting it would lose', () => {
   const [main] = templatesOf([canton('one')]);
   const keys = Object.entries(main?.findResources('AWS::KMS::Key') ?? {});
   const aliases = Object.values(main?.findResources('AWS::KMS::Alias') ?? {});
@@ -228,7 +225,7 @@ describe('the quota of snapshots', () => {
     ]);
   });
 
-  test('a snapshot quota that is too small is reported before deployment, with the day and a fix', () => {
+  test('synthesis warns if backups would exceed the RDS snapshot quota, saying when and how to fix it', () => {
     expect(synthesize(many, { retention: { keepLast: 60 } })).toEqual([
       expect.stringMatching(/^aws:cdk:warning from day 2 on every run fails.*retention: { keepLast: 3, daily: 2 }/),
     ]);

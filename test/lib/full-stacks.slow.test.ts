@@ -22,7 +22,7 @@ test.each([
   ['many small nodes', 60, 1],
   ['nodes of 4 components', 50, 4],
   ['the largest nodes', 10, 31],
-])('every stack full of %s has at most 500 resources', (_, count, components) => {
+])('a deployment with %s is split into stacks of at most 500 resources', (_, count, components) => {
   const config = network(count, components);
   const stacks = createBackupStacks(new App({ context: { [UNBUNDLED]: true } }), config);
   expect(stacks.length).toBeGreaterThan(1);

@@ -283,7 +283,7 @@ test('the deployed monitoring Lambda measures every node, and the age of each ve
   expect(deployment.state.log).not.toMatch(/"NodesUnreadable":[1-9]/);
 });
 
-test('the age key decrypts the off-site copies of node keys without KMS', async () => {
+test('the off-site copies of node keys can be decrypted with the age private key, without KMS', async () => {
   const sealed = (await Array.fromAsync(second.list('sets/'))).filter(({ key }) => key.endsWith('.gz.sealed'));
   expect([...new Set(sealed.map(({ key }) => key.split('/')[1]))]).toEqual(['master', 'sv', 'users', 'validator']);
   const gunzip = createDecompressor('gzip', (cause) => new Error('not gzip', { cause }));

@@ -19,7 +19,7 @@ test('a config with member accounts but no `aws` section gets a warning instead 
   expect(warned('')).toEqual([]);
 });
 
-test('a component that no Lambda can back up is reported, with a fix', () => {
+test('synthesis warns of a database or keys that no Lambda can back up, and suggests a fix', () => {
   const database =
     "{ name: p-1, protocol: canton, components: { participant: { postgres: { url: 'postgres://u@db/p' } } } }";
   expect(warned(AWS, database)).toEqual([

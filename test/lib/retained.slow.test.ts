@@ -77,7 +77,7 @@ test('a stack that creates a new vault still reuses a node identities secret lef
   expect(missing).toEqual([expect.stringMatching(/^LedgerBackupIdentitiesvalidator1/)]);
 });
 
-test('a stack reuses an existing vault bucket only together with its KMS keys', () => {
+test('a config that reuses a deleted stack’s vault bucket is refused unless it lists the KMS keys too', () => {
   const retained = '\n    bucket: acme-vault';
   expect(() => parseConfig('ledgerhold.yaml', configWith(retained))).toThrow('a vault is adopted with its three keys');
 });

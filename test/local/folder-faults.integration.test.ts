@@ -195,7 +195,7 @@ describe('foreign files in the folder', () => {
     expect(await listed()).toMatchObject([{ key: 'a/x' }]);
   });
 
-  test('a vault does not treat a folder as an object, nor an object as a folder', async () => {
+  test('a vault on disk refuses to write a file over a folder, or below a path that is a file', async () => {
     const vault = createFolderVault(root);
     await vault.putOnce('a/x', hello);
     await expect(vault.putOnce('a', hello)).rejects.toBeInstanceOf(InvalidKey);

@@ -40,7 +40,7 @@ describe('a listing large enough to use a worker thread', () => {
   });
   afterAll(() => rm(folder, { recursive: true }));
 
-  test('listing a vault folder returns each file’s `stat` in order, even during another listing', async () => {
+  test('concurrent listings of a vault on disk each return the files’ metadata in sorted order', async () => {
     const vault = createFolderVault(folder);
     const expected = await Promise.all(keys.toSorted().map(vault.stat));
     const [all, later] = await Promise.all([Array.fromAsync(vault.list('')), Array.fromAsync(vault.list('a/', 'a/3'))]);

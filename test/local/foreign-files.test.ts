@@ -58,7 +58,7 @@ describe('a new vault may be created in a folder', () => {
 
 describe('a new vault may not be created', () => {
   test.each(['README.md', 'Überweisung.pdf', 'sets/seal.ts', 'members/anna/photo.jpg', 'a/b/c/d.txt'])(
-    'a new vault may not be created beside %s',
+    'creating a vault is refused in a folder that holds the unrelated file %s',
     async (name) => {
       await put(name);
       await expect(assertOnlyVaultFiles(folder)).rejects.toMatchObject({

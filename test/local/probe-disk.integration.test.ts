@@ -23,7 +23,7 @@ test('checking that a file system can store backups leaves no files behind', asy
   expect(await readdir(join(home, 'vault/.ledgerhold-tmp'))).toEqual([]);
 });
 
-test('a vault path that is a file, or a link to an unmounted disk, each get their own error', async () => {
+test('a vault path gets a specific error if it is a file, or a link to an unmounted disk', async () => {
   await writeFile(join(home, 'file'), '');
   await symlink(join(home, 'unmounted/disk'), join(home, 'link'));
   await expect(assertFileSystemSupportsVault(join(home, 'file/vault'))).rejects.toThrow(

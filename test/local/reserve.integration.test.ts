@@ -18,7 +18,7 @@ const fill = (disk: string) =>
   });
 
 describeWithMount('a vault’s reserved disk space', () => {
-  test('a vault’s reserved space lets metadata be written on a full disk, and is refilled later', () => {
+  test('a vault frees reserved space to write metadata on a full disk, and reserves it again later', () => {
     const disk = join(folder, 'disk');
     return withSmallDisk(disk, '8m', async () => {
       const path = join(disk, 'vault');

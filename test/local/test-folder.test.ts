@@ -64,7 +64,7 @@ test('another container’s restore test folder is deleted only once its heartbe
   ]);
 });
 
-test('a restore test in another process postpones only tests of the same vault', async () => {
+test('a restore test running in another process is detected only for the same vault', async () => {
   const ask = async (folder: string) => {
     await writeFile(join(folder, 'holder'), 'another-host/boot/pid/1/1/nonce');
     return Promise.all([vaultUrl, 'file:///other'].map((url) => isOtherProcessTesting(parent, url)));

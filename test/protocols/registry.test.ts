@@ -24,7 +24,7 @@ test('the Lambda backup steps support every ledger type except Ethereum chains',
 });
 
 describe.each(ledgers.filter(({ example }) => example !== undefined))(
-  '$name, with the example config that `init` writes',
+  'the $name ledger type works with the example config that `init` writes',
   (ledger) => {
     const text = readFileSync(new URL(`../../examples/${ledger.example}/ledgerhold.yaml`, import.meta.url), 'utf8');
     const { nodes } = parse(text) as { nodes: { protocol: string }[] };

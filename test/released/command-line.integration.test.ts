@@ -45,7 +45,7 @@ describe('what the releases stored', () => {
       cwd: join(folder, cwd),
     });
 
-  test.each(RELEASES)('a vault written by the %s still verifies, with the same JSON output fields', async (release) => {
+  test.each(RELEASES)('an earlier release’s vault (%s) still verifies, with the same JSON fields', async (release) => {
     const result = await verify(release, 'vault');
     expect(result.exit).toBe(0);
     // The sentence beside the code of a caveat is for people, and may be reworded.
@@ -57,7 +57,7 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject(JSON.parse(recorded, anyText));
   });
 
-  test.each(RELEASES)('a vault written by the %s raises no alarm for never having been verified', async (release) => {
+  test.each(RELEASES)('an earlier release’s vault (%s) raises no "never verified" alarm', async (release) => {
     const { sets } = JSON.parse(readFileSync(join(RELEASED, release, 'verify.json'), 'utf8')) as {
       sets: { sealedAt: string }[];
     };
@@ -70,7 +70,7 @@ describe('what the releases stored', () => {
     });
   });
 
-  test.each(RELEASES)('a consortium member’s chain backup written by the %s still verifies', async (release) => {
+  test.each(RELEASES)('a member’s chain backup from an earlier release (%s) still verifies', async (release) => {
     const result = await verify(release, 'm/a/ledgerhold/my-validator/bank-a');
     expect(result.json()).toMatchObject({ code: 'PROVEN', chains: [{ node: 'consortium', files: 2 }] });
   });
@@ -120,7 +120,7 @@ describe('what the releases stored', () => {
     expect(invoices.map((row) => row['text'])).toEqual(['invoice 1', 'invoice 2', 'invoice 3']);
   });
 
-  test('a Lightning replica written by an earlier release is restored to its last data_version', async () => {
+  test('a Lightning replica written by an earlier release is restored up to its last database change', async () => {
     const [row] = await queryReplica('third', 'shop', "SELECT intval FROM vars WHERE name = 'data_version'");
     expect(row?.['intval']).toBe(2452);
   });

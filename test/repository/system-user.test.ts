@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 
 const root = resolve(import.meta.dirname, '../..');
 
-test('only one source file looks up the OS user, which throws for a nameless user id', () => {
+test('only src/io/system/user.ts calls userInfo() or homedir(), which can throw for a nameless user', () => {
   const files = globSync('{bin,lambdas,src}/**/*.ts', { cwd: root });
   const callers = files.filter((file) => /\b(userInfo|homedir)\(/.test(readFileSync(join(root, file), 'utf8')));
   expect(callers).toEqual(['src/io/system/user.ts']);

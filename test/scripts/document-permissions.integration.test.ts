@@ -28,7 +28,7 @@ describe('the permissions of a deployed network', () => {
     expect(listRolePermissions(app).length).toBeGreaterThanOrEqual(8);
   });
 
-  test('no IAM action is a wildcard, and a resource is one only where the service allows nothing narrower', () => {
+  test('IAM policies have no wildcard actions, and wildcard resources only where AWS requires them', () => {
     const statements = listRolePermissions(app).flatMap(({ name, statements: own }) =>
       own.map(({ statement }) => ({ name, actions: [statement.Action].flat(), on: [statement.Resource].flat() })),
     );

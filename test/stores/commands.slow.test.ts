@@ -40,7 +40,7 @@ async function succeed(...args: string[]): Promise<string> {
 }
 
 (STORE_SERVERS.every(isInstalled) ? describe : describe.skip)(
-  'the CLI with vaults on MinIO, fake-gcs-server and Azurite',
+  'CLI commands work with vaults on S3, Google Cloud and Azure emulators',
   () => {
     beforeEach(async () => {
       fixture = await startChainCli(24);

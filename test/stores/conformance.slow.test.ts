@@ -13,7 +13,7 @@ async function start(name: (typeof STORE_SERVERS)[number]) {
 }
 
 for (const name of STORE_SERVERS) {
-  (isInstalled(name) ? describe : describe.skip)(`backup storage on ${name} (skipped unless installed)`, () => {
+  (isInstalled(name) ? describe : describe.skip)(`vault storage works on ${name} (skipped unless installed)`, () => {
     behavesLikeAVault(name, () => start(name));
     if (name === 'MinIO') return;
     behavesLikeADestination(

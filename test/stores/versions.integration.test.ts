@@ -28,7 +28,7 @@ test.each([
   ['no versions', {}, false],
   ['settings that we may not read', undefined, false],
 ])(
-  'the check for never-expiring object versions handles a Google Cloud bucket with %s',
+  'never-expiring object versions are correctly detected in a Google Cloud bucket: %s',
   async (_, bucket, expected) => {
     const getLocation = (endpoint: string) => ({ gcs: { bucket: 'backups', prefix: 'acme', endpoint } });
     expect(await hasEndlessVersions(getLocation, 'application/json', bucket && JSON.stringify(bucket))).toBe(expected);
@@ -43,7 +43,7 @@ test.each([
   ['a recent one', getVersion(10), false],
   ['an old blob', `${getVersion(100)}<IsCurrentVersion>true</IsCurrentVersion>`, false],
   ['no versions', '', false],
-])('the check for never-expiring blob versions handles an Azure container with %s', async (_, version, expected) => {
+])('never-expiring blob versions are correctly detected in an Azure container: %s', async (_, version, expected) => {
   const credentials = { accountKey: { env: 'KEY' } };
   const getLocation = (server: string) => ({
     azure: { account: 'acme', container: 'backups', endpoint: `${server}/acme`, credentials },

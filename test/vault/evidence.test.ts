@@ -39,7 +39,7 @@ describe('records of reads and restore tests', () => {
     expect([...vault.objects.keys()].filter((key) => !isVaultKey(key))).toEqual([]);
   });
 
-  test('a chain backup’s last-verified date is that of its least recently verified blocks', async () => {
+  test('a chain backup’s last-verified date is the oldest verification date of any of its blocks', async () => {
     const { record, load } = await createRecords();
     await record(1, [{ kind: 'read', blocks: [0, 99], files: [] }]);
     await record(2, [{ kind: 'read', blocks: [200, 299], files: [] }]);
@@ -112,7 +112,7 @@ describe('records of reads and restore tests', () => {
     await expect(record(1, [read(1)])).rejects.toMatchObject({ name: 'EvidenceBlocked' });
   });
 
-  test('a damaged chunk that backups share is reported until it is deleted', async () => {
+  test('a damaged chunk shared by several backups is reported until the chunk itself is deleted', async () => {
     const { record, load, vault } = await createRecords();
     const chunk = 'sets/node/pieces/a/1/x';
     await record(1, [damaged(1), damaged(1, chunk)]);

@@ -62,7 +62,7 @@ describe('a ledger position that goes backwards', () => {
     [3, 2, [1]],
     [2, 50, [1]],
   ])(
-    'rollback detection: Splice migration id 3, then %i at offset %i, protects backups %j',
+    'only a real Splice rollback protects older backups: migration id 3, then %i at offset %i, keeps %j',
     async (migration, end, kept) => {
       const node = createNode();
       const inMigration = (id: number, offset: number) => {
@@ -97,7 +97,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await listKept()).toEqual([1]);
   });
 
-  test('a ledger rollback is accepted only if a restore happened since the last backup', async () => {
+  test('a drop in the ledger offset counts as an unexpected rollback unless a logged restore explains it', async () => {
     const { backUp, listKept, recordRestore } = createNode();
     await backUp(1, at(207));
     await recordRestore(2);

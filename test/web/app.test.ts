@@ -33,7 +33,7 @@ async function startApp(allowActions = true) {
 }
 
 describe('sign-in', () => {
-  test('a sign-in link works once, and a new one is printed', async () => {
+  test('a web console sign-in link works only once, and a new link is then printed', async () => {
     const { signIn, codes } = await startApp();
     expect((await signIn(codes[0])).status).toBe(401);
     expect((await signIn('')).status).toBe(401);
@@ -108,7 +108,7 @@ describe('a request with a session', () => {
     ['/api/chain-file?node=settlement&seq=1&name=../../format.json', 400],
     ['/api/chain-file?node=validator-1&seq=1&name=participant.dump.age', 400],
     ['/api/views/report?from=2026-11-21&to=2026-11-01', 400],
-  ])('a console request for %s is answered with %d and a remedy', async (path, status) => {
+  ])('the web console answers the bad request %s with HTTP %d and a suggested fix', async (path, status) => {
     const { send, session } = await startApp();
     const response = await send('GET', path, session);
     expect(response.status).toBe(status);

@@ -95,7 +95,7 @@ describeWithChromium('the console’s page', (getBrowser) => {
     expect(view.faults).toEqual([]);
   });
 
-  test('the web console never shows a damaged, too new, unreachable or empty vault as green', async () => {
+  test('the web console never shows a damaged, unreachable, empty or newer-format vault as healthy', async () => {
     const read = { ...toy, vault: toy.vault.copy() };
     const trust = await resolveTrustedKeys(read.vault, [toy.keys.publicKey]);
     const writer = { vault: read.vault, trust, network: NETWORK, signer: toy.keys.signer, by: 'verify' };

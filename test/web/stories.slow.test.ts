@@ -25,7 +25,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
   });
   afterAll(async () => consortium[Symbol.asyncDispose]());
 
-  test('an administrator enables a chain, sets it to twice a day, watches a run and downloads the history', async () => {
+  test('in the web console, an administrator schedules a chain’s backups, watches one and downloads the history', async () => {
     consortium.setHead(29);
     await using program = await startConsoleProgram(['--allow-actions'], consortium);
     await using view = await openConsolePage(getBrowser(), program);

@@ -44,7 +44,7 @@ const questions = () =>
     .map(({ args: [{ input }] }) => JSON.parse(Buffer.from(input.Payload as Uint8Array).toString()));
 
 describe('reading a restore test’s RDS instance', () => {
-  test('a restore test’s RDS instance gets a new password, and is read as soon as that takes effect', async () => {
+  test('a restore test sets a new password on its RDS instance, and retries until it can log in', async () => {
     const facts = { heights: [{ schema: 'public', status: 'rows', rows: [{ height: '7' }] }] };
     const refused = answer({ errorType: 'WrongPassword', errorMessage: 'no' });
     lambda

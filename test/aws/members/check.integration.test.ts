@@ -28,7 +28,7 @@ const allowing = (hole: (request: S3Request) => boolean) => {
 };
 
 describe('the check of a member’s bucket', () => {
-  test('a write-only consortium member’s bucket passes the check, and receives a timestamped test object', async () => {
+  test('checking a consortium member’s write-only bucket passes, and writes a timestamped test object', async () => {
     expect(await check()).toEqual([]);
     expect(String(fixture.held(CANARY))).toContain(NOW.toISOString());
     expect([...fixture.fake.memory.objects.keys()]).toEqual([CANARY, ...FIRST].map((key) => PREFIX + key));
@@ -56,7 +56,7 @@ describe('the check of a member’s bucket', () => {
       ({ operation, key }) => operation === 'CreateMultipartUpload' && key.startsWith(PREFIX.slice(0, -1)),
       'WIDE_OPEN',
     ],
-  ])('checking a consortium member’s bucket reports a policy that lets us %s', async (_, hole, name) => {
+  ])('checking a consortium member’s bucket reports a policy that lets the uploader %s', async (_, hole, name) => {
     allowing(hole);
     const faults = await check();
     expect(faults).toMatchObject([{ name, remedy: expect.stringContaining('members policy') }]);
@@ -97,7 +97,7 @@ describe('the check of a member’s bucket', () => {
     },
   );
 
-  test('only HTTP 403 proves that a consortium member’s bucket denies us deletion', async () => {
+  test('a consortium member’s bucket is reported as deletable unless a test delete gets HTTP 403', async () => {
     fixture.fake.plan('DeleteObject', { status: 405, code: 'MethodNotAllowed' });
     expect(await check()).toMatchObject([{ name: 'DELETABLE', message: expect.stringContaining('HTTP 405') }]);
   });
@@ -148,7 +148,7 @@ describe('the check of a member’s bucket', () => {
     },
   );
 
-  test('a consortium member is not blamed if our own credentials expire while we check its bucket', async () => {
+  test('expired operator credentials during a bucket check are not reported as the bucket’s fault', async () => {
     fixture.fake.plan('DeleteObject', { status: 403, code: 'ExpiredToken' });
     await expect(check()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
   });

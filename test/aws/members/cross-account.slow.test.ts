@@ -130,7 +130,7 @@ if (binary === undefined) {
       expect((await deliverOrThrow(ports, members)).map(({ objects }) => objects)).toEqual([0, 0, 0]);
     });
 
-    test('our upload role cannot read, list or delete in a consortium member’s bucket', async () => {
+    test('the upload role cannot read, list or delete in a consortium member’s bucket', async () => {
       for (const [Bucket, name] of NAMES.map((each) => [each, each] as const)) {
         const Key = `${prefixOf(name)}mine`;
         await fixture.members[name].client.send(new PutObjectCommand({ Bucket, Key, Body: 'mine' }));
@@ -151,7 +151,7 @@ if (binary === undefined) {
       }
     });
 
-    test('our upload role cannot write outside its prefix in a consortium member’s bucket', async () => {
+    test('the upload role cannot write outside its prefix in a consortium member’s bucket', async () => {
       await allDenied(
         fixture.ours,
         [

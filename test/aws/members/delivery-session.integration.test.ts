@@ -89,7 +89,7 @@ describe('the AWS session for uploads to a member', () => {
     expect(await allows(session, 's3:PutObject', bucket('ledgerhold/acme/bank-a/x'), {}, '666666666666')).toBe(false);
   });
 
-  test('the AWS session for uploads to a consortium member reads only backup files meant for members', async () => {
+  test('the AWS session for uploads to a consortium member can read only the vault’s shared files', async () => {
     const reads = (key: string) => allows(session, 's3:GetObject', vault(key), {}, US);
     for (const key of ['chain/consortium/x', 'keys/abc.pem', 'format.json']) expect(await reads(key)).toBe(true);
     for (const key of ['sets/v/x', 'members/bank-b/1.json', 'deliveries/x', 'leases/x', 'format.json2']) {
@@ -100,7 +100,7 @@ describe('the AWS session for uploads to a member', () => {
     );
   });
 
-  test('the AWS session for uploads to a consortium member may list our vault, to detect missing objects', async () => {
+  test('the AWS session for uploads to a consortium member may list the operator’s vault', async () => {
     expect(await allows(session, 's3:ListBucket', 'arn:aws:s3:::vault', {}, US)).toBe(true);
     expect(
       await allows(
@@ -174,7 +174,7 @@ describe('the S3 client for uploads to a member', () => {
   afterEach(() => void sts.reset());
   const real = new STSClient({ region: 'eu-central-1' });
 
-  test('uploads to a consortium member assume a role for an hour, with its name and a session policy', async () => {
+  test('uploads to a consortium member use a one-hour, restricted STS session named after the member', async () => {
     const Expiration = new Date('2026-11-24T13:00:00Z');
     sts.on(AssumeRoleCommand).resolves(given(Expiration));
     expect(await createSessionCredentials(real, session)()).toMatchObject({
@@ -196,7 +196,7 @@ describe('the S3 client for uploads to a member', () => {
   });
 
   test.each(['AccessDenied', 'ThrottlingException'])(
-    'a consortium member is not blamed if our upload role is unavailable (%s)',
+    'if the upload role cannot be assumed (%s), the error names the role, not the member’s bucket',
     async (name) => {
       sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('no'), { name }));
       const refused = { name: 'DeliveryRoleUnusable', message: expect.stringContaining(session.roleArn) };

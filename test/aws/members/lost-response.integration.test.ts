@@ -55,7 +55,7 @@ describe('a response that is lost after the object was created', () => {
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('an upload whose response was lost is told apart from an object that already existed', async () => {
+  test('a multipart upload that gets HTTP 412 reports an existing object, even if its abort gets 404', async () => {
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     fixture.fake.plan('AbortMultipartUpload', { status: 404, code: 'NoSuchUpload' });
     expect(await put(inParts())).toEqual({ outcome: 'there' });

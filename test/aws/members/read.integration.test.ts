@@ -25,19 +25,19 @@ const read = async (key = 'chain/x') => {
 const mayRead = () => fixture.streaming.mayRead?.(never);
 const errorOf = (work: Promise<unknown> | undefined) => Promise.resolve(work).catch((error: unknown) => error);
 
-test('a read-access check on a member’s bucket tells access denied from a missing object', async () => {
+test('a read check on a consortium member’s bucket distinguishes access denied from a missing object', async () => {
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([bytes, undefined, true]);
   fixture.fake.memory.allows = isAllowedAddOnly;
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([undefined, undefined, false]);
 });
 
-test('read access to a consortium member’s bucket is probed with a test object, repeatably', async () => {
+test('checking read access to a consortium member’s bucket touches only a test object', async () => {
   expect([await mayRead(), await mayRead()]).toEqual([true, true]);
   expect(new Set(fixture.fake.log.map(({ key }) => key.startsWith(`${PREFIX}canary/`)))).toEqual(new Set([true]));
   expect(new Set(fixture.fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner'])).size).toBe(1);
 });
 
-test('a consortium member’s bucket does not count as readable if our test object comes back changed', async () => {
+test('a consortium member’s bucket does not count as readable if the test object comes back changed', async () => {
   await mayRead();
   const [key = ''] = fixture.fake.log.map((request) => request.key);
   fixture.lay(key, Buffer.from('other words'));

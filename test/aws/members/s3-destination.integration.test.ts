@@ -180,7 +180,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
   });
 
   test.each(['ExpiredToken', 'InvalidAccessKeyId', 'RequestTimeTooSkewed'])(
-    'a failure of our own %s is not blamed on the receiving consortium member',
+    'the S3 error %s is reported as a fault of the upload role, not of the consortium member’s bucket',
     async (code) => {
       fixture.fake.plan(commit, { status: 403, code });
       await expect(send()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
@@ -287,7 +287,7 @@ const hide = () => {
 };
 
 describe('copying a file to a member’s bucket', () => {
-  test('a server-side copy transfers no bytes through us, and no tags or metadata', async () => {
+  test('a server-side S3 copy downloads nothing, and copies no tags or metadata', async () => {
     fixture.fake.memory.objects.set(SOURCE + KEY, {
       body,
       modified: new Date(),
@@ -371,7 +371,7 @@ describe('copying a file to a member’s bucket', () => {
     ['hidden from us', () => hide(), VaultUnavailable],
     ['owned by another account', () => void fixture.fake.memory.owners.set('vault', '666666666666'), VaultUnavailable],
     ['unreachable', () => fixture.fake.plan('HeadObject', 'drop', 6), VaultUnavailable],
-  ])('an object that is %s in our vault is not blamed on the receiving consortium member', async (_, harm, error) => {
+  ])('copying a file that is %s is reported as the vault’s fault, not the member’s', async (_, harm, error) => {
     harm();
     await expect(put(fixture.copying)).rejects.toBeInstanceOf(error);
     expect(fixture.fake.log.filter(({ key }) => key.startsWith(PREFIX))).toEqual([]);
@@ -389,7 +389,7 @@ describe('copying a file to a member’s bucket', () => {
   });
 });
 
-test('a missing KMS permission is reported as one, though S3 only says AccessDenied', async () => {
+test('an S3 AccessDenied that mentions a KMS action is reported as an unusable KMS key', async () => {
   const message = 'not authorized to perform: kms:GenerateDataKey on this resource';
   fixture.fake.plan('PutObject', { status: 403, code: 'AccessDenied', message });
   expect((await refusalOf(put(fixture.streaming))).fault.name).toBe('KEY_UNUSABLE');

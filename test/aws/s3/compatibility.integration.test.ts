@@ -61,7 +61,7 @@ test.each([501, 400])(
 );
 
 test.each(['CreateMultipartUpload', 'UploadPart', 'CompleteMultipartUpload'])(
-  'an S3 server without %s fails only the full compatibility check',
+  'an S3 server without %s passes the quick compatibility check, but fails the full one',
   async (name) => {
     otherwise((request, s3) => (request.operation === name ? { status: 501 } : s3(request)));
     expect(await tried()).toBe(true);

@@ -81,7 +81,7 @@ describe('a write whose response is lost', () => {
     expect(seen('PutObject')).toHaveLength(2);
   });
 
-  test('a write whose response was lost fails if another writer stored the same bytes first', async () => {
+  test('a retried S3 write does not mistake another writer’s identical object for its own', async () => {
     fake.plan('PutObject', 'drop');
     fake.onRequest = ({ operation, key }) => {
       if (operation !== 'PutObject' || fake.memory.objects.has(key)) return;

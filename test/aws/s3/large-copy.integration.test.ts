@@ -108,7 +108,7 @@ describe('a server-side copy of a large S3 object', () => {
     expect(stored()).toBeUndefined();
   });
 
-  test('a server-side copy is refused by checksum if S3 copied other bytes than were read', async () => {
+  test('a server-side S3 copy fails and stores nothing if a copied part has the wrong checksum', async () => {
     fake.onRequest = ({ operation }) => {
       if (operation !== 'CompleteMultipartUpload') return;
       for (const { parts } of fake.memory.uploads.values()) parts.set(1, Buffer.alloc(PART));
@@ -123,7 +123,7 @@ describe('a server-side copy of a large S3 object', () => {
     expect(stored()).toEqual(Buffer.from('there'));
   });
 
-  test('a server-side copy leaves the winner’s object unchanged after losing a race', async () => {
+  test('a server-side S3 copy fails without overwriting if another writer creates the object first', async () => {
     fake.onRequest = ({ operation }) => {
       if (operation !== 'CompleteMultipartUpload') return;
       fake.memory.objects.set('second/a/b+c', { body: Buffer.from('theirs'), metadata: {}, modified: new Date() });

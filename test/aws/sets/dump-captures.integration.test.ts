@@ -203,7 +203,7 @@ describe('waiting for a dump', () => {
     [{ ...stopped, containers: [{ exitCode: 0 }] }, 'DumpTaskStopped', 'exit code 0'],
     [{ ...stopped, stoppedReason: 'Capacity is unavailable at this time' }, 'NoTaskCapacity', 'no capacity'],
     [{ lastStatus: 'HIBERNATING' }, 'DumpTaskUnknown', 'HIBERNATING'],
-  ])('a dump task that is %j fails as %s', async (taskState, name, message) => {
+  ])('polling an ECS dump task in the state %j fails with the error %s', async (taskState, name, message) => {
     const given = await handle();
     ecs.say(taskState);
     await expect(poll(given)).rejects.toMatchObject({ name, message: expect.stringContaining(message) });
@@ -244,7 +244,7 @@ describe('waiting for a dump', () => {
 describe('finishing a dump task', () => {
   const finish = async () => captures().finish(await captures().start(order));
 
-  test('collecting a dump task’s result fails if it, or a file that it lists, is missing', async () => {
+  test('reading an ECS dump task’s result fails if the result file or the dump is missing', async () => {
     await expect(finish()).rejects.toThrow('left no result');
     await writeDumpResult(vault, of, { status: 'captured', captured: captured() });
     await expect(finish()).rejects.toThrow('not in the vault');

@@ -71,7 +71,7 @@ const captures = () => {
 };
 
 describe('backing up a component in a Lambda', () => {
-  test('a backup that runs inside a Lambda is already finished when it is first polled', async () => {
+  test('a backup step that runs inside a Lambda reports that it is finished on the first poll', async () => {
     const handle = await captures().start(order('identities'));
     const later = combineCaptureTrackers(trackers);
     expect(await later.poll(handle, 0)).toEqual({ ended: true, progress: { bytes: SENTINEL.length } });
@@ -83,7 +83,7 @@ describe('backing up a component in a Lambda', () => {
     expect(await vault.stat(artifacts[0]?.key ?? '')).toMatchObject({ size: artifacts[0]?.size });
   });
 
-  test('a Lambda’s backup of identities has the node and time in its encryption context', async () => {
+  test('a Lambda encrypts node identities with the node name and backup time as KMS encryption context', async () => {
     const handle = await captures().start(order('identities'));
     expect(handle).not.toContain(SENTINEL);
     expect(bound.at(-1)).toEqual({
@@ -128,7 +128,7 @@ describe('backing up a component in a Lambda', () => {
     await expect(combineCaptureTrackers(trackers).finish('{}')).rejects.toMatchObject({ name: 'CaptureFailed' });
   });
 
-  test('a Lambda refuses to back up a component that is not deployed', async () => {
+  test('a Lambda refuses to back up data that is not listed in its deployed settings', async () => {
     await expect(captures().start(order('wallet'))).rejects.toMatchObject({ name: 'NotInLambda' });
   });
 });
@@ -158,7 +158,7 @@ describe('a component’s source on AWS', () => {
     });
   });
 
-  test('a Lambda’s settings hold only the type and address of a database outside AWS', () => {
+  test('a Lambda’s config keeps just the type and address of a database that is backed up elsewhere', () => {
     const elsewhere = { kind: 'postgres', at: 'postgres://db/participant' };
     expect(createCaptureSourceByKind({ elsewhere }, reach())).toEqual(elsewhere);
     expect(createCaptureSourceByKind(undefined, reach())).toBeUndefined();

@@ -22,7 +22,7 @@ function fakeWith() {
 }
 
 describe('storeCandidateSecretVersion', () => {
-  test('a validator’s new identities are stored in Secrets Manager without becoming AWSCURRENT yet', async () => {
+  test('new node identities are stored as a pending secret version, leaving AWSCURRENT unchanged', async () => {
     const fake = createFakeSecretsManager();
     fake.add(secretId, PLACEHOLDER);
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);

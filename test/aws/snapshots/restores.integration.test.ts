@@ -134,7 +134,7 @@ describe('restoring an RDS snapshot', () => {
     ['cluster', 'aurora', 'RestoreDBClusterFromSnapshot'],
     ['cluster', 'aurora', 'CreateDBInstance'],
   ] as const)(
-    'restoring %s %s reuses the resources it created if the response to %s is lost',
+    'a retried restore of the RDS %s %s creates no duplicate if the response to %s was lost',
     async (kind, id, action) => {
       const own = await target({ kind, id });
       rds.onCall((call) => (call.action === action && asked(action).length === 1 ? 'answer lost' : undefined));
@@ -233,7 +233,7 @@ describe('storage, tags and log exports', () => {
       { StorageType: 'io2', Iops: '9000' },
     ],
   ] as const)(
-    'a deleted %s with %j gets its settings back in snapshot and point-in-time restores',
+    'restoring a deleted RDS %s with %j, from a snapshot or a point in time, keeps its settings',
     async (kind, fields, storage) => {
       (kind === 'cluster' ? rds.addCluster : rds.addInstance)('owned', { ...OWNED, ...fields });
       const fromSet = await target({ kind, id: 'owned' });

@@ -48,7 +48,7 @@ const capture = (sources: readonly RdsSource[], between: (progress: string) => P
 const created = () => rds.log.filter(({ action }) => action.startsWith('Create')).map(({ at }) => at.getTime());
 
 describe('servers whose writers are stopped', () => {
-  test('RDS servers with stopped writers are snapshotted in parallel, and all snapshots are awaited', async () => {
+  test('while a node is stopped, its RDS servers are snapshotted in parallel, and all are awaited', async () => {
     const messages: string[] = [];
     const captured = await capture([ledger, aurora], async (progress) => void messages.push(progress));
     expect(created()).toEqual([Date.parse('2026-11-01T00:00:00Z'), Date.parse('2026-11-01T00:00:00Z')]);
@@ -79,7 +79,7 @@ describe('servers whose writers are stopped', () => {
     expect(time).toBe(Date.parse('2026-11-01T00:01:00Z'));
   });
 
-  test('waiting for RDS snapshots never keeps a node stopped for more than half an hour', async () => {
+  test('a backup that stopped the node fails if its RDS snapshots take more than 30 minutes', async () => {
     rds.state.course = () => holdStatus('creating');
     await expect(capture([ledger, aurora])).rejects.toMatchObject({
       name: 'StoppedTooLong',

@@ -148,7 +148,7 @@ describe('snapshots of EBS volumes', () => {
 });
 
 describe('cleanup of EBS snapshots', () => {
-  test('EBS cleanup lists only one node’s snapshots, and whether each is usable', async () => {
+  test('listing a node’s EBS snapshots returns only that node’s, and whether each is ready', async () => {
     const { ec2, reach, cut } = fixture();
     await cut([PARTICIPANT]);
     ec2.course = [{ status: 'error' }];

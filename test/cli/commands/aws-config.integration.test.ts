@@ -35,7 +35,7 @@ test('`members add --bucket` exits with 2 without the operator’s account, and 
   expect(existsSync(join(cwd, 'vault/members/bank-a'))).toBe(false);
 });
 
-test('`init --aws` names the next steps, and makes no keys', async () => {
+test('`init --aws` writes a CDK app and prints the next steps, but creates no signing key', async () => {
   expect(await run('init', '--aws')).toMatchObject({ exit: 0, stdout: expect.stringContaining('npx cdk deploy') });
   expect(['ledgerhold-app.cjs', 'signing-key.pem'].map((name) => existsSync(join(cwd, name)))).toEqual([true, false]);
 });

@@ -114,7 +114,7 @@ describeWithPostgres('init with an address', () => {
     await expect(find(`${address}/node`)).rejects.toThrow('has several nodes, in the schemas other, public');
   });
 
-  test('a user who owns the database but may not create others gets one warning from doctor, and a note', async () => {
+  test('if the database user lacks CREATEDB, `init` still works and `doctor` prints the SQL to grant it', async () => {
     await using stack = new AsyncDisposableStack();
     const network = stack.adopt(await startPostgresDemoNetwork(), (each) => each.stop());
     const admin = stack.adopt(await connectPostgres(network.participantUrl), (each) => each.end());

@@ -40,7 +40,7 @@ describe('init', () => {
     expect(stdout).not.toContain('AGE-SECRET');
   });
 
-  test('init keeps the recovery page of an earlier config', async () => {
+  test('`init` keeps an existing ledgerhold-recovery.txt under a new name instead of overwriting it', async () => {
     await writeFile(join(cwd, 'ledgerhold-recovery.txt'), 'the old vault');
     expect((await init()).stderr).toContain('ledgerhold-recovery.txt.1');
     expect(await read('ledgerhold-recovery.txt.1')).toBe('the old vault');
@@ -56,7 +56,7 @@ describe('init', () => {
     expect(await read('second.yaml')).toBe(await read('ledgerhold.yaml'));
   });
 
-  test('init keeps the public key of a lost signing key, and says what to do with it', async () => {
+  test('`init` does not overwrite the public key of a lost signing key, and says how to keep trusting it', async () => {
     const earlier = await generateKeys().signer.publicKeyPem();
     await writeFile(join(cwd, 'public-key.pem'), earlier);
     const { stdout, stderr } = await init();
@@ -78,7 +78,7 @@ describe('init', () => {
     expect(await readdir(cwd)).toEqual(['ledgerhold.yaml']);
   });
 
-  test.each(['besu', 'geth', 'quorum'])('init understands --protocol %s', async (client) => {
+  test.each(['besu', 'geth', 'quorum'])('`init --protocol %s` writes an Ethereum config', async (client) => {
     await init('--protocol', client);
     expect(parseConfig('', await read('ledgerhold.yaml')).nodes).toMatchObject([{ protocol: 'ethereum', client }]);
     expect(await readdir(cwd)).not.toContain('identity.txt');

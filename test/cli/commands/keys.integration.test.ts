@@ -71,7 +71,7 @@ describe('keys rotate', () => {
     expect((await prove(generateKeys().publicKey)).status).toBe('violated');
   });
 
-  test('repeating `keys rotate` signs only one successor key, and leaves the current key unchanged', async () => {
+  test('running `keys rotate` twice gives the same new key, and leaves the current key unchanged', async () => {
     const before = await readFile(join(cwd, 'signing-key.pem'));
     const first = (await cli('keys', 'rotate')).json();
     expect((await cli('keys', 'rotate')).json()).toEqual(first);
@@ -109,7 +109,7 @@ describe('keys rotate', () => {
   });
 });
 
-test('write access to the vault is not enough to add a trusted key', async () => {
+test('a signing key planted in the vault is not trusted, and backups signed with it fail verification', async () => {
   const thief = generateKeys();
   await seal(thief, SECOND);
   const own = await old.signer.fingerprint();

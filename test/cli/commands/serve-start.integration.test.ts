@@ -80,7 +80,7 @@ describe('a chain that is deployed', () => {
     expect([exit, json()['nodes']]).toEqual([0, []]);
   });
 
-  test('serve has nothing to do if the only node is deployed on AWS', async () => {
+  test('`serve` exits with 2 if all configured nodes are backed up on AWS', async () => {
     const { exit, stderr } = await start(DEPLOYED);
     expect([exit, stderr]).toEqual([2, expect.stringContaining('all nodes of the config are backed up on AWS')]);
   });

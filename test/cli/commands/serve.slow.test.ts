@@ -160,7 +160,7 @@ notify:
       });
     });
 
-    test('serve --once notifies once that the vault is not writable, and once when it is again', () => {
+    test('`serve --once` sends one alert when the vault turns read-only, and one when it recovers', () => {
       const disk = join(fixture.folder, 'frozen');
       const remount = (mode: string) => run('mount', ['-o', `remount,${mode}`, disk]);
       return withSmallDisk(disk, '64m', async () => {

@@ -44,7 +44,7 @@ beforeAll(() => {
 });
 
 describe('verify --dumps', () => {
-  test('verify --dumps says what correctly ordered dumps contain, and that they fit together', async () => {
+  test('`verify --dumps` passes dumps taken in the right order, and names the node each belongs to', async () => {
     const { exit, json } = await verify('a-sequencer', 'a-participant', 'a-mediator');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -69,7 +69,7 @@ describe('verify --dumps', () => {
   test.each([
     ['app-223', 0, 'ORDERED'],
     ['app-225', 1, 'VIOLATED'],
-  ])('verify --dumps checks whether the dump %s is ahead of a participant at offset 224', async (app, exit, code) => {
+  ])('`verify --dumps` passes the dump %s only if it is not past its source’s offset 224', async (app, exit, code) => {
     const result = await verify(app, 'validator');
     expect([result.exit, result.json()['code']]).toEqual([exit, code]);
   });

@@ -27,6 +27,6 @@ test('doctor reports a wrong database password once, unless --verbose is given',
   expect(listShownChecks({ databases: DATABASES, ...OTHERS }, true)).toHaveLength(4);
 });
 
-test('doctor hides no warning if the databases are reachable', () => {
+test('doctor prints all its warnings if no database connection failed', () => {
   expect(listShownChecks(OTHERS, false)).toEqual(['replication', 'positions', 'disk']);
 });

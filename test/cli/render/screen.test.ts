@@ -76,7 +76,7 @@ describe.each(FOREIGN)('untrusted text, such as %j,', (words) => {
   });
 });
 
-test('overlong output lines are cut for people, but not for programs', () => {
+test('very long lines are truncated in messages, but not in output that is a document', () => {
   const text = ['x'.repeat(5000)];
   const outcome = { exit: 0, code: 'DONE', schema: z.object({}), data: {}, text } as const;
   expect(written(false, (to) => to.result(outcome)).stdout).toMatch(

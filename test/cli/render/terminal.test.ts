@@ -65,7 +65,7 @@ describe('terminal output', () => {
     expect(shown.trim().split(/\s+/)).toEqual(ROW.split(/\s+/));
   });
 
-  test('terminal output colors a state, but not the same word in a sentence', () => {
+  test('terminal output colors “fail” as a status label, but not inside a sentence', () => {
     expect(print(['fail    it may fail again'])).toBe('\u001b[31mfail\u001b[39m    it may fail again\n');
   });
 

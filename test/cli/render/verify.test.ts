@@ -15,7 +15,7 @@ test.each([
   expect(formatVerifyResult(result)[0]).toBe(verdict);
 });
 
-test('`verify` says where to find the next step for a chain that failed', () => {
+test('if a chain fails verification, `verify` links to the docs page with the next steps', () => {
   const findings = [{ level: 'violation', code: 'ARTIFACT_MISSING', text: 'a file is missing' }];
   const chains = [{ node: 'main', status: 'violated', findings }];
   const report = { status: 'violated', sets: [], chains, members: [], findings: [], claimed: [], skipped: [] };

@@ -93,7 +93,7 @@ describe('an alarm on AWS', () => {
     }
   });
 
-  test('a node has few CloudWatch alarms, since each is a CloudFormation resource', () => {
+  test('a Splice validator gets only nine CloudWatch alarms', () => {
     expect(countNodeAlarms({ components: ['identities', 'validator-app', 'participant'] })).toBe(9);
   });
 });

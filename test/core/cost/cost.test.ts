@@ -94,7 +94,7 @@ describe('the cost estimate’s request counts', () => {
     [1, 1],
     [1, 3],
     [4, 2],
-  ])('the cost estimate’s call counts match a real backup: %i more components, %i polls', async (extra, polls) => {
+  ])('the cost estimate’s call counts match a real backup: %i extra databases, %i polls', async (extra, polls) => {
     const { steps, shape } = await counted(extra, polls);
     // One machine promotes nothing, and asks nothing of the vault for it; the step is called all the same.
     expect(callsByStep(shape)).toEqual(Object.fromEntries(steps));
@@ -103,7 +103,7 @@ describe('the cost estimate’s request counts', () => {
   test.each([
     [0, 1],
     [3, 2],
-  ])('the estimated S3 request counts match a real backup: %i more components, %i polls', async (extra, polls) => {
+  ])('the estimated S3 request counts match a real backup: %i extra databases, %i polls', async (extra, polls) => {
     const { requests, shape, edges } = await counted(extra, polls);
     const expected = countVaultRequests(shape, edges);
     // What the promotion reads on AWS: the manifest and each end receipt.
@@ -142,7 +142,7 @@ describe('the monthly cost estimate', () => {
     for (const { how, dollars } of once.lines) expect([how === '', Number.isFinite(dollars)]).toEqual([false, true]);
   });
 
-  test('snapshot storage counts one full copy, and then only changes', () => {
+  test('the cost estimate charges the first RDS snapshot in full, and later ones only for changes', () => {
     const dollars = (setsKept: number) =>
       estimateMonthlyCost({ backup: definition }, load({ ...validator, setsKept }), prices).lines.find(
         ({ what }) => what === 'RDS snapshots',
@@ -159,7 +159,7 @@ describe('the monthly cost estimate', () => {
     expect(found?.dollars).toBeCloseTo(20 * prices.rdsSnapshotPerGibibyteMonth + 50 * 0.021);
   });
 
-  test('the cost estimate includes the second vault’s copies, Aurora’s in full, and cross-Region transfer', () => {
+  test('the cost estimate includes off-site snapshot copies and their cross-Region transfer', () => {
     const node = { ...validator, everySeconds: 86_400, setsKept: 11, auroraGibibytes: [50] };
     const priceCopies = (snapshotCopies: 'same Region' | 'other Region' | undefined) =>
       estimateMonthlyCost({ backup: definition }, { ...load(node), snapshotCopies }, prices)

@@ -79,7 +79,7 @@ describe('the request counts of a delivery’s cost estimate', () => {
     [3, 3, 1],
     [1, 1, 10],
   ])(
-    'an upload’s S3 requests are estimated within two: %i backups of %i files, %i earlier backups',
+    'the S3 request estimate for an upload is off by at most 2 (%i backups, %i files each, %i earlier backups)',
     async (manifests, files, before) => {
       const { turn, look } = await counted(manifests, files, before);
       const objects = manifests * (2 * files + 3);
@@ -115,7 +115,7 @@ describe('the request counts of a delivery’s cost estimate', () => {
 });
 
 describe('the cost of a member', () => {
-  test('sending 10,000 files of 60 MB costs the operator cents; the recipient pays for puts and storage', () => {
+  test('uploading 600 GB to a member is estimated to cost the operator cents; the member pays for storage', () => {
     const { sums, lines } = cost();
     expect(sums.network.backfill).toBeLessThan(0.2);
     expect(sums.network.month).toBeLessThan(0.2);

@@ -46,7 +46,7 @@ describe('the alarms of a member', () => {
     expect(raised({ state: 'suspended', fault: fault('SUSPENDED'), behindSince: [at(5)] }, 23)).toEqual([]);
   });
 
-  test('a consortium member that receives no backups raises no alarm', () => {
+  test('a consortium member with uploads turned off raises no alarm', () => {
     expect(raised({ environmentBackupTarget: false, targetSince: null, behindSince: [at(0)] }, 23)).toEqual([]);
   });
 });

@@ -7,6 +7,6 @@ test.each([
   ['eusc-de-east-1', true],
   ['frankfurt', false],
   ['eu-central-1.example.com', false],
-])('whether a consortium member’s bucket in %s can be registered: %s', (region, isAccepted) => {
+])('registering a consortium member’s bucket validates the Region name (%s, valid: %s)', (region, isAccepted) => {
   expect(DestinationRequest.safeParse({ bucket: 'bank-a', region }).success).toBe(isAccepted);
 });

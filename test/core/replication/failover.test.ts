@@ -33,7 +33,7 @@ const participant = (at: number, standby?: Partial<StandbyState>) =>
   successor('participant', 'sequenced-ts', at, standby);
 
 describe('a failover', () => {
-  test('a failover is consistent if no standby is ahead of the one that it reads from', () => {
+  test('a failover passes the consistency check if both standby databases are at the same ledger offset', () => {
     expect(assessFailover([participant(5), sequencer(5)], canton.laws)).toEqual({ forks: [], open: [], compared: 1 });
   });
 
@@ -44,7 +44,7 @@ describe('a failover', () => {
     ]);
   });
 
-  test('a failover’s safety is unknown while a standby has unreplayed WAL, even if positions match now', () => {
+  test('a failover is not declared safe while a standby has unreplayed WAL, even if ledger offsets match', () => {
     const { forks, open } = assessFailover(
       [participant(5, { unreplayed: 80n, isPaused: true }), sequencer(5)],
       canton.laws,
@@ -53,14 +53,14 @@ describe('a failover', () => {
     expect(open).toMatchObject([{ id: 'n/participant', remedy: expect.stringContaining('pg_wal_replay_resume') }]);
   });
 
-  test('a failover’s safety is unknown if a standby’s ledger position cannot be read', () => {
+  test('a failover is not declared safe if a standby’s ledger offset cannot be read', () => {
     const unread = { ...participant(5), reading: { status: 'unknown' as const, reason: 'no table' } };
     expect(assessFailover([unread, sequencer(5)], canton.laws).open).toMatchObject([
       { text: expect.stringMatching(/no table/) },
     ]);
   });
 
-  test('a failover promotes each upstream database before those that read from it', () => {
+  test('a failover promotes a Canton sequencer’s standby before that of the participant that reads from it', () => {
     expect(sortSourcesFirst([participant(5), sequencer(5)], canton.laws).map(({ role }) => role)).toEqual([
       'sequencer',
       'participant',

@@ -71,7 +71,7 @@ describe('a sequencer’s replication', () => {
     expect(listProblems(part('sequencer', given))).toEqual([expect.stringMatching(text)]);
   });
 
-  test('a sequencer’s replication cannot be declared asynchronous', () => {
+  test('asynchronous replication of a Canton sequencer fails the check, even if the config allows it', () => {
     expect(listProblems(part('sequencer', ASYNCHRONOUS, 'asynchronous'))).toEqual([
       expect.stringMatching(/^fail .*fork/),
     ]);
@@ -86,7 +86,7 @@ describe('a sequencer’s replication', () => {
 });
 
 describe('a participant’s replication', () => {
-  test('a participant may replicate asynchronously, unless an app on another server reads from it', () => {
+  test('asynchronous replication of a Canton participant is warned of only if its app is on another server', () => {
     const one = part('participant', ASYNCHRONOUS);
     expect(listProblems(one)).toEqual([]);
     expect(listProblems(one, [part('app', { server: 'participant' })])).toEqual([]);

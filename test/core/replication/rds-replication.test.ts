@@ -21,7 +21,7 @@ test.each([
   ['sequencer', 'asynchronous', REPLICA, /the network forks.*Make db a Multi-AZ instance/],
   ['sequencer', undefined, REPLICA, undefined],
 ] as const)(
-  'RDS replication is checked for a %s that is declared as %s, with %j',
+  'the replication check of a Canton %s configured as %s gives the right verdict for the RDS setup %j',
   (role, declared: Mode | undefined, nature, wrong) => {
     const found = detectRdsReplication({ kind: 'instance', id: 'db' }, nature, declared);
     if (found === undefined) throw new Error('it is PostgreSQL');

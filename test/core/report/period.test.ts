@@ -8,11 +8,11 @@ test.each([
   ['week', '2026-11-02T00:00Z', 'UTC', '2026-10-26T00:00Z', '2026-11-02T00:00Z'],
   ['month', '2026-12-31T22:00Z', 'Asia/Tokyo', '2026-11-30T15:00Z', '2026-12-31T15:00Z'],
   ['quarter', '2027-02-15T00:00Z', 'UTC', '2026-10-01T00:00Z', '2027-01-01T00:00Z'],
-] as const)('a report’s period is the last complete %s at %s in %s', (unit, now, timeZone, from, to) => {
+] as const)('a report covers the last full %s before %s in the time zone %s', (unit, now, timeZone, from, to) => {
   expect(getLastCompletePeriod(unit, new Date(now), timeZone)).toEqual({ from: Date.parse(from), to: Date.parse(to) });
 });
 
-test('data loss counts from when the data was read until the next backup finishes', () => {
+test('an audit report measures possible data loss from one backup’s read time to the next backup’s end', () => {
   const points = [
     { dataAt: 0, sealedAt: 0 },
     { dataAt: 4, sealedAt: 7 },

@@ -113,7 +113,7 @@ describe('when no consistent choice exists', () => {
   });
 });
 
-test('restore skips a participant backup with events that a sequencer rollback discarded', () => {
+test('restore skips a Canton participant’s backup that has events which the network has since rolled back', () => {
   const restored = { restored: [{ at: 2.5, set: 'sync/1' }] };
   const decided = choose([
     { ...part('sync/sequencer', sequencerSets, { position: 50 }), ...restored },
@@ -178,7 +178,7 @@ describe('the sequencer was restored from its first backup, and that was undone'
   // Captured before the restore, while it was in place, and after it was undone.
   const bank = part('bank/participant', [{ 'sequenced-ts': 9 }, { 'sequenced-ts': 11 }, { 'sequenced-ts': 49 }]);
 
-  test('a restore skips a backup with events from a sequencer restore that was later undone', () => {
+  test('restore skips a Canton participant’s backup that has events discarded by undoing a restore', () => {
     const { states, ...rest } = bank;
     const [newest, ...older] = states;
     expect(choices(choose([sequencer, bank]))).toMatchObject({ 'bank/participant': 'bank/3' });
@@ -196,7 +196,7 @@ describe('snapshots have no positions, so their time decides', () => {
     states: states.map(({ reading: _, ...each }) => each),
   });
 
-  test('a lost participant’s snapshot is consistent with a surviving sequencer', () => {
+  test('a lost Canton participant is restored from its newest snapshot while its sequencer keeps running', () => {
     const decided = choose([
       unread(part('sync/sequencer', sequencerSets, { position: 30 })),
       unread(part('bank/participant', participantSets)),
@@ -213,7 +213,7 @@ describe('snapshots have no positions, so their time decides', () => {
     expect(after({ at: 2.5, set: 'sync/1', undone: 2.7 })).toMatchObject({ 'bank/participant': 'bank/2' });
   });
 
-  test('a surviving participant is inconsistent with an older snapshot of its sequencer', () => {
+  test('restoring a Canton sequencer from a snapshot also rolls back a participant that is still running', () => {
     const decided = choose([
       unread(part('sync/sequencer', sequencerSets)),
       unread(part('bank/participant', participantSets, { 'sequenced-ts': 1 })),
@@ -225,7 +225,7 @@ describe('snapshots have no positions, so their time decides', () => {
   });
 });
 
-test('a database whose ledger position is unreadable counts as inconsistent with any restored one', () => {
+test('a Canton participant with an unreadable ledger offset is rolled back along with its sequencer', () => {
   const { states, ...participant } = part('bank/participant', participantSets, { 'sequenced-ts': 1 });
   const [, ...sets] = states;
   const unread: State = { at: NOW, choice: { kind: 'stay' }, reading: { status: 'unknown', reason: 'no such table' } };
@@ -295,7 +295,7 @@ describe('after an upgrade of the synchronizer', () => {
     };
   };
 
-  test('restoring a sequencer to before an upgrade rolls back nodes with post-upgrade events', () => {
+  test('restoring a Canton sequencer to before a network upgrade rolls back nodes with newer events', () => {
     const decided = choose([
       upgraded('sync/sequencer', false, { [OLD]: 20 }),
       upgraded('bank/participant', true, { [OLD]: 19, [NEW]: 40 }, { [OLD]: 18 }),
@@ -311,7 +311,7 @@ describe('after an upgrade of the synchronizer', () => {
     ]);
   });
 
-  test('a participant’s backup from before a synchronizer upgrade is usable only while the old sequencer runs', () => {
+  test('a Canton backup from before a network upgrade is usable only while the old sequencer still runs', () => {
     const members = [
       upgraded('sync/sequencer', true, { [NEW]: 50 }, { [OLD]: 20 }),
       upgraded('bank/participant', false, { [OLD]: 18 }),
@@ -322,7 +322,7 @@ describe('after an upgrade of the synchronizer', () => {
     expect(choose([...members, upgraded('before/sequencer', true, { [OLD]: 17 })])).toMatchObject({ fits: false });
   });
 
-  test('a synchronizer upgrade does not affect restoring a node on another synchronizer', () => {
+  test('a Canton network upgrade does not affect restoring a node on another Canton network', () => {
     const decided = choose([
       upgraded('sync/sequencer', false, { [OLD]: 20 }),
       upgraded('bank/participant', true, { 'other::1220::35-1': 40 }),
@@ -331,7 +331,7 @@ describe('after an upgrade of the synchronizer', () => {
   });
 });
 
-test('a restore plan reports an unreadable database only if it needs its ledger position', () => {
+test('a restore plan reports an unreadable database only if it needs that database’s ledger offset', () => {
   const unread = (id: string, sets: readonly Record<string, number>[]): Part => {
     const { states, ...rest } = part(id, sets);
     return { ...rest, states: [{ choice: { kind: 'stay' }, at: NOW, against: 'it cannot be read' }, ...states] };

@@ -44,13 +44,13 @@ describe('a participant’s snapshots after its sequencer was rolled back', () =
   });
   const sets = [snapshot('after', 600), snapshot('between', 400), snapshot('lost', 200), snapshot('before', 90)];
 
-  test('after a sequencer’s rollback, a participant’s new snapshots are invalid until it is rolled back too', () => {
+  test('Canton snapshots taken between a sequencer’s rollback and the participant’s own are unusable', () => {
     const reader = participant(sets, { restored: [{ at: 500, set: 'before' }] });
     expect(listTroubles(reader, source)).toEqual({ after: 'fits', between: 'undone', lost: 'undone', before: 'fits' });
   });
 
   test.each(['between', 'lost'])(
-    'snapshots need confirmation if a participant is restored ahead of its sequencer: %s',
+    'after a Canton participant is restored ahead of its sequencer, new snapshots need user confirmation: %s',
     (set) => {
       expect(listTroubles(participant(sets, { restored: [{ at: 500, set }] }), source)).toMatchObject({
         after: 'unconfirmed',
@@ -58,7 +58,7 @@ describe('a participant’s snapshots after its sequencer was rolled back', () =
     },
   );
 
-  test('a participant’s snapshots need confirmation again if its rollback is undone', () => {
+  test('undoing a Canton participant’s rollback makes its later snapshots need user confirmation to restore', () => {
     const reader = participant(sets, { restored: [{ at: 450, set: 'before', undone: 500 }] });
     expect(listTroubles(reader, source)).toMatchObject({ after: 'unconfirmed' });
   });
@@ -73,7 +73,7 @@ describe('a participant’s snapshots after its sequencer was rolled back', () =
     expect(listTroubles(twice, source)).toMatchObject({ after: 'fits', between: 'undone' });
   });
 
-  test('snapshots of a participant that was not rolled back with its sequencer need confirmation', () => {
+  test('if a Canton participant missed a network rollback, its snapshots need user confirmation to restore', () => {
     const list = (more: Partial<Part>) => listTroubles(participant(sets.slice(0, 2), more), source);
     expect(list({})).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });
     expect(list({ fitted: [250] })).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });
@@ -86,7 +86,7 @@ describe('a participant’s snapshots after its sequencer was rolled back', () =
     expect(listTroubles(reader, source)).toMatchObject({ between: 'undone' });
   });
 
-  test('after a sequencer’s rollback, the newest event in a participant’s dump decides whether it is usable', () => {
+  test('after a Canton network rollback, a dump whose last event was rolled back is flagged as unsafe', () => {
     const dump = (set: string, event: number): State => ({
       ...snapshot(set, 400),
       reading: readingAt('sequenced-ts', event),
@@ -105,7 +105,7 @@ describe('a sequencer that has pruned old events', () => {
     (event): State => ({ ...snapshot(`at ${event}`, 300), reading: readingAt('sequenced-ts', event) }),
   );
 
-  test('a participant’s dumps and snapshots from before the pruning point cannot be used', () => {
+  test('a Canton participant’s backup is unusable if the network has pruned the events that follow it', () => {
     expect(listTroubles(participant(dumps), pruned)).toEqual({ 'at 199': 'pruned', 'at 200': 'fits' });
     expect(listTroubles(participant([snapshot('early', 150), snapshot('late', 250)]), pruned)).toEqual({
       early: 'pruned',
@@ -113,7 +113,7 @@ describe('a sequencer that has pruned old events', () => {
     });
   });
 
-  test('a backup from before one sequencer’s pruning is usable if another still has the events', () => {
+  test('a Canton backup stays usable if one sequencer pruned the events it needs but another has them', () => {
     const [link] = buildReaderSourceLinks(
       [participant(dumps), pruned, sequencer([now], { id: 'other/sequencer', node: 'other' })],
       canton.laws,

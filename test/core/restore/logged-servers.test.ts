@@ -11,7 +11,7 @@ const PAIRS = [
 const IDS = ['app', 'participant', 'mediator', 'sequencer'];
 
 describe('point-in-time restores of self-hosted servers', () => {
-  test('a point-in-time restore gives each server one target time, the sequencer’s later than its readers’', () => {
+  test('a point-in-time restore gives a server a later target time than the servers that read from it', () => {
     const alone = new Map(IDS.map((id) => [id, id]));
     expect([...computeRestorePointOffsetsByServer(alone, PAIRS, 60)]).toEqual([
       ['app', 0],

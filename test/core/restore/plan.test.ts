@@ -93,7 +93,7 @@ describe('a restore plan', () => {
     expect(plan).toMatchObject({ set: 'validator-1/7', manifest: ZERO, loses: splice.restore.loses });
   });
 
-  test('a restore plan never rolls back a participant while its app stays ahead of it', () => {
+  test('restoring only a Canton participant is refused if its app would be left with newer data', () => {
     expect(() => buildRestorePlan({ ...input, only: 'participant' })).toThrow(PartialRestore);
     expect(buildRestorePlan({ ...input, only: 'validator-app' }).components).toHaveLength(1);
     const facts = { 'validator-app.volumeSnapshot': 'splice/one', 'participant.volumeSnapshot': 'splice/one' };

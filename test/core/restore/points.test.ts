@@ -20,7 +20,7 @@ const logged = (id: string, role: string, from: number, to: number): ComponentLo
 });
 
 describe('choosing points in time to restore to', () => {
-  test('an upstream database is restored to a later time than those that read from it', () => {
+  test('a point-in-time restore targets a time 60 s later for a database than for those that read from it', () => {
     const delayOf = createRestorePointOffsetLookup(canton.laws, 60);
     const roles = ['app', 'participant', 'mediator', 'cantonbft', 'sequencer', 'another'];
     expect(roles.map(delayOf)).toEqual([0, 60_000, 60_000, 60_000, 120_000, 0]);

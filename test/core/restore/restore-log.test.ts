@@ -21,7 +21,7 @@ const entry = (n: number, act: string, plan: string, databases?: object[]): Rest
 const sequencer = { component: 'sequencer', database: 'sequencer', keptAs: null };
 const minute = (n: number) => Date.parse(`2026-11-21T08:0${n}:00Z`);
 
-test('the restore log lists each restore of a component, and when it was undone', () => {
+test('the restore log lists each restore of a database, and when it was undone', () => {
   const entries = [
     entry(1, 'approved', 'c'),
     entry(2, 'restored', 'c', [sequencer, { ...sequencer, component: 'mediator' }]),
@@ -38,7 +38,7 @@ test('the restore log lists each restore of a component, and when it was undone'
   expect(listComponentRestores('participant', entries)).toEqual([]);
 });
 
-test('the restore log says where the databases came from', () => {
+test('a restore log entry says whether the data came from a backup, transaction logs or a standby', () => {
   expect(describeRestoreEntry(entry(1, 'restored', 'c', [sequencer]))).toMatch(
     /^from sync\/1, at .* by ann: sequencer$/,
   );

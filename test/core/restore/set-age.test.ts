@@ -11,7 +11,7 @@ test.each([
   [30, 30, 'aging'],
   [30.1, 30, 'old'],
   [8, 10, 'aging'],
-])('a backup that is %d days old, with an age limit of %d days, counts as %s', (days, maxAgeDays, state) => {
+])('a backup %d days old, with an age limit of %d days, is classified as "%s"', (days, maxAgeDays, state) => {
   const age = classifySetAge(at(days), now, { maxAgeDays });
   expect(age).toMatchObject({ state, limitDays: maxAgeDays });
   expect(getAgeWarning(age) === undefined).toBe(state === 'young');

@@ -108,7 +108,7 @@ describe('leftovers of another restore of the same backup', () => {
     expect(stateOf(comments)).toMatchObject(state);
   });
 
-  test('a restore stops if all 20 names for keeping the old database are taken', () => {
+  test('a restore stops if it cannot rename the old database because all 20 candidate names are taken', () => {
     const all = Array.from({ length: 20 }, (_, n) => [`db_before_n-1${n === 0 ? '' : `.${n + 1}`}`, null]);
     expect(stateOf(Object.fromEntries(all))).toMatchObject({ next: 'stop', taken: 'db_before_n-1' });
   });
@@ -133,7 +133,7 @@ test('a temporary database name with a number suffix still fits PostgreSQL’s l
   expect(state.names).toMatchObject({ beside: `${'é'.repeat(30)}.2`, keptAs: `${'x'.repeat(61)}.2` });
 });
 
-test('a database comment that only resembles the one a restore writes is ignored', () => {
+test('a malformed database comment is not mistaken for the marker that a restore leaves', () => {
   for (const comment of ['{', '{}', mark('checked', { at: 'yesterday' }), null])
     expect(parseRestoreMark(comment)).toBeUndefined();
 });

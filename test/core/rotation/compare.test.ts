@@ -16,7 +16,7 @@ test('a key rotation reports the node’s keys that are missing from its backup'
   });
 });
 
-test('a fingerprint prefix finds every node that holds a matching key', () => {
+test('searching by the start of a key fingerprint finds every node that has a matching key', () => {
   const nodes = new Map([
     ['a', new Map([['participant', keys('1220aa11', '1220bb')]])],
     ['b', new Map([['participant', keys('1220aa22')]])],
@@ -25,7 +25,7 @@ test('a fingerprint prefix finds every node that holds a matching key', () => {
   expect(findKeyHolders('1220aa', nodes).map(({ node }) => node)).toEqual(['a', 'b']);
 });
 
-test('a backup needs the KMS keys of all its components, and those that encrypt it', () => {
+test('the list of KMS keys needed to restore a backup has the node’s keys and the encryption key, once each', () => {
   const facts = {
     'identities.kmsKeys': 'one two',
     'participant.kmsKeys': 'two',

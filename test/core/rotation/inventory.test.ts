@@ -14,7 +14,7 @@ const store = (inventory: Inventory) =>
     'bank',
   );
 
-test('each key or Daml package that a node got since its backup is listed once', () => {
+test('comparing a node with its backup lists each newly added key or Daml package once', () => {
   const saved = { keys: ['a'], packages: ['p'], keySerial: 1 };
   const newer = { keys: ['a', 'b'], packages: ['p', 'q=bonds-1.0', 'r'], keySerial: 3 };
   expect(describeChanges(findChanges(saved, newer, { keys: ['b', 'c'], keySerial: 2 }))).toEqual([
@@ -33,12 +33,12 @@ test('a Daml package is reported as new if the backup’s package list is empty'
   expect(describeChanges(findChanges(store({ packages: [] }), { packages: ['p'] }))).toEqual(['packages p']);
 });
 
-test('Daml packages and keys that only the backup has are not reported as changes', () => {
+test('comparing a node with its backup ignores keys and Daml packages that only the backup has', () => {
   const saved = store({ packages: ['p=bonds-1.0', 'q'], keySerial: 3 });
   expect(describeChanges(findChanges(saved, { packages: ['p'], keySerial: 1 }))).toEqual([]);
 });
 
-test('a key rotation is reported as lost only if the synchronizer knows a newer key than the node', () => {
+test('a node is reported to have lost a key change only if the Canton network knows a newer key than it does', () => {
   const describe = (keySerial: number) => describeForgottenKeyChanges('bank', { keySerial, confirmedKeySerial: 3 });
   expect(describe(2)?.what).toMatch(/^bank has forgotten 1 key change,/);
   expect([describe(3), describe(4)]).toEqual([undefined, undefined]);

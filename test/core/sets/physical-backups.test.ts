@@ -66,11 +66,11 @@ describe('the order of physical backups', () => {
       physical('source', 2, 9, 'x'),
       'violated',
     ],
-  ])('the order of two physical backups is judged correctly when %s', (_, reader, source, status) => {
+  ])('the backup order check of two pgBackRest backups is correct when %s', (_, reader, source, status) => {
     expect(evaluateInvariants({ laws: [LAW], sameIdentity: [], readings: [reader, source] }).status).toBe(status);
   });
 
-  test('two databases cannot share a physical backup if a third must be backed up between them', () => {
+  test('two databases cannot share a pgBackRest backup if a third must be backed up between them', () => {
     const roles = { a: {}, b: {}, c: {} };
     const plan = sortIntoWaves(
       Object.keys(roles).map((role) => ({ component: role, role })),
@@ -99,11 +99,11 @@ describe('a database restored from a physical backup', () => {
     [{ a: 10 }, false],
     [{ a: 7, begun: 3 }, false],
     [{}, false],
-  ])('a physical restore that ends at ledger positions %j matches its backup: %s', (values, matches) => {
+  ])('a database restored from pgBackRest with ledger offsets %j matches its backup: %s', (values, matches) => {
     expect(matchesCapturedPositions(before, after, read('source', values))).toBe(matches);
   });
 
-  test('a database restored from a physical backup fails validation if its node id differs', () => {
+  test('a database restored from pgBackRest fails validation if its node id differs from the backup’s', () => {
     expect(matchesCapturedPositions(before, after, read('source', { a: 7 }, 'another'))).toBe(false);
   });
 });

@@ -40,11 +40,11 @@ const judged = (readings: ComponentReading[], laws: Invariant[] = [law, second])
   evaluateInvariants({ laws, sameIdentity: [], readings });
 
 describe('comparing the databases’ ledger positions', () => {
-  test('a node at the same ledger position as its upstream node counts as consistent', () => {
+  test('the consistency check passes a database at the same ledger offset as the one it reads from', () => {
     expect(judged([reader(5n), source(5n)])).toMatchObject({ status: 'proven', comparisons: [{ difference: '0' }] });
   });
 
-  test('a node one event ahead of its upstream node is reported with both positions and the gap', () => {
+  test('the consistency check fails a database one event ahead of the one it reads from, giving both offsets', () => {
     const violations = ['reader (read 9007199254740993) is 1 ahead of source (written 9007199254740992): it forks'];
     const verdict = judged([reader(2n ** 53n + 1n), source(2n ** 53n)]);
     expect(verdict).toMatchObject({ status: 'violated', violations, comparisons: [{ difference: '1' }] });
@@ -58,7 +58,7 @@ describe('comparing the databases’ ledger positions', () => {
     ]);
   });
 
-  test('ledger positions are compared for every pair of databases that follow the same event stream', () => {
+  test('the consistency check compares ledger offsets only between databases on the same event stream', () => {
     const verdict = judged([
       reader(1n, { scope: 'x' }, 'reader-1'),
       reader(4n, { scope: 'y' }, 'reader-2'),
@@ -72,7 +72,7 @@ describe('comparing the databases’ ledger positions', () => {
     expect(verdict).toHaveProperty('violations', [expect.stringContaining('reader-2 (read 4)')]);
   });
 
-  test('the consistency check passes two upstream databases that each feed a different consumer', () => {
+  test('the consistency check passes two independent pairs of databases on different event streams', () => {
     const readings = [reader(1n, { scope: 'x' }), known('auditor', 'auditor', counter('read', 1n, { scope: 'y' }))];
     const sources = [source(2n, { scope: 'x' }, 's1'), source(2n, { scope: 'y' }, 's2')];
     expect(judged([...readings, ...sources]).status).toBe('proven');
@@ -104,19 +104,19 @@ describe('comparing the databases’ ledger positions', () => {
       [reader(1n), reader(1n, {}, 'r2')],
       'no consistency rule compares reader with r2',
     ],
-  ])('comparing ledger positions gives unknown, with the reason, if %s', (_, readings, reason) => {
+  ])('the consistency check is inconclusive, and says why, if %s', (_, readings, reason) => {
     expect(judged(readings)).toMatchObject({
       status: 'unknown',
       reasons: expect.arrayContaining([expect.stringContaining(reason)]),
     });
   });
 
-  test('a single database, or one without consistency rules, needs no comparison of ledger positions', () => {
+  test('the consistency check passes a single database, and ignores data that no rule applies to', () => {
     expect(judged([source(1n)]).status).toBe('proven');
     expect(judged([reader(1n), source(1n), { component: 'volume', role: 'volume' }]).status).toBe('proven');
   });
 
-  test('a consistency violation takes precedence over an unknown result', () => {
+  test('the consistency check fails if one database is inconsistent, even if another is unreadable', () => {
     expect(judged([reader(2n), source(1n), unknown('auditor', 'no table')]).status).toBe('violated');
   });
 });
@@ -136,7 +136,7 @@ describe('comparing node identities', () => {
     expect(both(named('keys', 'PAR::a'), named('node', 'PAR::a')).status).toBe('proven');
   });
 
-  test('the consistency check is inconclusive if one database has no ledger position', () => {
+  test('the consistency check is inconclusive if a database does not say which node it belongs to', () => {
     expect(both(named('keys', 'PAR::a'), named('node', null))).toMatchObject({
       status: 'unknown',
       reasons: ['node does not say which node it belongs to'],
@@ -171,7 +171,7 @@ describe('property tests of comparing ledger positions', () => {
     );
   });
 
-  test('the consistency check never passes if any one ledger position is unknown', () => {
+  test('the consistency check never passes if any database’s ledger offset is unknown', () => {
     fc.assert(
       fc.property(readings, fc.nat(5), (given, i) => {
         fc.pre(i < given.length);
@@ -233,16 +233,16 @@ describe('components that name their source', () => {
     });
   };
 
-  test('a database’s ledger position is compared only with the database it is configured to read from', () => {
+  test('the consistency check compares a database only with the one it is configured to read from', () => {
     expect(among('source-1')).toMatchObject({ status: 'proven', comparisons: [{ upper: { component: 'source-1' } }] });
     expect(among('source-2')).toMatchObject({ status: 'violated', comparisons: [{ difference: '4' }] });
   });
 
-  test('the consistency check compares a database with every possible upstream if none is set', () => {
+  test('the consistency check compares a database with all it could read from if the config names none', () => {
     expect(among(undefined)).toMatchObject({ status: 'violated', comparisons: [{}, { difference: '4' }] });
   });
 
-  test('the consistency check is inconclusive if an upstream ledger position is unreadable', () => {
+  test('the consistency check is inconclusive if a database reads from one whose offset is unreadable', () => {
     const unread: ComponentReading = {
       component: 'source-1',
       role: 'source',

@@ -16,7 +16,7 @@ const slotOf = (slot: string, reason?: string) => normalizeRunRequest(asked(slot
 
 describe('the scheduled time of a run', () => {
   test.each(['2026-11-21T08:00:00Z', '2026-11-21T08:00:00.000Z', '2026-11-21T09:00:00+01:00', '2026-11-21T08:00Z'])(
-    'AWS and a local run agree on the scheduled time for %s',
+    'the scheduled time %s is normalized to the same UTC timestamp as its other spellings',
     (time) => expect(slotOf(time)).toBe('2026-11-21T08:00:00Z'),
   );
 
@@ -32,7 +32,7 @@ describe('the scheduled time of a run', () => {
     ),
   );
 
-  test('a manual backup may be given a name, if that is valid in an object key', () => {
+  test('a manual backup can be given a custom name, but not one with a slash', () => {
     expect(slotOf('before-the-upgrade', 'pre-upgrade')).toBe('before-the-upgrade');
     expect(() => slotOf('a/b', 'manual')).toThrow(expect.objectContaining({ name: 'NotASlot' }));
   });

@@ -28,7 +28,7 @@ describe('ordering components into stages', () => {
     expect(sortIntoWaves(components('mediator', 'app'), ordering()).waves).toEqual([['mediator', 'app']]);
   });
 
-  test('an app is backed up before a sequencer even if the node has no participant between them', () => {
+  test('the backup order is transitive: A goes before C even if the node lacks the B between them', () => {
     const plan = sortIntoWaves(
       components('sequencer', 'app'),
       ordering(['app', 'participant'], ['participant', 'sequencer']),
@@ -81,7 +81,7 @@ describe('components that share a database server', () => {
     expect(sortIntoWaves(given, order).waves).toEqual([['app'], ['participant']]);
   });
 
-  test('two components of a node cannot be configured with the same database', () => {
+  test('a node’s backup is refused if two of its services are configured with the same database', () => {
     for (const role of ['participant', 'mediator']) {
       const given = [placed('app', database('validator')), placed(role, database('validator'))];
       expect(() => sortIntoWaves(given, order)).toThrow(`app and ${role} are the same database: validator on db:5432`);
@@ -108,7 +108,7 @@ describe('components that share a database server', () => {
     );
   });
 
-  test('the backup order does not restrict sharing an RDS instance if writers are stopped', () => {
+  test('if the node is stopped for backups, its databases may share an RDS instance in any combination', () => {
     expect(sortIntoWaves(between, order, 'yes').waves).toEqual([['app'], ['participant'], ['sequencer']]);
     expect(() => sortIntoWaves(between, order, 'possible')).toThrow(
       expect.objectContaining({ remedy: expect.stringContaining('`quiesce`') }),
@@ -171,7 +171,7 @@ describe('property tests of the backup order', () => {
     );
   });
 
-  test('a backup has as many sequential steps as its longest chain of dependent databases', () => {
+  test('a backup runs in the fewest sequential steps that the dependencies between its databases allow', () => {
     fc.assert(
       fc.property(dag, playing, (order, given) => {
         const plan = sortIntoWaves(given, { roles, order });
@@ -182,7 +182,7 @@ describe('property tests of the backup order', () => {
     );
   });
 
-  test('the computed backup order does not depend on how its rules are written down', () => {
+  test('shuffling or duplicating the ordering rules does not change the computed backup order', () => {
     const rewritten = dag.chain((order) =>
       fc.tuple(fc.constant(order), fc.shuffledSubarray([...order, ...order], { minLength: order.length * 2 })),
     );

@@ -48,7 +48,7 @@ describe('the number of backups that are kept', () => {
   const cases = policies.flatMap((keep) => periods.map((every) => ({ keep, every })));
 
   test.each(cases)(
-    'the estimated backup count is close and never too low for retention $keep every $every s',
+    'the estimated number of kept backups is at most 2 too high, never too low (retention $keep, every $every s)',
     ({ keep, every }) => {
       for (const [day, real] of keptInFact(36, every, keep).entries()) {
         if (real === undefined) continue;

@@ -38,7 +38,7 @@ test('off-site retention keeps only the last snapshot of a database that was rep
   expect(copies.map(({ seq }) => seq)).toEqual(seqs.flatMap((seq) => [seq, seq]));
 });
 
-test('the last backup with all snapshots copied off-site is kept while a newer one lacks a copy', () => {
+test('off-site retention keeps the last fully copied backup while a newer one is only partly copied', () => {
   const copies = [copy(1, 'a'), copy(1, 'b'), copy(2, 'a'), copy(2, 'b'), copy(3, 'a')];
   expect(listKept(copies, { keepLast: 1 })).toEqual(['a2', 'b2', 'a3']);
 });
@@ -75,7 +75,7 @@ test('off-site retention keeps daily snapshots despite tampered tags or a flood 
   expect(listKept([...retagged, ...flood], { keepLast: 2, daily: 3 }).slice(0, 4)).toEqual(['a0', 'b0', 'a24', 'b24']);
 });
 
-test('only Multi-AZ cluster snapshots cannot be copied', () => {
+test('RDS instance and Aurora snapshots can be copied off-site, but Multi-AZ cluster snapshots cannot', () => {
   expect(explainWhyNotCopyable({ kind: 'instance', source: 'db', engine: 'postgres' })).toBeUndefined();
   expect(explainWhyNotCopyable({ kind: 'cluster', source: 'db', engine: 'aurora-postgresql' })).toBeUndefined();
   expect(explainWhyNotCopyable({ kind: 'cluster', source: 'db', engine: 'postgres' })?.message).toMatch(/Multi-AZ/);

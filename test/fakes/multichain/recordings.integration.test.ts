@@ -128,7 +128,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
     expect(protocol.length).toBeGreaterThan(25);
   });
 
-  test('the fake answers like a real MultiChain node about its wallet', async () => {
+  test('the fake MultiChain node answers wallet queries like a real one', async () => {
     const reads = read('02-read');
     const chain = buildRecordedChain(reads, 59);
     await using node = await start({ chain }, getRecording(reads, 'getinfo'));
@@ -140,7 +140,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
     expect(wallet.length).toBeGreaterThan(25);
   });
 
-  test('the fake answers like a real MultiChain node for successful, refused and partial key imports', async () => {
+  test('the fake MultiChain node answers successful, refused and partial key imports like a real one', async () => {
     const reads = read('02-read');
     const chain = buildRecordedChain(reads, 60);
     const imports = read('07-import').filter(({ name }) => !LEFT_OUT.test(name) && !name.startsWith('getaddresses'));

@@ -119,7 +119,7 @@ test('in the fake RDS, snapshot copies count toward the quota, and deleted ones 
   await expect(describeSnapshot(client, 'one')).rejects.toThrow('not found');
 });
 
-test('in the fake RDS, restores create new resources next to their source, and a cluster gets its instances', async () => {
+test('in the fake RDS, restoring a snapshot creates a new instance or cluster and keeps the original', async () => {
   const { rds, pass } = state();
   const client = rds.client({ maxAttempts: 1 });
   rds.addCluster('aurora');
@@ -212,7 +212,7 @@ describe('the fake RDS with two accounts and Regions', () => {
     expect(await describeSnapshot(second.client(), 'copy')).toMatchObject({ Status: 'available' });
   });
 
-  test('the fake RDS copies a snapshot only with both KMS keys, the new one in the target Region', async () => {
+  test('the fake RDS refuses a snapshot copy if the source or target KMS key is unusable', async () => {
     const { first, pass, share, copy } = await setUpAccounts();
     pass(120);
     await share();

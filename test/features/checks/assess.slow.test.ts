@@ -43,7 +43,7 @@ test('after an RDS snapshot is deleted, the previous backup counts as the newest
   expect(await ask()).toMatchObject({ exit: 3, restorable: 'unknown' });
 });
 
-test('a backup of another database than the configured one does not make the node restorable', async () => {
+test('a node is reported as not restorable if its backup is of a database no longer in the config', async () => {
   await site.backUpRds();
   site.rds.addInstance('restored');
   await site.setNodes('{ name: bank, protocol: canton, components: { participant: { rds: restored } } }');
@@ -136,7 +136,7 @@ test('a health check that hangs is stopped at the deadline', async () => {
   );
 });
 
-test('health checks that cannot start do not block a restore', async () => {
+test('the health checks before a restore do not throw if the config file is missing', async () => {
   await site.backUpUsers();
   const ctx = await site.load();
   await rm(site.resolve('ledgerhold.yaml'));
@@ -160,7 +160,7 @@ describeWithPostgres('a participant and its sequencer', () => {
     return { bank, sync };
   }
 
-  test('a participant’s backup is restorable only once the sequencer’s backup has caught up', async () => {
+  test('status counts a Canton participant’s new backup only once its sequencer has one at least as new', async () => {
     const { bank, sync } = await backUpBoth();
     await sync.moveTo(40);
     await bank.moveTo(30);
@@ -170,7 +170,7 @@ describeWithPostgres('a participant and its sequencer', () => {
     expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'bank/2' });
   });
 
-  test('a backup is not restorable if it is ahead of the running sequencer, or the sequencer has pruned past it', async () => {
+  test('a Canton backup is reported unrestorable if it is ahead of the network, or too old to catch up', async () => {
     const { bank, sync } = await backUpBoth();
     await sync.moveTo(5);
     expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('ahead') });

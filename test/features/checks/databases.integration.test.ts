@@ -20,13 +20,13 @@ const check = (ingested: string, end: string) =>
   ]);
 
 describe('the positions of a running node', () => {
-  test('a node whose ledger positions show a fork is reported as unhealthy', () => {
+  test('the health check fails a running node whose app database is ahead of the one it reads from', () => {
     const [finding, ...others] = check('26', '1');
     expect(others).toEqual([]);
     expect(finding).toMatchObject({ level: 'fail', text: expect.stringContaining('25 ahead of participant') });
   });
 
-  test('the health check passes a running node with consistent ledger positions', () => {
+  test('the health check passes a running node whose app database is behind the one it reads from', () => {
     expect(check('16', '99')).toMatchObject([{ level: 'ok', text: expect.stringContaining('16 ≤ participant 99') }]);
   });
 });

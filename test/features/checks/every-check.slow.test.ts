@@ -113,7 +113,7 @@ describeWithPostgres('every command that reports checks shows the fault, or list
   afterAll(() => validator.stop());
 
   test.each(ALL_CHECKS.map((check) => ({ ...check, ...FAULTS[check.id] }) as Row))(
-    'a fault for health check $id appears in every report, as failed or as not checked',
+    'a fault that health check $id detects shows up in status, doctor, serve, the console and the watchdog',
     async (row) => {
       await using site = await openFakeSite();
       await row.cause(site, validator);

@@ -61,7 +61,7 @@ describe('recorded results of commands', () => {
     expect((await site.cli('backup')).stdout).toMatch(/first backup in .*the vault was moved or deleted/);
   });
 
-  test('a damaged backup is not chosen until its file is repaired', async () => {
+  test('status falls back to the previous backup while the newest is damaged, until it is repaired', async () => {
     await using site = await openFakeSite();
     await site.backUpNodes((await site.backUpUsers()).node);
     const putBack = await changeNewestFile(site);

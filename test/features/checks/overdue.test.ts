@@ -55,7 +55,7 @@ async function assess(hours: number, { hasConfig = true } = {}) {
 }
 
 describe('an idle or stalled synchronizer', () => {
-  test('a synchronizer that is merely idle is not reported as stalled', async () => {
+  test('a Canton network that is merely idle is not reported as stalled', async () => {
     await backUp(0, { eventHours: [-25, -45 * 24] });
     expect(await assess(1)).toMatchObject({ restorable: 'yes', lossSeconds: 3600, findings: [] });
   });
@@ -63,7 +63,7 @@ describe('an idle or stalled synchronizer', () => {
   test.each([
     [3, 'yes'],
     [45, 'no'],
-  ])('a synchronizer stalled for %i days raises the RPO alarm despite a recent backup', async (days, restorable) => {
+  ])('a Canton node with no new events for %i days raises the data-loss (RPO) alarm', async (days, restorable) => {
     await backUp(0, { eventHours: [-days * 24] });
     const answer = await assess(0);
     expect(answer).toMatchObject({ restorable, alarms: ['RPO_EXCEEDED'] });
@@ -129,7 +129,7 @@ describe('the scheduler', () => {
     expect(late.nextRunAt).toBeUndefined();
   });
 
-  test('a scheduler whose heartbeat stops raises an alarm, until another process starts a run', async () => {
+  test('a stopped scheduler heartbeat raises an alarm, which clears when the next backup runs', async () => {
     await backUp(0);
     await beat(1);
     expect(await assess(1.2)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });
@@ -148,7 +148,7 @@ describe('the scheduler', () => {
   });
 });
 
-test('a slow backup extends the time until the RPO alarm fires', async () => {
+test('the data-loss (RPO) alarm allows extra time if the last backup took hours to run', async () => {
   await backUp(0, { runHours: 3 });
   const { alarms, findings } = await assess(7);
   expect([alarms, findings.some(({ message }) => message.includes('would lose'))]).toEqual([[], false]);

@@ -26,7 +26,7 @@ test.each([
   [{ name: 7, email: 'boss@example.test', email_verified: false, preferred_username: 'intern' }, 'intern'],
   [{ name: 'a\n\u001b[2J\u202e`b`' }, 'a [2J b (1)'],
   [{ name: 'W'.repeat(5000) }, `${'W'.repeat(30)} (1)`],
-])('a user’s display name is one short line that includes the account (%#)', (claims, name) => {
+])('the console shows a signed-in user’s name as one short line with the account id (case %#)', (claims, name) => {
   expect(toPerson({ sub: '1', ...claims }, { claim: 'groups', ...ROLES }).name).toBe(name);
 });
 

@@ -166,7 +166,7 @@ describeWithPostgres('restore apply', () => {
     expect([await rowsIn('twice_app'), await commentOf('twice_app')]).toEqual([0, 'ours since 2020']);
   });
 
-  test('a node can be fully restored after only one of its databases was restored and modified', async () => {
+  test('a full restore succeeds after one of the node’s databases was restored alone and then modified', async () => {
     const { plan, options } = await fixture.target('half');
     const alone = plan.components.filter(({ component }) => component === 'validator-app');
     await restorePlannedDatabases({ ...again(plan), components: alone }, options);
@@ -290,7 +290,7 @@ describeWithPostgres('restore apply', () => {
     await app.end();
   });
 
-  test('a database’s owner can restore it without being a superuser, and is told which settings need one', async () => {
+  test('a non-superuser can restore a database they own, and is told which settings were not restored', async () => {
     const { plan, options, admin } = await ownedBy('modest', 'modest');
     await admin.query(`ALTER DATABASE modest_app SET log_statement TO 'ddl'`);
     await admin.query(`ALTER DATABASE modest_app SET work_mem TO '5MB'`);

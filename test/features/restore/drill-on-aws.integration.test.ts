@@ -76,7 +76,7 @@ test.each([
   ['passed', 0],
   ['failed', 1],
   ['unknown', 3],
-] as const)('a restore test on AWS that %s is reported like a local one', async (outcome, exit) => {
+] as const)('a restore test on AWS with the outcome %s is reported like a local one', async (outcome, exit) => {
   fake.onStart = async (execution) => {
     execution.enter('Restore');
     execution.succeed({ drillCheck: { outcome, record: await record(outcome), text: 'any' } });
@@ -97,7 +97,7 @@ test.each([
   expect(json()).toMatchObject({ code: `DRILL_${outcome.toUpperCase()}`, set: 'toy-1/1', outcome });
 });
 
-test('--start is refused for a restore test on AWS, which would pass without starting the node', async () => {
+test('`--start` is refused for a restore test on AWS, where it would have no effect', async () => {
   fake.onStart = (execution) => execution.end('ABORTED');
   const stderr = expect.stringContaining('--start has no effect');
   expect(await runCli(['drill', '--start', 'true'], { cwd: folder })).toMatchObject({ exit: 2, stderr });
@@ -128,7 +128,7 @@ test('a restore test that only decrypted files reports no recovery time', async 
   expect((await runCli(['drill'], { cwd: folder })).stdout).toContain('Nothing was restored');
 });
 
-test('a restore test that AWS refuses fails with the same error name and message', async () => {
+test('if a restore test’s Step Functions execution fails, the caller gets its error name and message', async () => {
   fake.onStart = (execution) => execution.fail('DrillRunning', '{"errorMessage":"a restore test is running already"}');
   await expect(drilled()).rejects.toMatchObject({
     name: 'DrillRunning',
@@ -136,7 +136,7 @@ test('a restore test that AWS refuses fails with the same error name and message
   });
 });
 
-test('a restore test that was stopped on AWS is not reported as a stopped backup', async () => {
+test('aborting a restore test on AWS gives an error that says to run the restore test again', async () => {
   fake.onStart = (execution) => execution.end('ABORTED');
   await expect(drilled()).rejects.toMatchObject({
     name: 'ExecutionAborted',

@@ -52,7 +52,7 @@ describeWithPostgres('a restore test', () => {
     throw new Error(`no key like ${ending}`);
   };
 
-  test('a restore test restores a backup in isolation, checks its ledger positions, and times it', async () => {
+  test('a restore test restores into a temporary server, checks the data, and reports the time taken', async () => {
     const result = await drillSet('validator-1', 1, options());
     expect(result.steps.map(({ name, outcome }) => `${name}: ${outcome}`)).toEqual([
       'prove the set: passed',

@@ -79,7 +79,7 @@ test('restoring users lists a missing user in a dry run, and creates it in a rea
   expect(participant.state.users.has('alice')).toBe(true);
 });
 
-test('the post-restore wait for Canton command deduplication is measured in ledger time', async () => {
+test('after a Canton restore, the wait until duplicates are detected again uses the ledger’s clock', async () => {
   const { state } = participant;
   state.times = [{ synchronizerId: state.synchronizers[0]?.synchronizerId ?? '', recordTime: '2020-01-01T08:01:30Z' }];
   const stopped = '2020-01-01T08:00:00Z';

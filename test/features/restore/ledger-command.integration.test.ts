@@ -18,7 +18,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true }));
 
-test('a ledger-specific command picks the only node of that ledger', async () => {
+test('a MultiChain command defaults to the config’s only MultiChain node', async () => {
   const password = 'rpc-password';
   const auth = 'auth: { password: { env: RPC_PASSWORD } }';
   const network = makeNetwork(12);

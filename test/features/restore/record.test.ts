@@ -42,7 +42,7 @@ test('two restore plans for one node are logged once each, even if both are appl
 });
 
 test.each(['restored bank/4 app', 'undone bank/5 app'])(
-  'a repeated restore is logged twice if this happened in between: %s',
+  'a repeated restore is logged again if another restore or an undo came in between (%s)',
   async (between) => {
     const commands = ['restored bank/5 app', between, 'restored bank/5 app'];
     expect(await recorded(commands)).toEqual(commands);

@@ -156,14 +156,14 @@ describe('a restore of snapshots', () => {
     expect(rds.calls.filter((call) => call.startsWith('restore'))).toHaveLength(1);
   });
 
-  test('a snapshot restore continues after an interruption with its own existing instances', async () => {
+  test('an interrupted RDS snapshot restore resumes with the instances that it already created', async () => {
     const broken = { ...options, pause: async () => Promise.reject(new Error('killed')) };
     await expect(restoreSnapshots(plan, broken)).rejects.toThrow('killed');
     await restoreSnapshots(plan, options);
     expect(rds.calls.filter((call) => call.startsWith('restore'))).toHaveLength(2);
   });
 
-  test('a snapshot restore reports the databases whose ledger positions could not be read', async () => {
+  test('an RDS snapshot restore reports the databases whose ledger offset could not be read', async () => {
     heights['ledger'] = undefined;
     expect(await restoreSnapshots(plan, options)).toMatchObject({ positionsUnknown: ['ledger'] });
   });
@@ -195,7 +195,7 @@ describe('a restore of snapshots', () => {
     expect(rds.calls).toEqual([]);
   });
 
-  test('a snapshot restore does not start while a client can still write', async () => {
+  test('an RDS snapshot restore is refused unless the old node is known to be shut out', async () => {
     const { fencedBy: _, ...open } = options;
     await expect(restoreSnapshots(plan, open)).rejects.toMatchObject({ name: 'FenceMissing' });
     expect(rds.calls).toEqual([]);
@@ -253,7 +253,7 @@ describe('a restore to points in time', () => {
   test.each([
     ['shorter', { from: 0, to: Date.parse('2026-11-01T01:00:30Z'), now: 0 }, 'reaches from'],
     ['missing', undefined, 'RDS keeps no log of it'],
-  ])('a point-in-time restore creates nothing if RDS’s restorable window is %s', async (_, window, why) => {
+  ])('a point-in-time restore creates nothing if the time is outside RDS’s log (log: %s)', async (_, window, why) => {
     reach = window;
     const refused = { name: 'OutsideLog', message: expect.stringContaining(why) };
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject(refused);

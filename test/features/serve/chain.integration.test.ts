@@ -103,7 +103,7 @@ describe('serving a chain', () => {
     expect(fixture.pings).toHaveLength(3);
   });
 
-  test('serve runs a chain’s backups back to back until they catch up with the chain', async () => {
+  test('serve runs a chain’s backups back to back until all its blocks are backed up', async () => {
     const fixture = chainServer('2026-11-21T06:30Z', { enabled: true, timesADay: 4 });
     fixture.long.runs = 3;
     served(fixture);

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { backUpInFreeSlot, hasBackupForDueSlot } from '../../../src/features/serve/due-slot.ts';
 import type { RunResult } from '../../../src/features/serve/slot-work.ts';
 
-test('a scheduled time that repeats after the clock is turned back gets another backup', async () => {
+test('a scheduled backup runs again if the clock is turned back and its time comes a second time', async () => {
   const log: { value: { slot: string; sealedAt: string } }[] = [];
   async function* readNewestFirst() {
     yield* log.toReversed();

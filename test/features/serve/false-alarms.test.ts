@@ -55,7 +55,7 @@ test('the alarms of a node or a second vault that has left the config are cleare
   expect(log).toMatch(/renamed: RUN_FAILED cleared[^]*toy-1: SECOND_VAULT_BEHIND cleared/);
 });
 
-test('an unknown signing key is reported only once it has signed a backup', async () => {
+test('an unknown signing key in the vault is reported only after it has signed a backup', async () => {
   await folder.sealSet(SLOT);
   const vault = folder.openVault();
   const keys = generateKeys();

@@ -74,7 +74,7 @@ test.each([
   [901, true],
   [-901, true],
   [901, false],
-])('metrics go stale after %i s without checks (checked before: %s)', async (seconds, hasChecked) => {
+])('Prometheus metrics go stale after %i s without a health check (ever checked: %s)', async (seconds, hasChecked) => {
   const { scrape, monitor, time } = createService();
   if (hasChecked) await monitor();
   time.seconds += seconds;

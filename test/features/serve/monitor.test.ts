@@ -10,7 +10,7 @@ test.each([
   ['positions', undefined, 'CHECK_FAILED', 'positions', false],
   ['replication', 'bank', 'REPLICATION_UNSAFE', '', true],
 ])(
-  'while check "%s" cannot run for %s, the earlier alarm %s (%s) stays raised: %s',
+  'a skipped health check ("%s" of %s) keeps only its own alarms raised: %s (%s) stays: %s',
   async (id, subject, alarm, reason, stays) => {
     const answers: boolean[] = [];
     const sync: AlarmBoard['sync'] = async (_, couldNotCheck) =>

@@ -57,7 +57,7 @@ async function program(name: string, code: string) {
 }
 
 describe('a notifying command', () => {
-  test('a notification command gets the notification on stdin and in its environment, and none of our other variables', async () => {
+  test('a notification command gets the alarm on stdin and in variables, but inherits no secrets', async () => {
     const code = `import { readFileSync, writeFileSync } from 'node:fs';
       const { SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_WHAT } = process.env;
       writeFileSync('told', JSON.stringify({ stdin: JSON.parse(readFileSync(0, 'utf8')), SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_WHAT }));`;
@@ -105,7 +105,7 @@ async function receiver(...statuses: number[]) {
 }
 
 describe('a webhook', () => {
-  test('a webhook gets the notification as JSON, signed together with its time', async () => {
+  test('a webhook gets the notification as JSON, with an HMAC signature over its body and timestamp', async () => {
     const { calls, options, server } = await receiver(204);
     await using _ = server;
     await createWebhookChannel({ ...options, secret: async () => 'shared' }).send(notice, signal);

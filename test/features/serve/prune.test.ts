@@ -94,14 +94,14 @@ test('prune keeps the newest verified backup even if it is past retention', asyn
   ]);
 });
 
-test('prune deletes a damaged backup on request, unless the newer ones are damaged too', async () => {
+test('prune deletes a damaged backup on request, but keeps one that has no intact newer backup', async () => {
   const ctx = await loadWithThreeBackups([SET_NODE], '');
   for (const slot of ['first', '2026-11-01T00:00:00Z']) await flipBytes(getDump(slot));
   const [pruned] = (await pruneBackups(ctx, { damaged: true })).nodes;
   expect(pruned).toMatchObject({ expired: ['toy-1/1'], kept: [{}, { reasons: ['no newer backup is whole'] }] });
 });
 
-test('a damaged backup is repaired from the off-site vault, or deleted if that lacks it too', async () => {
+test('prune repairs a damaged backup from the off-site vault, or deletes it if both copies are damaged', async () => {
   const ctx = await loadWithThreeBackups([SET_NODE], SECOND_VAULT);
   await serveOnce(ctx);
   for (const file of [getDump('first'), getDump('second'), getDump('second', 'second')]) await flipBytes(file);
@@ -112,7 +112,7 @@ test('a damaged backup is repaired from the off-site vault, or deleted if that l
   expect(await readFile(getDump('first'))).toEqual(await readFile(getDump('first', 'second')));
 });
 
-test('the second vault has its own retention, and its remaining backups can be restored', async () => {
+test('the off-site vault has its own retention, and the backups that it keeps can be restored', async () => {
   await serveOnce(await loadWithThreeBackups([SET_NODE], SECOND_VAULT));
   const more = 'secondVault: { folder: ./second, retention: { keepLast: 2 } }\nretention: { keepLast: 1 }';
   const ctx = await folder.load([SET_NODE], { more });
@@ -128,7 +128,7 @@ test('the second vault has its own retention, and its remaining backups can be r
   expect(await listExpired('second')).toEqual([true, false, false]);
 });
 
-test('prune keeps only the newest backup of a named node that is no longer configured', async () => {
+test('`prune --node` on a node that was removed from the config keeps only its newest backup', async () => {
   const ctx = await loadWithThreeBackups([SET_NODE.replace('toy-1', 'renamed')]);
   expect((await pruneBackups(ctx, { node: 'toy-1' })).nodes).toMatchObject([{ expired: ['toy-1/1', 'toy-1/2'] }]);
   await expect(pruneBackups(ctx, { node: 'typo' })).rejects.toThrow('the config has no node typo');

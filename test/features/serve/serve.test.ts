@@ -97,21 +97,21 @@ describe('the order of a round of backups', () => {
     return { ...served, listStarts: () => served.runs().filter((line) => line.includes('sync')) };
   }
 
-  test('serve backs up a sequencer after its participants’ backups have ended, successfully or not', async () => {
+  test('serve backs up a Canton sequencer only after the backups of its participant nodes have ended', async () => {
     const { time, ports, listStarts } = serveSlowly({ a: 20, b: 0 });
     start(network, ports);
     await time.pass('2026-11-21T09:00Z');
     expect(listStarts()).toEqual(['11-21T04:20 sync 11-21T04:00', '11-21T08:20 sync 11-21T08:00']);
   });
 
-  test('a sequencer’s backup waits a quarter of its interval for a participant’s stuck backup', async () => {
+  test('a Canton sequencer’s backup waits at most a quarter of its interval for a stuck node backup', async () => {
     const { time, ports, listStarts } = serveSlowly({ a: 600, b: 0 });
     start(network, ports);
     await time.pass('2026-11-21T06:00Z');
     expect(listStarts()).toEqual(['11-21T05:00 sync 11-21T04:00']);
   });
 
-  test('a sequencer’s backup does not wait for a participant whose backup is not due', async () => {
+  test('a Canton sequencer’s backup does not wait for a participant node whose backup is not due', async () => {
     const { time, ports, listStarts } = serveSlowly({ a: 20 });
     start([{ ...node('sync', 2), readers: ['a'] }, node('a')], ports);
     await time.pass('2026-11-21T07:00Z');
@@ -120,7 +120,7 @@ describe('the order of a round of backups', () => {
 });
 
 describe('the serve scheduler', () => {
-  test('serve backs up at once when a node gets new keys or packages, with the usual retries', async () => {
+  test('serve starts an extra backup when a node gets new keys or packages, and retries it on failure', async () => {
     let change: Date | undefined;
     let attempts = 0;
     const { time, ports, runs } = server('2026-11-21T04:00Z', {
@@ -141,7 +141,7 @@ describe('the serve scheduler', () => {
     ]);
   });
 
-  test('serve raises a replication alarm only on seeing the fault twice, and keeps it if it cannot recheck', async () => {
+  test('serve raises the replication alarm after two bad checks, and clears it only after a good one', async () => {
     const problem = toTestAssessment([{ id: 'replication', subject: 'a', alarm: 'REPLICATION_UNSAFE' }]);
     const fine = toTestAssessment([]);
     const unchecked = { ...fine, notChecked: [{ id: 'replication', title: '', subject: 'a', reason: 'down' }] };
@@ -379,7 +379,7 @@ describe('the serve scheduler', () => {
     expect(logged.filter((line) => line.includes('was not pinged: no answer'))).toHaveLength(7);
   });
 
-  test('serve copies to the second vault even if retention fails, and retries both without a second backup', async () => {
+  test('if retention fails, serve still copies off-site, and retries both without repeating the backup', async () => {
     let failing = true;
     const retain = async () => {
       if (failing) throw new Error('no right to delete');
@@ -473,7 +473,7 @@ describe('serve --once', () => {
     expect(pings).toBe(1);
   });
 
-  test('serve --once exits on a bug in one consortium member’s upload, even while another is running', async () => {
+  test('serve exits on an unexpected error in an upload to members, even while another upload is running', async () => {
     let calls = 0;
     const deliver = async (signal: AbortSignal) => {
       calls += 1;

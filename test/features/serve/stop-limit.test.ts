@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { countStop, StoppedTooOften } from '../../../src/features/serve/stop-limit.ts';
 
-test('a node is stopped at most twice per scheduled backup, retries included', async () => {
+test('a scheduled backup may stop its node at most twice, however often it is retried', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-stops-'));
   const stop = (slot: string, node = 'bank') => countStop(join(folder, 'stops'), node, 'writers', slot);
   await stop('first');

@@ -7,7 +7,7 @@ import { CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/stat
 
 const folder = useStatusFolder();
 
-test('a due backup that already exists is not run again', async () => {
+test('serve --once skips a scheduled backup that is already in the vault', async () => {
   await folder.sealSet('2026-11-01T00:00:00Z');
   const result = await serveOnce(await folder.load([SET_NODE]));
   expect(result).toMatchObject({

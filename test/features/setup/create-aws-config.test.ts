@@ -35,7 +35,7 @@ test.each(['splice', 'splice-sv', 'canton', 'ethereum', 'multichain'])(
   },
 );
 
-test('init accepts an Ethereum client’s name in place of the ledger’s', async () => {
+test('init accepts the client name `geth` and writes an Ethereum config', async () => {
   expect(await init('geth')).toMatchObject({ protocol: 'ethereum' });
   expect(read('c.yaml')).toContain('client: geth');
 });

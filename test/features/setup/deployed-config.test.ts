@@ -8,7 +8,7 @@ describe('what `init --retained` writes', () => {
   test.each([
     ['a block', "network: acme\naws: # ours\n  account: '111111111111' # backups\n  region: eu-central-1\nnodes: []\n"],
     ['one line', "network: acme\naws: { account: '111111111111', region: eu-central-1 } # ours\nnodes: []\n"],
-  ])('`init --retained` preserves the rest of the YAML config if `aws` is %s', (_, text) => {
+  ])('`init --retained` adds leftover AWS resources and keeps the rest of the YAML (`aws` as %s)', (_, text) => {
     const written = setAwsRetainedInYaml(text, RETAINED);
     const before = parse(text);
     expect(parse(written)).toEqual({ ...before, aws: { ...before.aws, retained: RETAINED } });

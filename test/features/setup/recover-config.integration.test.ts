@@ -120,7 +120,7 @@ test('config recovery falls back to an example config if the vault holds none', 
   expect(written).not.toHaveProperty('retention');
 });
 
-test('a warning is logged once if the recovery instructions name a different vault', async () => {
+test('a warning is logged once if the stored recovery.txt instructions point to a different vault', async () => {
   await store();
   await store();
   expect(events.map(({ message }) => message)).toEqual([expect.stringMatching(/recovery.txt .*init --page/)]);
@@ -134,7 +134,7 @@ test('a recovered config keeps the server and Region of its bucket', () => {
 test.each([
   ['the main vault keeps its retention', 'disk', { keepLast: 2 }],
   ['the second vault has no retention, which would delete its older backups', 'second', undefined],
-])('a config recovered from %s', async (_, vault, retention) => {
+])('config recovery: a config from %s', async (_, vault, retention) => {
   await store('bank', 'retention: { keepLast: 2 }\nsecondVault: { folder: ../second, retention: { keepLast: 50 } }');
   await cp(at('disk/backups/acme'), at('second'), { recursive: true });
   await recover({ vault: at(vault) });

@@ -55,14 +55,14 @@ test('init warns of secret files that an existing .gitignore does not cover', as
   await expect(create()).rejects.toMatchObject({ name: 'FileExists' });
 });
 
-test('the outputs of a deployed stack fill in the config', async () => {
+test('the CloudFormation outputs of a deployed stack fill in the config’s vault and signing key', async () => {
   const imported = await importOutputs();
   expect(imported.isChanged).toBe(true);
   expect(await readConfig()).toMatchObject({ vault: { s3: { bucket: 'acme-vault' } }, signing: { kms: KEY } });
   assertMatchesSchema(json.StackOutputsJson, toStackOutputsJson(imported));
 });
 
-test('`init --retained` imports only leftover secrets while the stack is still deployed', async () => {
+test('while the stack is still deployed, `init --retained` adds only leftover secrets to the config', async () => {
   const ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:ledgerhold/acme/participant-1/identities-AbCdEf';
   const secret = { ARN, Name: 'ledgerhold/acme/participant-1/identities', KmsKeyId: KEY };
   mockClient(KMSClient).resolves({ KeyMetadata: { KeyId: KEY, Arn: KEY, KeyState: 'Enabled' } });

@@ -101,7 +101,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     await expect(prepare(urls, text)).rejects.toThrow(NotSupportedYet);
   });
 
-  test('a node with a database in RDS is valid, but cannot be backed up locally', async () => {
+  test('a config with an RDS database is valid, but a backup of it run outside AWS is refused', async () => {
     const mediator = 'postgres: { url: { env: MEDIATOR_DB_URL }, sslRootCert: ./db-ca.pem }';
     const prepared = await prepare(urls, synchronizer.replace(mediator, 'rdsCluster: my-db'));
     expect(prepared.databases.has('mediator')).toBe(false);
@@ -139,7 +139,7 @@ describe('the name of a run', () => {
     ['2026-11-21T09:00Z', '2026-11-21T09:00:00Z'],
     ['2026-11-21T09:00', '2026-11-21T08:00:00Z'],
     ['before-upgrade', 'before-upgrade'],
-  ])('the backup run for %s is named %s', (text, slot) => expect(parseSlot(text, 'Europe/Zurich')).toBe(slot));
+  ])('the backup run name %s is normalized to %s', (text, slot) => expect(parseSlot(text, 'Europe/Zurich')).toBe(slot));
 
   test.each(['../up', 'a b', '', '2026-11-21T99:00:00Z/'])('the backup run name "%s" is refused', (text) => {
     expect(() => parseSlot(text, 'UTC')).toThrow('slot');
@@ -154,7 +154,7 @@ describe('choosing nodes', () => {
     ),
   ).config;
 
-  test('a command selects the enabled nodes, or the named one', () => {
+  test('a command acts on the node that is named, or else on all enabled nodes', () => {
     expect(selectNamedOrEnabledNodes(two, undefined).map(({ name }) => name)).toEqual(['synchronizer-1']);
     expect(selectNamedOrEnabledNodes(two, 'synchronizer-2').map(({ name }) => name)).toEqual(['synchronizer-2']);
   });

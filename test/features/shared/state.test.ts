@@ -54,7 +54,7 @@ test('two configs do not share a state folder, and nothing is written next to th
   expect(existsSync(at('etc/.ledgerhold'))).toBe(false);
 });
 
-test('local state is read from its legacy location until it is cleared', async () => {
+test('local state is still read from an older release’s folder, but not after it was cleared', async () => {
   await mkdir(at('etc/.ledgerhold'));
   await writeFile(at('etc/.ledgerhold/x.json'), '1');
   const store = createStateStore(await load(), 'x.json');

@@ -49,7 +49,7 @@ async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?
 const quota = [step('restore the snapshots', 'unknown', 'InstanceQuotaExceeded')];
 const wrong = [step('open identities', 'failed', 'it is cut')];
 
-test('an inconclusive restore test does not hide the previous one and its failure', async () => {
+test('status still shows a failed restore test if a later one was inconclusive', async () => {
   const { rows, json } = await shown({ outcome: 'failed', steps: wrong }, { outcome: 'unknown', steps: quota });
   expect(rows).toEqual([
     'restore test failed, toy-1/1, 2 days ago: open identities: it is cut',
@@ -58,7 +58,7 @@ test('an inconclusive restore test does not hide the previous one and its failur
   expect(json).toMatchObject({ drill: { outcome: 'failed' }, laterDrill: { outcome: 'unknown' } });
 });
 
-test('status shows a conclusive restore test in place of earlier ones', async () => {
+test('once a restore test passes, status no longer shows earlier failed or inconclusive ones', async () => {
   const drills = [{ outcome: 'failed', steps: wrong } as const, { outcome: 'unknown' } as const];
   const { rows } = await shown(...drills, { outcome: 'passed', set: 2 });
   expect(rows).toEqual(['restore test passed, toy-1/2, 1 day ago, recovery took 10 min']);

@@ -38,7 +38,7 @@ test('a damaged manifest is reported, with the backup before it as the last one'
 test.each([
   ['cut off', () => '{'],
   ['changed to say that it passed', (text: string) => text.replace('"failed"', '"passed"')],
-])('status reports a restore test record that is %s', async (_, change) => {
+])('status warns that a restore test’s stored result is unreadable if it was %s', async (_, change) => {
   await folder.sealSet('one');
   const at = BACKED_UP_AT.toISOString();
   const about = {

@@ -71,7 +71,7 @@ test('Ctrl-C ends the verification of a file in a bucket before its end', async 
   await expect(verify([record])).rejects.toThrow('interrupted');
 });
 
-test('verify compares the genesis with the backup’s current block 0, not an orphaned one', async () => {
+test('verify checks the genesis file against the backed-up block 0, and ignores a superseded block 0', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
   const vault = new MemoryVault();
   const all = await createMembers(5);

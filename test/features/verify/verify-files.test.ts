@@ -37,7 +37,7 @@ test('verify sorts exported block files by block number, and fails the first fil
 test.each([
   [223n, 'proven', []],
   [225n, 'violated', ['POSITIONS_VIOLATED']],
-])('the consistency of app and participant dumps at offsets %d and 224 is %s', async (offset, status, codes) => {
+])('an app dump at ledger offset %d and its node’s dump at 224 get the verdict %s', async (offset, status, codes) => {
   await writeFile(join(cwd, 'app'), renderPlainDump(buildAppFacts(['0', formatStoreOffset(offset)])));
   await writeFile(join(cwd, 'participant'), renderPlainDump(buildLedgerFacts('224')));
 

@@ -73,7 +73,7 @@ describe('a database’s address', () => {
     expect(formatSourceWithoutCredentials({ url: 'postgres://me@/shop', via })).toContain(via);
   });
 
-  test('a root certificate turns on full server verification', () => {
+  test('a PostgreSQL connection with a root certificate defaults to sslmode=verify-full', () => {
     expect(parseConnection({ url, sslRootCert: 'root.crt' })).toMatchObject({
       sslMode: 'verify-full',
       sslRootCert: 'root.crt',

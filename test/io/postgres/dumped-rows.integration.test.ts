@@ -97,7 +97,7 @@ describe('the rows of tables in a dump', () => {
     });
   });
 
-  test('rows from a dump of a whole server carry their database’s name', async () => {
+  test('each row read from a dump of a whole PostgreSQL server is labeled with its database', async () => {
     const server = `--\n\\connect a\n${PLAIN}\\connect b\n${PLAIN}`;
     const found = await rowsOf(await file('all.sql', server));
     expect(found.map(({ database, row }) => [database, row['id']])).toEqual([

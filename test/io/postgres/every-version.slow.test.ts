@@ -100,7 +100,7 @@ describeWithEveryPostgres('restores across PostgreSQL versions', () => {
   });
 
   test.each(MAJORS)(
-    'a restore can replace another role’s database on PostgreSQL %i after the suggested SQL is run',
+    'on PostgreSQL %i, running the suggested GRANT lets a restore replace another role’s database',
     async (version) => {
       const server = servers.get(version);
       if (server === undefined) throw new Error(`no server ${version}`);
@@ -123,7 +123,7 @@ describeWithEveryPostgres('restores across PostgreSQL versions', () => {
     },
   );
 
-  test('a PostgreSQL 14 database still lets everybody create tables in `public` on a newer server', async () => {
+  test('restoring from PostgreSQL 14 to 15 preserves who may create tables in the `public` schema', async () => {
     const origin = servers.get(14)?.own;
     const target = servers.get(15)?.own;
     if (origin === undefined || target === undefined) throw new Error('a server is missing');

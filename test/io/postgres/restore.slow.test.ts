@@ -101,7 +101,7 @@ describeWithPostgres('a database restored from its dump', () => {
     });
   });
 
-  test('a restore passes on the error of its input stream, at any byte', async () => {
+  test('a restore fails with its input stream’s error, even if that comes after the last byte', async () => {
     await databases.create('thrown', 'origin');
     const failing = async function* () {
       yield* pieces(dump);
@@ -150,7 +150,7 @@ describeWithPostgres('a database restored from its dump', () => {
     expect(stdout).not.toContain(server.password);
   });
 
-  test('a restored database lets its owner connect, whatever blocked access to the old one', async () => {
+  test('a restored database does not inherit the connection blocks of the database that it replaces', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     for (const name of ['fenced', 'fresh']) await databases.create(name, 'origin');
     for (const command of [
@@ -181,7 +181,7 @@ describeWithPostgres('a database restored from its dump', () => {
     expect(await databases.queryOwnership('template')).toBeUndefined();
   });
 
-  test('only the owner may replace a database, and the error says how to allow another user', async () => {
+  test('a user who does not own a database is shown the SQL that would allow replacing it', async () => {
     await databases.create('foreign', 'origin');
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query(`CREATE ROLE guest LOGIN PASSWORD '${server.password}'`);
@@ -194,7 +194,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await admin.end();
   });
 
-  test('a server’s free space is reported to an ordinary user too', async () => {
+  test('a PostgreSQL server’s free disk space can be queried without superuser rights', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query(`CREATE ROLE lodger LOGIN PASSWORD '${server.password}'`);
     const lodger = await openDatabaseServer({ url: server.url('gone', 'lodger') }, options);
@@ -218,7 +218,7 @@ describeWithPostgres('a database restored from its dump', () => {
       return all.flatMap(({ name, comment }) => (names.includes(name) ? [[name, comment]] : []));
     };
 
-    test('databases are renamed all at once or not at all', async () => {
+    test('renaming several databases is atomic: all are renamed or none', async () => {
       for (const name of ['one', 'two', 'taken']) await databases.create(name, 'origin');
       const other = await openDatabaseServer(source(), options);
       const doomed = other.rename([

@@ -3,7 +3,7 @@ import { runProgram } from '../../../src/io/process/program.ts';
 
 const environment = { PATH: '/usr/bin:/bin' };
 
-test('a program gets its input, and its output and status are collected', async () => {
+test('running a child program passes it stdin, and returns its stdout, stderr and exit status', async () => {
   const argv = ['sh', '-c', 'cat; echo complaint >&2; exit 3'];
   const end = await runProgram({ argv, environment }, { input: 'hello' });
   expect(end).toEqual({ status: 3, signal: null, stdout: Buffer.from('hello'), stderr: 'complaint' });

@@ -15,7 +15,7 @@ const ports = (vault: MemoryVault) => ({
 const asked = (slot: string): RunRequest => ({ ...buildToyRun(SLOT), slot });
 
 describe('a scheduled run', () => {
-  test('five simultaneous starts of one scheduled backup make one run; the others report it as running', async () => {
+  test('a scheduled backup started five times at once runs once; the other four report it as running', async () => {
     const vault = new MemoryVault();
     const forms = [SLOT, '2026-11-01T04:00:00.000Z', '2026-11-01T05:00:00+01:00', '2026-11-01T04:00Z', SLOT];
     const claims = await Promise.all(

@@ -172,7 +172,7 @@ describe('the copies of a backup’s snapshots', () => {
 
 describe('waiting for snapshot copies', () => {
   test.each(['ModifyDBSnapshotAttribute', 'CopyDBSnapshot'])(
-    'copying a snapshot waits while RDS is busy with it at %s',
+    'copying an RDS snapshot off-site waits and retries if %s finds the snapshot busy',
     async (busy) => {
       const strike = ({ action }: { action: string }) =>
         action === busy ? { code: 'InvalidDBSnapshotState' } : undefined;
@@ -214,7 +214,7 @@ describe('waiting for snapshot copies', () => {
   });
 });
 
-test('a snapshot copy that RDS has not begun yet is waited for, and its source stays shared', async () => {
+test('copying an RDS snapshot off-site waits through the "pending" status, and then completes', async () => {
   fixture.there.state.course = () =>
     holdStatusThen(60, 'pending', holdStatusThen(120, 'copying', holdStatus('available')));
   await untilDone();
@@ -247,7 +247,7 @@ describe('permanent faults of a snapshot copy', () => {
         : holdStatusThen(120, 'creating', holdStatus('available'));
   };
 
-  test('a failed snapshot copy is reported, and is made again once its account deletes it', async () => {
+  test('a failed off-site snapshot copy is reported, and is retried once the failed copy is deleted', async () => {
     await course('failed');
     await fails(/copy second-toy-net-\w+ .*failed/, /delete a failed copy/);
     fixture.there.state.course = () => holdStatus('available');
@@ -266,7 +266,7 @@ describe('permanent faults of a snapshot copy', () => {
     ['with another receipt', { 'ledgerhold:receipt': 'f'.repeat(64) }],
     ['with another predecessor', { 'ledgerhold:after:wallet': 'f'.repeat(64) }],
     ['with an invalid request time', { 'ledgerhold:asked-at': 'once' }],
-  ])('a same-named snapshot copy %s is not reused', async (_, other) => {
+  ])('an existing off-site snapshot of the same name is not reused if it is tagged %s', async (_, other) => {
     const { order } = await app();
     await fixture.look();
     const copy = fixture.there.state.snapshots.get(order.id);

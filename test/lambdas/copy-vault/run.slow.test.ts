@@ -132,7 +132,7 @@ describe('one run of the vault copy', () => {
     expect((await proof(second)).status).toBe('proven');
   });
 
-  test('the off-site copy never mixes backups from two different vault histories', async () => {
+  test('the off-site copy fails and writes nothing if the off-site vault holds another vault’s backups', async () => {
     const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     await runToyBackup({ vault: second, keys: generateKeys(), now: () => day(1) }, toSlot(day(1)));

@@ -10,7 +10,7 @@ const doesNotAnswer = async () => {
 };
 
 describe('a delivery to an unresponsive member', () => {
-  test('the reason why a member’s new bucket could not be checked is reported until a check succeeds', async () => {
+  test('a failed check of a consortium member’s new bucket is recorded, and cleared by the next good one', async () => {
     const { act, turn, look, vault, storeOf } = createDeployedDelivery();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/bank-a' } });
@@ -82,7 +82,7 @@ describe('a delivery to an unresponsive member', () => {
     });
   });
 
-  test('a consortium member’s upload failure is cleared even if there is nothing left to upload', async () => {
+  test('a member’s upload error is cleared by the next retry, even if there is nothing left to upload', async () => {
     const { history, join, turn, look, act, later, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -117,7 +117,7 @@ describe('a delivery picks up changes made while it runs', () => {
   test.each([
     ['and re-enabled while the upload is being logged', true],
     ['and stays disabled', false],
-  ])('an upload handles a consortium member that is disabled midway, %s', async (_, again) => {
+  ])('an upload stops, and resumes only if re-enabled, when the member is disabled midway %s', async (_, again) => {
     const { vault, history, join, turn, act, storeOf, later, held, shared } = createDeployedDelivery();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -160,7 +160,7 @@ describe('a delivery picks up changes made while it runs', () => {
     expect((await readMember(vault, 'bank-a'))?.value.checkAsked).toBeUndefined();
   });
 
-  test('an upload notices a bucket that the member registers while its previous one is being checked', async () => {
+  test('a bucket that a member registers during the check of its old one is checked on the next run', async () => {
     const { act, turn, storeOf, vault } = createDeployedDelivery();
     const to = (path: string) => ({ what: 'register', destination: { kind: 'folder', path } }) as const;
     await act('bank-a', to('/first'));

@@ -41,7 +41,7 @@ describe('listing the members of a deployed network', () => {
     expect((await look()).pages).toEqual([]);
   });
 
-  test('a consortium member that still lacks files after its upload is scheduled again', async () => {
+  test('the upload scheduler reschedules a member whose upload has just ended with files still missing', async () => {
     const { history, join, look, turn, busy } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('served', 'passed-over', 'at-work');
@@ -54,7 +54,7 @@ describe('listing the members of a deployed network', () => {
     expect(found.pages).toEqual([['passed-over']]);
   });
 
-  test('the upload scheduler only monitors members whose uploads run outside AWS', async () => {
+  test('the upload scheduler reports lag but starts no upload for members served from outside AWS', async () => {
     const { history, join, look, gauges, busy, elsewhere, later } = createDeployedDelivery();
     await join('folder', 'moved', 'lacking');
     await history.seal(bytes('a'));
@@ -89,7 +89,7 @@ describe('listing the members of a deployed network', () => {
     expect((gauges['MembersLagging'] ?? 0) + (gauges['BackfillsStalled'] ?? 0)).toBe(1);
   });
 
-  test('only consortium members whose uploads are late get their own metrics', async () => {
+  test('per-member lag metrics are published only for consortium members whose uploads are late', async () => {
     const { history, join, act, look, turn, gauges, later } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('bcd'));
     await join('whole', 'part', 'off', 'new');
@@ -234,7 +234,7 @@ describe('re-verifying members’ files on AWS', () => {
     expect(gauges['MembersSuspended']).toBe(1);
   });
 
-  test('checking a consortium member’s bucket detects whether we may read its files', async () => {
+  test('the check of a consortium member’s bucket records whether it grants us read access', async () => {
     const { act, turn, vault, storeOf } = createDeployedDelivery();
     for (const [member, grantsReads] of [
       ['open', true],

@@ -136,7 +136,7 @@ describe('after a failed restore test', () => {
     expect(leaving).toBeGreaterThan(5);
   });
 
-  test('after a failed cleanup, the next run removes the leftovers even if no restore test is due', async () => {
+  test('leftovers of a restore test’s failed cleanup are removed the next day, even if no test is due', async () => {
     const clean = fixture.steps['drillClean'];
     if (clean === undefined) throw new Error('there is no such step');
     const stopped = async (input: never, signal: AbortSignal) => {

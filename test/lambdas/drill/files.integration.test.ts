@@ -95,7 +95,7 @@ describe('a restore test on AWS that may decrypt', () => {
     expect(fixture.here.log.filter(({ action }) => action.startsWith('Restore'))).toEqual([]);
   });
 
-  test('a restore test reports the cause of a failure, not each file that it could not decrypt because of it', async () => {
+  test('an inconclusive restore test reports the root cause, not the files skipped because of it', async () => {
     const kms = createBackupKmsMock();
     const fixture = createDrillFixture({ decrypt: kms.decrypt });
     await backUpWithFiles(fixture, { ...whole, app: healthy.app }, kms.encryption);

@@ -54,7 +54,7 @@ describeWithPostgres('the Lambda in the isolated network', () => {
     });
   });
 
-  test('the restore test’s Lambda reports that a database’s new password is not in effect yet', async () => {
+  test('the restore test’s Lambda fails with WrongPassword until a database’s new password takes effect', async () => {
     await expect(ask('the-old-one')).rejects.toMatchObject({ name: 'WrongPassword' });
   });
 });

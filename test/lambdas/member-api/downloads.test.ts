@@ -37,7 +37,7 @@ describe('the operator’s access to a chain’s backups', () => {
     });
   });
 
-  test('each object in a manifest gets a download URL with its size and digest', async () => {
+  test('the API returns a download URL, size and SHA-256 for each file of a chain backup', async () => {
     const fixture = await sealed();
     const { json } = await fixture.call(OPERATOR, 'GET', listing);
     const { key, size, sha256: digest } = json.manifests[0].files[1];
@@ -74,7 +74,7 @@ describe('the operator’s access to a chain’s backups', () => {
     ['of the whole vault', '../acme-2/chain/consortium/slot-1-block-0-0.rlp'],
     ['of the chain’s folder', 'chain/consortium/'],
     ['with an invalid name', '\0'],
-  ])('the members’ API offers no download %s', async (_what, key) => {
+  ])('the members’ API answers 404 to a download request for a file %s', async (_what, key) => {
     const fixture = await sealed();
     for (const path of ['sets/validator-1/runs/slot-1/1/participant', 'keys/a.pem', 'chain/consortium/x-block-9-9.rlp'])
       fixture.vault.objects.set(path, Buffer.from('private'));

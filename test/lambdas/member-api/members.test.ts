@@ -102,7 +102,7 @@ describe('a member that registers itself', () => {
     ['KeyElsewhere', { kmsKey: 'arn:aws:kms:eu-west-1:999999999999:key/1234abcd' }],
     ['KeyElsewhere', { kmsKey: 'arn:aws:kms:eu-west-2:222222222222:key/1234abcd' }],
     ['VaultItself', { bucket: 'acme-vault' }],
-  ])('a registration is refused as %s for %j', async (name, field) => {
+  ])('registering a member’s bucket fails with the error %s for the fields %j', async (name, field) => {
     const { status, json } = await createApiFixture().call(BANK_A, 'PUT', put, { ...BUCKET, ...field });
     expect({ status, error: json.error }).toMatchObject({ status: 400, error: { name, remedy: expect.any(String) } });
   });
@@ -238,7 +238,7 @@ describe('anyone other than the member', () => {
   ] as const;
 
   test.each(routes)(
-    '%s /members/{id}%s is refused alike for another member, an outsider, the operator and an unknown id',
+    '%s /members/{id}%s returns the same 403 to every caller other than that member',
     async (method, rest) => {
       const fixture = createApiFixture();
       const asked = [

@@ -49,13 +49,13 @@ describe('the backup of a chain', () => {
     ['PATCH', {}],
     ['PATCH', { timesADay: 0 }],
     ['PATCH', { enabled: true, every: 60 }],
-  ])('a chain’s settings are not changed by %s of %j', async (method, body) => {
+  ])('the API rejects an invalid %s of a chain’s backup settings with HTTP 400: %j', async (method, body) => {
     const fixture = createApiFixture();
     expect((await fixture.call(OPERATOR, method, URL, body)).status).toBe(400);
     expect(fixture.vault.objects.size).toBe(0);
   });
 
-  test.each(['GET', 'PUT', 'PATCH'])('a chain’s settings are denied to members and outsiders: %s', async (method) => {
+  test.each(['GET', 'PUT', 'PATCH'])('only the operator may %s a chain’s backup settings', async (method) => {
     const fixture = createApiFixture();
     for (const [who, name] of [
       [BANK_A, 'OperatorOnly'],
@@ -69,7 +69,7 @@ describe('the backup of a chain', () => {
   });
 
   test.each(['another', '__proto__', '..%2fmembers', 'CONSORTIUM'])(
-    'the API has no backup settings for %s',
+    'the API answers 404 to a change of backup settings for the unknown chain %s',
     async (node) => {
       const fixture = createApiFixture();
       const { status, json } = await fixture.call(OPERATOR, 'PUT', `/nodes/${node}/backup`, {

@@ -94,7 +94,7 @@ async function readableFixture() {
 }
 
 describe('a member’s read-back results', () => {
-  test('a member’s status shows the last verification of its current bucket only, with the affected file', async () => {
+  test('a member’s status shows the latest verification result of its current bucket, not of an old one', async () => {
     const { call, prove, leave, registered } = await readableFixture();
     const getReadBack = async () => (await call(BANK_A, 'GET', '/members/bank-a')).json.readBack;
     expect(await getReadBack()).toBeNull();

@@ -85,7 +85,7 @@ describe('a database that cannot be snapshotted', () => {
   ];
 
   test.each(spoilt)(
-    'a database that cannot be snapshotted is refused before the first snapshot, even if it comes last: %s',
+    'an unusable RDS database fails the backup before any snapshot is taken, even if listed last: %s',
     async (why, last, as) => {
       const { rds, ask, asked } = await account();
       rds.addInstance('c', as);
@@ -106,7 +106,7 @@ describe('a database that cannot be snapshotted', () => {
     await expect(ask(THREE)).rejects.toMatchObject({ name: 'UnknownStatus' });
   });
 
-  test('the default RDS key is accepted if no snapshot is copied to another account', async () => {
+  test('a backup accepts RDS’s default KMS key if its snapshots are not copied to another account', async () => {
     const { rds, ask } = await account();
     rds.addInstance('c', { KmsKeyId: DEFAULT_KEY });
     expect(await ask(THREE)).toEqual({ snapshots: 3 });

@@ -138,7 +138,7 @@ describe('retention in the second account', () => {
     expect(await prune()).toMatchObject({ removed: 0 });
   });
 
-  test('off-site retention does not count newer backups whose snapshots have not been copied', async () => {
+  test('off-site retention does not count a backup toward its limits until its snapshots are copied', async () => {
     await liveDays('manual', 'manual', 'manual');
     for (let late = 0; late < 3; late++) {
       fixture.pass(5 * DAY);
@@ -151,7 +151,7 @@ describe('retention in the second account', () => {
     expect(await prune({ daily: 2 })).toMatchObject({ removed: 2 });
   });
 
-  test('off-site retention keeps the backup that passed a restore test, and does not count a failed one', async () => {
+  test('off-site retention keeps an old backup that passed a restore test, but not one that only failed', async () => {
     await liveDays('manual', 'manual', 'manual', 'manual');
     const at = fixture.now().toISOString();
     const about = { format: 'ledgerhold/drill/1', network: 'toy-net', node: 'toy-1', manifest: 'a'.repeat(64) };

@@ -59,7 +59,7 @@ test('the retention step leaves no gap between backups longer than the ledger’
   expect(await expire(toyProtocol)).toEqual(['toy-1/2']);
 });
 
-test('backups signed with an old key expire only if the retention policy names that key', async () => {
+test('retention deletes backups signed with an old key only if that key is listed as an earlier key', async () => {
   const before = generateKeys();
   const now = generateKeys();
   const { vault, ports } = await fixture();

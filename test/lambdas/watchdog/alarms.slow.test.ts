@@ -306,7 +306,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(raisedBy(metrics)).toEqual([...RPO, 'toy-1_SCHEDULE_SILENT'].sort());
   });
 
-  test('if the monitoring Lambda stops, the alarms that treat missing data as breaching fire', () => {
+  test('if the monitoring Lambda stops publishing metrics, its missing-data alarms fire', () => {
     const absent = ofSets.filter(
       (name) =>
         getCloudWatchAlarmRule(name).missing === 'breaching' &&
@@ -334,7 +334,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     for (const alarm of alarms.values()) expect(evaluateAlarm(alarm, [metrics, [], metrics])).toBe('OK');
   });
 
-  test('each alarm of the monitoring Lambda is raised by a simulated fault', () => {
+  test('the simulated faults cover every alarm that the monitoring Lambda can raise', () => {
     const driven = new Set(faults.flatMap(([, raised]) => raised.map(parseAlarmKind)));
     const watched = ofSets.filter((name) => getCloudWatchAlarmRule(name).metric.namespace === 'Ledgerhold');
     expect(driven).toEqual(new Set(watched));

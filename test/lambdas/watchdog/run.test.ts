@@ -185,7 +185,7 @@ describe('one watchdog run', () => {
     expect(values.get('RunningFor toy-1')).toBe(0);
   });
 
-  test('the monitoring Lambda reports a volume snapshot that it cannot see as unknown, and pages nobody', async () => {
+  test('the monitoring Lambda logs a volume snapshot that it cannot check as unknown, without an alarm', async () => {
     const vault = new WatchedVault();
     const steps = createToySteps({ vault, keys, now: () => new Date('2026-11-01T08:01:00Z') }, buildToyRun(SLOT));
     const { finish } = steps.ports.captures;

@@ -30,13 +30,13 @@ describe('the alarms of a network', () => {
     expect(new Set(made.alarms.map(({ AlarmName }) => AlarmName)).size).toBe(made.alarms.length);
   });
 
-  test('alarm names stay distinct when node and component names are ambiguous', () => {
+  test('alarm names do not collide for node x with database y-z and node x-y with database z', () => {
     const { alarms } = createWatchedStack('acme', { x: ['y-z'], 'x-y': ['z'] });
     const names = alarms.map(({ AlarmName }) => AlarmName).filter((each) => parseAlarmKind(each) === 'RPO_EXCEEDED');
     expect(names.toSorted()).toEqual(['ledgerhold-acme_x-y_z_RPO_EXCEEDED', 'ledgerhold-acme_x_y-z_RPO_EXCEEDED']);
   });
 
-  test('alarms say what they mean, where their runbook is and where to look', () => {
+  test('each CloudWatch alarm’s description links to its runbook and to the AWS console', () => {
     for (const { AlarmName, AlarmDescription } of made.alarms) {
       const text = JSON.stringify(AlarmDescription);
       const name = awsAlarms.find((each) => parseAlarmKind(AlarmName) === each);

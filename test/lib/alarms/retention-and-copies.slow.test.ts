@@ -99,7 +99,7 @@ describe('RETENTION_FAILED', () => {
     return errors.points;
   }
 
-  test('RETENTION_FAILED is not raised while backups expire as they should', async () => {
+  test('the RETENTION_FAILED alarm stays off while old backups are deleted normally', async () => {
     expect(evaluateAlarm(alarmNamed('RETENTION_FAILED'), [await retained()])).toBe('OK');
     expect(logLines).toEqual([]);
   });
@@ -149,7 +149,7 @@ describe('RETENTION_SILENT', () => {
     }
   }
 
-  test('RETENTION_SILENT is not raised if one retention run succeeds in two hours, even if nodes fail', async () => {
+  test('the "retention not running" alarm stays off after one run in two hours, even if nodes failed', async () => {
     expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(undefined, vault))).toBe('OK');
   });
 
@@ -184,19 +184,19 @@ describe('SECOND_VAULT_BEHIND', () => {
     return hours.map(({ points }) => points);
   }
 
-  test('SECOND_VAULT_BEHIND is not raised while the second vault receives its missing files', async () => {
+  test('the alarm for a lagging off-site vault stays off while copying succeeds', async () => {
     const second = new MemoryVault();
     expect(evaluateAlarm(alarmNamed('SECOND_VAULT_BEHIND'), await copied(second))).toBe('OK');
     expect([...second.objects.keys()].filter((key) => key.includes('/manifests/')).length).toBeGreaterThan(2);
   });
 
-  test('SECOND_VAULT_BEHIND is raised by damage in the first vault, which is not copied', async () => {
+  test('the alarm for a lagging off-site vault fires if damage in the main vault blocks the copy', async () => {
     vault.objects.delete('sets/toy-1/runs/slot-2/1/app.bin');
     expect(evaluateAlarm(alarmNamed('SECOND_VAULT_BEHIND'), await copied(new MemoryVault()))).toBe('ALARM');
     expect(logLines.join()).toContain('CopyRefused');
   });
 
-  test('SECOND_VAULT_BEHIND is raised by a second vault that is full', async () => {
+  test('the alarm for a lagging off-site vault fires if that vault is full', async () => {
     class Full extends MemoryVault {
       override putOnce(): Promise<boolean> {
         return Promise.reject(new VaultUnavailable('no space left', 'Make room.'));

@@ -64,7 +64,7 @@ describe('a chain on AWS', () => {
     expect(() => appOf(chain({ monitor: refused }))).toThrow(/a Lambda cannot read/);
   });
 
-  test('a chain gets a separate protected stack, with a state machine that has a fixed name', () => {
+  test('a chain’s backup gets its own termination-protected stack, and a state machine with a fixed name', () => {
     expect(own).toMatchObject({ stackName: 'Ledgerhold-acme-Chain-consortium', terminationProtection: true });
     template.hasResourceProperties('AWS::StepFunctions::StateMachine', {
       StateMachineName: 'ledgerhold-acme_consortium',
@@ -136,7 +136,7 @@ describe('a chain on AWS', () => {
     inside.hasOutput('Endpoints', { Value: endpoints.join(', ') });
   });
 
-  test('a chain backup in a VPC waits for its three Lambdas, which AWS deactivates after 14 idle days', () => {
+  test('a chain backup in a VPC retries its Lambdas while AWS reactivates them after a long idle time', () => {
     const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
     const retries = (of: Template) =>
       JSON.stringify(of.findResources('AWS::StepFunctions::StateMachine')).match(/Lambda\.ResourceNotReadyException/g);
@@ -191,7 +191,7 @@ describe('the roles of a chain', () => {
     ['PlanRanges', 's3:PutObject', 'acme/chain/consortium/a-block-0-9.rlp', false],
     ['SealChain', 's3:PutObject', 'acme/chain/consortium/manifests/00000001.json', true],
     ['SealChain', 's3:DeleteObject', 'acme/chain/consortium/manifests/00000001.json', false],
-  ])('IAM role of chain backup step %s: %s on %s is allowed: %s', async (step, action, key, allowed) => {
+  ])('IAM policy of chain backup step %s: permission for %s on %s is %s', async (step, action, key, allowed) => {
     expect(await may({ role: `Chain/Steps/${step}`, action, resource: `${vault}/${key}`, context: once })).toBe(
       allowed,
     );

@@ -221,7 +221,7 @@ describe('with resources that the app defines', () => {
     ]);
   });
 
-  test('only the role that reads a secret may decrypt it', () => {
+  test('a secret’s KMS key can be used for decryption only by the IAM role that reads that secret', () => {
     expect(listDecryptableKeys(/StartCapture/)).toContain('<ClientKey>');
     expect(listDecryptableKeys(/StartCapture/)).not.toContain('<AddressKey>');
     expect(listDecryptableKeys(/TaskRole/)).toContain('<AddressKey>');
@@ -288,7 +288,7 @@ describe('with resources that are known only later', () => {
     expect((stack.node.root as App).synth().manifest.missing).toMatchObject([{ provider: 'vpc-provider' }]);
   });
 
-  test('alarm recipients given as CDK tokens apply to the main account only, with a warning', () => {
+  test('alarm recipients given as CDK tokens are not subscribed in the off-site account, with a warning', () => {
     const subscriptions = Object.values(Template.fromStack(stack).findResources('AWS::SNS::Subscription'));
     expect(subscriptions.map(({ Properties }) => Properties.Endpoint)).toEqual([{ Ref: 'Contact' }, { Ref: 'Pager' }]);
     Template.fromStack(second).resourceCountIs('AWS::SNS::Subscription', 0);
@@ -354,7 +354,7 @@ describe('with an imported bucket, and only a pager topic under an imported key'
     expect(warnings).toContain('notifies nobody of alarms that are not urgent');
   });
 
-  test('synthesis prints the statement that lets CloudWatch use an imported topic key', () => {
+  test('synthesis prints the key policy that CloudWatch needs for an imported SNS topic’s KMS key', () => {
     expect(readStatement('Key')).toEqual({
       Effect: 'Allow',
       Principal: { Service: 'cloudwatch.amazonaws.com' },
@@ -364,7 +364,7 @@ describe('with an imported bucket, and only a pager topic under an imported key'
     });
   });
 
-  test('the policy printed for an imported bucket has no CDK tokens', () => {
+  test('the bucket policy that synthesis prints for an imported bucket has no unresolved CDK tokens', () => {
     expect(readStatement('Own')).toMatchObject({ Resource: 'arn:aws:s3:::own/acme/*' });
     expect(warnings).not.toMatch(/Token|YOUR-VALUE/);
   });

@@ -135,19 +135,19 @@ describe('a run where there is a second vault', () => {
       ({ Action }) => Action === 'kms:DescribeKey',
     );
 
-  test('with off-site copies, a backup refuses the default RDS key before starting and at each snapshot', () => {
+  test('with off-site copies, the backup Lambdas are set up to refuse RDS’s unshareable default KMS key', () => {
     expect(environments(ours)).toEqual(['yes', 'yes']);
     const keys = { Resource: 'arn:aws:kms:eu-central-1:111111111111:key/*' };
     expect(looking(ours)).toMatchObject([keys, keys]);
   });
 
-  test('without off-site copies, a backup does not check for the default RDS key', () => {
+  test('without off-site copies, the backup Lambdas do not check for RDS’s default KMS key', () => {
     const alone = Template.fromStack(createStacks(null).main);
     expect(environments(alone)).toEqual(['no', 'no']);
     expect(looking(alone)).toEqual([]);
   });
 
-  test('the off-site copy setting reaches the backup stack of every node', () => {
+  test('configuring an off-site vault enables off-site copies in every node’s backup stack', () => {
     expect(
       buildBackupProps(Config.parse({ ...BASE_CONFIG, secondVault: { s3: S3 }, nodes: [NODE, ISOLATED_NODE] })),
     ).toMatchObject([{ copiedElsewhere: true, secondVault: { bucket: 'acme-second' } }, { copiedElsewhere: true }]);

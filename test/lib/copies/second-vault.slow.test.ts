@@ -157,7 +157,7 @@ describe('the stack of the second vault', () => {
     });
   });
 
-  test('the off-site bucket may be in the main account, whose owner then keeps the right to delete', () => {
+  test('an off-site bucket in the main AWS account does not deny deletions to that account', () => {
     const same = createStacks({ ...S3, account: '111111111111' }).second;
     expect(JSON.stringify(same && Template.fromStack(same).toJSON())).not.toContain('FirstAccountDeletesNothing');
   });
@@ -247,7 +247,7 @@ describe('IAM, with the policies of both accounts', () => {
     },
   );
 
-  test('the snapshot copy role’s off-site S3 writes are limited to new snapshot metadata', async () => {
+  test('the IAM role that copies RDS snapshots may only add snapshot metadata to the off-site bucket', async () => {
     const own = policyOf(listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/));
     const copy = { principal: COPIER, policy: own, key: 'sets/one/runs/slot/1/copies/participant.json' };
     expect(await may('s3:PutObject', once, copy)).toBe(true);
@@ -268,7 +268,7 @@ describe('IAM, with the policies of both accounts', () => {
     expect(await may('s3:PutObject', once, OTHER)).toBe(false);
   });
 
-  test('the off-site bucket’s policy alone does not give the copy role read access', async () => {
+  test('the IAM role that copies the vault cannot read the off-site bucket without its own IAM policy', async () => {
     expect(await may('s3:GetObject', {}, { principal: ROLE, policy: policyOf([]) })).toBe(false);
   });
 });
@@ -306,7 +306,7 @@ describe('SECOND_VAULT_BEHIND', () => {
     ]);
   });
 
-  test('SECOND_VAULT_BEHIND is raised after two hours without a successful copy, but not after one', () => {
+  test('the alarm for a lagging off-site vault fires after two hours without a successful copy, not one', () => {
     if (alarm === undefined) throw new Error('no such alarm');
     const dimensions = Object.fromEntries(alarm.Dimensions.map(({ Name, Value }) => [Name, Value])) as never;
     const ended = [{ namespace: 'AWS/States', name: 'ExecutionsSucceeded', dimensions, value: 1 }];

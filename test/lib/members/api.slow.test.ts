@@ -236,7 +236,7 @@ describe('the role of the API’s Lambda', () => {
     ['kms:Sign', key('SigningKey'), {}, false],
     ['sts:AssumeRole', `arn:aws:iam::${ACCOUNT}:role/ledgerhold-acme-delivery`, {}, false],
     ['secretsmanager:GetSecretValue', `arn:aws:secretsmanager:${REGION}:${ACCOUNT}:secret:a-AbCdEf`, {}, false],
-  ])('IAM role of the members’ API: %s on %s (%j) is allowed: %s', async (action, resource, context, allowed) => {
+  ])('the members’ API’s IAM permission for %s on %s (%j) is %s', async (action, resource, context, allowed) => {
     expect(await iam({ role: 'MemberApi/Answer', action, resource, context })).toBe(allowed);
   });
 

@@ -86,7 +86,7 @@ describe('deliveries on AWS', () => {
     ]);
   });
 
-  test('an alarm fires once a consortium member is found behind on backups, or after three hours unchecked', () => {
+  test('an alarm fires if a consortium member’s uploads lag, or if lag goes unchecked for three hours', () => {
     const alarms = Object.values(template.findResources('AWS::CloudWatch::Alarm')).map(({ Properties }) => Properties);
     const alarm = alarms.find(({ AlarmName }) => AlarmName.endsWith('MEMBER_LAGS')) as AlarmProperties;
     const found = (value: number): Datapoint => {
@@ -216,7 +216,7 @@ describe('permissions of the deliveries', () => {
     expect(await judge(each)).toBe(false);
   });
 
-  test('the IAM role for uploads may write to the operator’s own account if that is a consortium member too', async () => {
+  test('the IAM role for uploads may write to a member’s bucket in the operator’s own AWS account', async () => {
     const app = appOf([...MEMBERS, { id: 'bank-us', account: ACCOUNT, bucket: 'our-files', region: REGION }]).app;
     const call = { role: ROLE, action: 's3:PutObject', resource: OURS, context: once };
     expect(await createIamSimulator(app)(call)).toBe(true);

@@ -35,7 +35,7 @@ function createStacks(reports?: object) {
   return { app, stack, secondPolicies: JSON.stringify(second && Template.fromStack(second).toJSON()) };
 }
 
-test('without aws.reports, no reports are scheduled and the off-site bucket admits no report role', () => {
+test('without `aws.reports`, no compliance report stack or off-site access for reports is created', () => {
   const { stack, secondPolicies } = createStacks();
   expect([stack, secondPolicies.includes('_Report')]).toEqual([undefined, false]);
 });

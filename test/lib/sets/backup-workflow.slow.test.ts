@@ -133,14 +133,14 @@ describe('the backup workflow', () => {
     expect(calls.indexOf('start wallet')).toBeLessThan(calls.indexOf('finish app'));
   });
 
-  test('the backup workflow polls until a component’s backup has ended', async () => {
+  test('the backup workflow polls a database’s backup until it has ended', async () => {
     const { calls, run } = backup(undefined, 'taken', 5);
     await run();
     expect(calls.filter((call) => call === 'poll participant')).toHaveLength(5);
   });
 
   test.each(['sealed', 'running'])(
-    'the backup workflow does nothing more if the scheduled run is %s',
+    'the backup workflow exits early if that scheduled backup is finished or in progress (%s)',
     async (outcome) => {
       const { calls, run } = backup(undefined, outcome);
       expect(await run()).toEqual({ run: input, claimSlot: { run: input, outcome, fence: 1, set: '' } });

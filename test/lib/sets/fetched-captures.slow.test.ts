@@ -52,7 +52,7 @@ describe('a stack for a component with ledger-specific backup code', () => {
     expect(lambda?.['Properties'].VpcConfig).toEqual({ SubnetIds: vpc.subnets, SecurityGroupIds: vpc.securityGroups });
   });
 
-  test('one Lambda writes the secret with a node’s keys, another makes it current, and none reads it', () => {
+  test('one Lambda may write the secret with a node’s keys, another may make it current, none may read it', () => {
     const secrets = template.findResources('AWS::SecretsManager::Secret');
     expect(Object.values(secrets).map(({ Properties }) => Properties.Name)).toEqual(['ledgerhold/acme/master/keys']);
     expect(rightsTo({ Ref: Object.keys(secrets)[0] }).toSorted()).toEqual([

@@ -124,7 +124,7 @@ const gone = () => new ResourceNotFoundException({ message: 'gone', $metadata: {
 const current = ({ secrets }: ReturnType<typeof deployed>) => secrets.holderOf(SECRET, 'AWSCURRENT');
 
 describe('identities of a deployed node', () => {
-  test('a finished backup makes the node’s keys the current secret version, and records that version', async () => {
+  test('a finished backup makes its node keys the current Secrets Manager version, and records which', async () => {
     const fixture = deployed();
     const placeholder = current(fixture);
     expect(await fixture.backup('s1')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
@@ -139,7 +139,7 @@ describe('identities of a deployed node', () => {
     expect(fixture.secrets.stagesOf(SECRET, placeholder)).toEqual(['AWSPREVIOUS']);
   });
 
-  test('if a node’s keys change from A to B and back, A is the current secret version again', async () => {
+  test('if a node’s keys change from A to B and back, A is current in Secrets Manager again', async () => {
     const fixture = deployed();
     const a = buildIdentitiesDump('a');
     const b = { ...a, keys: buildIdentitiesDump('b').keys };
@@ -199,7 +199,7 @@ describe('identities of a deployed node', () => {
     expect(fixture.asked).toEqual([]);
   });
 
-  test('an unfinished backup does not make the node’s keys the current secret version', async () => {
+  test('a failed backup does not change the current version of the node’s keys in Secrets Manager', async () => {
     const fixture = deployed();
     const placeholder = current(fixture);
     fixture.readings['app'] = buildReading('app', 'seen', 99);
@@ -225,14 +225,14 @@ describe('identities of a deployed node', () => {
 });
 
 describe('making backed-up identities current', () => {
-  test('updating the node keys’ secret does nothing for a node without exported keys', async () => {
+  test('a backup without node keys leaves the node’s secret in Secrets Manager unchanged', async () => {
     const fixture = deployed();
     const before = current(fixture);
     expect(await fixture.backup('s1', ['app', 'ledger'])).toMatchObject({ promoteIdentities: { promoted: [] } });
     expect(current(fixture)).toBe(before);
   });
 
-  test('updating the node keys’ secret can be repeated, but never overrides a later backup’s version', async () => {
+  test('rerunning an old backup’s Secrets Manager update never replaces a later backup’s keys', async () => {
     const fixture = deployed();
     const { sealManifest: first } = await fixture.backup('s1');
     const { manifest, seq } = first as { manifest: never; seq: never };

@@ -113,7 +113,7 @@ function deployed(
 }
 
 describe('the keys of a MultiChain node in a stack', () => {
-  test('a MultiChain node’s keys are in a verified backup, and in the node’s secret from then on', async () => {
+  test('a backup on AWS stores a MultiChain node’s keys in the vault and in Secrets Manager', async () => {
     const { chain, keys } = makeNetwork(20);
     await using node = await startNodeWithAllKeys({ chain, keys });
     const { vault, seen, backup, receipt, current } = deployed(node);
@@ -152,7 +152,7 @@ describe('the keys of a MultiChain node in a stack', () => {
     expect(node.calls.size).toBe(0);
   });
 
-  test('a MultiChain node that refuses to export its keys fails a backup on AWS as it does locally', async () => {
+  test('a backup on AWS fails if the MultiChain node refuses to export its keys, and leaks no password', async () => {
     await using node = await startNodeWithAllKeys(makeNetwork(1), { fixed: { dumpprivkey: 5 } });
     const error = await captureRejection(deployed(node).backup());
     expect(error).toMatchObject({ name: 'NotMultiChain' });

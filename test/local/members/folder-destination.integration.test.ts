@@ -134,7 +134,7 @@ describe('a folder that is changed after its check', () => {
   };
 
   test.each(['ledgerhold', 'ledgerhold/acme', 'ledgerhold/acme/bank-a'])(
-    'copying to a member’s folder refuses a symbolic link in place of %s, now and on the next run',
+    'copying to a consortium member’s folder is refused while %s is a symbolic link',
     async (below) => {
       const { path, elsewhere, open, put, all, cleanup } = await fixture();
       const underWay = open();
@@ -168,7 +168,7 @@ describe('a folder that is changed after its check', () => {
     ['.ledgerhold-tmp', 'chain/n/2', 1],
     ['chain/n', 'chain/n/2', 0],
     ['chain', 'chain/n/2', 0],
-  ])('a file in place of the folder %s is reported as a problem on the member’s side', async (folder, key, found) => {
+  ])('copying to a consortium member fails with IN_THE_WAY if its folder %s is a file', async (folder, key, found) => {
     const { path, open, put, cleanup } = await fixture();
     const share = join(path, 'ledgerhold/acme/bank-a');
     await rm(join(share, folder), { recursive: true, force: true });
@@ -179,7 +179,7 @@ describe('a folder that is changed after its check', () => {
     await cleanup();
   });
 
-  test('a folder in place of a backup file is reported as a problem on the member’s side', async () => {
+  test('copying to a consortium member fails with IN_THE_WAY if a folder has a backup file’s name', async () => {
     const { path, open, put, cleanup } = await fixture();
     await mkdir(join(path, 'ledgerhold/acme/bank-a/chain/n/2'), { recursive: true });
     await expect(put(open(), 'chain/n/2')).rejects.toMatchObject({ fault: { name: 'IN_THE_WAY' } });

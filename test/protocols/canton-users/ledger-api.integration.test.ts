@@ -48,7 +48,7 @@ afterAll(async () => {
 });
 
 describe('the users of a participant', () => {
-  test('a participant’s users and its parties of every identity provider are read page by page', async () => {
+  test('a Canton user backup pages through all users, and the parties of every identity provider', async () => {
     const server = await start({});
     const { users, parties } = await fetchUsersDocument(apiOf(server.origin), ports.now);
     expect(users.map(({ user }) => user)).toEqual([...state.users.keys()].map((id) => ({ id })));
@@ -58,7 +58,7 @@ describe('the users of a participant', () => {
     expect(server.calls.filter((call) => call === 'GET /v2/users')).toHaveLength(3);
   });
 
-  test('a participant’s users are read although one of them is deleted meanwhile', async () => {
+  test('a Canton user backup succeeds even if a user is deleted while it runs', async () => {
     const server = await start({ fault: (_, path) => (path.includes('user%207%2F') ? 404 : undefined) });
     const { users } = await fetchUsersDocument(apiOf(server.origin), ports.now);
     expect(users).toHaveLength(24);
@@ -83,7 +83,7 @@ describe('the users of a participant', () => {
     [403, 'LedgerApiRefused'],
     [404, 'NotLedgerApi'],
     [413, 'LedgerApiFailed'],
-  ])('a participant’s users are not backed up if the participant keeps answering %s: %s', async (status, name) => {
+  ])('a Canton user backup fails if the node keeps answering HTTP %s, with the error %s', async (status, name) => {
     const { origin } = await start({ fault: () => status });
     await expect(fetchUsersDocument(apiOf(origin), ports.now)).rejects.toMatchObject({ name });
   });

@@ -73,7 +73,7 @@ afterAll(async () => {
 });
 
 describe('the users of a participant', () => {
-  test('a participant’s users are checked, backed up, verified and restore-tested', async () => {
+  test('a Canton node’s user accounts are checked, backed up, verified and restore-tested', async () => {
     expect(await json('plan')).toMatchObject({ code: 'PLANNED' });
     const { stdout } = await cli('doctor', '--verbose');
     expect(stdout).toContain(`bank-users: users of ${participant.state.id}`);
@@ -83,7 +83,7 @@ describe('the users of a participant', () => {
     expect(await json('drill', '--identity', 'identity.txt')).toMatchObject({ code: 'DRILL_PASSED' });
   });
 
-  test('a participant’s users are stored only encrypted, and backup metadata has just their count', async () => {
+  test('a Canton node’s user accounts are stored encrypted, and backup metadata has only their count', async () => {
     for (const { name, bytes } of await readAllFiles(join(cwd, 'vault'))) {
       expect([name, bytes.includes('alice')]).toEqual([name, false]);
     }
@@ -145,7 +145,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect(restored.users.size).toBe(4);
   });
 
-  test('a restored participant gets its missing users, and keeps the existing ones', async () => {
+  test('restoring Canton users adds the missing users, and keeps the existing ones', async () => {
     restored.times = [
       { synchronizerId: restored.synchronizers[0]?.synchronizerId ?? '', recordTime: '2099-01-01T00:00:00Z' },
     ];
@@ -157,7 +157,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect([...restored.providers.keys()]).toEqual(['partner']);
   });
 
-  test('before Canton 3.6, parties are restored only if the operator confirms that the participant has caught up', async () => {
+  test('before Canton 3.6, `restore users` recreates ledger parties only with --caught-up', async () => {
     delete restored.times;
     await cli(...usersRestore());
     const { stdout } = await cli(...usersRestore());
@@ -168,12 +168,12 @@ describe('a participant restored to a time before its users were created', () =>
     expect([...restored.parties.keys()].toSorted()).toEqual([alice, bob]);
   });
 
-  test('parties are not restored if the participant reports being behind, despite the operator’s confirmation', async () => {
+  test('`restore users --caught-up` recreates no ledger parties if the Canton node reports being behind', async () => {
     expect(await json(...usersRestore('--caught-up'))).toMatchObject({ code: 'USERS_RESTORED' });
     expect(restored.parties.size).toBe(0);
   });
 
-  test('restoring a participant’s users a second time changes nothing', async () => {
+  test('restoring a Canton node’s users a second time changes nothing', async () => {
     restored.times = [
       { synchronizerId: restored.synchronizers[0]?.synchronizerId ?? '', recordTime: '2099-01-01T00:00:00Z' },
     ];
@@ -183,13 +183,13 @@ describe('a participant restored to a time before its users were created', () =>
     expect(fresh.calls.slice(before).filter((call) => call.startsWith('POST'))).toEqual([]);
   });
 
-  test('`restore apply` skips Ledger API users, and the restore plan names the command for them', async () => {
+  test('a restore plan for Canton users says to run `restore users`, not `restore apply`', async () => {
     const { stdout } = await cli('restore', 'plan', '--out', 'plan.json', '--config', 'new.yaml');
     expect(stdout).toContain('Run `ledgerhold restore users` when the restored participant runs');
     expect(stdout).not.toContain('restore apply');
   });
 
-  test('restoring users into another participant is refused', async () => {
+  test('restoring Canton users into a different node than the backed-up one is refused', async () => {
     await using other = await startLedgerApi({ ...createEmptyParticipant(), id: buildPartyId('other') });
     await writeFile(join(cwd, 'other.yaml'), config(other.origin));
     const ended = await cli('restore', 'users', '--config', 'other.yaml', '--identity', 'identity.txt', '--json');
@@ -205,14 +205,14 @@ describe('the deduplication of a restored participant', () => {
     participant.state.namesAll = false;
   });
 
-  test('`restore await-dedup` succeeds once synchronizer time is safely past the node’s shutdown', async () => {
+  test('`restore await-dedup` says that commands are safe to resubmit once ledger time passes the cutoff', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     const { stdout } = await cli(...awaiting);
     expect(stdout).toContain('Commands can be submitted again');
     expect(stdout).toContain('has reached 2026-11-21T08:01:30.000000Z, and must pass 2026-11-21T08:01:00.000000Z');
   });
 
-  test('`restore await-dedup` lists the synchronizers to which the participant is not connected', async () => {
+  test('`restore await-dedup` names the Canton synchronizers that the restored node is disconnected from', async () => {
     const old = 'old::1220ab';
     const passed = 'passed::1220ab';
     participant.state.namesAll = true;
@@ -226,7 +226,7 @@ describe('the deduplication of a restored participant', () => {
     expect(stderr).toContain(`${old}: the participant is not connected to it`);
   });
 
-  test('`restore await-dedup` includes `--tolerance` in the target time that it prints', async () => {
+  test('`restore await-dedup` adds `--tolerance` to the ledger time that it waits for', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     let interrupt = () => {};
     const ended = await runCli([...awaiting, '--tolerance', '2 minutes'], {
@@ -243,7 +243,7 @@ describe('the deduplication of a restored participant', () => {
     expect(ended.stderr).not.toContain('must pass 2026-11-21T08:00:00.000000Z');
   });
 
-  test('`restore await-dedup` reports an unknown result before Canton 3.6', async () => {
+  test('`restore await-dedup` is inconclusive before Canton 3.6, which does not report ledger time', async () => {
     delete participant.state.times;
     const ended = await cli(...awaiting, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([3, { code: 'TIMES_NOT_SHOWN' }]);

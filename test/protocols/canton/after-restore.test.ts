@@ -8,13 +8,13 @@ const current = 'sync::1220aa::35-1';
 const other = 'other::1220bb::34-4';
 
 describe('an upgrade of a synchronizer', () => {
-  test('a Canton restore reports a synchronizer upgrade made since the backup', () => {
+  test('a Canton restore reports that the node’s network (synchronizer) was upgraded since the backup', () => {
     expect(describeSynchronizerUpgradeSinceSet([old, other], [old, current, other])).toContain(
       `from ${old} to ${current}`,
     );
   });
 
-  test('no synchronizer upgrade is reported if the backup postdates it, or uses another synchronizer', () => {
+  test('a Canton restore reports no network upgrade that predates the backup or concerns another network', () => {
     expect(describeSynchronizerUpgradeSinceSet([old, current], [current])).toBeUndefined();
     expect(describeSynchronizerUpgradeSinceSet([other], [old, current, other])).toBeUndefined();
   });
@@ -28,14 +28,14 @@ describe('a restored participant’s progress', () => {
   const reached = (id: string, tables: Readonly<Record<string, FactRow[]>>) =>
     deduplicationWaits.find((each) => each.id === id)?.readProgress(facts(tables));
 
-  test('a restored participant’s progress on each synchronizer is read from its ledger end’s record time', () => {
+  test('a restored Canton node’s progress is read from its database as one timestamp per network', () => {
     const rows = [{ synchronizer_id: '3', record_time: '1795245949660855' }];
     expect(reached('events-processed', { lapi_ledger_end_synchronizer_index: rows })).toEqual([
       { source: 'synchronizer 3 of the ledger', value: '1795245949660855' },
     ]);
   });
 
-  test('a restored Canton node’s latest event time is taken from the newest physical synchronizer', () => {
+  test('a restored Canton node’s latest event time is read from the newest version of each network', () => {
     const found = reached('later-timestamp', {
       common_static_strings: [old, current, other].map((string, id) => ({ id: String(id), string })),
       common_sequenced_events: ['7', '9', '5'].map((ts, index) => ({ physical_synchronizer_idx: String(index), ts })),

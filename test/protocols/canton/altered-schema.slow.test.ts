@@ -58,7 +58,7 @@ describeWithPostgres('the restored databases of a recorded network', () => {
         'DELETE FROM sequencer_synchronizer_configuration',
         'sequencer_synchronizer_configuration is empty',
       ],
-    ])('a Canton %s database is unverified, with a reason, after %s', async (altered, command, reason) => {
+    ])('verifying a Canton %s database is inconclusive after the SQL change %s', async (altered, command, reason) => {
       await sql('postgres', `CREATE DATABASE altered TEMPLATE ${altered}`);
       await sql('altered', command);
       const readings = await Promise.all(

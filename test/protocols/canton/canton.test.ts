@@ -32,7 +32,7 @@ function verdictOf(set: 'a' | 'b') {
 }
 
 describe('a recorded Canton network', () => {
-  test('Canton dumps verify if participant and mediator were dumped before the sequencer', () => {
+  test('Canton dumps verify if taken in the required order: participant and mediator, then sequencer', () => {
     expect(verdictOf('a')).toMatchObject({
       status: 'proven',
       comparisons: [
@@ -46,7 +46,7 @@ describe('a recorded Canton network', () => {
     });
   });
 
-  test('dumping the sequencer before its participant fails verification, and both times are reported', () => {
+  test('Canton dumps fail verification if the sequencer was dumped before its participant node', () => {
     const verdict = verdictOf('b');
     expect(verdict).toMatchObject({
       status: 'violated',
@@ -72,7 +72,7 @@ describe('a recorded Canton network', () => {
 });
 
 describe('detecting a database’s role', () => {
-  test('a Canton node’s role is detected from its rows, since every node has all tables', () => {
+  test('a Canton database configured as the wrong kind of node is detected from its rows', () => {
     expect(read('participant', mediator)).toEqual({
       status: 'refused',
       reason: 'the database belongs to a mediator, not to a participant',
@@ -83,7 +83,7 @@ describe('detecting a database’s role', () => {
     });
   });
 
-  test.each(['participant', 'mediator', 'sequencer'])('a %s database without any row is refused as empty', (role) => {
+  test.each(['participant', 'mediator', 'sequencer'])('an empty database is refused as that of a Canton %s', (role) => {
     expect(read(role, empty)).toMatchObject({ status: 'refused', reason: expect.stringContaining('empty') });
     expect(read(role, {})).toMatchObject({
       status: 'refused',
@@ -91,7 +91,7 @@ describe('detecting a database’s role', () => {
     });
   });
 
-  test('a database with rows of two Canton roles has an unknown role', () => {
+  test('a Canton database’s node type is unknown if it has rows of two node types', () => {
     const both = { ...participant, med_response_aggregations: buildRows({ request_id: '1' }) };
     expect(read('participant', both)).toEqual({
       status: 'unknown',
@@ -105,7 +105,7 @@ describe('detecting a database’s role', () => {
 });
 
 describe('a Canton node’s ledger position', () => {
-  test('a sequencer without blocks uses its watermark as its ledger position', () => {
+  test('a Canton sequencer’s progress is read from its watermark timestamp if it has no blocks', () => {
     const facts = {
       ...sequencer,
       seq_block_height: buildRows(),
@@ -134,7 +134,7 @@ describe('a Canton node’s ledger position', () => {
     ['the lowest watermark of its online instances', instances(['190', 't'], ['180', 't'], ['110', 'f']), '180'],
     ['the highest watermark after a clean stop', instances(['190', 'f'], ['180', 'f']), '190'],
     ['its newest block, where nothing is behind it', instances(['1795245951542327', 't']), '1795245951542327'],
-  ])('a sequencer’s ledger position is %s', (_, facts, value) => {
+  ])('the progress timestamp read from a Canton sequencer’s database is %s', (_, facts, value) => {
     const blocks = value === '190' ? { seq_block_height: buildRows() } : {};
     const counters = expect.arrayContaining([expect.objectContaining({ name: 'position', value })]);
     expect(read('sequencer', { ...sequencer, ...blocks, ...facts })).toMatchObject({ status: 'known', counters });
@@ -156,7 +156,7 @@ describe('a Canton node’s ledger position', () => {
     });
   });
 
-  test('a participant’s ledger offset is unknown if it is non-numeric or differs between schemas', () => {
+  test('a Canton node’s ledger offset is unknown if it is non-numeric or differs between schemas', () => {
     expect(read('participant', buildLedgerFacts('12e3'))).toMatchObject({
       status: 'unknown',
       reason: 'lapi_parameters.ledger_end is "12e3", not a whole number',
@@ -173,7 +173,7 @@ describe('a Canton node’s ledger position', () => {
     });
   });
 
-  test('a participant’s ledger offset is unknown if its database has two different ids', () => {
+  test('a Canton node’s ledger offset is unknown if its database has two different node ids', () => {
     const facts = buildLedgerFacts('7', {
       common_node_id: buildRows({ identifier: 'other', namespace: `1220${'ab'.repeat(32)}` }),
     });

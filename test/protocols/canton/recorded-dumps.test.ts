@@ -59,7 +59,7 @@ whenRecorded(
       expect(Object.fromEntries(facts)).toEqual(loadRecordedFacts(set));
     });
 
-    test('an empty Splice database passes verification neither as validator app nor as participant', async () => {
+    test('an empty Splice database does not verify, either as the app’s or as the Canton node’s', async () => {
       const facts = await factsOf('validator-splice-0.4.15-EMPTY.dump', splice);
       expect(splice.positions.read('validator-app', facts)).toMatchObject({ status: 'unknown' });
       expect(splice.positions.read('participant', facts)).toMatchObject({ status: 'refused' });

@@ -59,7 +59,7 @@ describe('a validator app’s dump', () => {
         'store_descriptors.descriptor': descriptor(id),
       }),
     ],
-  ])('a Splice app’s dump must belong to the participant named in %s', (_, naming) => {
+  ])('a Splice app’s dump fails verification if the Canton node id in %s is another node’s', (_, naming) => {
     const judgeApp = (id: string) =>
       judgeReadings(splice, read('validator-app', app(200n, naming(id)), splice), participant);
     expect(judgeApp(VALIDATOR_ID).status).toBe('proven');
@@ -70,7 +70,7 @@ describe('a validator app’s dump', () => {
     });
   });
 
-  test('a Canton app’s ledger offset is checked only against its own participant’s', () => {
+  test('a Canton app’s ledger offset is compared only with that of the node that it reads from', () => {
     const own = read('app', app(200n, { store_descriptors: descriptor(VALIDATOR_ID) }));
     const behind = { ...read('participant', buildLedgerFacts('100'), splice), identity: OTHER_ID };
     expect(judgeAsDumps(own, participant, behind)).toMatchObject({
@@ -80,7 +80,7 @@ describe('a validator app’s dump', () => {
     expect(judgeAsDumps(own, behind)).toMatchObject({ status: 'violated', findings: [{ code: 'OTHER_PARTICIPANT' }] });
   });
 
-  test('a Canton app’s dump does not verify if its participant has pruned past the app’s offset', () => {
+  test('a Canton app’s dump does not verify if its node has pruned events that the app has yet to read', () => {
     const bound = {
       'lapi_parameters.participant_pruned_up_to_inclusive': buildRows({ participant_pruned_up_to_inclusive: '400' }),
     };
@@ -104,7 +104,7 @@ describe('the recorded sequencer', () => {
   const prunedTo = (ts: bigint) =>
     read('sequencer', { ...facts.sequencer, sequencer_lower_bound: buildRows({ ts: String(ts) }) });
 
-  test('a real sequencer’s database lists its mediator and participant, and shows no pruning', () => {
+  test('the client nodes and pruning state are read correctly from a real Canton sequencer’s database', () => {
     const { members, peers, servesFrom } = read('sequencer', facts.sequencer);
     expect({ members, peers, servesFrom }).toEqual({
       members: [read('mediator', facts.mediator).identity, participant.identity],
@@ -112,7 +112,7 @@ describe('the recorded sequencer', () => {
     });
   });
 
-  test('a sequencer’s member list keeps other sequencers separate, and omits disabled members', () => {
+  test('a Canton sequencer’s list of client nodes excludes disabled nodes and other sequencers', () => {
     const members = buildRows(
       { member: 'SEQ::b', enabled: 't' },
       { member: 'PAR::a', enabled: 't' },
@@ -124,13 +124,13 @@ describe('the recorded sequencer', () => {
     });
   });
 
-  test('a participant dump verifies only if some sequencer has not pruned the events it needs', () => {
+  test('a Canton participant’s dump verifies only if a sequencer still has the events it needs to catch up', () => {
     expect(judgeReadings(canton, participant, prunedTo(newest - 1n)).status).toBe('proven');
     expect(judgeReadings(canton, participant, prunedTo(newest)).status).toBe('unknown');
     expect(judgeReadings(canton, participant, prunedTo(newest), prunedTo(1n)).status).toBe('proven');
   });
 
-  test('a sequencer dump’s member list must match the backup metadata, if one was recorded', () => {
+  test('a Canton sequencer dump’s list of client nodes must match the one in the backup’s metadata, if any', () => {
     const now = read('sequencer', facts.sequencer);
     const { members: _members, servesFrom: _servesFrom, ...positions } = now;
     expect(matchesRecordedReading(positions, now)).toBe(true);

@@ -7,7 +7,7 @@ const listSteps = async (protocol: string, ...parts: RestoredPart[]) =>
   (await planDeploymentSteps(undefined, undefined, getProtocol(protocol), parts)).start.map(({ run }) => run);
 
 test.each(['canton', 'splice', 'splice-sv'])(
-  'a %s participant’s restore instructions re-add keys and DARs before reconnecting',
+  'a %s node’s restore instructions re-add keys and Daml packages before reconnecting',
   async (name) => {
     const changes = { keys: ['1220ab'], packages: ['0123456789ab', '8541ef08471b=bonds-1.2.0'], keyChanges: 2 };
     expect(await listSteps(name, { component: 'bank', role: 'participant', changes })).toEqual(
@@ -31,7 +31,7 @@ test('a Canton mediator’s restore instructions include redoing key rotations',
   expect(await listSteps('canton', { component: 'app', role: 'app' })).toHaveLength(2);
 });
 
-test('a network restore plan first disables a participant’s auto-connect, then starts the nodes', async () => {
+test('a Canton network’s restore plan turns off auto-connect on participant nodes before starting them', async () => {
   const planNode = async (node: string, role: string) => ({
     node,
     deployment: await planDeploymentSteps(undefined, undefined, getProtocol('canton'), [{ component: role, role }]),

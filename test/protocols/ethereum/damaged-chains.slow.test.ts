@@ -116,14 +116,11 @@ describe('a file of blocks', () => {
     ['transactions root', 1, 'toy transaction', (block: Uint8Array) => block.length - 30],
     ['ommers hash', 2, 'ommer', (block: Uint8Array) => block.length - 2],
     ['withdrawals root', 3, 'withdrawal', (block: Uint8Array) => block.length - 5],
-  ])(
-    'a block file is reported as damaged in its %s if one bit of block %i’s %s is flipped',
-    (what, number, _item, at) => {
-      const { problems } = verify(flip(file, startOf(number) + at(chain.blocks[number] ?? file), 0));
-      const text = expect.stringMatching(new RegExp(`^its ${what} is 0x\\w+, but its header says 0x`)) as unknown;
-      expect(problems).toEqual([{ error: 'BlockDamaged', text, block: number, offset: startOf(number) }]);
-    },
-  );
+  ])('verifying a block file reports a wrong %s if one bit of block %i’s %s is flipped', (what, number, _item, at) => {
+    const { problems } = verify(flip(file, startOf(number) + at(chain.blocks[number] ?? file), 0));
+    const text = expect.stringMatching(new RegExp(`^its ${what} is 0x\\w+, but its header says 0x`)) as unknown;
+    expect(problems).toEqual([{ error: 'BlockDamaged', text, block: number, offset: startOf(number) }]);
+  });
 
   test('a block without the withdrawals that its header commits to is damaged', () => {
     const [header, ...body] = RLP.decode(chain.blocks[3] ?? file) as Uint8Array[];
@@ -170,7 +167,7 @@ describe('a chain of the Istanbul family', () => {
     expect({ problems, rules }).toEqual({ problems: [], rules: { keccak: 2, ibft: 2, qbft: 1, ibft2: 1 } });
   });
 
-  test('a genesis block may be hashed with or without its seals', async () => {
+  test('a genesis block verifies whether or not its hash covers the validator signatures', async () => {
     const sealed = buildQbftSeal();
     for (const genesis of [sealed, { ...sealed, hashed: sealed.extra }]) {
       const { blocks, hashes } = await buildToyChain([{ seal: genesis }, { seal: buildQbftSeal() }]);
@@ -240,14 +237,14 @@ describe('one flipped bit in a chain file', () => {
     expect(problems).toMatchObject([{ error: 'BlockDamaged', text: 'field 13 of its header is a list', block: 1 }]);
   });
 
-  test('a corrupt QBFT commit signature does not break the hash chain', async () => {
+  test('the block hash check alone does not detect a corrupt QBFT validator signature', async () => {
     const seal = buildQbftSeal();
     const { blocks } = await buildToyChain([{}, { seal }, { seal }]);
     const at = (blocks[0]?.length ?? 0) + Buffer.from(blocks[1] ?? file).indexOf(seal.extra) + seal.extra.length - 10;
     expect(verifyBytes(flip(Buffer.concat(blocks), at, 3), keccak).problems).toEqual([]);
   });
 
-  test('a flipped bit in the last header is detected only by comparing with the expected hash', () => {
+  test('a flipped bit in a block file’s last header shows only as a different final block hash', () => {
     const stateRoot = startOf(5) + 100;
     const flipped = verifyBytes(flip(file, stateRoot, 0), keccak);
     expect(flipped.problems).toEqual([]);

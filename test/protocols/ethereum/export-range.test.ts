@@ -59,14 +59,14 @@ describe('a range of blocks', () => {
     ['that ends with another block', { endHash: other }, /block 5 is .*, but the network says 0x9999/],
     ['that begins later', { start: 1 }, /the first block is 2, not 1/],
     ['that ends earlier', { end: 6 }, /the last block is 5, not 6/],
-  ])('exporting a block range %s than expected fails before the last byte is written', async (_, changes, message) => {
+  ])('a block export fails with ChainBroken for a range %s than expected', async (_, changes, message) => {
     await expect(through(changes)).rejects.toMatchObject({
       name: 'ChainBroken',
       message: expect.stringMatching(message),
     });
   });
 
-  test('a missing or repeated block fails the export, and is named', async () => {
+  test('a block export fails with ChainBroken if a block is missing, repeated or out of order', async () => {
     const [two, three, four, five] = chain.blocks.slice(2, 6) as [Uint8Array, Uint8Array, Uint8Array, Uint8Array];
     for (const blocks of [[two, four, five], [two, three, three, four, five], [two, four, three, five], []]) {
       await expect(through({}, blocks)).rejects.toMatchObject({ name: 'ChainBroken' });

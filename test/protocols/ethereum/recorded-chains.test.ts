@@ -44,7 +44,7 @@ describeWithRecordings('recorded chains', () => {
     ['qbft', 'private-chains/qbft'],
     ['ibft', 'private-chains/ibft'],
     ['keccak', 'private-chains/raft'],
-  ] as const)('a chain of %s verifies only with its own block hashing scheme', async (rule, folder) => {
+  ] as const)('a real chain with %s block hashes verifies with that hashing scheme only', async (rule, folder) => {
     const file = RECORDED_CHAINS.map((chain) => chain.file).find((name) => name.startsWith(folder)) ?? '';
     for (const other of HASH_RULES) {
       const { problems } = await verifyChainFile(getRecordingPath(file), { rule: other, keccak });

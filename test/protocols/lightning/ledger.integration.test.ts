@@ -121,7 +121,7 @@ describe('a Core Lightning node', () => {
     ['is not replicated', {}],
     ['would continue without its replica', { plugin: { values_str: [PLUGIN] } }],
     ['on PostgreSQL', { wallet: { value_str: 'postgres://u:not-to-be-shown@db/ln' } }],
-  ])('a Lightning node gets a warning if its database %s', async (text, configs) => {
+  ])('`doctor` warns about a Lightning node’s unprotected database with the words "%s"', async (text, configs) => {
     const { listconfigs } = node.answers;
     node.answers['listconfigs'] = { result: { configs } };
     const { stdout } = await cli('doctor');

@@ -19,7 +19,7 @@ describe('an hsm_secret', () => {
       '0266e4598d1d3c415f572a8488830b60f7e744ed9235eb0b1ba93283b315c03518',
     ],
     ['words', words(ABANDON), '03653e90c1ce4660fd8505dd6d643356e93cfe202af109d382787639dd5890e87d'],
-  ])('an hsm_secret in the format "%s" gives its node’s id', (form, bytes, id) => {
+  ])('a Lightning node’s id is derived from its hsm_secret key file in the format "%s"', (form, bytes, id) => {
     expect(detectSecretFormat(bytes)).toBe(form);
     expect(deriveNodeId(bytes)).toBe(id);
     expect(deriveNodeIdReadingFromSecret(bytes)).toEqual({
@@ -33,7 +33,7 @@ describe('an hsm_secret', () => {
   test.each([
     ['encrypted', randomBytes(73)],
     ['words and passphrase', words(ABANDON, randomBytes(32))],
-  ])('an hsm_secret in the format "%s" is recognized, but gives no node id', (form, bytes) => {
+  ])('a Lightning hsm_secret key file in the format "%s" is recognized, but yields no node id', (form, bytes) => {
     expect(detectSecretFormat(bytes)).toBe(form);
     expect(deriveNodeIdReadingFromSecret(bytes)).toMatchObject({ status: 'known', identity: null });
   });
@@ -45,12 +45,12 @@ describe('an hsm_secret', () => {
     ['eleven words', words(ABANDON.slice(0, -6))],
     ['one word per line', words(ABANDON.replaceAll(' ', '\n'))],
     ['a database', Buffer.from('SQLite format 3\0'.repeat(10))],
-  ])('a file with %s is not accepted as an hsm_secret', (_, bytes) => {
+  ])('a file with %s is rejected as a Lightning hsm_secret key file', (_, bytes) => {
     expect(detectSecretFormat(bytes)).toBeUndefined();
     expect(deriveNodeIdReadingFromSecret(bytes).status).toBe('unknown');
   });
 
-  test('parsing an hsm_secret never throws, whatever the bytes', () => {
+  test('parsing a Lightning hsm_secret key file never throws, whatever the bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         expect(['known', 'unknown']).toContain(deriveNodeIdReadingFromSecret(bytes).status);

@@ -99,7 +99,7 @@ nodes:
     expect(peers.mine()).toEqual({ valid: [txid], invalid: [] });
   });
 
-  test('a restore is refused while the old node answers at its recorded address, though no peer sees it', async () => {
+  test('a MultiChain restore is refused while the old node answers RPC calls, even if no peer sees it', async () => {
     if (master !== undefined) peers.leave(master);
     for (const more of [[], ['--fenced'], ['--because', 'its machine is gone']]) {
       expect(await apply(...more)).toMatchObject({
@@ -163,7 +163,7 @@ nodes:
     }
   });
 
-  test('a MultiChain restore with `anyone-can-connect` needs confirmation that the old node is down', async () => {
+  test('if anyone can connect to a MultiChain, a restore needs confirmation that the old node is down', async () => {
     Object.assign(network.chain.parameters, { 'anyone-can-connect': true });
     await all();
     expect(await apply('--fenced')).toMatchObject({ code: 'OLD_NODE_ACTIVE' });

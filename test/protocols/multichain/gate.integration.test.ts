@@ -46,7 +46,7 @@ nodes:
   });
   afterAll(() => rm(cwd, { recursive: true }));
 
-  test('a MultiChain restore locks clients out meanwhile, and readmits them even after a crash', async () => {
+  test('a MultiChain restore blocks client access while it runs, and access returns even after a crash', async () => {
     await mkdir(at('.ledgerhold'), { recursive: true });
     const note = () => readFileSync(at('.ledgerhold/halted/master-gate.json'), 'utf8');
     let left = '';

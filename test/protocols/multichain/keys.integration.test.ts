@@ -133,7 +133,7 @@ describe('backing up a wallet', () => {
     expect(keys.slice(1)).toEqual([{ address: change?.address, key: change?.text, unlisted: true }]);
   });
 
-  test('a wallet backup does not shorten the time for which a wallet is unlocked', async () => {
+  test('backing up an already unlocked MultiChain wallet does not change when it relocks', async () => {
     await using node = await startNodeWithAllKeys(makeNetwork(1), { passphrase: password });
     node.answer('walletpassphrase', password, 86_400);
     const before = node.answer('getwalletinfo');
@@ -151,7 +151,7 @@ describe('backing up a wallet', () => {
     expect(node.calls.get('walletlock')).toBe(1);
   });
 
-  test('a wallet backup includes a multisig address that the node only watches', async () => {
+  test('a MultiChain wallet backup includes a watch-only script address', async () => {
     const network = makeNetwork(1);
     await using node = await startNodeWithAllKeys(network);
     const address = deriveScriptAddress('51', network.chain.parameters);
@@ -204,7 +204,7 @@ describe('backing up a wallet', () => {
     expect(stored).toEqual([]);
   });
 
-  test('a wrong RPC password fails with RpcRefused', async () => {
+  test('a MultiChain wallet backup with a wrong RPC password fails with RpcRefused', async () => {
     await using node = await startNodeWithAllKeys(makeNetwork(1));
     const capturing = createKeysComponent(buildNodeConfig(node.origin)).capture(createFetchPorts([], 'wrong'));
     await expect(capturing).rejects.toMatchObject({ name: 'RpcRefused' });
@@ -263,7 +263,7 @@ describe('restoring a wallet’s keys', () => {
     expect(node.wallet.get(other.address)).toMatchObject({ key: other, label: 'mine' });
   });
 
-  test('a key restore imports the script of a multisig address that the node only watches', async () => {
+  test('a MultiChain key restore imports the script of a multisig address that is watch-only on the node', async () => {
     const network = makeNetwork(2);
     const members = network.keys.map(({ address }) => address);
     let address = '';
@@ -292,7 +292,7 @@ describe('restoring a wallet’s keys', () => {
     expect((await capture(node)).watchOnly).toEqual([{ address: watched }]);
   });
 
-  test('a key restore reports streams that the node cannot subscribe to yet', async () => {
+  test('a MultiChain key restore reports data streams that the node cannot subscribe to yet', async () => {
     const network = makeNetwork(1);
     const bytes = await captured(network, (old) => old.answer('subscribe', ['root', 'mail', 'gold']));
     const chain = { ...network.chain, streams: network.chain.streams.slice(0, 1), assets: [] };
@@ -400,7 +400,7 @@ describe('restoring a wallet’s keys', () => {
     ['mine', [{}], false],
     ['send', [], false],
   ])(
-    'a MultiChain restore pauses a miner without usable peers (%s, peers %j, paused: %s)',
+    'a MultiChain restore pauses mining only on a miner without peers (%s, peers %j, paused: %s)',
     async (type, getpeerinfo, miningpaused) => {
       const network = makeNetwork(1);
       network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type }));

@@ -20,7 +20,7 @@ test.each([
   ['https://standby.example.com', false],
   ['http://standby.example.com:6450', true],
   ['http://10.0.0.7:6450', true],
-])('sending wallet keys to %s counts as unencrypted: %s', (url, is) => expect(isUnencryptedRemoteUrl(url)).toBe(is));
+])('the URL %s is flagged as remote and unencrypted: %s', (url, is) => expect(isUnencryptedRemoteUrl(url)).toBe(is));
 
 describe('a standby with the keys of its master', () => {
   let cwd = '';
@@ -86,7 +86,7 @@ nodes:
     expect(find(Buffer.from(stdout))).toEqual([]);
   });
 
-  test('a standby gets the script of a multisig address that it only watches', async () => {
+  test('a MultiChain standby gets a multisig script even if it already has the address as watch-only', async () => {
     standby.answer('pause', 'mining');
     const partner = deriveKey(randomBytes(32), network.chain.parameters);
     const shared = master.answer('addmultisigaddress', 2, [network.keys[0]?.address, partner.publicKey]);
@@ -95,7 +95,7 @@ nodes:
     expect(standby.answer('validateaddress', shared)).toMatchObject({ script: 'multisig' });
   });
 
-  test('a standby gets no keys while it could send transactions too, or runs another blockchain', async () => {
+  test('no keys are copied to a MultiChain standby that is not paused, or that runs another chain', async () => {
     expect(await sync()).toMatchObject({ code: 'STANDBY_ACTIVE' });
     // Success, and no pause.
     standby.answer('pause', 'incoming,foo');
@@ -152,7 +152,7 @@ nodes:
     });
   });
 
-  test('`doctor` reports a standby that mines with its own key, and a sole miner that is paused', async () => {
+  test('`doctor` reports a MultiChain standby that can mine, and a chain whose only miner is paused', async () => {
     const [own = ''] = ownedBy(standby);
     const mine = (address = '') => ({ address, type: 'mine' });
     network.chain.permissions = [mine(own)];

@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(async () => fixture[Symbol.asyncDispose]());
 
 describe('a replica that a backup stops', () => {
-  test('a MultiChain replica is stopped, backed up with what it writes on exit, and restarted', async () => {
+  test('a MultiChain replica is stopped, its data folder is backed up, and it is restarted', async () => {
     const { cwd, json } = fixture;
     expect(await json('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(await json('backup')).toMatchObject({ code: 'SEALED', verdict: 'proven' });

@@ -44,7 +44,7 @@ describe('backing up the node’s own wallet export', () => {
   afterEach(() => rm(folder, { recursive: true, force: true }));
 
   test.each([0, 1])(
-    'a backup removes the wallet export afterwards, and a killed run’s leftovers (file %s)',
+    'a MultiChain backup deletes its temporary wallet export, and those left by killed runs (file %s)',
     async (which) => {
       await using node = await startNodeWithAllKeys(makeNetwork(2));
       const file = listWalletFileComponents(buildNodeConfig(node.origin, { walletFolder: folder }))[which];
@@ -100,7 +100,7 @@ describe('backing up the node’s own wallet export', () => {
   });
 });
 
-test('a backup of an encrypted wallet gets a warning, not an error, if the wallet folder is missing', () => {
+test('the warning that an encrypted wallet is exported unencrypted is given even if the folder is missing', () => {
   const node = { name: 'main', walletFolder: join(tmpdir(), 'ledgerhold-missing', 'wallet') } as MultiChainNode;
   expect(listSetRisks(node, { 'keys.wallet': 'encrypted' })).toEqual([
     expect.stringContaining('writes its keys unencrypted'),

@@ -81,7 +81,7 @@ test.each([
   [200, { identities: { ...identities, participant: { id: SENTINEL } } }, 'NotSvIdentities', 'violation'],
   [200, buildSvIdentities(`PAR::other::1220${'cd'.repeat(32)}`), 'ForeignParticipant', 'violation'],
 ])(
-  'HTTP %i with %.40j from the identities endpoint is reported as %s, without the body',
+  'fetching Splice node keys reports HTTP %i with body %.40j as %s, without printing the body',
   async (status, body, name, kind) => {
     await using server = await serve((_, response) => void response.writeHead(status).end(JSON.stringify(body)));
     const source = { url: `${server.origin}/api/sv`, auth, registered: identities.participant.id };

@@ -33,7 +33,7 @@ async function outcomeOf(handler: RequestListener, settings?: HttpSettings, regi
 }
 
 describe('fetchIdentities', () => {
-  test('fetchIdentities fetches with a bearer token, and returns the exact bytes and a summary without secrets', async () => {
+  test('fetching a Splice node’s keys sends a bearer token, and returns them with a secret-free summary', async () => {
     const dump = buildIdentitiesDump();
     const text = JSON.stringify(dump, null, 2);
     const asked: unknown[] = [];
@@ -53,12 +53,12 @@ describe('fetchIdentities', () => {
     return await fetchIdentities(sourceAt(server), callsTo(server));
   };
 
-  test('fetchIdentities distinguishes a dump of KMS keys from one of private keys, and names the KMS keys', async () => {
+  test('fetching a Splice node’s keys detects keys that are held in a KMS, and lists their ids', async () => {
     const kmsKeys = ['key-of-encryption', 'key-of-namespace', 'key-of-signing'];
     expect(await factsOf(buildKmsDump())).toMatchObject({ class: 'kms', kmsKeys });
   });
 
-  test('fetchIdentities accepts a key whose name is null', async () => {
+  test('fetching a Splice node’s keys accepts a key whose name is null', async () => {
     for (const dump of [buildIdentitiesDump(), buildKmsDump()]) {
       const [first, ...others] = dump.keys;
       expect(await factsOf({ ...dump, keys: [{ ...first, name: null }, ...others] })).toMatchObject({ keys: 3 });
@@ -201,7 +201,7 @@ describe('captureIdentities', () => {
     plain: { size: 4, sha256: sha256(Buffer.from('plain')) },
   };
 
-  test('captureIdentities stores a node’s keys once, wipes them from memory, and returns no secret', async () => {
+  test('a backup stores a Splice node’s keys once, wipes them from memory, and returns no secret', async () => {
     const dump = buildKmsDump();
     await using server = await serve(answering(dump));
     const given: Uint8Array[] = [];
@@ -231,7 +231,7 @@ describe('captureIdentities', () => {
     });
   });
 
-  test('captureIdentities never stores invalid identities', async () => {
+  test('a backup never stores an invalid export of a Splice node’s keys', async () => {
     await using server = await serve(answering({ ...buildIdentitiesDump(), keys: [] }));
     const store = () => Promise.reject(new Error('stored'));
     await expect(captureIdentities(sourceAt(server), callsTo(server), store)).rejects.toMatchObject({
@@ -262,7 +262,7 @@ describe('captureIdentities', () => {
     await expect(capture).rejects.toThrow('given up');
   });
 
-  test('captureIdentities wipes a node’s keys from memory even if storing them fails', async () => {
+  test('a backup wipes a Splice node’s keys from memory even if storing them fails', async () => {
     await using server = await serve(answering(buildIdentitiesDump()));
     let given: Uint8Array = Buffer.alloc(0);
     const store = (bytes: Uint8Array) => {

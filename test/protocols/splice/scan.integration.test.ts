@@ -28,13 +28,13 @@ async function factsFrom(serial: unknown, listed: unknown) {
 const global = 'global-domain::1220ab';
 
 describe('fetchScanFacts', () => {
-  test('the Scan query names the synchronizer whose sequencers have the active serial', async () => {
+  test('the active Splice network’s id and version are read from Splice’s Scan API', async () => {
     const domainSequencers = [domain('old::1220cd', [3, 0]), domain(global, [4, 1], [4, 1], [3, 0])];
     const facts = await factsFrom({ serial: 1 }, { domainSequencers });
     expect(facts).toEqual({ serial: '1', logicalSynchronizer: global, migrationId: '4' });
   });
 
-  test('a synchronizer serial of 0 is not treated as missing', async () => {
+  test('a network version (serial) of 0 from Splice’s Scan API is not treated as missing', async () => {
     const domainSequencers = [domain(global, [4, 0]), domain('next::1220ef', [5, 1])];
     expect(await factsFrom({ serial: 0 }, { domainSequencers })).toEqual({
       serial: '0',
@@ -43,7 +43,7 @@ describe('fetchScanFacts', () => {
     });
   });
 
-  test('the synchronizer is read from Splice Scan even if the network has no migration id', async () => {
+  test('the active network is read from Splice’s Scan API even if it reports no migration id', async () => {
     const domainSequencers = [domain(global, [-1, 2], [-1, 2], [-1, 1])];
     expect(await factsFrom({ serial: 2 }, { domainSequencers })).toEqual({
       serial: '2',
@@ -52,7 +52,7 @@ describe('fetchScanFacts', () => {
     });
   });
 
-  test('an older Splice Scan identifies the active synchronizer only if it lists just one', async () => {
+  test('an older Splice Scan API identifies the active network only if it lists just one', async () => {
     const one = await factsFrom(undefined, { domainSequencers: [domain(global, [4], [4])] });
     expect(one).toEqual({ serial: 'unavailable: Scan answered 404', logicalSynchronizer: global, migrationId: '4' });
     const two = await factsFrom(undefined, { domainSequencers: [domain(global, [4]), domain('b::1', [5])] });
@@ -66,18 +66,18 @@ describe('fetchScanFacts', () => {
     ['a web page', '<html>'],
     ['unexpected JSON', { domains: [] }],
     ['null', 'null'],
-  ])('the synchronizer is unknown if Splice Scan’s response is malformed (%s)', async (_, answer) => {
+  ])('the active network is unknown if the response of Splice’s Scan API is malformed (%s)', async (_, answer) => {
     const form = 'unavailable: the answer of Scan has an unknown form';
     expect(await factsFrom(answer, answer)).toEqual({ serial: form, logicalSynchronizer: form, migrationId: form });
   });
 
-  test('an unreachable Scan is reported as unavailable, with the error’s name', async () => {
+  test('Splice’s Scan API is reported as unavailable, with the error’s name, if it cannot be reached', async () => {
     const facts = await fetchScanFacts('https://scan.example', createGuardedHttp(createOriginAllowlist([])));
     const away = 'unavailable: OriginNotAllowed';
     expect(facts).toEqual({ serial: away, logicalSynchronizer: away, migrationId: away });
   });
 
-  test('an aborted Scan request rejects with the abort reason', async () => {
+  test('an aborted request to Splice’s Scan API rejects with the abort reason', async () => {
     const reason = new Error('stopped');
     const http = createGuardedHttp(createOriginAllowlist(['https://scan.example']));
     await expect(fetchScanFacts('https://scan.example', http, AbortSignal.abort(reason))).rejects.toBe(reason);
@@ -92,7 +92,7 @@ describe('describeSynchronizerChange', () => {
     'participant.server': '15.18',
   });
 
-  test('a synchronizer upgrade is reported with the old and new serials', () => {
+  test('a Splice network upgrade since the backup is reported with the old and new version numbers', () => {
     expect(describeSynchronizerChange(set('1'), now)).toContain('serial 1, now 2');
     expect(describeSynchronizerChange(set('2'), now)).toBeUndefined();
   });
@@ -105,7 +105,7 @@ describe('describeSynchronizerChange', () => {
     ['the backup has no synchronizer serial', {}, now],
     ['Scan was unavailable during the backup', set('unavailable: Scan answered 503'), now],
     ['Scan does not answer', set('1'), { ...now, serial: 'unavailable: HostUnreachable' }],
-  ])('no synchronizer change is reported if %s', (_, facts, scan) => {
+  ])('no Splice network upgrade is reported if %s', (_, facts, scan) => {
     expect(describeSynchronizerChange(facts, scan)).toBeUndefined();
   });
 });

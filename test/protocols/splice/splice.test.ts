@@ -39,14 +39,14 @@ const judged = (app: Facts, participant: Facts, id = VALIDATOR_ID) =>
   });
 
 describe('a Splice validator’s backup', () => {
-  test('an app dump one offset ahead of its participant fails verification, showing both offsets', () => {
+  test('a Splice backup fails verification if the app’s dump is one ledger offset ahead of its node’s', () => {
     const verdict = judged(buildAppFacts(['4', formatStoreOffset(66n)]), buildLedgerFacts('65'));
     expect(verdict).toMatchObject({ status: 'violated', comparisons: [{ difference: '1' }] });
     const text = 'validator-app (ingested-offset 66) is 1 ahead of participant (ledger-end 65)';
     expect(verdict).toHaveProperty('violations.0', expect.stringContaining(text));
   });
 
-  test('a backup with another participant’s identities fails verification, naming both participants', () => {
+  test('a Splice backup fails verification if its keys belong to another node, and both nodes are named', () => {
     const verdict = judged(
       buildAppFacts(['4', formatStoreOffset(1n)]),
       buildLedgerFacts('1'),
@@ -58,7 +58,7 @@ describe('a Splice validator’s backup', () => {
     );
   });
 
-  test('a validator’s backup verifies only if no current app offset is past the participant’s ledger end', () => {
+  test('a Splice backup verifies only if the app’s ledger offsets are not ahead of its Canton node’s', () => {
     const offset = fc.bigInt({ min: 0n, max: 2n ** 63n - 1n });
     const stores = fc.array(fc.tuple(fc.nat(2), offset), { minLength: 1, maxLength: 6 });
     fc.assert(
@@ -96,7 +96,7 @@ describe('a validator’s app', () => {
     (text) => expect(readWith(['4', text]).status).toBe('unknown'),
   );
 
-  test('an app’s database is refused as a participant’s, and the other way round', () => {
+  test('a Splice backup refuses the app’s database in place of the Canton node’s, and vice versa', () => {
     expect(splice.positions.read('validator-app', buildLedgerFacts('7'))).toMatchObject({ status: 'refused' });
     expect(splice.positions.read('participant', buildAppFacts(['4', formatStoreOffset(7n)]))).toMatchObject({
       status: 'refused',
@@ -105,7 +105,7 @@ describe('a validator’s app', () => {
 });
 
 describe('a validator’s participant', () => {
-  test('an empty participant database is refused, since the node would start on it and look healthy', () => {
+  test('a Splice backup refuses an empty node database, since a node restored from it would look healthy', () => {
     const reasons = [buildLedgerFacts(null), buildLedgerFacts('7', { lapi_parameters: buildRows() }), {}].map((facts) =>
       splice.positions.read('participant', facts),
     );
@@ -113,7 +113,7 @@ describe('a validator’s participant', () => {
       expect(answer).toMatchObject({ status: 'refused', reason: expect.stringContaining('empty') });
   });
 
-  test('a participant id is read the same with or without its prefix in the database', () => {
+  test('a Canton node id is read the same whether or not the database stores its PAR:: prefix', () => {
     expect(splice.positions.read('participant', buildLedgerFacts('7'))).toMatchObject({ identity: VALIDATOR_ID });
     const prefixed = { lapi_parameters: buildRows({ ledger_end: '7', participant_id: VALIDATOR_ID }) };
     expect(splice.positions.read('participant', buildLedgerFacts('7', prefixed))).toMatchObject({

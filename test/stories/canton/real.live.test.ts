@@ -5,6 +5,6 @@ import { defineStories } from './stories.ts';
 const program = process.env['LEDGERHOLD_CANTON'];
 
 (program === undefined ? describe.skip : describe)(
-  'backup and restore of real Canton nodes (needs LEDGERHOLD_CANTON)',
+  'real Canton nodes are backed up and restored (needs LEDGERHOLD_CANTON)',
   () => defineStories((server, folder) => openRealDriver(program ?? '', server, folder)),
 );

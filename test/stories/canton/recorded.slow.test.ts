@@ -7,6 +7,6 @@ import { defineStories } from './stories.ts';
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 
 (fixtures === undefined ? describe.skip : describeWithPostgres)(
-  'backup and restore of recorded Canton data (needs LEDGERHOLD_FIXTURES)',
+  'recorded Canton data is backed up and restored (needs LEDGERHOLD_FIXTURES)',
   () => defineStories((server) => openRecordedDriver(join(fixtures ?? '', 'canton/3.5'), server)),
 );

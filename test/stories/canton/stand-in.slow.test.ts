@@ -147,7 +147,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await backUp('bank', 'sync');
   });
 
-  test('the runbook restores a lost sequencer while its participant and mediator keep running', async () => {
+  test('the runbook restores a lost Canton sequencer while the network’s other nodes keep running', async () => {
     await wipeServer('sequencer');
     await runOk('ledgerhold restore plan --lost sync/sequencer --identity identity.txt --out night');
     const runbook = await readFile(join(folder, 'night/runbook.md'), 'utf8');
@@ -170,7 +170,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await runOk('ledgerhold verify --all');
   });
 
-  test('an app is not restored if its participant has pruned past it, or is the wrong participant', async () => {
+  test('a Canton app is not restored if its node has pruned events that it needs, or is a different node', async () => {
     await runAndExpectNoForks();
     await runSql(
       'participant',
@@ -204,7 +204,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     );
   });
 
-  test('a fork is reported if a restored sequencer overtakes a participant that was not rolled back', async () => {
+  test('`restore check` reports a fork if a Canton node still has events that a sequencer restore undid', async () => {
     await wipeServer('sequencer');
     await runSql('sequencer', 'postgres', 'CREATE ROLE canton LOGIN CREATEDB');
     await runSql('mediator', 'postgres', 'ALTER ROLE canton CREATEDB');

@@ -104,7 +104,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     await operator[Symbol.asyncDispose]();
   });
 
-  (canCutPower ? describe : describe.skip)('Lightning after a power cut (real lightningd needs root)', () => {
+  (canCutPower ? describe : describe.skip)('Lightning recovers from a power cut (real lightningd needs root)', () => {
     beforeEach(() => {
       network.addMachine(operator.dir('old'));
       return installNode();
@@ -154,7 +154,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test.each(['runs on', 'is restarted'])(
-      'no Lightning write is acknowledged while the backup share is unmounted and the replica %s',
+      'a Lightning write waits while the vault’s disk is unmounted and the replica %s',
       async (replica) => {
         const nas = operator.dir('nas');
         const share = operator.dir('share');
@@ -238,7 +238,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       expect(await operator.query('new', 'status')).toMatchObject({ code: 'IN_STEP', nodeId: old.id });
     });
 
-    test('a payment made while lightningd stops is restored, so closing the channel costs no penalty', async () => {
+    test('a payment made during a Lightning node’s shutdown survives a restore, with no channel penalty', async () => {
       await payWhileStopping('command');
       await pollUntilDefined(
         async () => (await operator.query('old', 'status'))['connected'] === false || undefined,

@@ -5,6 +5,6 @@ import { defineStories } from './stories.ts';
 const program = process.env['LEDGERHOLD_MULTICHAIND'];
 
 (program === undefined ? describe.skip : describe)(
-  'backup and restore of real MultiChain (needs LEDGERHOLD_MULTICHAIND)',
+  'real MultiChain nodes are backed up and restored (needs LEDGERHOLD_MULTICHAIND)',
   () => defineStories(() => openRealDriver(program ?? ''), test.concurrent),
 );

@@ -103,7 +103,7 @@ describe('catching up a vault that was rolled back', () => {
     ['forked', [4]],
     ['forked', [4, 5, 6]],
   ] as const)(
-    'a primary vault that is %s (%j) resyncs from the off-site vault without changing it',
+    'a main vault that is %s (own backups: %j) resyncs from the off-site vault, which stays unchanged',
     async (state, own) => {
       const { vault, second } = await createOlderVault();
       await backUp(vault, own);
@@ -119,7 +119,7 @@ describe('catching up a vault that was rolled back', () => {
   );
 
   test.each([false, true])(
-    'a backup being restored stays undeletable after a vault resync (off-site holds: %s)',
+    'a backup being restored stays protected from deletion after a vault resync (off-site too: %s)',
     async (hasHolds) => {
       const { vault, second } = await createOlderVault();
       await backUp(vault, [4, 5, 6]);
@@ -207,7 +207,7 @@ describe('catching up a vault that was rolled back', () => {
     }
 
     test.each([false, true])(
-      'off-site copying replaces a partial copy of a backup lost in the primary (expired: %s)',
+      'off-site copying replaces a half-copied backup that the main vault has lost (expired: %s)',
       async (isExpired) => {
         const { vault, second } = await createInterruptedCopy({ isExpired });
         await copyMissingVaultObjects(vault, second, { janitor: second });
@@ -230,7 +230,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 4 }]);
   });
 
-  test('a vault resync protects the newest off-site backup if the pre-rollback one expired', async () => {
+  test('after a ledger rollback, a vault resync moves deletion protection to the newest off-site backup', async () => {
     const vault = new MemoryVault();
     const ahead = { ...healthy, ledger: buildReading('ledger', 'end', 207) };
     await backUp(vault, [1], ahead);
@@ -270,7 +270,7 @@ describe('catching up a vault that was rolled back', () => {
     await expect(assertCatchUpFinished(vault, 'toy-1')).resolves.toBeUndefined();
   });
 
-  test('a vault refuses to resync from a copy with a backup history that it has abandoned', async () => {
+  test('a vault refuses to resync from a copy that still has the history it dropped in an earlier resync', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [4]);
     const onOldBranch = clone(vault);

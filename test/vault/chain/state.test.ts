@@ -55,7 +55,7 @@ async function readWithoutSummaries(vault: CountingVault) {
   return readChainState(copy, node);
 }
 
-test('a chain backup needs about as many storage requests after ten times as many runs', async () => {
+test('a chain backup’s number of storage requests barely grows from 40 earlier backups to 400', async () => {
   const count = async (original: CountingVault, runs: number) => {
     const vault = original.copy();
     return {

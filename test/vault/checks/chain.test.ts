@@ -37,7 +37,7 @@ test('the status check does not mistake a concurrent chain backup for damage', a
   expect(backups).toMatchObject({ usable: { id: 'one/3' }, rejections: [] });
 });
 
-test('a chain backup with a missing file is reported restorable only if it really is', async () => {
+test('a chain backup with a deleted file counts as restorable only if a restore does not need that file', async () => {
   const ports = await buildPorts();
   const { vault } = ports;
   const harmless: string[] = [];

@@ -41,7 +41,7 @@ function checkParticipant(vault: MemoryVault, now: Date, ports: Partial<VaultChe
   return restorableCheck.run(participant, inspector);
 }
 
-test('a participant’s fresh backup fails the status check if no recent sequencer backup matches it', async () => {
+test('a Canton node’s backup fails the status check if its sequencer has no matching recent backup', async () => {
   const vault = new MemoryVault();
   await backUp(vault, 'participant', 1);
   await backUp(vault, 'sequencer', 1);

@@ -262,7 +262,7 @@ describe('protection against a tampered vault', () => {
     expect(held('bank-a').filter((each) => each === key || each.startsWith('chain/'))).toEqual([]);
   });
 
-  test('uploads fail if the vault was rolled back behind what a consortium member already has', async () => {
+  test('uploads fail if the vault was rolled back and lacks backups that a consortium member already has', async () => {
     const { vault, history, run } = await fixture();
     const older = new Map(vault.objects);
     await history.seal(Buffer.from('b'));

@@ -181,7 +181,7 @@ describe('a member that takes no chain files', () => {
     expect(held('bank-b')).toContain('chain/consortium/manifests/00000003.json');
   });
 
-  test('block files that a consortium member had opted out of count as backfill, not as lag', async () => {
+  test('a consortium member that opts in to old block files raises no lag alarm for them', async () => {
     const { history, join, run, take, later, status } = witnessFixture();
     await join('bank-a', { chainFiles: false });
     await history.seal(bytes('a'));

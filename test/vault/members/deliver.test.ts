@@ -133,7 +133,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test.each(['away', 'hangs'] as const)('a member’s faulty bucket (%s) delays no other uploads', async (fault) => {
+  test.each(['away', 'hangs'] as const)('a member’s dead bucket (%s) delays no uploads to others', async (fault) => {
     const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     for (let n = 0; n < 10; n++) await history.seal(bytes(String(n)));
     await join('bank-a', 'bank-b', 'bank-c');

@@ -112,7 +112,7 @@ describe('listing the manifests that a member lacks', () => {
     ['its signature is missing', (key: string) => key.startsWith(manifestKey(6).replace('.json', '-'))],
     ['its record is missing', (key: string) => key.includes('records/slot-6-')],
     ['its agreement is missing', (key: string) => key.includes('runs/slot-6/')],
-  ])('prefetching manifests stops and reports damage at a backup if %s', async (_, isLost) => {
+  ])('reading a chain’s backups for upload stops at a damaged one and reports it, if %s', async (_, isLost) => {
     const { units, memory } = await chainOf(12);
     for (const key of memory.objects.keys()) if (isLost(key)) memory.objects.delete(key);
     const { seqs, error } = await taken(units());

@@ -132,7 +132,7 @@ describe('deliveries are read only from receipts with valid signatures', () => {
     expect(read).toHaveLength(7);
   });
 
-  test.each(BAD)('an upload log entry %s is refused, and nothing counts as uploaded', async (_, spoil, named) => {
+  test.each(BAD)('uploads to a member stop if its upload log has an entry %s', async (_, spoil, named) => {
     const made = await fixture();
     const { vault, member, run, history, held } = made;
     await spoil(made);

@@ -80,7 +80,7 @@ describe('a member’s copy', () => {
     'chain/consortium/records/a/b.json',
     'zzz/1.json',
     'keyring/1.pem',
-  ])('an unrelated %s in a consortium member’s bucket is reported, but passes verification', async (key) => {
+  ])('an unrelated file (%s) in a consortium member’s bucket is reported, but verification passes', async (key) => {
     const vault = await createMemberCopy(fixture.vault);
     await vault.putOnce(key, Buffer.from('x'));
     const { status, codes, all } = await prove(vault);

@@ -111,7 +111,7 @@ describe('a destination that another vault has filled', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('verify notes a member’s bucket in which an older release may have mixed two vaults’ backups', async () => {
+  test('verify notes that an older release uploaded to a member’s bucket without checking its contents', async () => {
     const { history, join, run, storeOf, vault } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');

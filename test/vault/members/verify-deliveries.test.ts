@@ -294,7 +294,7 @@ describe('verifying deliveries to members', () => {
     for (const key of unseen) expect((await prove(await changed((all) => all.delete(key)))).status).toBe('proven');
   });
 
-  test('verify is inconclusive if a member’s upload log lacks an upload that was audited', async () => {
+  test('verify is inconclusive if a member’s audit log mentions an upload that its upload log lacks', async () => {
     const report = await prove(await changed((all) => all.delete(receipt(4))));
     expect([codes(report), report.status]).toEqual([['RECEIPTS_MISSING'], 'unknown']);
     const none = await prove(
@@ -305,7 +305,7 @@ describe('verifying deliveries to members', () => {
     expect([codes(none), none.members[0]]).toMatchObject([['RECEIPTS_MISSING'], { receipts: 0, head: null }]);
   });
 
-  test('the log of uploads to consortium members reveals that the vault’s newest backups were removed', async () => {
+  test('verify notices that the newest backup was deleted if a member’s upload log still lists it', async () => {
     const report = await prove(
       await changed((all) => {
         const key = getChainManifestKey('second', 3);

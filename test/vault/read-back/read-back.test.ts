@@ -52,7 +52,7 @@ describe('re-reading stored backups', () => {
     return copyAndOpen(fixture.vault, fixture.keys, 'sets');
   }
 
-  test('each backup is re-verified in each vault, and again before that result goes stale', async () => {
+  test('backups in both vaults are re-verified periodically, before their last verification is too old', async () => {
     const { read, load } = await createBackups();
     const counts = [];
     for (const on of [1, 1, 5, 6]) counts.push((await read(on)).whole);
@@ -72,7 +72,7 @@ describe('re-reading stored backups', () => {
     ['a dump', DUMP],
     ['a dump’s metadata', /one\/1\/receipts\/app\.end/],
     ['a manifest', /manifests\/00000001\.json/],
-  ])('%s that has changed or is missing in one vault is put back from the other', async (_, pattern) => {
+  ])('%s that is damaged or missing in the main or off-site vault is repaired from the other', async (_, pattern) => {
     const { vault, second, read, load } = await createBackups();
     const before = [listFiles(vault), listFiles(second)];
     const key = findKey(vault, pattern);

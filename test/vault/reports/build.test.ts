@@ -46,7 +46,7 @@ async function expire({ vault, keys, registry }: ReportFixture, count: number): 
 }
 
 describe('a report as a whole', () => {
-  test('a fault-free day’s compliance report meets all requirements, and names manifests by digest', async () => {
+  test('the compliance report for a fault-free day meets all requirements, and cites evidence by hash', async () => {
     const fixture = await createCompliantDay();
     const report = Report.parse(await fixture.report({ policy: WITH_CHAIN }));
     expect(report.result).toBe('met');
@@ -62,7 +62,7 @@ describe('a report as a whole', () => {
   test.each([
     ['no key', () => [], 'unknown'],
     ['another key', () => [generateKeys().publicKey], 'not-met'],
-  ])('with %s, the compliance report shows no requirement as met', async (_, getKeys, result) => {
+  ])('a compliance report shows no requirement as met if backups are verified with %s', async (_, getKeys, result) => {
     const report = await (await createCompliantDay()).report({ policy: WITH_CHAIN, publicKeys: getKeys() });
     expect([report.result, listMetRows(report)]).toEqual([result, []]);
   });
@@ -94,7 +94,7 @@ describe('a report as a whole', () => {
     ['empty', undefined, undefined, 'unknown'],
     ['empty, with a config', undefined, POLICY, 'not-met'],
     ['of a newer format', '{"format":"ledgerhold/vault/2"}', POLICY, 'unknown'],
-  ])('the compliance report for a vault that is %s shows nothing as good', async (_, format, policy, result) => {
+  ])('the compliance report shows no requirement as met for a vault that is %s', async (_, format, policy, result) => {
     const fixture = await createReportFixture();
     if (format !== undefined) fixture.vault.objects.set('format.json', Buffer.from(format));
     const report = await fixture.report({ policy });
@@ -151,7 +151,7 @@ describe('the RPO', () => {
   test.each([
     ['before a late first backup', [12, 16, 20]],
     ['if a gap is filled by a backup from a wrong clock', [0, 12, 4, 8, 16, 20]],
-  ])('the RPO is unknown %s', async (_, hours) => {
+  ])('the compliance report shows the recovery point objective (RPO) as unknown %s', async (_, hours) => {
     expect(await assess(hours)).toMatchObject({ result: 'unknown' });
   });
 
@@ -226,7 +226,7 @@ describe('encryption and the second copy', () => {
     });
   });
 
-  test('the compliance report counts a volume snapshot as neither provably encrypted nor copied off-site', async () => {
+  test('the compliance report shows a volume snapshot’s encryption as unknown, and no off-site copy', async () => {
     const fixture = await createReportFixture();
     await fixture.backUp([0], ['age'], 'toy-1', async (captured) => ({
       ...captured,
@@ -253,7 +253,7 @@ describe('encryption and the second copy', () => {
     ['toy-1', /manifests\/00000006\.json/, /toy-1\/6: not copied/],
     ['toy-1', /at-4\/1\/app\.bin/, /toy-1\/2: in the second vault/],
     ['consortium', /\.rlp/, /consortium\/1: in the second vault/],
-  ])('the compliance report flags %s if the off-site vault lacks %s', async (node, missing, detail) => {
+  ])('the compliance report flags node %s if the off-site vault lacks its file %s', async (node, missing, detail) => {
     const fixture = await createCompliantDay();
     for (const key of fixture.second.objects.keys()) if (missing.test(key)) fixture.second.objects.delete(key);
     const row = findRow(await fixture.report({ policy: WITH_CHAIN }), 'second-copy', node);

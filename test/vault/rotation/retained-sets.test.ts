@@ -5,7 +5,7 @@ import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/reta
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backUpWithNotes } from '../../support/rotation/backup-with-notes.ts';
 
-test('the KMS key check finds the retained backups that still depend on each key', async () => {
+test('the retained backups that still depend on each KMS key are listed correctly', async () => {
   const vault = new MemoryVault();
   const notes = [{ kmsKeys: 'old' }, { kmsKeys: 'old' }, { kmsKeys: 'new old', sealedWith: 'wrapper' }, {}];
   for (const [n, each] of notes.entries()) await backUpWithNotes(vault, 'toy-1', `slot-${n}`, each);

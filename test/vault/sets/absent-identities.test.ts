@@ -82,7 +82,7 @@ describe('a backup whose identities could not be fetched', () => {
     expect(later.sets.filter(({ keep }) => keep).map(({ set }) => set.seq)).toEqual([4]);
   });
 
-  test('a backup step that is retried after a lost response keeps its first result', async () => {
+  test('a backup still finishes and verifies if its dump step is run twice', async () => {
     const run = buildToyRun(slot(1), WITH_IDENTITIES);
     const steps = createToySteps({ vault, keys }, run);
     await steps.claim();

@@ -73,7 +73,7 @@ describe('the lock on a scheduled run', () => {
     expect(await setsIn(vault)).toHaveLength(1);
   });
 
-  test('a backup’s lock is taken over at once from a process presumed dead, which is fenced off', async () => {
+  test('a backup takes over a dead process’s lock at once, and the old process can no longer write', async () => {
     const vault = new MemoryVault();
     const dead = createToySteps({ vault, keys }, buildToyRun(SLOT));
     expect(await dead.claim('dead')).toMatchObject({ outcome: 'taken', fence: 1 });
@@ -94,7 +94,7 @@ describe('the lock on a scheduled run', () => {
     expect(await runToyBackup({ vault, keys }, SLOT)).toMatchObject({ outcome: 'sealed', fence: 1, set: 'toy-1/2' });
   });
 
-  test('a retried backup gets a higher fencing token even if the first attempt’s lock was deleted', async () => {
+  test('a retried backup gets a new attempt number even if the first attempt’s lock file was deleted', async () => {
     const vault = new MemoryVault();
     const first = createToySteps({ vault, keys }, buildToyRun(SLOT));
     await first.claim('first');

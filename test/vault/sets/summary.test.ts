@@ -66,7 +66,7 @@ test.each<[string, (vault: CountingVault) => Promise<unknown>]>([
     'a comparison of nodes',
     (vault) => readStoredSets(new Set([node]), { vault, ...trusted, accept: [], now: NOW }, undefined),
   ],
-])('%s takes about as many requests after ten times as many backups', async (_, work) => {
+])('the number of storage requests for %s barely grows with ten times as many backups', async (_, work) => {
   expect(await large.count(() => work(large))).toBeLessThanOrEqual(1.5 * (await small.count(() => work(small))));
 });
 
@@ -115,7 +115,7 @@ describe('the retention cache is ignored', () => {
     expect(await readRetentionSummary(vault, node)).toBeUndefined();
   });
 
-  test('retention in a copied vault bypasses the cache, and deletes leftover expired files', async () => {
+  test('retention in a copy of a vault ignores the original’s cache, and deletes leftover expired files', async () => {
     const vault = Object.assign(small.copy(), { url: 'memory:copy' });
     const [artifact] = (await readManifest(vault, node, 5))?.value.components[0]?.artifacts ?? [];
     vault.overwrite(artifact?.key ?? '', Buffer.alloc(artifact?.size ?? 0));
@@ -170,14 +170,14 @@ describe('after retention has written its cache', () => {
     await expect(retain(vault, addHours(180))).rejects.toThrow(RetentionRefused);
   });
 
-  test('a restore refuses a backup whose hash link to its expired predecessor is broken', async () => {
+  test('a restore refuses a backup if the previous manifest was altered, even if that backup has expired', async () => {
     const vault = small.copy();
     const before = await readManifest(vault, node, 37);
     vault.overwrite(getManifestKey(node, 37), toCanonicalBytes({ ...before?.value, spreadSeconds: 1 }));
     await expect(choose(vault, 'node-1/38')).rejects.toThrow('does not refer to the manifest before it');
   });
 
-  test('a restore refuses an expired backup that was replayed as the newest one', async () => {
+  test('a restore refuses an expired backup whose manifest was copied to pose as the newest', async () => {
     const vault = small.copy();
     const [expired, newest] = await Promise.all([5, 40].map((seq) => readManifest(vault, node, seq)));
     const twin = { ...expired?.value, fence: 2, seq: 41, previous: newest?.sha256 };

@@ -54,7 +54,7 @@ const proved = (deep: boolean) => {
 describe.each([
   ['verify', false],
   ['verify --deep', true],
-] as const)('%s of a backup made of RDS snapshots', (_, deep) => {
+] as const)('`%s` checks a backup made of RDS snapshots', (_, deep) => {
   test('a backup of RDS snapshots verifies without calling RDS, and says what was not checked', async () => {
     const { status, sets } = await proved(deep);
     expect({ status, comparisons: sets[0]?.comparisons }).toEqual({ status: 'proven', comparisons: [] });
@@ -94,7 +94,7 @@ describe('a backup whose components share one snapshot', () => {
   });
 
   test.each([false, true])(
-    'databases that share one RDS snapshot verify by the ledger offsets recorded with it (deep: %s)',
+    'databases in one RDS snapshot verify if their recorded ledger offsets are consistent (deep: %s)',
     async (deep) => {
       vault = new MemoryVault();
       await sealed(toApp, positions(7, 7));

@@ -45,7 +45,7 @@ describe('verify --deep', () => {
   test.each([
     ['a protocol that is not known here', registered],
     ['contents that cannot be read here', () => toyProtocol],
-  ])('verify --deep of %s checks at least the stored files’ checksums', async (_, lookupProtocol) => {
+  ])('verify --deep is inconclusive for %s, but still detects damaged files by checksum', async (_, lookupProtocol) => {
     const vault = await oneSet();
     const whole = await proveWith(vault, lookupProtocol);
     expect(whole.status).toBe('unknown');

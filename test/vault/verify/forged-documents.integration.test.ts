@@ -290,13 +290,13 @@ test.each(UNSIGNED)('verify checks unsigned files too: %s', async (_, key, value
 });
 
 describe('documents signed by someone who has the signing key', () => {
-  test('correctly signed metadata verifies if it matches the vault’s contents', async () => {
+  test('a vault with correctly signed, unaltered metadata passes verification', async () => {
     const report = await prove(fixture.vault);
     expect([codes(report), report.status]).toEqual([[], 'proven']);
     expect(checkpoints.kept?.logs).toMatchObject([{ kind: 'chain', files: 3 }]);
   });
 
-  test('correctly signed metadata verifies even if the config cannot be read', async () => {
+  test('verify passes with a warning that block signatures are unchecked if the config is unreadable', async () => {
     const events: ProgressEvent[] = [];
     const { status } = await prove(fixture.vault, () => void parseConfig('ledgerhold.yaml', 'not a config'), events);
     const warnings = events.filter(({ type }) => type === 'warning').map(({ message }) => message);
@@ -404,7 +404,7 @@ describe('the record of a restore', () => {
     ['another manifest', { manifest: OTHER }, ['RESTORE_WRONG']],
     ['a backup without its manifest', { manifest: undefined }, ['RESTORE_WRONG']],
     ['a backup of another node', { set: 'toy-2/1' }, ['RESTORE_WRONG']],
-  ])('a restore record is checked against the backup that it names: %s', async (_, change, expected) => {
+  ])('verify cross-checks a restore log entry against the backups, when it names %s', async (_, change, expected) => {
     expect(await restored(change)).toEqual(expected);
   });
 
@@ -414,7 +414,7 @@ describe('the record of a restore', () => {
 });
 
 test.each(['sets/toy-1', `chain/${CHAIN_NODE}`])(
-  'a stray manifest of %s with a huge number is reported as one gap, not millions',
+  'verify reports a stray manifest numbered 99999999 in %s as one gap, not millions',
   async (log) => {
     const vault = await changed((objects) => objects.set(`${log}/manifests/99999999.json`, Buffer.of()));
     const report = await prove(vault);

@@ -35,7 +35,7 @@ const codes = ({ chains, findings }: VerifyReport) =>
   [...findings, ...chains.flatMap((chain) => chain.findings)].map(({ code }) => code);
 
 describe('the history of a chain', () => {
-  test('a chain backup that has orphaned blocks verifies up to its newest block', async () => {
+  test('a chain backup in which some blocks were superseded by a fork verifies up to its newest block', async () => {
     const report = await prove(fixture.vault);
     expect(codes(report)).toEqual([]);
     expect(report.status).toBe('proven');

@@ -39,7 +39,7 @@ describe('verify', () => {
     expect((await prove(vault, undefined)).status).toBe('unknown');
   });
 
-  test('verify refuses signatures by a key that the trusted key has not vouched for', async () => {
+  test('verify rejects backups signed by a key that is neither trusted nor endorsed by a trusted key', async () => {
     const { vault } = await threeSets();
     const report = await prove(vault, generateKeys());
     expect(report.status).toBe('violated');

@@ -32,7 +32,7 @@ describe('a responding node that blocks the export of all new blocks', () => {
     ['a validator', () => [at(17), at(17), at(5)], 'blocks 6 to 17 are not backed up; bank-2 stands still'],
     ['the monitor', () => [at(5), at(5), at(6)], 'the monitor stays at block 5, while bank-2 is at block 6'],
     ['a validator on another branch', () => [at(17), at(20, fork), at(17)], /bank-1 has 0x\w+ for block 6: it is on/],
-  ])('a chain backup fails with ConsensusStalled if %s holds it back', async (_, nodes, text) => {
+  ])('a chain backup fails with ConsensusStalled if %s does not confirm new blocks', async (_, nodes, text) => {
     await backUpToBlock5();
     await network.start(nodes());
     const error = { name: 'ConsensusStalled', message: expect.stringMatching(text) };
@@ -41,7 +41,7 @@ describe('a responding node that blocks the export of all new blocks', () => {
     expect((await network.run(2, 'status')).json).toMatchObject({ chains: [{ last: { seq: 1 }, failed: { error } }] });
   });
 
-  test('the backup waits for a lagging node while a new block reaches it', async () => {
+  test('a chain backup waits briefly for a node that is one block behind, and gives no warning', async () => {
     await backUpToBlock5();
     const [, late] = await network.start([at(6), at(5)]);
     jest.mocked(systemRetryTiming.pause).mockImplementationOnce(async () => late?.setHead(6));
@@ -95,7 +95,7 @@ describe('the RPO of a chain', () => {
   test.each([
     ['a validator', () => [at(17), at(9)], 'bank-1 stands still'],
     ['the monitor', () => [at(9), at(17)], 'the monitor stays at block 9'],
-  ])('a chain’s RPO is measured from the first unsaved block while %s is stuck', async (_, nodes, text) => {
+  ])('a chain’s backup becomes overdue if new blocks stay unsaved because %s is stuck', async (_, nodes, text) => {
     await network.start(nodes());
     const served = await network.run(12, 'serve', '--once');
     expect(served.stderr).toContain(`blocks 10 to 17 are not backed up; ${text}`);
@@ -115,14 +115,14 @@ describe('the RPO of a chain', () => {
   test.each([
     ['no node has a new block', ''],
     ['its newest blocks lack confirmations', 'confirmations: 3'],
-  ])('a chain’s RPO is measured from the last backup run while %s', async (_, settings) => {
+  ])('a chain backup that saves no blocks still counts as on time if %s', async (_, settings) => {
     await network.start([at(17), at(17)], settings);
     await network.run(1, 'backup');
     expect(await network.run(100, 'backup')).toMatchObject({ exit: 0, json: { files: [], warnings: [] } });
     expect((await network.run(101, 'status')).json).toMatchObject({ code: 'ON_TIME', chains: [{ rpoSeconds: 3600 }] });
   });
 
-  test('once finality stalls, a chain’s RPO is measured from the first non-final block', async () => {
+  test('a chain’s backup becomes overdue if new blocks stay unsaved because they are never finalized', async () => {
     await network.start([{ ...at(17), finalized: 9 }, at(17)]);
     expect((await network.run(1, 'backup')).json).toMatchObject({ head: { number: 9 }, backlog: null });
     expect((await network.run(12, 'backup')).exit).toBe(0);

@@ -286,7 +286,7 @@ describe('the chain of a consortium', () => {
     expect((await cli('doctor')).stdout).toContain('consortium is not enabled, and was not checked');
   });
 
-  test('one node configured as two validators is refused', async () => {
+  test('a config that gives two validators the same RPC address is refused', async () => {
     const file = join(cwd, 'ledgerhold.yaml');
     await writeFile(file, (await readFile(file, 'utf8')).replaceAll(nodes[2]?.url ?? '', nodes[1]?.url ?? ''));
     const refused = await cli('plan');

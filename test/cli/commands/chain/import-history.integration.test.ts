@@ -110,7 +110,7 @@ describe('importing a chain’s history from another service', () => {
     expect((await importing()).json()).toMatchObject({ error: { name: 'SealsWrong' } });
   });
 
-  test('import skips block files that the other backup service marks as not canonical', async () => {
+  test('importing another backup service’s block files skips those marked as not canonical', async () => {
     listing.history.push({
       ...(listing.history[2] as Listing['history'][number]),
       file: 'old.rlp',

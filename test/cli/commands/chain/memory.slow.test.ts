@@ -42,13 +42,13 @@ describe('memory, with three files', () => {
     expect(await megabytes(threeOf(name, compress(bytes)))).toBeLessThan(SIZE_MEGABYTES);
   });
 
-  test('memory use stays below a block file’s size even with 9 MB blocks', async () => {
+  test('`chain verify` uses less memory than the size of a block file, even with 9 MB blocks', async () => {
     const huge = { transactions: [new Uint8Array(9_000_000).fill(3)] };
     const { blocks } = await buildToyChain(Array.from({ length: 12 }, () => huge));
     expect(await megabytes(threeOf('huge', Buffer.concat(blocks)))).toBeLessThan(SIZE_MEGABYTES);
   });
 
-  test('memory use stays low for a gzip bomb, which is refused at its first byte', async () => {
+  test('`chain verify` uses little memory on a 500 MB gzip bomb', async () => {
     const files = threeOf('bomb.gz', gzipSync(Buffer.alloc(500_000_000), { level: 1 }));
     expect(await megabytes(files)).toBeLessThan(SIZE_MEGABYTES);
   });

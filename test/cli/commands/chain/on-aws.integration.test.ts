@@ -80,7 +80,7 @@ test.each([
   ['http://10.0.0.1:8545', DEPLOYMENT],
   [{ secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:rpc-AbCdEf' }, DEPLOYMENT],
   [{ env: 'RPC' }, undefined],
-])('a validator’s RPC setting %j decides whether backups run on AWS (%j)', (rpc, expected) => {
+])('with the validator RPC setting %j, the AWS deployment that runs the chain’s backups is %j', (rpc, expected) => {
   const config = Config.parse({
     network: 'acme',
     vault: { folder: 'v' },

@@ -51,7 +51,7 @@ describe('blocks that the chain replaced after their backup', () => {
     });
   });
 
-  test('replaced blocks count as an ordinary reorganization on a chain without finality', async () => {
+  test('on a chain without finality, a reorg of backed-up blocks causes no warning', async () => {
     const { later } = await backUpEarlier(plain);
     await network.start([later, later]);
     const { json } = await network.run(2, 'backup');

@@ -109,7 +109,7 @@ describe('chain verify', () => {
     expect((await verify('summed/SHA256SUMS')).exit).toBe(2);
   });
 
-  test('chain verify reads the files in and beside a tar archive as one sequence of blocks', async () => {
+  test('chain verify reads a tar archive and loose block files as one sequence of blocks', async () => {
     execFileSync('tar', ['-C', cwd, '-czf', join(cwd, 'parts.tgz'), 'c.rlp.zst', 'a.rlp']);
     const { exit, json } = await verify('parts.tgz', 'b.rlp.gz');
     expect(exit).toBe(0);
@@ -276,7 +276,7 @@ describe('chain verify', () => {
     );
   });
 
-  test('chain verify exits with 3 if the result is unknown', async () => {
+  test('chain verify exits with 3 (unknown) if a file’s zstd window is too large to decompress', async () => {
     const { exit, json } = await verify('wide.rlp.zst');
     expect(exit).toBe(3);
     expect(json()).toMatchObject({ ok: false, code: 'UNKNOWN', files: [{ problems: [{ error: 'WindowTooLarge' }] }] });

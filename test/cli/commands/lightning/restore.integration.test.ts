@@ -248,7 +248,7 @@ describe('a replica that has seen evidence of a newer state', () => {
         expect(await shipOnce()).toMatchObject({ code: 'NOT_RESTORABLE', newerVersion: NEWER });
       },
     ],
-  ])('a Lightning replica shown to be outdated by %s refuses restores until it is reseeded', async (_sign, give) => {
+  ])('a Lightning replica proved outdated by %s refuses restores until it is updated', async (_sign, give) => {
     await give();
     await old.close();
     await server.close();
@@ -276,7 +276,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     });
   });
 
-  test('a rolled-back Lightning replica learns from the vault that a newer channel state exists', async () => {
+  test('a rolled-back Lightning replica refuses a restore if the vault records a newer version', async () => {
     await setBack(async () => {
       await old.report({ version: NEWER });
       expect(await shipOnce()).toMatchObject({ code: 'NOT_RESTORABLE' });
@@ -289,7 +289,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'restore', '--vault', 'vault')).toMatchObject({ code: 'RESTORED', version: NEWER });
   });
 
-  test('a restored Lightning database is refused once the old node turns out to have a newer one', async () => {
+  test('lightning check rejects a restored database if the old node turns out to have a newer one', async () => {
     await old.close();
     await setUp('new');
     await on('new', 'restore');
@@ -300,7 +300,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWER });
   });
 
-  test('lightning check warns the original node if it kept running after a restore elsewhere', async () => {
+  test('lightning check tells a node that kept running after it was replaced not to close channels', async () => {
     await old.close();
     await setUp('new');
     await on('new', 'restore');
@@ -314,7 +314,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'status')).toMatchObject({ code: 'IN_STEP' });
   });
 
-  test('lightning restore does not trust a clean shutdown that was followed by more writes', async () => {
+  test('lightning restore warns of an unclean stop if the node wrote again after its last clean stop', async () => {
     await old.report({ version: NEWEST, isStopped: true });
     expect(await on('old', 'status')).toMatchObject({ isStopped: true });
     await old.append(addsChannel(NEWEST + 1));
@@ -445,7 +445,7 @@ describe('lightning status', () => {
     expect(text[1]).toContain('`ledgerhold lightning check -- --testnet`');
   });
 
-  test('lightning status raises an alarm that says what to do', () => {
+  test('lightning status prints an alarm and advice if the replica’s data is damaged', () => {
     const { text } = statusOf({ ...found, failure: 'byte 7 does not start a complete write' });
     expect(text[0]).toBe('ALARM: shop could not be restored now: byte 7 does not start a complete write');
     expect(text[1]).toContain('Keep the node running');

@@ -93,7 +93,7 @@ describe('lightning setup and check', () => {
     file.close();
   };
 
-  test('lightning setup from the Linux archive names the plugin launcher that uses the bundled Node.js', () => {
+  test('lightning setup picks the plugin launcher for the bundled Node.js if installed from the archive', () => {
     const root = join(home, 'lib/ledgerhold');
     expect(findPluginPath(root)).toBe(join(root, 'dist/ledgerhold-lightning-plugin.js'));
     mkdirSync(join(root, 'node/bin'), { recursive: true });
@@ -133,7 +133,7 @@ describe('lightning setup and check', () => {
     expect(readFileSync(join(folder, SETTINGS_FILE), 'utf8')).toBe('{"node":');
   });
 
-  test('lightning check lets a new node start, and also one with the newest database version', async () => {
+  test('lightning check passes for a new node, and for a node whose database is up to date', async () => {
     await setUp();
     expect(await run(definePreStartCheckCommand)).toMatchObject({
       exit: 0,
@@ -243,7 +243,7 @@ describe('lightning setup and check', () => {
     ]);
   });
 
-  test('lightning check compares hsm_secret with the database', async () => {
+  test('lightning check verifies that the node key in hsm_secret matches the database’s node id', async () => {
     await setUp();
     const secret = randomBytes(32);
     const file = new DatabaseSync(join(folder, 'lightningd.sqlite3'));

@@ -67,7 +67,7 @@ describe('a member’s bucket on AWS, delivered to from one machine', () => {
     expect(s3.log.length).toBeGreaterThan(3);
   });
 
-  test('uploads stop without blaming the consortium member if our IAM role cannot be assumed', async () => {
+  test('uploads stop without blaming the consortium member if the upload role cannot be assumed', async () => {
     sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('not authorized'), { name: 'AccessDenied' }));
     const destination = await opened({ s3: OURS });
     await expect(destination.check()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
@@ -78,7 +78,7 @@ describe('a member’s bucket on AWS, delivered to from one machine', () => {
     { folder: './vault' },
     { s3: { bucket: 'vault', region: 'eu-central-1' } },
     { s3: { ...OURS, endpoint: 'http://127.0.0.1:9' } },
-  ])('uploads to members are refused if no IAM role can be derived from the vault %j', async (vault) => {
+  ])('uploads to consortium members are refused if the vault setting %j names no AWS account', async (vault) => {
     const destination = await opened(vault);
     const named = { name: 'OperatorAccountMissing', kind: 'usage', remedy: expect.stringContaining('docs/deliver.md') };
     await expect(destination.check()).rejects.toMatchObject(named);
@@ -89,7 +89,7 @@ describe('a member’s bucket on AWS, delivered to from one machine', () => {
   });
 });
 
-test('a bucket on another S3 server is accessed as the current user, since roles exist only on AWS', async () => {
+test('a consortium member’s non-AWS bucket is accessed with local credentials, without an IAM role', async () => {
   const destination = await opened({ folder: './vault' }, { ...ON_AWS, endpoint: s3.endpoint });
   expect(await destination.check()).toEqual([]);
   expect(s3.log[0]?.headers['authorization']).toContain('Credential=of-this-machine/');
@@ -120,12 +120,12 @@ describe('registering a bucket', () => {
     [{ s3: { bucket: 'vault' } }, { endpoint: 'https://s3.bank' }],
     [{ s3: { bucket: 'vault', endpoint: 'https://s3.bank/' } }, {}],
     [{ s3: { bucket: 'vault', endpoint: 'http://127.0.0.1:9000' } }, { endpoint: 'http://localhost:9000' }],
-  ])('members add refuses the vault’s own bucket: %j and %j', (vault, more) => {
+  ])('`members add` refuses the vault’s own bucket as a member’s bucket (vault %j, options %j)', (vault, more) => {
     expect(() => resolveDestination(loaded(vault), 'bank-a', { ...flags, ...more })).toThrow('own bucket');
   });
 
   test.each(['auto', 'fr-par', 'garage'])(
-    'members add refuses the Region %s on AWS, but not on another server',
+    '`members add` refuses the Region name %s for an AWS bucket, but accepts it for a non-AWS one',
     (region) => {
       const meant = (more: object) =>
         resolveDestination(loaded({ folder: '/vault' }), 'bank-a', { ...flags, region, ...more });
@@ -134,14 +134,14 @@ describe('registering a bucket', () => {
     },
   );
 
-  test('members add accepts a bucket of the same name on another server', () => {
+  test('`members add` accepts a bucket with the same name as the vault’s if it is on another S3 server', () => {
     const elsewhere = { ...flags, endpoint: 'https://s3.member' };
     expect(resolveDestination(loaded({ s3: { bucket: 'vault' } }), 'bank-a', elsewhere)).toMatchObject({
       bucket: 'vault',
     });
   });
 
-  test.each(['cn-north-1', 'us-gov-west-1'])('members add refuses %s, of another AWS partition', (region) => {
+  test.each(['cn-north-1', 'us-gov-west-1'])('`members add` refuses Region %s in another AWS partition', (region) => {
     const meant = () => resolveDestination(loaded({ folder: '/v' }), 'bank-a', { ...flags, region });
     expect(meant).toThrow('another partition');
   });

@@ -96,7 +96,7 @@ describe('members of a deployed network', () => {
     expect(await print('deliver', '--member', 'bank-b')).toMatch(/^FAILED: 0 of 1 member .*\nbank-b is suspended/);
   });
 
-  test('a removed member comes back with the command that the refusal names', async () => {
+  test('resuming a removed consortium member fails with a suggested command, which adds it back', async () => {
     await cli('members', 'add', 'bank-b');
     await cli('members', 'remove', 'bank-b');
     const { stderr } = await runCli(['members', 'resume', 'bank-b'], { cwd });

@@ -61,7 +61,7 @@ test('a consortium member’s hung disk is reported, and the program exits despi
   expect(MEMBERS.map(whole)).toEqual([true, true, false]);
 });
 
-test('a second Ctrl-C ends the program even with hung threads', async () => {
+test('a second Ctrl-C ends `deliver` even if it is stuck on a hung disk', async () => {
   const { child, ended } = deliver(1);
   while (!(whole('bank-a') && whole('bank-b'))) await sleep(50);
   child.kill('SIGINT');

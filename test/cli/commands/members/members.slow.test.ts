@@ -62,7 +62,7 @@ describe('members of a network on one machine', () => {
     });
   });
 
-  test('`--again` sends a consortium member all missing files, and leaves existing ones unchanged', async () => {
+  test('after `members add --again`, a consortium member is sent the files that it has lost', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const files = join(shareOf('bank-a'), 'chain/consortium');

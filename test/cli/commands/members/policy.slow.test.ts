@@ -191,7 +191,7 @@ describe.each(TEMPLATES)('a consortium member’s bucket template for %s', (kind
     ]);
   });
 
-  test('the bucket template lets our role add objects under one prefix, and gives the owner full control', async () => {
+  test('a member’s bucket policy lets the upload role add files, and gives the owner full control', async () => {
     expect((await evaluateCases(plain.bucketPolicy, [...ALLOWED, S3_KEYS])).denied).toEqual([]);
     expect((await evaluateCases(full.bucketPolicy, [...ALLOWED, OWN_KEY, READ])).denied).toEqual([]);
   });
@@ -393,11 +393,11 @@ describe('ledgerhold members policy', () => {
     expect(refused.stderr).toContain(OTHERS);
   });
 
-  test('members policy warns of a member that the configuration does not have', async () => {
+  test('`members policy` warns if the named consortium member is not in the config', async () => {
     expect((await cli('--for', 'cdk', ...BANK_C)).stderr).toContain('no member bank-c yet');
   });
 
-  test('`members policy` needs the AWS account that uploads the backups', async () => {
+  test('`members policy` exits with 2 if the config names no AWS account', async () => {
     await writeFile(join(cwd, 'nowhere.yaml'), CONFIG.replace(/^aws: .*$/m, ''));
     const { exit, stderr } = await cli('--for', 'cdk', '--member', 'bank-a', '--config', 'nowhere.yaml');
     expect(exit).toBe(2);

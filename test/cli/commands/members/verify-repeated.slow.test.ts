@@ -81,7 +81,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe(before);
   });
 
-  test('verify saves state only when asked, and only after verification passed', async () => {
+  test('verify writes its state file only with --remember, and only if verification passed', async () => {
     await member('bank-a');
     const [file = ''] = [...(fixture.vault as MemoryVault).objects.keys()].filter((key) => key.endsWith('.rlp'));
     await verify('--vault', 'bank-a');

@@ -32,7 +32,7 @@ describe('after a restore in RDS', () => {
   test.each([
     ['from a backup', []],
     ['to a point in time', ['--at', 'latest']],
-  ])('after a restore %s, backups refuse the replaced RDS instance', async (_, choice) => {
+  ])('after a restore %s, backing up the old RDS instance is refused', async (_, choice) => {
     await using network = await startBank();
     const { stdout } = await restore(network, 'plan.json', ...choice);
     expect(stdout).toMatch(/npx cdk deploy --all[^]*enable the schedule again/);
@@ -123,7 +123,7 @@ describe('after a restore in RDS', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/2' });
   });
 
-  test('backups refuse a replaced RDS instance even if the restore log is incomplete', async () => {
+  test('backing up an RDS instance that a restore replaced is refused, even if the restore log has gaps', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
     const log = join(network.folder, 'vault/restores/bank');
@@ -229,7 +229,7 @@ describe('during a restore of several nodes', () => {
     await expect(network.backUp('sync')).rejects.toMatchObject(unfinished);
   });
 
-  test('one node’s restore plan, applied without the network-wide plan, blocks only that node’s backups', async () => {
+  test('restoring only one node of a network-wide restore plan blocks only that node’s backups', async () => {
     await using network = await planLoss();
     await copyFile(join(network.folder, 'lost/sync-1.json'), join(network.folder, 'alone.json'));
     const { stderr } = await network.cli('restore', 'apply', 'alone.json', '--fenced');

@@ -143,7 +143,7 @@ describe('restore plan of a chain', () => {
   test.each([
     ['--to', '2026-11-01T00:00:00Z'],
     ['--only', 'participant'],
-  ])('a chain’s restore plan refuses %s, since a chain is restored as a whole', async (...part) => {
+  ])('a chain’s restore plan refuses the option %s, since a chain cannot be partly restored', async (...part) => {
     const { exit, json } = await plan('vault', 'part.json', ...part);
     expect([exit, json()]).toMatchObject([2, { error: { name: 'UsageError' } }]);
   });
@@ -255,7 +255,7 @@ describe('restore apply of a chain', () => {
     expect(JSON.stringify(json())).toContain('its SHA-256 is different');
   });
 
-  test('a chain’s restore plan stays valid after new blocks, but not after its blocks are replaced', async () => {
+  test('a chain’s restore plan stays valid after new blocks, but is refused after a reorg of its blocks', async () => {
     await plan('vault', 'before.json');
     fixture.node.chain = await extendChain(fixture.node.chain, 10, buildBranch(2, 1));
     await fixture.run('two');

@@ -119,7 +119,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     });
   });
 
-  test('a restore plan and its runbook warn if the backup is ahead of the sequencer’s backup', async () => {
+  test('a restore plan warns of a fork if a participant’s backup is newer than any of its sequencer’s', async () => {
     const warning = 'no backup of sync fits with this plan: restoring both would fork the network';
     expect(await planFromVault('--set', 'bank/2', '--runbook')).toMatchObject({
       exit: 0,
@@ -129,7 +129,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect(await readFile(join(folder, 'restore-bank-2.md'), 'utf8')).toContain(warning);
   });
 
-  test('a backup that is ahead of its sequencer’s is reported even if the config lacks the sequencer', async () => {
+  test('a restore plan warns of a fork with a Canton sequencer that is in the vault but not the config', async () => {
     await writeConfig({ bank: ['participant'] });
     expect((await plan('--json')).json()).toMatchObject({ set: 'bank/1' });
     expect((await plan('--lost', 'bank')).stdout).toContain('no backup of sync fits with this plan');
@@ -142,7 +142,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect(json()).toMatchObject({ set: 'sync/1', otherNodes: [{ node: 'bank', set: 'bank/1' }] });
   });
 
-  test('a renamed sequencer’s old backups do not force a participant back to an older backup', async () => {
+  test('restore plan picks a participant’s newest backup even if its Canton sequencer was renamed', async () => {
     await backUp('renamed', sequencer(40));
     expect((await planFromVault('--node', 'bank', '--json')).json()).toMatchObject({
       set: 'bank/2',
@@ -150,7 +150,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     });
   });
 
-  test('a participant’s restore plan fits the sequencer backup being restored, not the newest one', async () => {
+  test('if a Canton sequencer’s newest backup is damaged, its participant also gets an older backup', async () => {
     await backUp('sync', sequencer(40));
     const files = await readdir(join(folder, 'vault'), { recursive: true });
     const damaged = join(
@@ -181,7 +181,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
   test.each<[string, Record<string, string[]>, string]>([
     ['in the config', { sync: ['sequencer'] }, 'bank/participant: it is later than sync/sequencer of sync/1'],
     ['only in the vault', {}, 'no backup of sync fits with this plan'],
-  ])('a self-hosted point-in-time restore is checked against a sequencer %s', async (_, others, caution) => {
+  ])('a point-in-time restore plan warns of a fork with a Canton sequencer that is %s', async (_, others, caution) => {
     await writeConfig({ bank: ['participant'], ...others });
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     await writeFile(
@@ -205,7 +205,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect((await plan('--node', 'bank', '--json')).json()).toMatchObject({ misfits: [AHEAD] });
   });
 
-  test('a sequencer’s restore plan warns that participants outside the config may need a rollback', async () => {
+  test('a Canton sequencer’s restore plan warns that other operators’ nodes may need a rollback', async () => {
     await writeConfig({ bank: ['participant'], sync: ['sequencer'] });
     const { stdout } = await plan('--lost', 'sync', 'bank', '--out', 'night');
     for (const text of [stdout, await readFile(join(folder, 'night/runbook.md'), 'utf8')]) {
@@ -239,7 +239,7 @@ describe('backups of 35 days ago', () => {
     clock += 35 * DAY_MS;
   };
 
-  test('backups past the age limit are allowed if the sequencer is restored with its participants', async () => {
+  test('backups past the age limit may be restored if the whole Canton network is restored together', async () => {
     await backUpAll(sequencer(20));
     expect((await planFromVault('--json')).json()).toMatchObject({ set: 'all/1', plan: WAIVED });
     expect(await planFromVault('--only', 'app')).toMatchObject({
@@ -265,7 +265,7 @@ describe('backups of 35 days ago', () => {
     expect(await plan('--lost', 'all', '--accept', 'old')).toMatchObject({ exit: 0 });
   });
 
-  test('without a config, a participant’s over-age backups are allowed if its sequencer is also lost', async () => {
+  test('without a config, backups past the age limit may be restored if the whole network is lost', async () => {
     await backUp('bank', participant(10));
     await backUp('sync', sequencer(20));
     clock += 35 * DAY_MS;
@@ -275,7 +275,7 @@ describe('backups of 35 days ago', () => {
     });
   });
 
-  test('a participant’s old backups are refused if its sequencer has since pruned past them', async () => {
+  test('a Canton participant’s backup is refused if the events it needs to catch up have been pruned', async () => {
     await backUp('bank', participant(10));
     clock += 35 * DAY_MS;
     await backUp('sync', sequencer(900, { servesFrom: [time('position', 500)] }));

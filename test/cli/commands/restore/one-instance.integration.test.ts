@@ -109,7 +109,7 @@ describe('a validator with both databases on one server in RDS', () => {
     expect(await network.cli('verify', '--all')).toMatchObject({ exit: 0 });
   });
 
-  test('a snapshot of two databases is copied once, and both databases are restored from that copy', async () => {
+  test('an RDS snapshot that holds two databases is copied off-site once, and the copy serves both', async () => {
     await using network = await startValidator();
     const { vault, rds, now } = network;
     const there = createFakeRds({ now, ...SECOND_LOCATION });

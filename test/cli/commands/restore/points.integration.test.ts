@@ -29,7 +29,7 @@ describe('restore plan --at', () => {
 
   const plan = (args: readonly string[], off = 0) => planned(network, args, off);
 
-  test('`restore plan --at latest` targets a minute earlier for the app than for its participant', async () => {
+  test('`restore plan --at latest` restores an app to one minute before the database it reads from', async () => {
     const { exit, stdout } = await network.cli(['restore', 'plan', '--node', 'bank', '--at', 'latest']);
     expect(exit).toBe(0);
     expect(stdout).toContain(`Plan to restore bank to ${formatIsoSeconds(latest - 60_000)}`);
@@ -55,7 +55,7 @@ describe('restore plan --at', () => {
     expect(runbook).toContain('--undo');
   });
 
-  test('a point-in-time restore leaves the synchronizer alone if only a node that reads from it is lost', async () => {
+  test('a point-in-time restore of a lost Canton participant does not roll back the network’s sequencer', async () => {
     const { json } = await plan(['--lost', 'bank', '--at', formatIsoSeconds(latest - HOUR), '--out', 'bank']);
     const stay = { choice: { kind: 'stay' } };
     const time = { choice: { kind: 'time' } };
@@ -89,7 +89,7 @@ describe('restore plan --at', () => {
     expect(await check(file)).toMatch(/^Not everything could be compared/);
   });
 
-  test('restore check does not pass a network whose databases are not in the config', async () => {
+  test('`restore check` exits with 3 if the plan’s databases are not in the config', async () => {
     expect(await plan(['--lost', 'bank', '--at', 'latest', '--out', 'renamed'])).toMatchObject({ exit: 0 });
     const config = await readFile(join(network.folder, 'ledgerhold.yaml'), 'utf8');
     await writeFile(join(network.folder, 'renamed.yaml'), config.replaceAll(/name: (sync|bank)/g, 'name: new-$1'));

@@ -74,7 +74,7 @@ describeWithPostgres('a network in RDS is restored to points in time', () => {
     await toy.stop();
   });
 
-  test('failover checks a sequencer’s standby against participants in RDS, or asks for their addresses', async () => {
+  test('failover checks a standby against Canton participants in RDS, or asks how to connect to them', async () => {
     standby = await startStandby(toy.server('sequencer'), 'site_b');
     const file = join(network.folder, 'ledgerhold.yaml');
     const before = await readFile(file, 'utf8');

@@ -115,7 +115,7 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
     expect(await databases()).toEqual(['participant', 'validator']);
   });
 
-  test('a printed restore plan’s comments are harmless in a shell without comment support', async () => {
+  test('the comments in a printed restore plan contain no shell metacharacters', async () => {
     const { stdout } = await shell('ledgerhold restore plan --out another.json');
     const comments = stdout.split('\n').filter((line) => line.startsWith('  #'));
     expect(comments.length).toBeGreaterThan(5);

@@ -132,7 +132,7 @@ describe('the kinds of GoQuorum networks', () => {
       expect(await read(`${datadir}/genesis.json`)).toBe(await read('genesis.json'));
   });
 
-  test('a chain with a validator contract is imported into a running node, retrying refused blocks', async () => {
+  test('restoring a chain with a validator contract imports into a running node, retrying failed blocks', async () => {
     await backUp(CONTRACT);
     const { steps, start } = await plan();
     expect(steps.map(({ run }) => run)).toEqual(['ledgerhold restore apply plan.json --to DATADIR']);
@@ -157,7 +157,7 @@ describe('the kinds of GoQuorum networks', () => {
     expect(await read('commands')).toContain('--istanbul.blockperiod 1');
   });
 
-  test('doctor, plan and apply notice a genesis file that lacks a hard fork that the nodes have', async () => {
+  test('doctor and restore report a genesis file that lacks a hard fork that the running nodes have', async () => {
     await backUp(QBFT);
     const config = { ...QBFT, transitions: [{ block: 500, blockperiodseconds: 2 }] };
     await configure(await startNode(chain, config));
@@ -304,7 +304,7 @@ describe('other nodes and copies', () => {
     ]);
   });
 
-  test('a fork stops the restore even if only its shorter branch is in the config', async () => {
+  test('a chain restore is refused if a configured node and a longer surviving node have forked', async () => {
     await configure(await startNode(await extendChain(chain, 10, buildBranch(3, 3))));
     await plan('--survivor', await startNode(await extendChain(chain, 10, buildBranch(6, 2))));
     expect(await apply()).toMatchObject({ exit: 5, stdout: expect.stringContaining('their block 12 differs') });
@@ -325,7 +325,7 @@ describe('other nodes and copies', () => {
     });
   });
 
-  test('a restore plan is refused if it would lose newer backed-up blocks that no node has', async () => {
+  test('an outdated chain restore plan is refused if newer backed-up blocks exist on no running node', async () => {
     await plan();
     await backUp(QBFT, await extendChain(chain, 10, buildBranch(3, 1)));
     expect(await apply(['--dry-run'])).toMatchObject({ exit: 0 });

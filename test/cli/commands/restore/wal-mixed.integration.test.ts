@@ -105,7 +105,7 @@ describe('databases in RDS and on self-hosted servers', () => {
       { sync: [inRds('mediator'), own('sequencer')], bank: [logged('app'), logged('participant')] },
       { app: 'set', participant: 'set', mediator: 'set', sequencer: 'set' },
     ],
-  ])('in a mixed RDS and self-hosted point-in-time restore, databases %s', async (_, { sync, bank }, expected) => {
+  ])('in a point-in-time restore with RDS and self-hosted, databases %s', async (_, { sync, bank }, expected) => {
     await configure(sync, bank);
     const { exit, json } = await plan('--lost', 'sync/sequencer', 'bank/app', '--at', 'latest', '--out', randomUUID());
     expect({ exit, parts: partsIn(json) }).toEqual({ exit: 0, parts: expected });

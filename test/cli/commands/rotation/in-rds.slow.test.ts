@@ -130,7 +130,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('revoking a node’s old key is safe only while an RDS snapshot has its newest key', async () => {
+  test('key rotation reports the old key safe to revoke only while an RDS snapshot holds the new key', async () => {
     await configure();
     expect(await json('rotation', 'begin', '--key', SECOND)).toMatchObject({ exit: 2, code: 'KEY_NOT_FOUND' });
     await addKey(SECOND);
@@ -151,7 +151,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     });
   });
 
-  test('revoking a node’s old key is unsafe if AWS backs up another database than the one with its keys', async () => {
+  test('key rotation reports the old key unsafe to revoke if AWS backed up the wrong RDS instance', async () => {
     await configure(undefined, 'restored-db');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({
       exit: 1,

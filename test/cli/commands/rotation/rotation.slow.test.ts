@@ -97,7 +97,7 @@ ${more}`,
     expect(await setsNow()).toBe(0);
   });
 
-  test('revoking a node’s old key is safe once both vaults have the new key, until the node adds another', async () => {
+  test('key rotation reports the old key safe to revoke once both vaults have a backup of the new key', async () => {
     expect(await json('rotation', 'status')).toMatchObject({ exit: 1, code: 'NO_ROTATION' });
     await addKey(NEW_KEY);
     const begun = await json('rotation', 'begin', '--key', `${NEW_KEY.slice(0, 16)}...`);
@@ -160,7 +160,7 @@ ${more}`,
     await rm(join(cwd, 'vault', getLeaseKey('node-1', 'another', 1)));
   });
 
-  test('a failed backup during a key rotation says that no key may be revoked', async () => {
+  test('if the backup during a key rotation fails, the error says not to revoke the old key', async () => {
     const before = await setsNow();
     const { exit, stderr } = await cli(['rotation', 'begin', '--key', SIGNING], {
       env: { ...env(), SEQUENCER: server.url('postgres') },

@@ -36,7 +36,7 @@ test('on AWS, commands that need the vault say how to add it to the config', asy
   }
 });
 
-test('without `aws`, the config must name a vault', async () => {
+test('a config with neither an `aws` nor a `vault` section is refused', async () => {
   for (const verb of ['plan', 'backup']) {
     const { exit, stderr } = await run(verb, '');
     expect(exit).toBe(2);

@@ -101,7 +101,7 @@ nodes:
     });
   });
 
-  test('a chain and its Tessera payloads each get a backup plan and a restore plan', async () => {
+  test('`plan`, `backup` and `restore plan` cover both a chain and its Tessera private transactions', async () => {
     for (let n = 0; n < 3; n++) await oneBlock();
     const plan = (await cli('plan')).json();
     expect(plan).toMatchObject({

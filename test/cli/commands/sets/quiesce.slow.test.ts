@@ -118,7 +118,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('a cold backup captures the node’s state at shutdown, and restarts the node', async () => {
+  test('a cold backup stops the node, saves its final state, and restarts it', async () => {
     expect(await writes()).toBe(true);
     const { exit, stdout, stderr } = await cli('backup');
     expect([exit, stdout, stderr]).toEqual([0, expect.stringContaining('Backup node-1/'), expect.anything()]);
@@ -231,7 +231,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       await origin?.[Symbol.asyncDispose]();
     });
 
-    test('a stopped node’s databases on one RDS instance share one verified snapshot and one restore', async () => {
+    test('a cold backup of databases on one RDS instance takes one snapshot, restored as one instance', async () => {
       const made = created();
       const { exit, stdout, stderr } = await inRds('backup');
       const set = /Backup node-1\/(\d+)/.exec(stdout)?.[1];
@@ -261,7 +261,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
         },
         /1 row was changed/,
       ],
-    ])('a stopped node’s RDS snapshot fails if a writer connects meanwhile, and %s', async (_what, write, why) => {
+    ])('a cold RDS backup fails if a writer connects during the snapshot and %s', async (_what, write, why) => {
       const before = await setsOf(inRds);
       isFinished = false;
       const written = duringSnapshot(write);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { runCli } from '../../../support/cli/cli.ts';
 
-test('status says that a backup has left a node stopped, though the backups are on time', async () => {
+test('`status` warns that a backup left a node stopped, even if no backup is overdue', async () => {
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-status-'));
   const warnings = async () => (await runCli(['status', '--json'], { cwd })).json()['warnings'];
   try {

@@ -19,7 +19,7 @@ async function planned() {
   };
 }
 
-test('`encryption: none` is reported as dangerous for a locally backed-up node, but not for one on AWS', async () => {
+test('`plan` warns about `encryption: none` for local backups, but not for AWS, which encrypts anyway', async () => {
   expect(await planned()).toEqual({ encrypted: 'by the key of the deployed stack', warnings: [] });
   const file = join(on.cwd, 'ledgerhold.yaml');
   await writeFile(

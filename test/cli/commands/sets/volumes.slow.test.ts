@@ -124,7 +124,7 @@ nodes:
     expect(json()).toMatchObject({ code: 'VOLUME_NOT_WHOLE', error: { message: expect.stringContaining('pg_wal') } });
   });
 
-  test('a pod with two volumes is refused if the login cannot locate pg_wal, unless the config says where it is', async () => {
+  test('a volume backup is refused if the pod has two volumes and it is unknown which one holds pg_wal', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query(`CREATE ROLE reader LOGIN PASSWORD '${server.password}' IN ROLE pg_read_all_data`);
     await admin.end();

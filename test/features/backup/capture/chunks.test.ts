@@ -214,7 +214,7 @@ describe('retention of chunks', () => {
     expect(await read(vault, 1)).toBe('x');
   });
 
-  test('pruning by a release without incremental backups deletes no chunk that is in use', async () => {
+  test('an older release’s retention does not delete chunks that an incremental backup still needs', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await backup(vault, 1, { a: 'aaa', log: 'y' });

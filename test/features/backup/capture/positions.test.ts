@@ -13,13 +13,13 @@ function protocol(answer: ReturnType<typeof toyProtocol.positions.read>) {
 const part = { component: 'main', role: 'ledger' };
 
 describe('createPositionReader', () => {
-  test('the node id check lets a valid or unknown ledger position through unchanged', async () => {
+  test('reading a ledger offset does not fail if no node id is configured, or if the offset is unknown', async () => {
     expect(await createValidatingPositionReader(protocol(known), part, undefined)(ask)).toBe(known);
     const doubt = { status: 'unknown', reason: 'no such table' } as const;
     expect(await createValidatingPositionReader(protocol(doubt), part, 'PAR::b::1220')(ask)).toBe(doubt);
   });
 
-  test('reading a ledger position refuses a database that clearly belongs to another node', async () => {
+  test('reading a ledger offset fails for an empty database, or one that belongs to another node', async () => {
     const refused = { status: 'refused', reason: 'it is empty' } as const;
     await expect(createValidatingPositionReader(protocol(refused), part, undefined)(ask)).rejects.toMatchObject({
       name: 'WrongDatabase',
@@ -30,7 +30,7 @@ describe('createPositionReader', () => {
     });
   });
 
-  test('reading a ledger position skips the node id check for databases that store no id', async () => {
+  test('reading a ledger offset skips the node id check for databases that store no node id', async () => {
     const app = { component: 'app', role: 'app' };
     expect(await createValidatingPositionReader(protocol(known), app, 'PAR::b::1220')(ask)).toBe(known);
   });

@@ -181,7 +181,7 @@ describe('the chain backup workflow', () => {
     expect(await it.records()).toEqual([]);
   });
 
-  test('saved blocks are marked orphaned only if the validators agree, not on one node’s word', async () => {
+  test('a chain backup does not accept a reorg that one node reports but the validators do not confirm', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));

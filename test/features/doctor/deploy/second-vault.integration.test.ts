@@ -31,13 +31,13 @@ async function runCheck(account: string): Promise<string[]> {
 test.each([
   [404, 'ok the name acme-second is free'],
   [403, expect.stringMatching(/^warn acme-second exists, and these credentials may not look at it/)],
-])('doctor’s check of the off-site bucket handles HTTP %i', async (status, expected) => {
+])('doctor says if the off-site bucket’s name is free when S3 answers HTTP %i', async (status, expected) => {
   s3.plan('HeadBucket', { status, code: '' }, 5);
   s3.plan('GetBucketVersioning', { status, code: status === 404 ? 'NoSuchBucket' : 'AccessDenied' }, 5);
   expect(await runCheck('222222222222')).toEqual([expected]);
 });
 
-test('doctor tells an off-site bucket in another account from one in the expected account', async () => {
+test('doctor fails if another account owns the off-site bucket, and only warns if the expected one does', async () => {
   expect(await runCheck('222222222222')).toEqual(['fail acme-second belongs to somebody else']);
   expect(await runCheck('111111111111')).toEqual([expect.stringMatching(/^warn acme-second exists in account 1{12}/)]);
 });

@@ -26,7 +26,7 @@ const withStatement = (statement: string, { version, statements }: Write): Write
 });
 
 test.each([0, 1, 2])(
-  'a Lightning replica keeps PRAGMA foreign_keys if log rotation fails after %i fsyncs',
+  'a Lightning replica still enforces SQLite foreign keys after log rotation fails after %i fsyncs',
   async (syncs) => {
     using here = new LogFixture();
     // As every new node begins.

@@ -20,7 +20,7 @@ describe('how the replica’s log classifies a write', () => {
     );
   });
 
-  test('SQLite PRAGMAs alone never replace a replicated Lightning write or advance the database version', () => {
+  test('a Lightning write with only SQLite PRAGMAs neither replaces a stored write nor advances the version', () => {
     fc.assert(
       fc.property(version, version, (newest, offered) => {
         const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: true });

@@ -51,7 +51,7 @@ describe('the Lightning plugin', () => {
     expect(target.writes[2]?.statements[0]).toBe(INVOICE);
   });
 
-  test('the Lightning plugin restarts a killed worker, during and after node startup', async () => {
+  test('the Lightning plugin restarts its worker process if it is killed, during or after node startup', async () => {
     const kill = async () => {
       const before = workers.length;
       workers.at(-1)?.kill();
@@ -107,7 +107,7 @@ describe('the Lightning plugin', () => {
     expect(node.log[4]).toBe('the replica answers again: this node continues');
   });
 
-  test('the plugin waits for a stopping lightningd’s other plugins to exit, and then reports a clean stop', async () => {
+  test('when lightningd stops, the plugin keeps replicating until the other plugins have exited', async () => {
     await node.start();
     await node.change(SCHEMA);
     node.shutDown();

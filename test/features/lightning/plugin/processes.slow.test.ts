@@ -115,7 +115,7 @@ describe('the plugin, its worker and a replica', () => {
     restored.close();
   });
 
-  test('the plugin and its worker exit when lightningd is gone', async () => {
+  test('the Lightning plugin and its worker process exit when lightningd is killed', async () => {
     await using guarded = await GuardedNode.create();
     const { node, plugin } = await started(guarded);
     const worker = await pollUntilDefined(() => plugin.workerId(), 'a worker');

@@ -110,7 +110,7 @@ describe('a node that may run without its replica', () => {
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('once local buffering is turned off, a Lightning node tells its replica, and waits if it is down', async () => {
+  test('with local buffering turned off, a Lightning node’s writes wait while its replica is down', async () => {
     const maySpool = async () => {
       const reader = await replica.connect({ lease: 0 });
       const { maySpool: is } = await reader.status();

@@ -38,7 +38,7 @@ async function kill(child: ChildProcess): Promise<void> {
 }
 
 describe('cases in which other Lightning backup tools lose data', () => {
-  test('the Lightning replica refuses to overwrite a write that a peer may have seen', async () => {
+  test('the Lightning replica refuses a different write for a version that it has already stored', async () => {
     await using replica = await ReplicaFixture.start();
     const before = await replica.connect();
     for (const write of toyWrites(5)) await before.append(write);
@@ -91,7 +91,7 @@ describe('cases in which other Lightning backup tools lose data', () => {
   });
 
   (RECORDINGS === undefined ? test.skip : test)(
-    'the replica is up to date after a real lightningd stops cleanly (LEDGERHOLD_FIXTURES)',
+    'the replica is up to date after a real lightningd stops cleanly (needs LEDGERHOLD_FIXTURES)',
     async () => {
       await using replica = await ReplicaFixture.start();
       const alice = await replica.connect();

@@ -46,7 +46,7 @@ describe('a replica’s copy belongs to one node_id', () => {
     },
   );
 
-  test('a Lightning node cannot take over another node’s replica, even with a higher fencing token', async () => {
+  test('a Lightning replica refuses a node with a different node id, even one that claims to be newer', async () => {
     await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     await first.append(createFirstWrite(FIRST_ID));

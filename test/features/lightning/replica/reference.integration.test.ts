@@ -27,7 +27,7 @@ function statesIn(bytes: Buffer, folder: string): unknown[] {
 }
 
 describe('a node with the reference plugin', () => {
-  test('the replica accepts writes from Core Lightning’s backup plugin, but refuses to rewind', async () => {
+  test('the Lightning replica accepts writes from Core Lightning’s own backup plugin, but no rollback', async () => {
     await using here = await withReference();
     const first = new ReferencePlugin(here.port);
     expect(await first.metadata()).toEqual([0, 0]);
@@ -79,7 +79,7 @@ describe('a node with the reference plugin', () => {
     await Promise.all([plugin.end(), again.end()]);
   });
 
-  test('the replica fences off a duplicate or replaced node using Core Lightning’s backup plugin', async () => {
+  test('the replica refuses Core Lightning’s own backup plugin on a duplicate or replaced node', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     await plugin.change(toyWrites(1)[0] ?? addsChannel(1));

@@ -95,7 +95,7 @@ describe('a Lightning replica', () => {
     await (await replica.connect({ node: 'bob' })).append(write(1));
   });
 
-  test('the Lightning replica refuses a restore by a client too old to support write buffers', async () => {
+  test('the Lightning replica refuses a restore by an old client that would miss locally buffered writes', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-kept-'));
     const journal = WriteJournal.open(folder, 4096);
     const node = new ReplicatedNode('alice', join(folder, 'alice'), journal, {

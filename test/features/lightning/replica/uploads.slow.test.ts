@@ -84,7 +84,7 @@ describe('a database uploaded to a replica', () => {
   });
 
   (RECORDINGS === undefined ? test.skip : test)(
-    'a real lightningd’s database is refused if a kill lost its last write (LEDGERHOLD_FIXTURES)',
+    'the replica refuses a killed lightningd’s database that lacks its last write (needs LEDGERHOLD_FIXTURES)',
     async () => {
       await using replica = await ReplicaFixture.start();
       const alice = await replica.connect();

@@ -105,7 +105,7 @@ describe('an interrupted restore', () => {
     expect(readdirSync(folder)).toEqual(['lightningd.sqlite3']);
   });
 
-  test('an interrupted Lightning restore keeps no database that is older than the newest write', async () => {
+  test('a Lightning restore fails and leaves no file if the downloaded database is outdated', async () => {
     await expect(restore({ download: download(6) })).rejects.toMatchObject({ name: 'OlderState' });
     expect(readdirSync(folder)).toEqual([]);
   });

@@ -56,7 +56,7 @@ const states = (from: number, to: number): string[] =>
   Array.from({ length: to - from + 1 }, (_, at) => `it's; -- state\n${from + at}`);
 
 describe('a vault that the node writes to synchronously', () => {
-  test('a vault keeps every synchronous Lightning write, and a restore locks the old machine out', async () => {
+  test('a Lightning node restored from a vault has every write, and the old machine can no longer write', async () => {
     const old = await machines.start('old');
     for (const write of toyWrites(5)) await old.append(write);
     const fresh = await machines.restore('new');
@@ -77,7 +77,7 @@ describe('a vault that the node writes to synchronously', () => {
     expect(await statesAt(third, 'again')).toEqual(states(2, 6));
   });
 
-  test('offline buffering of Lightning writes is refused without a replica server', async () => {
+  test('a Lightning node that replicates straight to a vault may not buffer writes locally', async () => {
     const replica = await machines.start('old');
     await expect(replica.allowSpool()).rejects.toMatchObject({
       name: 'WriteRefused',
@@ -155,7 +155,7 @@ describe('a vault that the node writes to synchronously', () => {
     expect(await statesAt(await machines.restore('new'), 'restored')).toEqual(states(2, 8));
   });
 
-  test('a Lightning restore from a vault needs a decryption key and synchronous replication', async () => {
+  test('a Lightning restore fails on an empty vault, and a new machine needs the decryption key', async () => {
     await expect(machines.restore('new')).rejects.toMatchObject({ name: 'NothingToRecover' });
     const old = await machines.start('old');
     await old.append(toyWrites(1)[0] ?? addsChannel(1));

@@ -48,7 +48,7 @@ test.each([
   [10, true],
   [11, false],
 ])(
-  'choosing chain backup %i gives the block files of that time (on an abandoned fork: %s)',
+  'restoring chain backup %i uses the block files as they were when it was taken (since reorganized: %s)',
   async (seq, isEarlierBranch) => {
     const expected = await readHistory(original, node, seq);
     expect(await read(original, seq)).toEqual({
@@ -61,7 +61,7 @@ test.each([
   },
 );
 
-test('a damaged later manifest also blocks restoring an earlier chain backup', async () => {
+test('restoring a chain backup is refused if a later backup’s manifest is damaged', async () => {
   const vault = original.copy();
   vault.overwrite(getChainManifestKey(node, 10), Buffer.from('{}'));
   await expect(read(vault, 5)).rejects.toThrow(HistoryDamaged);

@@ -13,7 +13,7 @@ const volume = {
   device: '/dev/sdf',
 };
 
-test('the old EBS volume is detached only after the snapshot, key and new volume were checked', () => {
+test('the EBS restore commands check the snapshot, key and new volume before detaching the old volume', () => {
   const of = { volume, old: volume.id, snapshot: 'snap-00000001', components: ['participant'], isServer: true };
   const steps = buildEbsVolumeReplacementCommands({
     ...of,

@@ -44,7 +44,7 @@ test.each([
     `{ secretsManager: '${SECRET}:lost-AbCdEf' }`,
     `an address that is a secret: ${SECRET}:lost-AbCdEf`,
   ],
-])('after a dump is restored to %s, Fargate refuses to back up the replaced database', async (_, url, captured) => {
+])('after a restore to %s, a Fargate backup of the old database is refused', async (_, url, captured) => {
   await using network = await deployToFakeRds(inFargate(url));
   const { vault, keys, now } = network;
   const components = [{ component: BANK.component, role: 'participant' }];

@@ -96,7 +96,7 @@ describe('planRestore', () => {
     expect(await readdir(cwd)).not.toContain('plans');
   });
 
-  test('planRestore plans each lost node from only a vault and its public key', async () => {
+  test('a lost node’s restore can be planned without a config, from the vault and its public key', async () => {
     const ctx = createTestVaultContext(createOptions(), { vault: 'vault', publicKey: [keys.publicKey] });
     expect(await plan(ctx, { lost: ['bank'] })).toMatchObject({
       kind: 'nodes',
@@ -122,7 +122,7 @@ describe('planRestore', () => {
 });
 
 describe('checkRestore', () => {
-  test('restore check does not pass a network whose databases are unreachable', async () => {
+  test('`restore check` is inconclusive if the restored nodes’ databases are unreachable', async () => {
     const ctx = await loadContext();
     await plan(ctx, { lost: ['bank'], out: 'plans' });
     const file = 'plans/network.json';

@@ -50,7 +50,7 @@ test.each([[['participant', 'sequencer']], [['sequencer', 'participant']]])(
   },
 );
 
-test('a restore detaches the volume now in use, even if it is not the one that was backed up', () => {
+test('a restore detaches the node’s current EBS volume, even if another one was backed up', () => {
   expect(detached({ ebs: 'vol-0000000b', region })).toBe('vol-0000000b');
 });
 
@@ -58,6 +58,6 @@ test.each([
   ['no config is there', undefined],
   ['the node has moved to another Region', { ebs: 'vol-0000000b', region: 'eu-west-1' }],
   ['the node has moved to Kubernetes', { claim: 'data', namespace: 'canton' }],
-])('a restore detaches the backed-up volume if %s', (_, volume) => {
+])('a restore detaches the EBS volume that was backed up if %s', (_, volume) => {
   expect(detached(volume)).toBe(captured.id);
 });

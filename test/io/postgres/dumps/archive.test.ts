@@ -141,7 +141,7 @@ describe('a custom-format dump', () => {
     ['an older archive', { ...shelf, minor: 11 }],
     ['a newer archive', { ...shelf, minor: 17 }],
     ['rows compressed by lz4', { ...shelf, minor: 15, compression: 'lz4' as const }],
-  ])('a dump is reported as unsupported, not as damaged: %s', async (_, archive) => {
+  ])('a pg_dump archive that we cannot parse is reported as unsupported, not as damaged: %s', async (_, archive) => {
     await expect(read(writeArchive(archive))).rejects.toThrow(UnsupportedDump);
   });
 

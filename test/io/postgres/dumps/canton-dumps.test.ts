@@ -24,7 +24,7 @@ describeWithFixtures('dumps of a real Canton network', () => {
   const cases = ['a', 'b'].flatMap((set) =>
     ['participant', 'mediator', 'sequencer'].map((node) => [set, node] as const),
   );
-  test.each(cases)('real Canton dumps contain the ledger offsets recorded with them (%s-%s)', async (set, node) => {
+  test.each(cases)('ledger offsets read from real Canton dumps match the recorded ones (%s-%s)', async (set, node) => {
     const recorded = (JSON.parse(load('positions.json').toString()) as Record<string, Record<string, Positions>>)[
       set
     ]?.[node];

@@ -28,7 +28,7 @@ async function read(content: string | Uint8Array, queries: readonly FactQuery[] 
 
 const ROLES = '--\n-- PostgreSQL database cluster dump\n--\n\nCREATE ROLE canton;\n';
 
-test('a roles-only dump is intact, and has no database', async () => {
+test('a complete dump that has only roles is accepted, and yields no databases', async () => {
   expect(await read(`${ROLES}--\n-- PostgreSQL database cluster dump complete\n--\n`)).toEqual([]);
   await expect(read(ROLES)).rejects.toThrow(DumpDamaged);
 });

@@ -149,7 +149,7 @@ describeWithPostgres('dumping a database', () => {
       expect(await openSessions()).toBe(0);
     });
 
-    test('dumping never puts the database password on a command line or in a named file', async () => {
+    test('the database password appears in no command line or visible file during a dump', async () => {
       const seen: string[] = [];
       let looks = 0;
       const look = async () => {
@@ -251,7 +251,7 @@ describeWithPostgres('dumping a database', () => {
     expect((await commandLines()).filter(isOurDump)).toEqual([]);
   });
 
-  test('dumping passes on an error from storing the dump or reading its ledger offsets', async () => {
+  test('a dump fails with the original error if storing it or reading its ledger offsets fails', async () => {
     const full = new Error('disk full');
     const store: DumpOptions['store'] = async (dump) => {
       for await (const bytes of dump) if (bytes.length > 0) throw full;

@@ -84,16 +84,13 @@ describe('a plain SQL dump', () => {
     ['COPY', COPY],
     ['INSERT', INSERTS],
     ['INSERT without names', NAMELESS],
-  ])(
-    'a plain SQL dump yields its tables’ rows, written by %s, and nothing that only looks like rows',
-    async (_, data) => {
-      for (const size of [1, 7, 10_000]) {
-        const { summary, facts } = await read(HEAD + data + TAIL, questions, size);
-        expect(facts).toEqual(answers);
-        expect(summary).toMatchObject({ database: null, createdAt: null, serverVersion: '18.3', dumpVersion: '18.4' });
-      }
-    },
-  );
+  ])('the plain SQL reader returns rows written as %s, and ignores text that only looks like rows', async (_, data) => {
+    for (const size of [1, 7, 10_000]) {
+      const { summary, facts } = await read(HEAD + data + TAIL, questions, size);
+      expect(facts).toEqual(answers);
+      expect(summary).toMatchObject({ database: null, createdAt: null, serverVersion: '18.3', dumpVersion: '18.4' });
+    }
+  });
 
   test('the plain SQL reader skips unneeded rows up to their last line, in chunks of any size', async () => {
     const tricky = COPY.replace('one', '\\\\.').replace('\\.\n', 'x\\.\n\\.x\n\\.\n');
@@ -138,7 +135,7 @@ ALTER TABLE ONLY app.block ATTACH PARTITION app.block_1 FOR VALUES FROM ('0') TO
     expect(facts).toEqual({ block: [{ schema: 'app', status: 'rows', rows: [{ number: '7' }] }] });
   });
 
-  test('generated columns are reported as missing from the dump', async () => {
+  test('querying a dump for a generated column reports that the dump has no such column', async () => {
     const { facts } = await read(HEAD + COPY + TAIL, [{ table: 'Box "1', columns: ['twice'] }]);
     expect(facts).toEqual({ 'Box "1': [{ schema: 'app', status: 'no-such-column', column: 'twice' }] });
   });

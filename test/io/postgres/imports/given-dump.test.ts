@@ -47,7 +47,7 @@ describe('importing a plain SQL dump', () => {
     ['+0545', '+0545'],
     ['-03', '-03'],
     ['IST', ''],
-  ])('an imported dump keeps the time zone %s of its date, unless it is ambiguous', async (zone, offset) => {
+  ])('an imported dump’s creation time keeps its time zone (%s), unless that is ambiguous', async (zone, offset) => {
     await writeFile(join(folder, 'dump'), dump(TABLE, `-- Started on 2026-11-21 08:00:00 ${zone}\n`));
     const options = { queries: [], environment: {}, signal: AbortSignal.any([]) };
     expect((await verifyGivenDump(join(folder, 'dump'), options)).createdAt).toBe(`2026-11-21T08:00:00${offset}`);
@@ -85,7 +85,7 @@ describe('importing a plain SQL dump', () => {
     ],
     ['half of its rows', dump(TABLE + ROWS).split('in a row')[0] ?? '', 'without its last line'],
     ['text after its last line', `${dump(TABLE)}SELECT 1;\n`, 'continues after its last line'],
-  ])('an imported plain dump is refused with %s', async (_, sql, message) => {
+  ])('importing a plain SQL dump is refused if it contains %s', async (_, sql, message) => {
     await expect(convert(sql)).rejects.toThrow(message);
   });
 });

@@ -74,7 +74,7 @@ describe('PostgreSQL from conda-forge', () => {
     expect(asked).toEqual([`/t/token/conda-forge/${PATH}`, '/store/1?signed']);
   });
 
-  test('the install path inside a PostgreSQL binary is patched without moving its other strings', async () => {
+  test('patching the install path in a downloaded PostgreSQL binary leaves its other strings in place', async () => {
     const { folder } = await installPostgresUnlessCached(offer, options('$&ä'));
     const [before, after] = await Promise.all(
       [join(root, 'files'), folder].map((each) => readFile(join(each, 'bin/postgres'))),
@@ -117,7 +117,7 @@ describe('PostgreSQL from conda-forge', () => {
   test.each([
     ['a mirror that lacks the package', () => `${mirror.origin}/t/other`, `${PATH} of 127.0.0.1:PORT: it answers 404`],
     ['an invalid mirror URL', () => 'mirror.bank', 'CONDA_CHANNEL_ALIAS does not start with https:// or http://'],
-  ])('the PostgreSQL download fails with %s, and says so without showing the token', async (_, channels, why) => {
+  ])('downloading PostgreSQL from %s fails with a clear error that shows no access token', async (_, channels, why) => {
     await expect(installPostgresUnlessCached(offer, options('none', channels()))).rejects.toMatchObject({
       name: 'PostgresNotFetched',
       message: `PostgreSQL was not installed: ${why.replace('PORT', String(mirror.port))}`,
@@ -135,7 +135,7 @@ describe('PostgreSQL from conda-forge', () => {
     expect(await kept('slow')).toEqual([]);
   });
 
-  test('each pinned PostgreSQL version has matching programs and library', () => {
+  test('each downloadable PostgreSQL release pins the same version of the server and of libpq', () => {
     for (const major of [14, 15, 16, 17, 18]) {
       const names = CONDA_PACKAGES.filter(({ path, majors }) => path.startsWith('linux-64/') && majors.includes(major));
       const versions = names.flatMap(({ path }) => /\/(?:postgresql|libpq)-([\d.]+)-/.exec(path)?.[1] ?? []);

@@ -132,7 +132,7 @@ COMMENT ON VIEW map IS 'x';`,
     expect(predictOmissions([defaults], replaced, facts(true)).leftOut).toEqual([]);
   });
 
-  test('a restore lists in advance the owners that an ordinary user cannot set, and never advises superuser', () => {
+  test('a restore by a non-superuser lists in advance the object owners that it cannot set, with SQL fixes', () => {
     const all = [entry(1, 'TABLE', 'a', { owner: 'ledger' }), entry(2, 'VIEW', 'b', { owner: 'postgres' })];
     const { leftOut } = predictOmissions(all, none, facts(false, ['node', 'ledger', 'postgres']));
     expect(leftOut.map(({ what, make }) => `${what}: ${make}`)).toEqual([

@@ -184,7 +184,7 @@ describeWithPostgres('a restore with several jobs', () => {
   test.each([
     ['rows', 'CHECK CONSTRAINT public.events events_id_check'],
     ['index', 'CONSTRAINT public.events events_hook_excl'],
-  ])('a parallel restore loads all rows if a constraint is refused while other jobs run (%s)', async (at, what) => {
+  ])('a parallel restore still loads all rows if PostgreSQL rejects one constraint (%s)', async (at, what) => {
     const database = `refused_${at}`;
     const leftOut = await restore(database, dump, { hook: [at, `RAISE 'refused'`] });
     expect(leftOut).toMatchObject([{ what, why: 'refused', required: true }]);
@@ -193,7 +193,7 @@ describeWithPostgres('a restore with several jobs', () => {
     expect(await dumpAsSortedSql(server.tools, server.url(database))).toBe(original);
   });
 
-  test('a parallel restore keeps backslashes of a server without standard_conforming_strings', async () => {
+  test('a parallel restore preserves backslashes if standard_conforming_strings is off', async () => {
     await query('postgres', 'CREATE DATABASE escaped');
     await query(
       'escaped',

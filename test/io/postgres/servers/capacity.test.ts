@@ -10,7 +10,7 @@ test.each([
   ['what was asked for', 24, 2, 90, 1, 2, 24],
   ['limited by the free connections', 24, 2, 13, 3, 2, 3],
   ['one on a full server', 24, 2, 0, 1, 2, 1],
-])('a restore’s job count is %s', (_, requested, cores, freeConnections, databases, localCores, jobs) => {
+])('the number of parallel restore jobs is %s', (_, requested, cores, freeConnections, databases, localCores, jobs) => {
   expect(chooseJobs(requested, { cores, freeConnections }, databases, localCores)).toBe(jobs);
 });
 
@@ -19,7 +19,7 @@ test.each([
   ['0,2-3,8-11', 'max 100000\n', 7],
   ['0-63', '250000 100000\n', 3],
   ['0-1', '800000 100000\n', 2],
-])('a server with the processors %s and the quota %j has %i cores', (list, quota, cores) => {
+])('a database server with the CPU list %s and the cgroup quota %j is counted as %i cores', (list, quota, cores) => {
   expect(parseCores(`Name:\tpostgres\nCpus_allowed:\tff\nCpus_allowed_list:\t${list}\n`, quota)).toBe(cores);
 });
 

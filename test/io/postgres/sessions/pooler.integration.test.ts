@@ -39,7 +39,7 @@ describeWithPgBouncer('behind a connection pooler', () => {
     },
   );
 
-  test('a role’s timeouts for the node’s short queries do not apply to our sessions', async () => {
+  test('our PostgreSQL sessions override the statement and lock timeouts set on the database role', async () => {
     const node = await connectPostgres(server.url('postgres'));
     const limits = ['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout'];
     for (const limit of limits) await node.query(`ALTER ROLE postgres SET ${limit} = '30s'`);

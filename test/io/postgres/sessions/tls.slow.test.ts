@@ -107,7 +107,7 @@ describeWithTls('a session with a server that speaks TLS', () => {
     await expect(encrypted('127.0.0.1', { ...via, sslRootCert: root() })).rejects.toMatchObject(strange);
   });
 
-  test.each(ways)('a TLS session does what sslmode says (%s)', async (_, via) => {
+  test.each(ways)('a PostgreSQL connection is encrypted and verified as its sslmode requires (%s)', async (_, via) => {
     const mode = (name: string) => ({ ...via, query: `?sslmode=${name}` });
     expect(await encrypted('127.0.0.1', mode('disable'))).toBe(false);
     for (const name of ['prefer', 'require']) expect(await encrypted('127.0.0.1', mode(name))).toBe(true);

@@ -33,7 +33,7 @@ describe('an archive of pgBackRest', () => {
     expect(await archive.planRecovery(at(41))).toMatchObject({ stop: { lsn: '1/50' } });
   });
 
-  test('a WAL archive is read from the remaining repository if another is lost', async () => {
+  test('a WAL archive is still readable if one of its two pgBackRest repositories is lost', async () => {
     const archive = await read({ backups: [backup('1:1', 10)], segments: { '1:1': [at(20)] }, hasLostRepo: true });
     expect(archive).toMatchObject({ to: at(20), unusable: ['repo2 (missing stanza path)'] });
   });
@@ -70,7 +70,7 @@ describe('an archive of pgBackRest', () => {
       expect(archive).toMatchObject({ timeline: 1, newest: formatSegmentName('1:6'), to: at(91) });
     });
 
-    test('WAL recovery needs a base backup on a timeline that has no history file', async () => {
+    test('if a WAL timeline has no history file, recovery needs a base backup taken on that timeline', async () => {
       const segments = { ...abandoned, '2:3': [at(60)], '2:4': [] };
       await expect(read({ backups, segments })).rejects.toThrow('no base backup that leads to timeline 2');
       const archive = await read({ backups: [...backups, backup('2:4', 70)], segments });
@@ -92,7 +92,7 @@ describe('an archive of pgBackRest', () => {
     ['has no base backup', { segments: { '1:2': [] } }],
     ['cannot be read', { info: { not: 'a list' } }],
     ['is damaged', { files: { [`${name.slice(0, 16)}/${name}-ab.lz4`]: 'cut' } }],
-  ])('a WAL archive is reported as unusable: %s', async (why, change) => {
+  ])('an unusable WAL archive is reported with the reason "%s"', async (why, change) => {
     const error = { name: 'ArchiveUnusable', message: expect.stringContaining(why) };
     await expect(read({ ...good, ...change })).rejects.toMatchObject(error);
   });

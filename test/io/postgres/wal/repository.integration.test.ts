@@ -48,7 +48,7 @@ test('a pgBackRest backup is kept until all backups that depend on it have expir
   expect(await listLabels()).toEqual(['F2']);
 });
 
-test('a pgBackRest backup is kept while a later one names it as its prior backup', async () => {
+test('a pgBackRest backup is not deleted while a later incremental backup is based on it', async () => {
   const { remove, listLabels } = await createRepository({ F1: [], I1: ['F1'], I2: ['F1'], F2: [] });
   expect(await remove('I1')).toEqual(['busy']);
   expect(await listLabels()).toEqual(['F1', 'I1', 'I2', 'F2']);
@@ -65,7 +65,7 @@ test('a pgBackRest incremental backup does not count as restorable once its full
   expect(snapshots.map(({ isReady }) => isReady)).toEqual([false, true]);
 });
 
-test('pgBackRest backups do not count as restorable if only the folders of their full backup are left', async () => {
+test('pgBackRest backups do not count as restorable if their full backup’s folder was emptied', async () => {
   await writeFile(join(folder, 'emptied-F1'), '');
   const { snapshots } = await createRepository(CHAINS);
   expect(snapshots.map(({ isReady }) => isReady)).toEqual([false, false, false, true]);

@@ -74,11 +74,11 @@ describe('the hash of a legacy IBFT header', () => {
     expect(hashBy(header({ extra: extra('c0') }), 'ibft')).toBe(EXPECTED);
   });
 
-  test('committed seals do not change a legacy IBFT header’s hash', () => {
+  test('validator signatures (committed seals) do not change a legacy IBFT block’s hash', () => {
     expect(hashBy(header({ extra: extra(`f843b841${'07'.repeat(65)}`) }), 'ibft')).toBe(EXPECTED);
   });
 
-  test('a legacy IBFT header is hashed as raw bytes if data follows its extra data list, as in GoQuorum', () => {
+  test('a legacy IBFT header with trailing bytes in extraData is hashed with plain Keccak, as in GoQuorum', () => {
     const trailing = header({ extra: Buffer.concat([extra('c0'), Uint8Array.of(1, 2, 3)]) });
     expect(rules(trailing)).toEqual(['keccak']);
     expect(() => hashBy(trailing, 'ibft')).toThrow(BlockDamaged);
@@ -117,7 +117,7 @@ describe('the hash of a BFT header', () => {
     ['a list of six', RLP.encode([...kept, 1, seals, 1])],
     ['a list of five with a string for the seals', RLP.encode([...kept, 1, zeros(3)])],
     ['a list that overruns the field', bytes('c501')],
-  ])('a BFT header is hashed as raw bytes if its extra data is %s', (_what, extra) => {
+  ])('a BFT block header is hashed with plain Keccak if its extraData is %s', (_what, extra) => {
     const encoded = header({ number: 1, extra });
     expect(rules(encoded)).toEqual(['keccak']);
     expect(hashBy(encoded)).toBe(toHex(keccak(encoded)));

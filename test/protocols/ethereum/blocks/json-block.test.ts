@@ -73,7 +73,7 @@ describe('a block rebuilt from its JSON', () => {
     expect(rebuild(shown?.json, shown?.ommers ?? [])).toEqual(Uint8Array.from(shown?.bytes ?? []));
   });
 
-  test('a block rebuilt from JSON includes its ommers, each requested separately', async () => {
+  test('a block rebuilt from JSON-RPC includes its uncle headers, and fails if one is missing or wrong', async () => {
     const [header] = RLP.decode((await buildToyChain([{}])).blocks[0] ?? zeros(0)) as Uint8Array[][];
     const { bytes, json, ommers } = await oneOf({ ommers: [header ?? [], header ?? []] });
     expect(rebuild(json, ommers)).toEqual(Uint8Array.from(bytes));
@@ -87,7 +87,7 @@ describe('a block rebuilt from its JSON', () => {
     expect(rebuild({ ...json, transactions: [shown] }, [])).toEqual(Uint8Array.from(bytes));
   });
 
-  test('a JSON block is refused if its miner differs from the header’s, as some clients report on Clique', async () => {
+  test('a block from JSON-RPC is refused if its `miner` field does not match the block hash', async () => {
     const { json } = await oneOf({});
     const miner = `0x${'ab'.repeat(20)}`;
     expect(() => rebuild({ ...json, miner }, [])).toThrow(/^a block cannot be rebuilt .* but the node says 0x/);
@@ -95,7 +95,7 @@ describe('a block rebuilt from its JSON', () => {
     expect(() => rebuild({ ...json, miner }, [])).toThrow(named as unknown as Error);
   });
 
-  test('a JSON block is refused if its body differs from what the header commits to, though the hash is right', async () => {
+  test('a block from JSON-RPC is refused if its transactions or withdrawals do not match its header', async () => {
     const { json } = await oneOf({ transactions: [legacy(27), legacy(28)], withdrawals: [[1, 2, zeros(20), 4]] });
     const [first, second] = json['transactions'] as unknown[];
     for (const changed of [

@@ -97,7 +97,7 @@ describe('agreeing with the validators on the last block to export', () => {
     await expect(stalled).rejects.toMatchObject({ name: 'ConsensusStalled', message });
   });
 
-  test('a node with fewer blocks than are already backed up is reported as behind, not as a stalled chain', async () => {
+  test('a block export fails with NodeBehind if the node has fewer blocks than are already backed up', async () => {
     await expect(findHighestAgreedBlock(101, 1e9, asked(node('m', 100), [node('a', 200)]))).rejects.toMatchObject({
       name: 'NodeBehind',
     });

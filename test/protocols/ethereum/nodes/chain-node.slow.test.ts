@@ -52,7 +52,7 @@ describe('reading blocks from a node', () => {
   test.each<[string, Dialect, string, Client]>([
     ['an unknown client', 'quorum', 'something/v1', 'besu'],
     ['an old geth, which has the older method alone', 'quorum', 'Geth/v1.10.26-stable/linux-amd64/go1.18', 'geth'],
-  ])('blocks are read from %s by the method that it supports', async (_, dialect, version, client) => {
+  ])('a block export falls back to debug_getBlockRlp for %s', async (_, dialect, version, client) => {
     await using watched = await fixture({ dialect, version }, { client });
     expect(await read(watched)).toBe(COUNT);
     expect(batches(watched)[0]?.method).toBe('debug_getBlockRlp');
@@ -75,7 +75,7 @@ describe('reading blocks from a node', () => {
     ['a resource that is not found', { error: { code: -32001, message: 'unauthorized' } }],
     ['a custom error', { error: { code: -32000, message: 'this endpoint is for wallets' } }],
     ['nothing', { error: { code: 0, message: '' } }],
-  ])('blocks are read through a proxy that answers %s to all but eth_ methods', async (_, refusal) => {
+  ])('a block export works through a proxy that answers all but eth_ methods with %s', async (_, refusal) => {
     await using watched = await fixture();
     // Who it is, and both ways to get a block raw.
     watched.fake.plan(refusal, refusal, refusal);

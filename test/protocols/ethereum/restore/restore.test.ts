@@ -60,7 +60,7 @@ describe('the commands of a restore by hand', () => {
     ]);
   });
 
-  test('PRIVATE_CONFIG points GoQuorum to Tessera, or says that there is none', () => {
+  test('GoQuorum restore commands set PRIVATE_CONFIG to "ignore" unless it is already set', () => {
     expect(steps('quorum', [planned(0, 9, 'none')]).filter((line) => line.includes('geth'))).toEqual([
       `PRIVATE_CONFIG="\${PRIVATE_CONFIG:-ignore}" geth --datadir '/my data' init genesis.json`,
       `PRIVATE_CONFIG="\${PRIVATE_CONFIG:-ignore}" geth --datadir '/my data' import /vault/chain/c/one-block-0-9.rlp`,
@@ -88,7 +88,7 @@ test('small block files are merged for import up to a size limit; larger ones st
 describe('the genesis to import with', () => {
   const config = { chainId: 1, istanbulBlock: 0, isQuorum: true };
 
-  test('a legacy IBFT import moves the genesis’s block period to where GoQuorum reads it', () => {
+  test('a legacy IBFT genesis is converted from `istanbul` to `ibft` settings for import into GoQuorum', () => {
     const genesis = { nonce: '0x0', extraData: '0x00', config: { ...config, istanbul: { epoch: 50, policy: 1 } } };
     expect(convertLegacyIstanbulGenesisForImport(genesis, 2)).toEqual({
       changed: true,
@@ -140,7 +140,7 @@ describe('the genesis to import with', () => {
 describeWithRecordings('the recorded legacy IBFT network', () => {
   const json = (name: string) => JSON.parse(readFileSync(getRecordingPath(`private-chains/ibft/${name}`), 'utf8'));
 
-  test('a converted legacy IBFT genesis has the settings with which a real GoQuorum network was restored', () => {
+  test('converting a legacy IBFT genesis gives the settings that restored a real GoQuorum network', () => {
     const { genesis, changed } = convertLegacyIstanbulGenesisForImport(json('genesis.json'));
     const {
       requesttimeoutseconds: _,
@@ -152,7 +152,7 @@ describeWithRecordings('the recorded legacy IBFT network', () => {
     expect(genesis).not.toHaveProperty('config.istanbul');
   });
 
-  test('the final state root is read from the last block', () => {
+  test('a chain restore reads the expected state root from the last block of the block file', () => {
     const bytes = readFileSync(getRecordingPath('private-chains/ibft/chain-node0.rlp'));
     const last = createLastBlockTracker();
     expect(last.getStateRoot()).toBeUndefined();

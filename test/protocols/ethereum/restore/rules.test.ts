@@ -55,7 +55,7 @@ describe('the rules that a genesis lacks', () => {
     [{}, { qbft: { blockPeriodSeconds: 5 } }, 'qbft.blockperiodseconds 5'],
     [{}, { ibft2: {} }, 'ibft2'],
     [{}, { maxCodeSizeConfig: [{ block: 0, size: 64 }] }, 'maxcodesizeconfig'],
-  ])('genesis %j, compared with a running node’s config %j, is reported to lack %s', (file, live, missing) => {
+  ])('comparing genesis %j with a running node’s config %j reports the difference "%s"', (file, live, missing) => {
     expect(findLiveRulesDifferingFromGenesis(genesis(file), reportedByQuorum(live))).toEqual([missing]);
   });
 });

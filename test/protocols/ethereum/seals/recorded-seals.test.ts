@@ -17,7 +17,7 @@ const CHAINS = [
 ] as const;
 
 describeWithRecordings('validator signatures of recorded chains', () => {
-  test.each(CHAINS)('%s/%s: three of four validators have signed each block', async (chain, file, last) => {
+  test.each(CHAINS)('the real chain %s/%s verifies, with 3 of 4 signatures per block', async (chain, file, last) => {
     const { problems, ranges } = await verifySealedChain(
       readFileSync(getRecordingPath(`private-chains/${chain}/${file}`)),
       json(`${chain}/genesis.json`),
@@ -37,7 +37,7 @@ describeWithRecordings('validator signatures of recorded chains', () => {
     ]);
   });
 
-  test.each(['qbft', 'ibft'])('%s: the validators of block 1 follow from the genesis file alone', async (chain) => {
+  test.each(['qbft', 'ibft'])('%s blocks from 1 on verify against the genesis file’s validators', async (chain) => {
     const blocks: Uint8Array[] = [];
     const bytes = readFileSync(getRecordingPath(`private-chains/${chain}/chain-node0.rlp`));
     for await (const block of splitBlocks(

@@ -113,7 +113,7 @@ test('the main thread takes over the signature checks of a hung worker thread', 
 test.each([
   ['exit.js', 'process.exit(0)', 'ended without an answer'],
   ['throw.js', 'throw new Error("out of luck")', 'out of luck'],
-])('block signature checks keep failing after a worker thread crashes: %s', async (name, code, message) => {
+])('after a worker thread crashes, block signature checks fail instead of passing: %s', async (name, code, message) => {
   const { verify } = await createVerifier('clique', writeModule(name, code));
   const tryVerify = async () => void verify();
   await pollUntilDefined(() => tryVerify().catch((error: unknown) => error), 'an error');

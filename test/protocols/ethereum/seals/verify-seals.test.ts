@@ -103,7 +103,7 @@ describe('votes on validators', () => {
     return [...joins, ...leaves, { proposer: c, ...after(without) }] as Partial<SealedBlock>[];
   };
 
-  test.each(PROTOCOLS)('votes in block headers change the validators of %s', async (protocol) => {
+  test.each(PROTOCOLS)('signature checks follow validators voted in and out on a %s chain', async (protocol) => {
     const { problems, ranges } = await prove(protocol, changing(protocol !== 'clique'));
     expect(problems).toEqual([]);
     expect(ranges.map(({ from, to, validators }) => [from, to, validators?.length])).toEqual([
@@ -178,13 +178,13 @@ describe('votes on validators', () => {
     ]);
   });
 
-  test('in Besu, a vote that an epoch change discarded counts when it is repeated', async () => {
+  test('on a Besu chain, a validator vote cleared at an epoch boundary counts again when repeated', async () => {
     const voting = [a, a, b, c].map((proposer) => ({ proposer, vote: { on: e, add: true } }));
     const blocks = [{}, {}, {}, {}, ...voting, { validators: [...four, e] }] as Partial<SealedBlock>[];
     expect((await prove('qbft', blocks, { qbft: { epochlength: 5 } })).problems).toEqual([]);
   });
 
-  test('validator votes count even in the block where a genesis transition sets the validators', async () => {
+  test('validator votes count even in a block where the genesis file’s `transitions` set the validators', async () => {
     const validators = [a, b] as Member[];
     const transitions = { qbft: [{ block: 1, validators: validators.map(({ name }) => name) }] };
     const voting = [a, b].map((proposer) => ({ validators, proposer, vote: { on: e, add: true } }));
@@ -194,7 +194,7 @@ describe('votes on validators', () => {
 });
 
 describe('consensus settings in the genesis', () => {
-  test('a genesis transition sets the validators without votes', async () => {
+  test('the genesis file’s `transitions` can change the validators without any votes', async () => {
     const validators = [a, e] as Member[];
     const listed = validators.map(({ name }) => name);
     const besu = { qbft: {}, transitions: { qbft: [{ block: 2, validators: listed }] } };
@@ -206,7 +206,7 @@ describe('consensus settings in the genesis', () => {
     }
   });
 
-  test('signature checks accept GoQuorum’s older, smaller quorum for blocks from before it changed', async () => {
+  test('signature checks accept GoQuorum’s older, smaller quorum for blocks before ceil2Nby3Block', async () => {
     const six = await createMembers(6);
     const prove3 = async (istanbul: object) => {
       const block = { protocol: 'ibft', validators: six, signers: six.slice(0, 3) } as const;
@@ -294,7 +294,7 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
     expect(await proveMove(votes, passes ? 99 : next)).toMatchObject([{ error: 'ValidatorsWrong', block: next }]);
   });
 
-  test('signature checks ignore genesis transitions of epoch length or an inactive consensus engine', async () => {
+  test('signature checks ignore genesis `transitions` of epoch length or of an unused consensus engine', async () => {
     const validators = [a?.name];
     const transitions = {
       ibft2: [{ block: 9, validators }],
@@ -306,7 +306,7 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
     expect(await proveMove([9, 10, 11], 12, { transitions })).toEqual([]);
   });
 
-  test('a genesis transition resets the validator votes even if it sets the same validators', async () => {
+  test('a validator list in the genesis file’s `transitions` clears pending votes, even if unchanged', async () => {
     const transitions = { qbft: [{ block: 11, validators: four.map(({ name }) => name) }] };
     expect(await proveMove([9, 10, 11], 99, { transitions })).toEqual([]);
   });

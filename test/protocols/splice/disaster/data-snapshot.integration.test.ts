@@ -56,13 +56,13 @@ describe('parsing a migration dump from a response', () => {
     return { dump: Buffer.concat(passed).toString(), facts };
   }
 
-  test('a Splice migration dump is streamed unchanged when it arrives one byte at a time', async () => {
+  test('a Splice state export (migration dump) is streamed unchanged when it arrives byte by byte', async () => {
     const small = JSON.stringify(buildDataSnapshot());
     expect(JSON.parse((await read(Buffer.from(small), 1)).dump)).toEqual(JSON.parse(small).data_snapshot);
   });
 
   test.each([97, 4096, 1_000_000])(
-    'a Splice migration dump is streamed unchanged, however the response is split: %i',
+    'a Splice state export (migration dump) is streamed unchanged, however it is split: %i',
     async (size) => {
       const { dump, facts } = await read(Buffer.from(text), size);
       expect(text).toContain(dump);
@@ -94,7 +94,7 @@ describe('parsing a migration dump from a response', () => {
     ['HTML', '<!doctype html><p>Sign in', 'not JSON'],
     ['two dumps', `{"data_snapshot":{},"data_snapshot":${JSON.stringify(whole)}}`, 'twice'],
     ['nothing', '', 'not JSON'],
-  ])('%s is not accepted as a migration dump', async (_, body, why) => {
+  ])('%s is rejected as a Splice state export (migration dump)', async (_, body, why) => {
     await expect(read(Buffer.from(body), 5000)).rejects.toThrow(why);
   });
 });
@@ -109,7 +109,7 @@ describe('splice data-snapshot', () => {
     await fixture[Symbol.asyncDispose]();
   });
 
-  test('data-snapshot stores a migration dump encrypted, and writes it where the validator expects it', async () => {
+  test('a Splice data snapshot is stored encrypted, and extracted with the commands to load it', async () => {
     const answer = buildDataSnapshot({ acsBytes: 300_000 });
     await using validator = await startSpliceValidator({
       answer: (response) => void response.end(JSON.stringify(answer)),
@@ -139,7 +139,7 @@ describe('splice data-snapshot', () => {
     expect(lines).toContain(`(cd /opt/splice && ./start.sh -s S -p acme -m 3 -o '' -m 4 -M)`);
   });
 
-  test('data-snapshot prints the migration id for both Helm charts', async () => {
+  test('the instructions for loading a Splice data snapshot set the new migration id in both Helm charts', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator, {
       deployment: { kubernetes: { namespace: 'v', deployments: ['participant', 'validator-app'] } },
@@ -152,7 +152,7 @@ describe('splice data-snapshot', () => {
     expect(lines.match(/migrating: true/g)).toHaveLength(1);
   });
 
-  test('data-snapshot warns if the participant had not reached the requested time', async () => {
+  test('`splice data-snapshot` warns if the node has not caught up to the requested time', async () => {
     await using validator = await startSpliceValidator();
     const behind = await verb.run(nodeAt(validator), fixture.ports({ at: AT }, receivedUpTo('2026-12-23T19:00:00Z')));
     expect(behind.data['health']).toMatchObject({ status: 'behind' });
@@ -162,7 +162,7 @@ describe('splice data-snapshot', () => {
   test.each([
     ['0.4.15', '0.5.8'],
     ['0.5.18', '0.6.2'],
-  ])('data-snapshot says that a dump from Splice %s is unusable from version %s on', async (version, from) => {
+  ])('loading a data snapshot from Splice %s warns that Splice %s and later cannot use it', async (version, from) => {
     const answer = buildDataSnapshot({ participant: { ...buildIdentitiesDump('alice'), version } });
     await using validator = await startSpliceValidator({
       answer: (response) => void response.end(JSON.stringify(answer)),
@@ -172,7 +172,7 @@ describe('splice data-snapshot', () => {
     expect(text.join('\n')).toContain(`${version}. Splice ${from} and later cannot start from this state`);
   });
 
-  test('data-snapshot warns if the dump’s timestamp differs from the time that the network confirmed', async () => {
+  test('`splice data-snapshot` warns if the exported state is not from the time the network agreed on', async () => {
     await using validator = await startSpliceValidator();
     const taken = await verb.run(nodeAt(validator), fixture.ports({ at: '2026-12-23T19:00:00Z' }));
     const placed = await placeSnapshot.run(nodeAt(validator), fixture.ports());
@@ -195,7 +195,7 @@ describe('splice data-snapshot', () => {
   });
 
   test.each(['signer', 'encryption'] as const)(
-    'data-snapshot does not contact the validator on a machine without %s',
+    '`splice data-snapshot` fails before contacting the validator if its %s key is unavailable',
     async (key) => {
       await using validator = await startSpliceValidator();
       const records = fixture.recordsWith({ [key]: () => Promise.reject(new Error(`no ${key}`)) });
@@ -220,7 +220,7 @@ describe('splice data-snapshot', () => {
     return { result, pauses };
   }
 
-  test('data-snapshot waits and retries while the validator is busy or pruning', async () => {
+  test('`splice data-snapshot` waits and retries while the validator is busy or pruning', async () => {
     await using validator = await startSpliceValidator({ refuses: ['busy', 'pruning', 'busy'] });
     expect(await outcome(validator)).toEqual({ result: buildParticipantId('alice'), pauses: [5, 10, 20] });
     expect(validator.asked.map((query) => query.get('migration_id'))).toEqual(['7', '7', '7', '7']);
@@ -237,7 +237,7 @@ describe('splice data-snapshot', () => {
     ['gone', 'SnapshotsEnded', '0.10.1'],
     ['gone', 'SnapshotNotServed', '0.6.1'],
   ] as const)(
-    'data-snapshot does not retry the response "%s", and fails with %s on Splice %s',
+    '`splice data-snapshot` does not retry the refusal "%s", and fails with %s on Splice %s',
     async (refusal, name, version) => {
       await using validator = await startSpliceValidator({ version, refuses: [refusal] });
       const { result, pauses } = await outcome(validator);
@@ -249,7 +249,7 @@ describe('splice data-snapshot', () => {
     },
   );
 
-  test('data-snapshot gives up on a validator that stays busy', async () => {
+  test('`splice data-snapshot` gives up on a validator that stays busy', async () => {
     await using validator = await startSpliceValidator({ refuses: Array.from({ length: 9 }, () => 'busy' as const) });
     const { result, pauses } = await outcome(validator);
     expect(result).toMatchObject({ name: 'ValidatorFailed', kind: 'external' });
@@ -275,7 +275,7 @@ describe('splice data-snapshot', () => {
       JSON.stringify(buildDataSnapshot({ participant: buildIdentitiesDump('mallory') })),
       'ForeignParticipant',
     ],
-  ])('data-snapshot stores nothing if the validator returns %s', async (_, body, name) => {
+  ])('`splice data-snapshot` stores nothing if the validator returns %s', async (_, body, name) => {
     await using validator = await startSpliceValidator({ answer: (response) => void response.end(body) });
     const node = nodeAt(validator, { participant: buildParticipantId('alice') });
     const error = await captureRejection(verb.run(node, fixture.ports({ at: AT })));
@@ -284,7 +284,7 @@ describe('splice data-snapshot', () => {
     expect([...fixture.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
   });
 
-  test('data-snapshot stores nothing if the connection breaks', async () => {
+  test('`splice data-snapshot` stores nothing if the connection breaks', async () => {
     const text = JSON.stringify(buildDataSnapshot({ acsBytes: 500_000 }));
     await using validator = await startSpliceValidator({
       answer: (response) => {

@@ -107,7 +107,7 @@ describe('splice derive-identities', () => {
     Buffer.from((await derive({ '': participant(transactions) })).authorizedStoreSnapshot, 'base64').toString('latin1');
 
   testRecorded.each(['a', 'b'])(
-    'derive-identities extracts a participant’s keys from the real database dump %s',
+    '`splice derive-identities` extracts a node’s keys from the real database dump %s',
     async (set) => {
       const from = join(fixtures ?? '', 'canton', `${set}-participant.dump`);
       const dumped = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]) =>
@@ -144,7 +144,7 @@ describe('splice derive-identities', () => {
     },
   );
 
-  test('derive-identities writes keys and topology in Canton’s format, byte for byte', async () => {
+  test('`splice derive-identities` writes a node’s keys and identity records exactly as Canton does', async () => {
     const { id, keys, authorizedStoreSnapshot } = await derive({ '': participant() });
     expect(id).toBe(PARTICIPANT);
     const [, signing, encryption] = keys.map((key) =>
@@ -159,7 +159,7 @@ describe('splice derive-identities', () => {
     expect(Buffer.from(authorizedStoreSnapshot, 'base64').toString('latin1')).toBe(`\n\x66\n\x64${item}\x10\x1e`);
   });
 
-  test('derive-identities exports only the participant’s own accepted key transactions', async () => {
+  test('`splice derive-identities` skips other nodes’, proposed and rejected key registrations', async () => {
     const snapshot = await snapshotOf([
       transaction(10, OWNER_TO_KEY),
       transaction(9, OWNER_TO_KEY, { valid_until: '2000000' }),
@@ -175,11 +175,11 @@ describe('splice derive-identities', () => {
     expect(snapshot).toContain('\x12\x02\x08\x02');
   });
 
-  test('derive-identities also recognizes the topology store by its name, as in Canton 3.3', async () => {
+  test('`splice derive-identities` also finds key registrations stored in Canton 3.3’s layout', async () => {
     expect(await snapshotOf([transaction(2, OWNER_TO_KEY, { store_id: 'Authorized' })])).toContain('<2');
   });
 
-  test('derive-identities writes the ids of keys in KMS', async () => {
+  test('`splice derive-identities` exports key ids for keys that are held in a KMS', async () => {
     const inKms = KEYS.map(
       (name) =>
         [
@@ -211,7 +211,7 @@ describe('splice derive-identities', () => {
     expect((await derive({ '': rows })).keys.map(({ name }) => name)).toEqual([...KEYS]);
   });
 
-  test('derive-identities finds the participant among the databases of a whole server', async () => {
+  test('`splice derive-identities` finds the node’s database in a dump of a whole server', async () => {
     const sequencer = participant([transaction(2, OWNER_TO_KEY, { instance: bytea(`SEQ::alice::${NAMESPACE}`) })]);
     expect(await derive({ sequencer, participant: participant(), other: [] })).toMatchObject({ id: PARTICIPANT });
   });

@@ -44,7 +44,7 @@ describe('recovering a lost Splice validator', () => {
       }),
     );
 
-  test('a lost validator is restored from its identities alone, under a new participant id', async () => {
+  test('a lost Splice validator is recovered from its keys alone, under a new node id', async () => {
     const closed = await fixture.run(['splice', 'recover']);
     expect(closed).toMatchObject({ status: 2, json: { error: { name: 'IdentityNeeded' } } });
     const runs = ['a.json', 'b.json'].map((to) =>
@@ -73,7 +73,7 @@ describe('recovering a lost Splice validator', () => {
     expect((await fixture.run([...args, '--public-key', 'public-key.pem'])).status).toBe(0);
   });
 
-  testRecorded('a validator’s identities can be derived from a real participant’s database', async () => {
+  testRecorded('a Splice validator’s keys can be extracted from a real Canton node’s database', async () => {
     const url = new URL(fixture.network.participantUrl);
     await run('psql', [url.href, '-c', 'CREATE DATABASE recorded']);
     url.pathname = '/recorded';

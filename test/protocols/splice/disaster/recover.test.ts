@@ -87,7 +87,7 @@ describe('splice recover', () => {
     expect(text.join('\n')).toContain('Put your sponsor’s address in place of SPONSOR_SV_URL');
   });
 
-  test('splice recover prints a placeholder for the migration id if it is unknown', async () => {
+  test('`splice recover` prints a start command with a MIGRATION_ID placeholder if the id is unknown', async () => {
     const { text } = await recover.run(nodeWith(compose()), fixture.ports({}, holding(buildIdentitiesDump('alice'))));
     expect(text.join('\n')).toContain('-p alice -m MIGRATION_ID -o');
     expect(text.join('\n')).toMatch(/Put your .* and the migration id .* in place of MIGRATION_ID/);
@@ -122,7 +122,7 @@ describe('splice recover', () => {
     const run = (node: object, hints: string[], options = {}, more: Partial<DumpCommandPorts> = {}) =>
       recover.run(nodeWith(node), fixture.ports(options, { ...holding(dump, '3', hints), ...more }));
 
-    test('the party hint is read from the app’s dump, or else from its database', async () => {
+    test('`splice recover` reads the validator’s party name from the app’s dump, or else its database', async () => {
       const { data, text } = await run(kubernetes, ['acme-treasury-7']);
       expect(text).toContain('     validatorPartyHint: acme-treasury-7');
       expect(data['partyHintSource']).toBe('read from validator-app of validator-1/12');
@@ -133,7 +133,7 @@ describe('splice recover', () => {
     test.each([
       [[], 'has no party of these identities'],
       [['acme-1', 'acme-2'], 'has several: acme-1, acme-2'],
-    ])('splice recover asks for the party hint if the app’s database has the hints %j', async (hints, why) => {
+    ])('`splice recover` asks for the validator’s party name if it finds none or several: %j', async (hints, why) => {
       const error = { name: 'PartyHintUnknown', message: expect.stringContaining(why) };
       expect(await captureRejection(run(kubernetes, hints))).toMatchObject(error);
       expect([...fixture.vault.objects.keys()]).toEqual([]);
@@ -144,7 +144,7 @@ describe('splice recover', () => {
       ['-p old', ['old'], { partyHint: 'acme-1' }, 'the party hint is acme-1 as given, but old in'],
       ['-p acme-$N', ['acme-1'], {}, 'reading the party hint'],
     ])(
-      'splice recover overrides %s in the start.sh command with the correct party hint',
+      '`splice recover` overrides %s in the start.sh command with the validator’s correct party name',
       async (option, hints, options, warning) => {
         const { text } = await run(compose(`./start.sh -s https://sv.example.com ${option}`), hints, options);
         expect(text.join('\n')).toContain(`${option} -p acme-1 -o ''`);
@@ -153,7 +153,7 @@ describe('splice recover', () => {
     );
   });
 
-  test('splice recover warns against restoring a backup of the old participant, but not of the new one', async () => {
+  test('after `splice recover`, restoring a backup gives a warning only if it is of the replaced node', async () => {
     const dump = buildIdentitiesDump('alice');
     const check = (id: unknown) => {
       const set = { facts: { 'participant.identity': id } } as unknown as Manifest;
@@ -169,7 +169,7 @@ describe('splice recover', () => {
     expect(await check(data['participant'])).toEqual([]);
   });
 
-  test('splice recover never assigns the same participant id twice, even in twenty concurrent runs', async () => {
+  test('`splice recover` never assigns the same new node id twice, even in twenty concurrent runs', async () => {
     const dump = buildIdentitiesDump('alice');
     const run = (n: number) => recover.run(nodeWith(), fixture.ports({ to: `${n}.json` }, holding(dump)));
     const given = (await Promise.all(Array.from({ length: 20 }, (_, n) => run(n)))).map(
@@ -218,7 +218,7 @@ describe('splice recover', () => {
     expect(await captureRejection(run({ newId: 'alice-20261223' }))).toMatchObject({ name: 'ParticipantIdTaken' });
   });
 
-  test('splice recover keeps the party hint when a recovered validator is lost again', async () => {
+  test('`splice recover` reuses the validator’s party name when a recovered validator is lost again', async () => {
     const dump = buildIdentitiesDump('alice');
     const first = await recover.run(nodeWith(), fixture.ports({ partyHint: 'acme-1' }, holding(dump)));
     const next = { ...dump, id: first.data['participant'] };

@@ -67,7 +67,7 @@ describe('splice roll-forward', () => {
     return await rollForward.run(nodeIn(server), fixture.ports({ watch: '0', ...options }, more));
   };
 
-  test('roll-forward prints the Canton console command once the participant has caught up', async () => {
+  test('`splice roll-forward` prints the network upgrade command once the node has caught up', async () => {
     const { code, status, data, text } = await run({ successor: NEW }, receiving([OLD, T]));
     expect({ code, status }).toEqual({ code: 'READY', status: undefined });
     expect(data).toMatchObject({ synchronizer: OLD, successor: NEW, serial: '1', caughtUp: 'yes' });
@@ -88,17 +88,17 @@ describe('splice roll-forward', () => {
       'UNKNOWN',
       'unknown',
     ],
-  ])('splice roll-forward reports the synchronizer upgrade’s status when %s', async (_, given, more, code, status) => {
+  ])('`splice roll-forward` reports the network upgrade’s status when %s', async (_, given, more, code, status) => {
     expect(await run(given, more)).toMatchObject({ code, ...(status && { status }) });
   });
 
-  test('splice roll-forward prints no upgrade command while the participant is catching up', async () => {
+  test('`splice roll-forward` prints no network upgrade command while the node is catching up', async () => {
     const { data, text } = await run({ successor: NEW }, receiving([OLD, T], [OLD, T + 1]));
     expect(data['steps']).toEqual([]);
     expect(text.join('\n')).not.toContain('perform_manual_lsu');
   });
 
-  test('splice roll-forward ignores traffic on the participant’s other synchronizers', async () => {
+  test('`splice roll-forward` ignores other networks’ events when checking that the node has caught up', async () => {
     let busy = T;
     const ask: LedgerCommandPorts['queryFacts'] = async () => {
       busy += 1e6;
@@ -115,7 +115,7 @@ describe('splice roll-forward', () => {
     expect({ code, synchronizer: data['synchronizer'] }).toEqual({ code: 'READY', synchronizer: OLD });
   });
 
-  test('splice roll-forward uses --successor if Scan announces no new synchronizer', async () => {
+  test('`splice roll-forward` takes the upgrade target from --successor if the network announces none', async () => {
     expect(await run({ successor: 404 }, receiving([OLD, T]), { successor: NEW })).toMatchObject({ code: 'READY' });
   });
 
