@@ -137,3 +137,6 @@ export function createCappedFindingCollector(): FindingCollector {
     });
   return { add, list };
 }
+
+/** Findings about one file of a backup that no key, config or clock of the verifier can cause. */
+export const FILE_CODES = /^(?:ARTIFACT_(?:MISSING|CUT)|RECEIPT_(?:MISSING|CHANGED)|BYTES_CHANGED|DUMP_DAMAGED)$/;

@@ -1,7 +1,7 @@
 import { listDamage } from '../../core/evidence/queries.ts';
 import type { Damage, Evidence } from '../../core/evidence/record.ts';
 import { parseSetSeq } from '../../core/names.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
+import { createViolation, FILE_CODES, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readManifest } from '../manifests.ts';
 import { listBackupFiles } from './file-checks.ts';
@@ -19,9 +19,6 @@ export async function listRecordedDamage(vault: Vault, evidence: Evidence, repor
   const manifest = hasChunks ? await readManifest(vault, node, seq) : undefined;
   return listDamage(evidence, { seq, files: manifest ? await listBackupFiles(vault, manifest.value) : [] });
 }
-
-/** Findings about one file of a backup that no key, config or clock of the verifier can cause. */
-export const FILE_CODES = /^(?:ARTIFACT_(?:MISSING|CUT)|RECEIPT_(?:MISSING|CHANGED)|BYTES_CHANGED|DUMP_DAMAGED)$/;
 
 /** Reports the damage that a verification has found, also without reading a file to its end. */
 export function reportDamagedFiles(vault: Vault, { sets, chains }: Pick<VerifyReport, 'sets' | 'chains'>): void {
