@@ -160,7 +160,7 @@ function findDumpsWithoutComparablePeer(nodes: readonly DumpedNode[], invariants
       lower.role === role ? [upper.role] : upper.role === role ? [lower.role] : [],
     );
     if (others.some((other) => filterByRole(nodes, other).length > 0)) return [];
-    const text = `${node.about} is the database of a node with the role ${role}, and there is nothing to compare it with`;
+    const text = `${node.about} has the role ${role}, and its order cannot be checked without the dump of a related database`;
     const remedy = `Also give a dump of the same night with one of these roles: ${others.join(', ')}.`;
     return [{ nodes: [node], finding: createUnknownLevelFinding('NOTHING_TO_COMPARE', node.about, text, remedy) }];
   });

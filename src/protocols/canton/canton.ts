@@ -107,10 +107,10 @@ export const canton: Protocol = {
     },
     after: [
       'Never start the old node again: the network does not reliably refuse a second copy of a running node.',
-      'Submit no commands until the node has caught up past its stop time plus the ledger-time tolerance (usually a minute): it could accept duplicates.',
+      'Let no app submit commands until the node has caught up past its stop time plus the ledger-time tolerance (usually a minute): it could accept duplicates.',
       'Repeat the configuration since the backup: synchronizer connections and users.',
       'Ledger offsets may have changed: restart your apps from the restored offsets, or by record time for each synchronizer.',
-      'Test the node with a ping, and read what /health says: a forked node still answers HTTP 200 for some seconds before it crashes.',
+      'Send a test transaction (health.ping in Canton’s console), and read what /health says: a forked node still answers HTTP 200 for some seconds before it crashes.',
     ],
   },
   everyHours: 4,

@@ -118,7 +118,7 @@ const STATE_LABELS: Readonly<Record<Member['state'], string>> = {
 
 function formatMemberStateHeading(member: Member, isDisabled: boolean): string {
   const { member: id, state } = member;
-  const label = `${id} ${STATE_LABELS[state]}${wantsChainFiles(member) ? '' : ' (set to get only signed records, not the blocks)'}`;
+  const label = `${id} ${STATE_LABELS[state]}${wantsChainFiles(member) ? '' : ' (manifests only: no blocks to restore from)'}`;
   if (state === 'left') return `${id} ${STATE_LABELS[state]}`;
   if (isDisabled) return `${id} gets no files: it is disabled in the config`;
   return state === 'checked' ? `${label}, but gets no files until you run \`ledgerhold members resume ${id}\`` : label;

@@ -36,5 +36,5 @@ export function formatRestoreCheck({ status, comparison, failover }: RestoreChec
 export function formatWaitProgress({ source, reached, needed, isOver }: WaitProgress): string {
   if (reached <= 0n) return `not yet: ${source} has not reported a time`;
   const times = `${formatIsoMicroseconds(reached) ?? reached}, and must pass ${formatIsoMicroseconds(needed) ?? needed}`;
-  return `${isOver ? 'done' : 'not yet'}: the time of ${source} has reached ${times}`;
+  return `${isOver ? 'done' : 'not yet'}: the node’s catch-up with ${source} has reached ${times}`;
 }

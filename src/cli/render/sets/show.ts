@@ -85,7 +85,7 @@ function formatComponent(
 ): string[] {
   const { start, end } = receipts.get(component) ?? {};
   const predecessors = start?.value.predecessors.map((each) => each.component) ?? [];
-  const title = ['', `${component}${role === component ? '' : ` (${role})`}`];
+  const title = ['', `The backup contains ${component}${role === component ? '' : ` (${role})`}:`];
   if (end === undefined) return [...title, '  its receipt is missing'];
   const { startedAt, endedAt, artifacts, reading, versions, notes } = end.value;
   const facts = listFactsWithoutAbsenceFields({ ...versions, ...notes }, artifacts.some(isAbsentIdentitiesArtifact));

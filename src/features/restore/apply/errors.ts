@@ -71,7 +71,7 @@ export const NotReadyToRestore = defineError(
   'refused',
   (component: string, missing: readonly LeftOut[]) => [
     `${component} cannot be restored yet: ${missing.map(({ what, why }) => `${what} is missing: ${why}`).join('; ')}`,
-    `Have a user with the permission run this on the server, then run this again: ${missing.map(({ make }) => make).join(' ')}`,
+    `Repeat this command after a superuser has run this on the server: ${missing.map(({ make }) => make).join(' ')}`,
   ],
 );
 

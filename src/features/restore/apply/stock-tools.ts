@@ -35,6 +35,6 @@ export function addStockToolsRemedy(error: unknown, { ctx, plan, request, option
   });
   const byHand = `Or rename the old databases, and restore by hand as a superuser: ${commands.map((each) => `\`${each}\``).join(', then ')}`;
   const caution =
-    'pg_restore skips what the server refuses, even a table’s rows, so read its errors before you start the node';
+    'createdb only checks that the name is free. pg_restore skips what the server refuses, even a table’s rows, so read its errors before you start the node';
   return Object.assign(error, { remedy: `${error.remedy} ${byHand}. ${caution}.` });
 }

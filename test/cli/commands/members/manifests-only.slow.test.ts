@@ -43,7 +43,7 @@ describe('a consortium member that receives only manifests', () => {
       ['status', '--verbose'],
     ]) {
       expect((await runCli(verb, { cwd: fixture.cwd })).stdout).toContain(
-        'bank-a receives the backups (set to get only signed records, not the blocks)',
+        'bank-a receives the backups (manifests only: no blocks to restore from)',
       );
     }
   });

@@ -107,7 +107,7 @@ async function createNodePlan(
     policy.waits?.some(({ role }) => plan.components.some((each) => each.role === role))
   ) {
     const wait = ctx.formatCommand(['restore', 'check', quoteShellPath(file), '--wait']);
-    plan.after.push(`\`${wait}\` exits when commands can be submitted again.`);
+    plan.after.push(`\`${wait}\` exits when your apps may submit to the ledger again.`);
   }
   await writePlan(ctx.resolvePath(file), plan);
   return {

@@ -35,7 +35,7 @@ export function describeTarget(target: Target, currentDatabaseNames: CurrentName
     case 'database': {
       const { beside, keptAs } = currentDatabaseNames ?? target;
       const old = keptAs === null ? 'there is no old one' : `the old one is kept as ${keptAs}`;
-      return `database ${target.database} on ${target.server}; restored as ${beside}, ${old}`;
+      return `database ${target.database} on ${target.server}; it is loaded as ${beside}, then renamed to ${target.database}; ${old}`;
     }
   }
 }
