@@ -114,7 +114,7 @@ nodes:
   }
 
   test.each(BAD)(
-    '%s in the config exits with 2 and its line number, without any call or write',
+    'a config with %s gives exit code 2 and the line number, and nothing is written',
     async (_what, from, to, place, says) => {
       const yaml = good.replace(from, to);
       expect(yaml).not.toBe(good);

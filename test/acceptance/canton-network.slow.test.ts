@@ -92,7 +92,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
         }),
     });
 
-  test('dumps of a real Canton network taken in the right order pass verification, with correct offsets', async () => {
+  test('dumps of a real Canton network taken in the right order pass verification', async () => {
     const set = (await backup('a', 'ordered')).sealManifest?.set ?? '';
     const report = await prove([set]);
     expect(report.sets).toMatchObject([{ set, status: 'proven', findings: [] }]);
@@ -117,7 +117,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
     );
   });
 
-  test('a sequencer dump older than its participant’s is rejected, with both timestamps', async () => {
+  test('a Canton backup is rejected if its sequencer’s dump is older than its participant’s', async () => {
     const refused: Error = await backup('b', 'forked').then(
       () => Promise.reject(new Error('it was sealed')),
       (error: Error) => error,

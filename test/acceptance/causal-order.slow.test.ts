@@ -93,7 +93,7 @@ nodes:
     });
   }
 
-  test(`${ROUNDS} of ${ROUNDS} backups verify if the app is dumped before its participant`, async () => {
+  test(`all ${ROUNDS} backups pass verification if an app is dumped before the Canton node it reads from`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await runBackupInProcess({ ...fixture, vault, before: oneIngestion }, slot);
     const report = await prove(vault);
@@ -101,7 +101,7 @@ nodes:
     expect(report.sets.map(({ status }) => status)).toEqual(slots.map(() => 'proven'));
   });
 
-  test(`${ROUNDS} backups that dump the participant before its app all fail verification`, async () => {
+  test(`all ${ROUNDS} backups fail verification if an app is dumped after the Canton node it reads from`, async () => {
     const vault = new MemoryVault();
     const reversed: Protocol = { ...splice, order: [['participant', 'validator-app']], laws: [] };
     for (const slot of slots)
@@ -115,7 +115,7 @@ nodes:
     }
   });
 
-  test(`deep verification rejects ${ROUNDS} backups taken in the wrong order whose metadata hides that`, async () => {
+  test(`deep verification detects the wrong dump order in ${ROUNDS} backups with forged metadata`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await forge(vault, slot);
     const believed = await verifyVault({

@@ -92,7 +92,7 @@ nodes:
     expect(await cli('verify', '--all', '--deep')).toMatchObject({ exit: 0, code: 'PROVEN_DEEP' });
   });
 
-  test('the block export stops at a lagging validator’s height, and continues once it catches up', async () => {
+  test('a chain backup saves blocks only as far as a lagging validator has them, and the rest later', async () => {
     setHead(100);
     nodes[2]?.setHead(95);
     expect(await backup()).toMatchObject({ code: 'SEALED', head: { number: 95 } });

@@ -173,7 +173,7 @@ describeWithPostgres('the program of the dump task', () => {
   /** A dump that would take hours. */
   const slow = { source: { urlSecretArn: `${SECRETS}participant`, bytesPerSecond: 2_000 } };
 
-  test('a Fargate dump task writes an encrypted dump, its ledger offsets and its result to the vault', async () => {
+  test('a Fargate task stores an encrypted database dump in the vault, with how far its ledger data goes', async () => {
     const order = await claimed(orderAt('whole'));
     const { code, log } = await start(order).ended;
     expect({ code, log }).toMatchObject({ code: 0 });
@@ -192,7 +192,7 @@ describeWithPostgres('the program of the dump task', () => {
     if (password !== '') expect(everything).not.toContain(password);
   });
 
-  test('each age recipient of a dump task can decrypt its dump without KMS', async () => {
+  test('a dump made on Fargate can be decrypted without KMS, by each configured age key', async () => {
     const keys = [await generateAgeIdentity(), await generateAgeIdentity()];
     const order = await claimed(orderAt('recipients'));
     const ENVELOPE_RECIPIENTS = keys.map(({ recipient }) => recipient).join(' ');
@@ -226,7 +226,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect((await keysOf(order)).filter((key) => !key.startsWith('tasks/participant/0'))).toEqual([]);
   });
 
-  test('a Fargate dump task writes nothing unless it belongs to the backup in progress', async () => {
+  test('a Fargate dump task writes nothing unless it was started for the backup that is now running', async () => {
     const order = orderAt('nobody');
     expect(await start(order).ended).toMatchObject({ code: 5 });
     expect(await keysOf(order)).toEqual([]);
@@ -262,7 +262,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect(await resultOf(order)).toMatchObject({ status: 'failed', name, remedy: expect.stringMatching(/\w/) });
   });
 
-  test('the dump task refuses a secret that still points to the primary from before a failover', async () => {
+  test('a Fargate dump task refuses to dump the old primary database after a failover', async () => {
     const order = await claimed(orderAt('replaced', { node: 'moved-1' }));
     const replaces = [formatSourceWithoutCredentials({ url: network.participantUrl })];
     await appendRestoreEntry(vault, generateKeys().signer, {
@@ -354,7 +354,7 @@ describeWithPostgres('the program of the dump task', () => {
       });
     }
 
-    test('two dump tasks and a validator’s identities form a backup that passes `verify --deep`', async () => {
+    test('two Fargate database dumps and a validator’s identity keys form a backup that verifies', async () => {
       const before = ecs.tasks().length;
       const state = await backup('set');
       expect(state).toMatchObject({ sealManifest: { verdict: 'proven' } });

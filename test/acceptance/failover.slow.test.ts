@@ -82,7 +82,7 @@ nodes:
     tell(superuser(role), `ALTER SYSTEM SET synchronous_standby_names = '${names}'`, 'SELECT pg_reload_conf()');
 
   test(
-    'doctor says that the sequencer needs a synchronous standby, and what that costs',
+    'doctor says that a Canton sequencer’s database needs a synchronous standby, and what that costs',
     async () => {
       expect(await replication()).toEqual([
         expect.stringMatching(/^fail sync\/sequencer: it replicates asynchronously .*empty.* to sequencer_b\).*fork/),
@@ -148,7 +148,7 @@ nodes:
   );
 
   test(
-    'failover is refused while the old site is writable, or if the standby sequencer lacks events',
+    'failover is refused while the old primary is in use, or if the standby lacks ledger events',
     async () => {
       network.start();
       await network.oneEvent();

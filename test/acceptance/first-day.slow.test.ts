@@ -39,7 +39,7 @@ describeWithPostgres('a first day that follows only init and doctor', () => {
     yaml = await readFile(file(), 'utf8');
   });
 
-  test('after init and one edit of the config, doctor passes and the first backup verifies', async () => {
+  test('after `init` and one config edit, the `doctor` checks pass and the first backup verifies', async () => {
     // What is left of the example as it is: vault, signing, time zone, `every`, retention.
     const nodes = fixture.yaml.replace(/^[^]*?( {4}identities:)/, '$1');
     const own = yaml.replace(/ {4}identities:[^]*?(?=\n# Kept)/, nodes);

@@ -118,7 +118,7 @@ nodes:
     });
   });
 
-  test('a participant is restored from an older backup if its newest has events that the sequencer lost', async () => {
+  test('a Canton node is restored from an older backup if its newest has events that the network lost', async () => {
     expect(kept).toHaveLength(4);
     expect(await cli('restore', 'remove', ...kept)).toMatchObject({ exit: 0 });
     expect(await disaster(['bank'], ['app', 'participant'])).toMatchObject({
@@ -209,7 +209,7 @@ nodes:
     [['--lost', 'bank', '--set', '3'], 2, 'USAGE_ERROR'],
     [['--lost', 'bank', '--out', 'vault'], 2, 'USAGE_ERROR'],
     [['--lost', 'sync/sequencer', '--vault', 'empty', '--public-key', 'public-key.pem'], 5, 'REPAIR_NEEDED'],
-  ])('the restore command %j exits with %i, and writes nothing', async (args, exit, code) => {
+  ])('`restore plan` with the unusable options %j exits with %i, and writes nothing', async (args, exit, code) => {
     const before = await readdir(folder);
     expect(await cli('restore', 'plan', ...args)).toMatchObject({ exit, json: { code } });
     expect(await readdir(folder)).toEqual(before);
@@ -229,7 +229,7 @@ nodes:
     expect(await network.forks()).not.toEqual([]);
   });
 
-  test('`restore plan` fails if it cannot read a surviving database’s ledger offset', async () => {
+  test('`restore plan` fails if it cannot find out how far a surviving database’s ledger data goes', async () => {
     await network.lose('participant');
     expect(await cli('restore', 'plan', '--lost', 'sync')).toMatchObject({
       exit: 3,

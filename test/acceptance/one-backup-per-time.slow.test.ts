@@ -109,7 +109,7 @@ describeWithPostgres('one scheduled time', () => {
     expect((await readAllFiles(scratch)).filter(({ bytes }) => bytes.length > 0)).toEqual([]);
   }
 
-  test('repeating a backup for the same scheduled time returns the first one, whatever --reason says', async () => {
+  test('a second backup for the same scheduled time is not taken, even with a different --reason', async () => {
     const first = await backup('again');
     const second = await fixture.run(['backup', '--slot', 'again', '--reason', 'pre-upgrade']);
     expect(first.json).toMatchObject({ code: 'SEALED' });

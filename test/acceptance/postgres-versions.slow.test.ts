@@ -85,14 +85,14 @@ nodes:
     },
   );
 
-  test('each database is dumped by the tools of its own version', async () => {
+  test('each database is dumped with the pg_dump that matches its PostgreSQL version', async () => {
     // Nothing compares two apps: the set is sealed, and not proven.
     expect((await run(['backup', '--node', 'node-1'])).exit).toBe(3);
     const shown = await run(['show', 'node-1/1']);
     for (const major of [15, newest]) expect(shown.stdout).toMatch(new RegExp(`pg_dump"?:"${major}\\.`));
   });
 
-  test('each restore test uses a server of the database’s own version', async () => {
+  test('a restore test loads each dump into the PostgreSQL version that it came from', async () => {
     expect((await run(['backup', '--node', 'node-2'])).exit).toBe(0);
     const drill = await run(['drill', '--set', 'node-2/1']);
     expect([drill.exit, drill.json()['outcome']]).toEqual([0, 'passed']);

@@ -122,7 +122,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
     return artifacts;
   };
 
-  test('dumping Tessera after the chain’s backup saves the private data of every backed-up block', async () => {
+  test('dumping the private transaction store after a chain’s blocks saves all their private data', async () => {
     for (const slot of rounds) {
       const { named, missing } = await lost(slot, chainFirst);
       expect(named).toBeGreaterThan(20);
@@ -130,7 +130,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
     }
   });
 
-  test('dumping Tessera before the chain’s backup always misses some private transactions', async () => {
+  test('dumping the private transaction store before a chain’s blocks misses some private data', async () => {
     for (const slot of rounds) {
       const { missing } = await lost(slot, payloadsFirst);
       expect({ slot, some: missing > 0 }).toEqual({ slot, some: true });

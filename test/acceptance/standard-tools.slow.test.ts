@@ -37,7 +37,7 @@ describeWithTools('using only standard tools and the format specification', () =
   // A server of 17 or newer takes what newer tools send.
   const describeIfOlder = usualMajor !== undefined && usualMajor < 17 ? describeWithEveryPostgres : describe.skip;
   describeIfOlder('a backup made with newer PostgreSQL tools than the server', () => {
-    test('a dump made with newer tools is restored into the older PostgreSQL server', async () => {
+    test('a dump made with a newer pg_dump can be restored into the original, older PostgreSQL version', async () => {
       const tools = getPostgresBin(17);
       const yaml = fixture.yaml
         .replaceAll('_DB_URL } }', `_DB_URL }, tools: ${tools} }`)

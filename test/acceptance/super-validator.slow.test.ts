@@ -56,7 +56,7 @@ nodes:
     return { exit, json: json() };
   };
 
-  test('a super validator is backed up and verified, with the identities of its nodes', async () => {
+  test('a Splice super validator’s backup includes its nodes’ identity keys, and passes verification', async () => {
     expect(await cli('backup')).toMatchObject({ exit: 0, json: { code: 'SEALED', verdict: 'proven' } });
     const deep = await cli('verify', '--deep', '--identity', 'identity.txt');
     expect(deep).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
@@ -69,7 +69,7 @@ nodes:
     expect(JSON.stringify(planned.json)).toContain('splice-sv');
   });
 
-  test('a backup omits identities that belong to another super validator, and says so', async () => {
+  test('a Splice backup leaves out identity keys that belong to a different validator, and says so', async () => {
     const own = owner;
     owner = `PAR::other::1220${'cd'.repeat(32)}`;
     const { exit, json } = await cli('backup');

@@ -61,7 +61,7 @@ nodes:
   }
 
   test(
-    `in ${4 * TIMES} correctly ordered backups, no Canton database is ahead of the one it reads from`,
+    `${4 * TIMES} Canton backups that dump the databases in the right order all pass verification`,
     async () => {
       expect(await runs(4 * TIMES, canton)).toEqual(Array.from({ length: 4 * TIMES }, () => ['proven']));
     },

@@ -45,7 +45,7 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
   });
   afterAll(() => fixture.stop());
 
-  test('verify checks every byte without a config, and prints the newest manifest’s digest', async () => {
+  test('`verify` checks a vault’s backups with only the public key, and no config file', async () => {
     expect(sets.map(({ state }) => state)).toEqual(['expired', 'expired', 'kept']);
     const { status, json } = await verify(...key);
     expect({ status, json }).toMatchObject({
@@ -68,7 +68,7 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
     expect(shown.stdout).toMatch(/state +expired: /);
   });
 
-  test('verify answers UNKNOWN unless given a public key, even if the vault contains one', async () => {
+  test('`verify` answers UNKNOWN without a public key from the user, even if the vault contains one', async () => {
     expect(await verify()).toMatchObject({ status: 3, json: { ok: false, code: 'UNKNOWN' } });
   });
 
@@ -94,7 +94,7 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
     });
   });
 
-  test('verify --expect-head detects that the newest backups were removed', async () => {
+  test('`verify --expect-head` detects that the newest backups were deleted from the vault', async () => {
     const head = sets[2]?.manifest ?? '';
     expect(await verify('--expect-head', head, ...key)).toMatchObject({ status: 0 });
     // An older manifest is still there.

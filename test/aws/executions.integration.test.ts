@@ -134,7 +134,7 @@ describe('Step Functions executions', () => {
 });
 
 describe('redriving a Step Functions execution', () => {
-  test('a redriven Step Functions backup fails and writes nothing if another run has replaced it', async () => {
+  test('a failed Step Functions backup cannot be resumed once a newer run has replaced it', async () => {
     await using fake = await opened();
     const fixture = { vault: new MemoryVault(), keys: generateKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
     const slot = '2026-11-01T00:00:00Z';

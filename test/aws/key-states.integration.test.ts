@@ -37,10 +37,13 @@ describe('a key that only old backups use', () => {
     [ARN, 'ThrottlingException', { unseen: `KMS did not answer for the key ${ARN}: ThrottlingException` }],
     ['1f2e3d4c-0000-0000-0000-000000000000', 'NotFoundException', { unseen: 'NotFoundException' }],
     ['projects/p/locations/l/keyRings/r/cryptoKeys/k', 'never asked', { unseen: 'it is not in AWS KMS' }],
-  ])('looking up the KMS key %s, when KMS answers %s, reports its state as %j', async (key, error, sight) => {
-    const kms = mockClient(KMSClient);
-    kms.on(DescribeKeyCommand).rejects(refused(error));
-    expect(await createKeyInspector({ region: 'us-east-1' })(key)).toEqual(sight);
-    kms.restore();
-  });
+  ])(
+    'the KMS key %s, for which KMS returns %s, is reported as missing or as not checkable',
+    async (key, error, sight) => {
+      const kms = mockClient(KMSClient);
+      kms.on(DescribeKeyCommand).rejects(refused(error));
+      expect(await createKeyInspector({ region: 'us-east-1' })(key)).toEqual(sight);
+      kms.restore();
+    },
+  );
 });

@@ -90,7 +90,7 @@ describe('a deployment with recipients', () => {
   const sealFor = (client: KMSClient, recipients: string[]) =>
     collect(createDeployedEncryption(client, ARN, recipients).filter(CONTEXT)(splitIntoChunks(plain, 50_000)));
 
-  test('files can be decrypted by each age recipient without KMS, and by KMS without an age key', async () => {
+  test('a file encrypted for both KMS and age keys can be decrypted with any one of them', async () => {
     const { client, mock } = fakeKms();
     const keys = [await generateAgeIdentity(), await generateAgeIdentity()];
     const file = await sealFor(
@@ -127,7 +127,7 @@ describe('a deployment with recipients', () => {
 
 describe('createKmsEncryption', () => {
   test.each([0, 1, 65_535, 65_536, 65_537, 300_000])(
-    'KMS encryption round-trips %i bytes, and discards the data keys',
+    '%i bytes encrypted with KMS decrypt to the same bytes, and the data keys are discarded',
     async (size) => {
       const { client, given } = fakeKms();
       const sealed = await seal(client, createSampleBytes(size));
@@ -260,7 +260,7 @@ describe('createKmsSigner', () => {
     expect(verifySignature(pem, bytes, await signer.sign(bytes))).toBe(true);
   });
 
-  test('the KMS signer asks for the public key once, and again only after a failure', async () => {
+  test('signing with KMS fetches the public key only once, unless that request fails', async () => {
     const { client, mock } = kmsWith('ECC_NIST_P256');
     const answer = { KeySpec: 'ECC_NIST_P256', PublicKey: publicKey.export({ type: 'spki', format: 'der' }) } as const;
     mock.on(GetPublicKeyCommand).rejectsOnce(awsError('ThrottlingException')).resolves(answer);

@@ -80,7 +80,7 @@ describe('retained resources in a deployed network', () => {
     DescribeKeyCommand: () => ({ KeyMetadata: { KeyState: 'Enabled', Arn } }),
   });
 
-  test('the search for a deleted stack’s secrets omits a KMS key that a deployed stack still uses', async () => {
+  test('a KMS key that a deployed stack still uses is not listed as left over from a deleted stack', async () => {
     const clients = clientsWith(deployed(keyNumber(4)));
     expect([await isVaultStackDeployed(clients, 'acme'), await isVaultStackDeployed(clientsWith({}), 'acme')]).toEqual([
       true,
@@ -89,7 +89,7 @@ describe('retained resources in a deployed network', () => {
     expect(await findRetainedSecrets(clients, 'acme')).toEqual({ keys: {}, secrets: ['arn:secret'] });
   });
 
-  test('a stack without KMS aliases still counts as deployed if its state machine exists', async () => {
+  test('a CloudFormation stack counts as deployed if its Step Functions state machine exists', async () => {
     const ListStateMachinesCommand: Answers[string] = ({ nextToken }) =>
       nextToken === undefined
         ? { stateMachines: [], nextToken: 'more' }
@@ -97,7 +97,7 @@ describe('retained resources in a deployed network', () => {
     expect(await isVaultStackDeployed(clientsWith({ ListStateMachinesCommand }), 'acme')).toBe(true);
   });
 
-  test('the KMS key of a deleted stack’s secrets is found among its retained resources', async () => {
+  test('the KMS key that encrypted a deleted stack’s secrets is listed as left over from that stack', async () => {
     expect(await findRetainedSecrets(clientsWith({}), 'acme')).toMatchObject({ keys: { identities: keyNumber(4) } });
   });
 

@@ -48,7 +48,7 @@ async function readLate(stream: NodeJS.ReadableStream): Promise<string> {
 }
 
 describe('the program’s output', () => {
-  test('a slow reader of standard output gets the whole result', async () => {
+  test('a slow program reading the CLI’s output through a pipe receives all of it', async () => {
     const { child, ended } = start(['plan', '--json']);
     const [printed, code] = await Promise.all([readLate(child.stdout), ended]);
     expect(printed.length).toBeGreaterThan(200_000);
@@ -56,7 +56,7 @@ describe('the program’s output', () => {
     expect(code).toBe(0);
   });
 
-  test('a slow reader of the output gets the whole error, on stdout and stderr', async () => {
+  test('a slow program reading the CLI’s output receives the complete error, on stdout and stderr', async () => {
     const { child, ended } = start(['plan', '--json', '--config', WRONG]);
     const [printed, errorOutput, code] = await Promise.all([readLate(child.stdout), readLate(child.stderr), ended]);
     expect((JSON.parse(printed) as { error: { problems: unknown[] } }).error.problems).toHaveLength(NODES);

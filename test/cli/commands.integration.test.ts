@@ -52,7 +52,7 @@ describe('the commands that read a vault', () => {
     });
   });
 
-  test('the `sets` and `show` commands check backup signatures against a given public key', async () => {
+  test('listing or showing backups checks their signatures against a given public key', async () => {
     for (const args of [['sets'], ['show', 'latest']]) {
       const own = await cli(...args, '--vault', './vault', '--public-key', 'own.pem');
       expect(own.exit).toBe(0);
@@ -80,7 +80,7 @@ describe('the commands that read a vault', () => {
     expect(later.json()).toMatchObject({ code: 'OVERDUE' });
   });
 
-  test('status shows a running and a failed run', async () => {
+  test('`status` shows a backup that is running, and one that failed', async () => {
     const vault = createFolderVault(join(cwd, 'vault'));
     const fixture = { vault, keys: generateKeys(), now: () => now };
     await createToySteps(fixture, buildToyRun('2026-11-02T09:59:00Z')).claim();

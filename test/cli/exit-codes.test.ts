@@ -27,12 +27,12 @@ describe('exit codes', () => {
     expect(getExitCode(error)).toBe(70);
   });
 
-  test('a signal exits with 128 plus its number', () => {
+  test('when stopped by a signal, the CLI exits with 128 plus the signal’s number', () => {
     expect(getExitCode(new Interrupted('SIGINT'))).toBe(130);
     expect(getExitCode(new Interrupted('SIGTERM'))).toBe(143);
   });
 
-  test('the worst result sets the exit code: 1 (failed) beats 3 (unknown), which beats 4 (outage)', () => {
+  test('with mixed results, the exit code is that of the worst: failed, then unknown, then outage', () => {
     expect(pickWorstExitCode([0, 4, 3, 1])).toBe(1);
     expect(pickWorstExitCode([0, 4, 3])).toBe(3);
     expect(pickWorstExitCode([0, 4])).toBe(4);

@@ -7,7 +7,7 @@ afterEach(() => void jest.useRealTimers());
 test.each([
   [3_000, 1],
   [1_000, 0],
-])('after Ctrl-C, only a slow shutdown prints how to force-quit (takes %i ms, %i messages)', async (ms, times) => {
+])('after Ctrl-C, a hint on how to force-quit appears only if shutdown is slow (%i ms)', async (ms, times) => {
   const { exit, stderr } = await runCli(['status'], {
     cwd: import.meta.dirname,
     env: {},

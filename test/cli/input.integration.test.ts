@@ -49,14 +49,14 @@ test.each([
   ['a config', ['sets', '--config'], '4 MiB'],
   ['a public key', ['verify', '--vault', 'vault', '--public-key'], '1 MiB'],
   ['a genesis', ['verify', '--vault', 'vault', '--public-key', 'public-key.pem', '--genesis'], '64 MiB'],
-])('%s file of 600 MB is refused with an error that states the size limit', async (_, args, limit) => {
+])('passing %s file of 600 MB fails with an error that states the size limit', async (_, args, limit) => {
   writeFileSync(at('large'), '');
   truncateSync(at('large'), 600e6);
   const result = await runCli([...args, 'large'], { cwd });
   expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining(`larger than the limit of ${limit}`) });
 });
 
-test('a config file that never ends is refused', async () => {
+test('a config file that is an endless stream of bytes is refused', async () => {
   const result = await runCli(['sets', '--config', '/dev/zero'], { cwd });
   expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining('FileTooLarge') });
 });
@@ -69,7 +69,7 @@ test.each([
   ['{"config":{"qbft":{"epochLength":"30"}}}', '`config.qbft.epochLength` should be a whole number'],
   ['{"config":{"transitions":[{"block":1},{"block":-1}]}}', '`config.transitions[1].block` should be a whole number'],
   ['{"config":{},"extraData":"0xz"}', '`extraData` should be an even number of hexadecimal digits'],
-])('the error for invalid genesis file %# names the line or field', async (text, message) => {
+])('an invalid genesis file is refused with an error that says what is wrong (case %#)', async (text, message) => {
   writeFileSync(at('genesis.json'), text);
   const result = await runCli(
     ['verify', '--vault', 'vault', '--public-key', 'public-key.pem', '--genesis', 'genesis.json'],

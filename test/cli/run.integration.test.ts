@@ -34,7 +34,7 @@ describe('the command line', () => {
     [['-c', 'other.yaml', 'report', '--last', 'year'], 'See `ledgerhold report --help`.'],
     [['restore', 'plan', '--nope'], 'See `ledgerhold restore plan --help`.'],
     [['serve', '--listen', 'banana'], "'banana' is invalid: it must be HOST:PORT"],
-  ])('the usage error of %j says %j', async (args, text) => {
+  ])('the invalid command line %j exits with 2 and prints %j', async (args, text) => {
     expect(await runCli(args, { cwd })).toMatchObject({ exit: 2, stderr: expect.stringContaining(text) });
   });
 
@@ -99,7 +99,7 @@ describe('init', () => {
     expect(await readFile(join(cwd, 'new.yaml'), 'utf8')).toBe(written);
   });
 
-  test('init supports a chain, and doctor then reports only the unreachable nodes', async () => {
+  test('`init` writes an Ethereum config in which `doctor` finds no problem except unreachable nodes', async () => {
     expect(await runCli(['init', '--protocol', 'ethereum', '--config', 'chain.yaml'], { cwd })).toMatchObject({
       exit: 0,
     });

@@ -64,7 +64,7 @@ test.each(['nas', 'nas/vault'])(
 );
 
 describeWithMount('a vault on a disk of its own', () => {
-  test('no new vault is created under an unmounted mount point, unless requested', async () => {
+  test('no new vault is created on a disk that is not mounted, unless the user asks for it', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     const open = () => openWritableVault({ folder: './disk/vault' }, { path: (path) => resolve(folder, path) });
     try {

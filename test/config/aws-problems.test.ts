@@ -62,7 +62,7 @@ test.each([
   ['a private chain with vpc', chain('http://172.20.0.5:8545', { vpc }), []],
   ['a chain at a public address', chain('http://172.32.0.5:8545'), []],
   ['a chain that `serve` backs up', chain({ env: 'RPC' }), []],
-])('the AWS config check finds exactly the expected problems for %s', (_, node, expected) => {
+])('checking a config before an AWS deployment reports only what AWS cannot back up, given %s', (_, node, expected) => {
   expect(summarize(parse([node]))).toEqual(expected);
 });
 
@@ -73,7 +73,7 @@ test('without an `aws` section, nodes unreachable from AWS are reported only whe
   expect(findAwsProblems(config, { isDeploying: true })[0]?.remedy).toContain('`vpc: {');
 });
 
-test('a warning is given if the default retention would keep only hours of backups, unless one is set', () => {
+test('a config gets a warning if it sets no retention and the default would keep only hours of backups', () => {
   const nodes = Array.from({ length: 10 }, (_, n) => canton(`n-${n}`));
   expect(findAwsProblems(parse(nodes))).toMatchObject([
     { severity: 'warn', subject: 'acme', message: expect.stringContaining('keeps at most 8 hours') },
@@ -98,7 +98,7 @@ describe('copies in the second vault', () => {
   const other = { account: '222222222222', region: 'eu-west-1' };
   const keep = { keepLast: 12, daily: 14, weekly: 4 };
 
-  test('off-site RDS snapshot copies are checked against the second account’s quota, by their retention', () => {
+  test('a config is flagged if it keeps more off-site RDS snapshots than the second account’s quota allows', () => {
     expect(computeCopyBudgets(withSecond(other, keep))).toEqual([{ kind: 'instance', most: 54, limit: 100 }]);
     expect(findAwsProblems(withSecond(other, { keepLast: 60 }))).toMatchObject([
       { id: 'instance-copy-quota', message: expect.stringMatching(/^from day 9 on .* 122 copies/) },
@@ -130,7 +130,7 @@ describe('copies in the second vault', () => {
     expect(warn({ recipients: [(await generateAgeIdentity()).recipient] })).toEqual([]);
   });
 
-  test('the advice for a placeholder age recipient is to replace it, not to remove it', () => {
+  test('if the config still has the example encryption key, the error says to replace it, not remove it', () => {
     const text = JSON.stringify({ aws, encryption: { recipients: ['age1-put-your-recipient-here'] } });
     expect(findPlaceholders('ledgerhold.yaml', text)[0]?.message).toContain('write your own value');
   });
@@ -150,7 +150,7 @@ describe('subnets in another order', () => {
     return { stacks, problems: summarize(config, { isDeploying: true }) };
   };
 
-  test('nodes with the same subnets in a different order share a stack, with a warning', () => {
+  test('two nodes that list the same subnets in a different order share an AWS stack, with a warning', () => {
     expect(group(vpc)).toEqual({ stacks: [['a', 'b']], problems: [] });
     expect(group(reordered)).toEqual({ stacks: [['a', 'b']], problems: ['warn vpc-order b'] });
   });

@@ -39,7 +39,7 @@ test.each([
   ],
   ['a second vault with its own retention', [canton('p-1')], SECOND.replace(/ }$/, ', retention: { keepLast: 6 } }')],
   ['more urgent alarms than fit into one rule', many(16), ''],
-])('the resource counts that plan prints match the CloudFormation template: %s', (_, nodes, more) => {
+])('`plan` prints as many AWS resources as the CloudFormation template has, for %s', (_, nodes, more) => {
   const text = `network: acme\n${more === DRILLS ? '' : AWS}\n${more}\nnodes:\n${nodes.map((node) => `  - ${node}\n`).join('')}`;
   const config = parseConfigForCdkDeploy('ledgerhold.yaml', text);
   const app = new App({ context: { [UNBUNDLED]: true } });

@@ -35,7 +35,7 @@ describe('whether a node’s backups run on AWS', () => {
     ['a database is reached by its address', { app: '{ postgres: { url: { env: URL } } }' }],
     ['the login for the node’s identities is on this machine', { secret: '{ env: SECRET }' }],
     ['the node’s identities are not served over HTTPS', { url: 'http://localhost:5003' }],
-  ])('backups run locally if %s', (_, changes) => {
+  ])('a backup runs on the local machine instead of AWS if %s', (_, changes) => {
     expect(onAws(changes)).toBe(false);
   });
 });

@@ -42,7 +42,7 @@ describe('grouping nodes into stacks', () => {
     ]);
   });
 
-  test('nodes are grouped to fit Lambda and stack limits, and adding a node keeps the groups', () => {
+  test('1,000 nodes are split into stacks that fit AWS limits, and adding a node moves no other node', () => {
     const nodes = Array.from({ length: 1000 }, (_, n) =>
       node(`node-${n}`, n % 7 === 0 ? vpc('1') : undefined, (n % 30) + 1),
     );

@@ -103,7 +103,7 @@ describe('a config that is not valid', () => {
     test.each([
       ['an account', '{ bucket: second, region: eu-west-1 }'],
       ['a Region', "{ bucket: second, account: '222222222222' }"],
-    ])('an off-site vault in S3 needs %s when it is deployed on AWS', (what, s3) => {
+    ])('the config must give %s for an off-site S3 vault that is deployed on AWS', (what, s3) => {
       const problems = problemsOf(withSecond(s3));
       expect(problems).toMatchObject([{ path: 'secondVault.s3' }]);
       expect(problems[0]?.message).toContain(
@@ -126,7 +126,7 @@ describe('a config that is not valid', () => {
     });
   });
 
-  test('with `regionInNames`, a network name over 28 characters is refused as too long for IAM roles', () => {
+  test('with the Region in IAM role names, a network name over 28 characters is refused as too long', () => {
     const aws = "aws: { account: '111111111111', region: eu-central-1, regionInNames: true }";
     const named = (length: number) => `${splice.replace(/^network: .*$/m, `network: ${'n'.repeat(length)}`)}\n${aws}\n`;
     expect(parseConfig('ledgerhold.yaml', named(28)).network).toHaveLength(28);

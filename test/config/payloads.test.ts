@@ -25,14 +25,14 @@ ${second}`,
   );
 
 describe('a chain’s private payloads in the config', () => {
-  test('a chain’s Tessera database is listed as a separate node, with the chain’s backup schedule', () => {
+  test('a chain’s private-transaction (Tessera) database is backed up on the chain’s schedule', () => {
     const [payloads, another] = listChainCompanionNodes(config());
     expect(payloads).toMatchObject({ name: 'consortium-tessera', protocol: 'tessera', enabled: true });
     expect(another).toBeUndefined();
     expect(payloads && getIntervalSeconds(payloads)).toBe(12 * 3600);
   });
 
-  test('selecting a chain includes its Tessera payloads, which can also be selected alone', () => {
+  test('selecting a chain also selects its private-transaction database, which can be selected alone too', () => {
     expect(selectNamedOrEnabledNodes(config(), undefined).map(({ name }) => name)).toEqual([
       'consortium',
       'consortium-tessera',
@@ -60,7 +60,7 @@ describe('a chain’s private payloads in the config', () => {
       },
       'this name is used for the backups',
     ],
-  ])('a config for Tessera’s private payloads is refused with %s', (_, given, message) => {
+  ])('the config for backing up private transactions (Tessera) is refused with %s', (_, given, message) => {
     expect(() => config(given)).toThrow(ConfigInvalid);
     expect(() => config(given)).toThrow(message);
   });

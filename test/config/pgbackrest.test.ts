@@ -17,7 +17,7 @@ const parse = (nodes: string) => () =>
     `network: acme\nvault: { folder: ./vault }\nencryption: none\nsigning: { keyFile: ./key.pem }\nnodes:${nodes}\n`,
   );
 
-test('databases may share a pgBackRest stanza, or have one each', () => {
+test('a node’s databases may share one pgBackRest configuration (stanza), or have one each', () => {
   expect(parse(formatNode('a', 'one', 'db'))).not.toThrow();
   expect(parse(formatNode('a', 'two', 'app'))).not.toThrow();
 });

@@ -37,7 +37,7 @@ test('AWS runs restore tests for nodes with databases in RDS', () => {
   expect(drilled({})).toEqual([['in-rds', true]]);
 });
 
-test('restore tests on AWS include dumps made on ECS if decryption is allowed', () => {
+test('restore tests on AWS also cover database dumps made on ECS, if the config lets them decrypt', () => {
   expect(drilled({ open: true })).toEqual([
     ['in-rds', true],
     ['in-tasks', false],

@@ -9,7 +9,7 @@ const sources = (over: Partial<SecretSources> = {}): SecretSources => ({
 });
 
 describe('readSecret', () => {
-  test('readSecret reads each kind of secret from its source, without a trailing newline', async () => {
+  test('a secret is read from each supported source, without its trailing newline', async () => {
     expect(await readSecret({ env: 'SET' }, sources())).toBe('from the environment');
     expect(await readSecret({ env: 'SET' }, sources({ env: { SET: 'a\r\n' } }))).toBe('a');
     expect(await readSecret({ env: 'SET' }, sources({ env: { SET: 'a\r' } }))).toBe('a');
@@ -17,7 +17,7 @@ describe('readSecret', () => {
     expect(await readSecret({ secretsManager: 'arn:x' }, sources())).toBe('from arn:x');
   });
 
-  test('readSecret reports a missing or empty secret', async () => {
+  test('reading a missing or empty secret fails with an error', async () => {
     await expect(readSecret({ env: 'UNSET' }, sources())).rejects.toThrow(SecretMissing);
     await expect(readSecret({ env: 'EMPTY' }, sources())).rejects.toThrow('EMPTY is empty');
     await expect(readSecret({ file: './x' }, sources({ readFile: async () => '\n' }))).rejects.toThrow('./x is empty');
@@ -27,7 +27,7 @@ describe('readSecret', () => {
 });
 
 describe('withoutSecrets', () => {
-  test('withoutSecrets removes the configured secrets wherever they appear, and nothing else', () => {
+  test('redaction removes the configured secrets from a text wherever they appear, and nothing else', () => {
     const config = {
       nodes: [{ auth: { clientSecret: { env: 'SECRET' } }, url: { env: 'URL' } }],
       other: { file: 'PATH' },

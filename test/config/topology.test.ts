@@ -82,7 +82,7 @@ test.each([
     'cantonbft: { rds: a }',
     ['cantonbft: no sequencer is in this node, so no backup can verify that they are consistent.'],
   ],
-])('a node configured as %s is warned of each consistency check that cannot run', (components, warnings) => {
+])('a node with the databases %s gets a warning for each consistency check that cannot run', (components, warnings) => {
   const node = parsed(components);
   if (node === undefined || !isSetNode(node)) throw new Error('no node');
   expect(getTopologyWarnings(getComponents(node, []), canton)).toEqual(warnings);
@@ -92,7 +92,7 @@ describe('a node whose writers are stopped', () => {
   const quiesce = 'quiesce: { stop: stop-all, start: start-all }, ';
   const db = 'rds: db, positions: { url: "postgres://reader@db/name" }';
 
-  test('if backups stop the node, databases may share an RDS instance regardless of backup order', () => {
+  test('if a node is stopped during backups, any of its databases may share an RDS instance', () => {
     const shared = `participant: { ${db} }, mediator: { ${db} }, sequencer: { ${db} }`;
     expect(problemsOf(shared)).toEqual([]);
     const components = shared.replace('mediator: { rds: db', 'mediator: { rds: other');
@@ -100,7 +100,7 @@ describe('a node whose writers are stopped', () => {
     expect(problemsOf(components)).toEqual([expect.stringContaining('stop what writes to them with `quiesce`')]);
   });
 
-  test('a cold backup of an RDS database needs a connection URL to check for writers', () => {
+  test('backing up a stopped node’s RDS database needs its URL, to check that nothing writes to it', () => {
     const components = `participant: { rds: db }, sequencer: { ${db} }`;
     expect(problemsOf(components, quiesce)).toEqual([
       `${at}.participant: with \`quiesce\`, a run checks that nothing writes to this database. Give its user and name: positions: { url: … }`,

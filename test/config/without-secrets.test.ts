@@ -37,7 +37,7 @@ test.each([
   'docker exec -i splice-validator-postgres-splice-1',
   'docker exec -u 999:999 -i db',
   'ssh -p 22 -o StrictHostKeyChecking=yes db',
-])('removing secrets from a config with `%s` keeps its settings, and drops its comments', (via) => {
+])('removing secrets from a config keeps the harmless command `%s`, but drops comments', (via) => {
   const { text, omitted } = removeSecrets(createConfig(via));
   expect(parseConfig('a', text)).toEqual(parseConfig('a', createConfig(via)));
   expect([omitted, text.includes('hunter2')]).toEqual([[], false]);

@@ -95,7 +95,7 @@ function testPuts(subject: () => DestinationUnderTest): void {
 }
 
 function testNoOverwrite(subject: () => DestinationUnderTest): void {
-  test('a second upload to a key reports that the object exists, and changes nothing', async () => {
+  test('a second upload to the same object key reports that the object exists, and changes nothing', async () => {
     await put(subject(), 'twice', toBytes('once'));
     expect((await put(subject(), 'twice', toBytes('once'))).outcome).not.toBe('written');
     expect(await subject().held('twice')).toEqual(toBytes('once'));
@@ -143,7 +143,7 @@ function testAbortBeforePut(subject: () => DestinationUnderTest): void {
 }
 
 function testFailedPuts(subject: () => DestinationUnderTest): void {
-  test('an upload whose stream fails stores nothing, rejects with that error, and leaves the key free', async () => {
+  test('an upload whose input stream fails stores nothing, throws that error, and can be retried', async () => {
     for (const size of [0, 100, 3_000_000]) {
       const reason = Object.assign(new Error('the vault is away'), { code: 'ECONNRESET' });
       const bytes = generateNoise(3_000_001);

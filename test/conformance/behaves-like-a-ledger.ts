@@ -8,12 +8,12 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
   const parseSampleNode = () => ledger.node?.parse(sample) as unknown as SetNode;
 
   describe(`${name} behaves like a ledger`, () => {
-    test('a ledger adapter’s name matches its `protocol` value in the config', () => {
+    test('the code for each ledger type has the same name as its `protocol` value in the config', () => {
       expect(protocol.name).toBe(name);
       expect(parseSampleNode().protocol).toBe(name);
     });
 
-    test('each ledger adapter can fetch all the non-database data that its backups require', () => {
+    test('each ledger type can fetch the data outside its databases, such as keys, that its backups need', () => {
       const roles = Object.entries(protocol.roles).filter(([, { kind }]) => kind !== 'database');
       const fetched = (ledger.fetched?.(parseSampleNode()) ?? []).map(({ component }) => component);
       expect(roles.map(([role]) => role)).toEqual(expect.arrayContaining(fetched));
@@ -22,13 +22,13 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       );
     });
 
-    test('each ledger adapter gives a source address and an API call for the non-database data it fetches', () => {
+    test('each ledger type names the address and API call from which it fetches data such as keys', () => {
       for (const { source, call } of ledger.fetched?.(parseSampleNode()) ?? []) {
         for (const text of [source.kind, source.at, call]) expect(text).not.toBe('');
       }
     });
 
-    test('every ledger adapter has a Lambda handler for its non-database backups on AWS', () => {
+    test('data outside a node’s databases, such as keys, has a Lambda to back it up for every ledger type', () => {
       const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
       for (const { component, onAws } of ledger.fetched?.({ ...parseSampleNode(), vpc }) ?? []) {
         if (!('fetched' in onAws)) continue;
@@ -37,7 +37,7 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       }
     });
 
-    test('each ledger adapter’s health checks have unique ids', () => {
+    test('each ledger type’s health checks have unique ids', () => {
       const ids = (ledger.checks ?? []).map(({ id }) => id);
       expect(new Set(ids).size).toBe(ids.length);
     });

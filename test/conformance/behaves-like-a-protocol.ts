@@ -13,7 +13,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     const declared = Object.keys(protocol.roles);
     const sampled = Object.entries(samples);
 
-    test('a ledger’s backup and restore rules mention only kinds of data that the ledger declares', () => {
+    test('a ledger type’s backup and restore rules refer only to node components that it defines', () => {
       const named = [
         ...protocol.order.flat(),
         ...protocol.laws.flatMap(({ lower, upper }) => [lower.role, upper.role]),
@@ -26,7 +26,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       for (const role of named) expect(declared).toContain(role);
     });
 
-    test('a ledger protocol’s backup order has no cycle, and puts each database before the one it reads from', () => {
+    test('each ledger type backs up a database before the one it gets its events from, with no cycle', () => {
       const plan = sortIntoWaves(
         declared.map((role) => ({ component: role, role })),
         protocol,
@@ -70,7 +70,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     if (sampled.length === 0) return;
 
     test.each(sampled)(
-      'a valid %s database yields every ledger offset needed to verify the backup order',
+      'a valid %s database reveals its position in the ledger, so that the backup order can be checked',
       (role, facts) => {
         const reading = protocol.positions.read(role, facts);
         expect(reading).toMatchObject({ status: 'known', role });
@@ -87,7 +87,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     });
 
     test.each(sampled)(
-      'a changed %s schema gives the same ledger offsets or unknown, never wrong ones',
+      'if a %s database’s schema changes, its ledger position is read correctly or reported as unknown',
       (role, facts) => {
         const before = protocol.positions.read(role, facts);
         for (const altered of listAlteredFacts(protocol, facts)) {

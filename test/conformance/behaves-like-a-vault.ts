@@ -57,7 +57,7 @@ export function behavesLikeAVault(name: string, make: () => Promise<VaultUnderTe
 }
 
 function testWriteOnce(vault: () => Vault): void {
-  test('the vault stores a small object completely under an unused key', async () => {
+  test('the vault stores a small object under a new key', async () => {
     expect(await vault().putOnce('put/free', toBytes('one'))).toBe(true);
     expect(await vault().get('put/free')).toEqual(Buffer.from('one'));
   });
@@ -69,7 +69,7 @@ function testWriteOnce(vault: () => Vault): void {
     expect(await collectBytes(vault().read('put/twice'))).toEqual(Buffer.from('one'));
   });
 
-  test('exactly one of 20 concurrent puts to a key wins, and its body is stored', async () => {
+  test('of 20 concurrent writes to one vault key, exactly one succeeds, and its content is stored', async () => {
     const bodies = Array.from({ length: 20 }, (_, index) => toBytes(`writer ${index}`));
     const won = await Promise.all(bodies.map((body) => vault().putOnce('put/race', body)));
     expect(won.filter(Boolean)).toHaveLength(1);
@@ -116,7 +116,7 @@ function testWriteOnce(vault: () => Vault): void {
     },
   );
 
-  test('exactly one of several concurrent streams to a key wins, and its bytes are stored', async () => {
+  test('of several concurrent streamed writes to one vault key, exactly one succeeds and is stored', async () => {
     const bodies = Array.from({ length: 4 }, (_, index) =>
       Buffer.concat([toBytes(`${index}`), generateNoise(6_000_000)]),
     );
@@ -136,7 +136,7 @@ async function* streamList(list: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
 
 function testFailedWrites(vault: () => Vault, janitor: () => VaultJanitor): void {
   test.each([0, 100, 12_000_000])(
-    'a stream that throws after %i bytes stores nothing, and its error is passed on',
+    'a vault write whose input fails after %i bytes stores nothing, and throws that error',
     async (size) => {
       const reason = new Error('the dump was cut');
       async function* streamThenFail(): AsyncGenerator<Uint8Array> {
@@ -192,7 +192,7 @@ function testFailedWrites(vault: () => Vault, janitor: () => VaultJanitor): void
 }
 
 function testReads(vault: () => Vault): void {
-  test('a missing key gives undefined from get and stat, and NoSuchKey from read', async () => {
+  test('for a missing vault object, `get` and `stat` return undefined, and `read` throws NoSuchKey', async () => {
     await vault().putOnce('absent/folder/x', toBytes('x'));
     for (const key of ['absent/nothing', 'absent/folder', 'absent/folder/x/y', 'absent/folde', 'absent/nowhere/x']) {
       expect(await vault().get(key)).toBeUndefined();
@@ -291,7 +291,7 @@ function testListing(vault: () => Vault): void {
     expect(everything).toEqual(expect.arrayContaining(['list/a-b', 'list/z']));
   });
 
-  test('a listing resumes strictly after the given key, whether it exists or not', async () => {
+  test('a vault listing can start after a given key, whether or not that key exists', async () => {
     for (const name of ordered) await vault().putOnce(`after/${name}`, toBytes(name));
     for (const after of [...ordered, 'a', 'a/', 'a/b/c', 'a/b.c/', 'b', 'zz']) {
       const rest = ordered.filter((name) => name > after).map((name) => `after/${name}`);

@@ -82,7 +82,7 @@ describe('a definition is refused', () => {
     ['with an unreachable state', ({ States }) => (States.Lonely = { Type: 'Succeed' })],
     ['with a state that has neither End nor Next', ({ poll }) => delete poll.Next],
     ['with a state that has both End and Next', ({ poll }) => (poll.End = true)],
-  ])('a workflow definition is refused: %s', (_, spoil) => {
+  ])('an invalid or unsupported Step Functions definition is refused: %s', (_, spoil) => {
     const its = parts();
     spoil(its);
     expect(() => parseAllowedMachine(its.definition)).toThrow(expect.objectContaining({ name: 'DefinitionRefused' }));

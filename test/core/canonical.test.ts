@@ -28,7 +28,7 @@ describe('canonicalText', () => {
     ['{"a":"\\u0061"}', false],
     ['{"a":"\\ud800"}', false],
     ['{"\\ud800":1}', false],
-  ])('whether the text %s counts as canonical JSON: %s', (text, expected) => {
+  ])('the text %s is canonical JSON (sorted keys, no white space): %s', (text, expected) => {
     expect(serializeCanonicalJson(JSON.parse(text)) === text).toBe(expected);
   });
 });

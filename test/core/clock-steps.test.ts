@@ -18,7 +18,7 @@ const inDays = (days: number) => new Date(NOW.getTime() + days * 86_400_000);
 const FUTURE = inDays(365);
 
 describe('after the clock was a year ahead', () => {
-  test('a backup’s lock can be taken over or renewed after the clock was a year ahead', () => {
+  test('a backup’s lock does not get stuck if it was taken while the system clock was a year ahead', () => {
     const lease = {
       state: 'held',
       fence: 1,
@@ -29,18 +29,18 @@ describe('after the clock was a year ahead', () => {
     expect(needsRenewal(lease, NOW)).toBe(true);
   });
 
-  test('a chain that was enabled while the clock was a year ahead is due for a backup', () => {
+  test('a chain’s scheduled backups still run if they were enabled while the clock was a year ahead', () => {
     const settings = { enabled: true, timesADay: 4, since: FUTURE.toISOString() } as const;
     expect(findLatestDueSlot(settings, 'UTC', NOW)).toEqual(new Date('2026-11-21T06:00:00Z'));
   });
 
-  test('daily integrity checks of backups resume from today after the clock was a year ahead', () => {
+  test('daily integrity checks of backups continue after a clock that was a year ahead is corrected', () => {
     const newest = { day: toEpochDay(FUTURE), whole: true, at: FUTURE.toISOString() } as ReadBack;
     expect(isReadBackDue(newest, NOW)).toBe(true);
     expect(findNextReadBackPosition(newest, NOW)?.day).toBe(toEpochDay(NOW));
   });
 
-  test('verify rejects out-of-order integrity check dates, unless the clock had been ahead', () => {
+  test('`verify` rejects an integrity check dated before the previous one, unless the clock had been ahead', () => {
     const upTo = [0, 0, 0, 0, 0, 0, 0];
     const on = (date: Date) =>
       ({ day: toEpochDay(date), at: NOW.toISOString(), receipts: 0, proven: 0, upTo }) as ReadBack;

@@ -35,16 +35,19 @@ const periods = [
 ];
 
 describe('a schedule as a cron expression', () => {
-  test.each(periods)('the cron expression for every %d s matches the local schedule exactly', (everySeconds) => {
-    fc.assert(
-      fc.property(fc.integer({ min: 0, max: 20_000 }), (days) => {
-        const from = new Date(days * DAY * 1000);
-        const to = new Date(from.getTime() + (everySeconds > DAY ? 9 : 2) * DAY * 1000);
-        expect(firings(toCron(everySeconds), from, to)).toEqual(due(everySeconds, from, to));
-      }),
-      { numRuns: 1 },
-    );
-  });
+  test.each(periods)(
+    'a backup every %d s starts at the same times under AWS cron as under the local scheduler',
+    (everySeconds) => {
+      fc.assert(
+        fc.property(fc.integer({ min: 0, max: 20_000 }), (days) => {
+          const from = new Date(days * DAY * 1000);
+          const to = new Date(from.getTime() + (everySeconds > DAY ? 9 : 2) * DAY * 1000);
+          expect(firings(toCron(everySeconds), from, to)).toEqual(due(everySeconds, from, to));
+        }),
+        { numRuns: 1 },
+      );
+    },
+  );
 
   test.each([
     ['90 minutes', 90 * 60],
@@ -53,7 +56,7 @@ describe('a schedule as a cron expression', () => {
     ['25 hours', 25 * HOUR],
     ['2 days', 2 * DAY],
     ['2 weeks', 14 * DAY],
-  ])('%s cannot be expressed as cron, and is refused with a named error', (_, everySeconds) => {
+  ])('a backup interval of %s is refused because cron cannot express it', (_, everySeconds) => {
     expect(() => toCron(everySeconds)).toThrow(expect.objectContaining({ name: 'NotACron' }));
   });
 
@@ -86,10 +89,13 @@ describe('a schedule’s most recent start time', () => {
     ['Europe/Zurich', '2026-10-24T22:00Z', ['24T22', '25T03', '25T07', '25T11', '25T15', '25T19', '25T23']],
     ['America/New_York', '2026-03-08T05:00Z', ['08T05', '08T08', '08T12', '08T16', '08T20', '09T00', '09T04']],
     ['America/New_York', '2026-11-01T04:00Z', ['01T04', '01T09', '01T13', '01T17', '01T21', '02T01', '02T05']],
-  ])('a schedule follows wall-clock time across a clock change: %s, %s', (zone, from, expected) => {
-    const to = new Date(Date.parse(from) + 25.5 * 3_600_000).toISOString();
-    expect(starts(4 * HOUR, zone, from, to).map((at) => at.slice(8))).toEqual(expected.map((at) => `${at}:00`));
-  });
+  ])(
+    'backups keep their local times of day across a daylight saving change in %s (from %s)',
+    (zone, from, expected) => {
+      const to = new Date(Date.parse(from) + 25.5 * 3_600_000).toISOString();
+      expect(starts(4 * HOUR, zone, from, to).map((at) => at.slice(8))).toEqual(expected.map((at) => `${at}:00`));
+    },
+  );
 
   test.each([
     ['Europe/Zurich', '2026-03-28T23:00Z', '2026-10-24T22:00Z', '2026-10-25T00:00'],
@@ -104,7 +110,7 @@ describe('a schedule’s most recent start time', () => {
     expect([longer.includes(first), longer.includes(second)]).toEqual([true, false]);
   });
 
-  test('the previous cron run is found for weekly schedules, and when DST skips midnight', () => {
+  test('the last scheduled backup time is found for weekly schedules, and when daylight saving skips midnight', () => {
     // In Beirut, 27 March 2022 began at 01:00.
     expect(findLastCronStart(DAY, 'Asia/Beirut', new Date('2022-03-27T12:00Z')).toISOString()).toBe(
       '2022-03-25T22:00:00.000Z',
@@ -128,7 +134,7 @@ describe('a schedule’s most recent start time', () => {
     );
   });
 
-  test('a period that cron cannot express is refused with a named error', () => {
+  test('a backup interval that cron cannot express is refused', () => {
     expect(() => findLastCronStart(90 * 60, 'UTC', new Date())).toThrow(expect.objectContaining({ name: 'NotACron' }));
   });
 });

@@ -22,7 +22,7 @@ const listRefused = (backups: readonly Partial<StoredBackup>[], results: readonl
 const read = (seq: number): Result => ({ kind: 'read', seq, files: [] });
 const damaged = { isWhole: false };
 
-test('nothing is deleted in another network’s vault', () => {
+test('retention deletes nothing from a vault that belongs to another network', () => {
   expect(() => listDeletionRefusals({ network: 'other', store, backups: [] })).toThrow(ForeignVault);
 });
 
@@ -40,7 +40,7 @@ test('retention keeps the last good backup if newer ones are unverified or faile
   expect(listRefused([{}, {}, {}, { isVerified: false }], [{ kind: 'restore', seq: 3, failure: 'no' }])).toEqual([2]);
 });
 
-test('after an encryption key change, the old key’s last backup is kept until the new key is tested', () => {
+test('after an encryption key change, the last backup with the old key is kept until the new key is tested', () => {
   const backups = [{}, {}, { recipients: 'a' }, { recipients: 'a' }, { recipients: 'b' }, { recipients: 'b' }];
   const tryKey = (recipients: string, opened: boolean): Result => ({ kind: 'key', seq: 3, recipients, opened });
   expect(listRefused(backups)).toEqual([2, 4, 6]);

@@ -9,7 +9,7 @@ const OfDisk = defineError('OfDisk', 'external', (disk: string, options?: ErrorO
 ]);
 
 describe('defineError', () => {
-  test('an error from defineError has its name and kind, and takes a message, a remedy and a cause', () => {
+  test('a custom error carries its name, category, message, suggested fix and cause', () => {
     const cause = new Error('below');
     const error = new Plain('it is off', 'Mend it.', { cause });
     expect({ ...error }).toEqual({ name: 'Plain', kind: 'usage', remedy: 'Mend it.' });
@@ -18,7 +18,7 @@ describe('defineError', () => {
     expect(new Plain('a', 'b')).not.toHaveProperty('cause');
   });
 
-  test('an error from defineError builds its message and remedy from its arguments', () => {
+  test('a custom error builds its message and suggested fix from its arguments', () => {
     const cause = new Error('below');
     const error = new OfDisk('/dev/sda', { cause });
     expect(error).toMatchObject({ message: 'the disk /dev/sda is full', remedy: 'Free some of /dev/sda.', cause });
@@ -26,7 +26,7 @@ describe('defineError', () => {
     expect(new OfDisk().message).toBe('the disk undefined is full');
   });
 
-  test('error classes from defineError are named, and work with instanceof', () => {
+  test('custom error classes have their own names, and work with instanceof', () => {
     const error: unknown = new OfDisk('/dev/sda');
     expect(error).toBeInstanceOf(LedgerholdError);
     expect(error).toBeInstanceOf(OfDisk);

@@ -37,7 +37,7 @@ describe('a time that somebody typed', () => {
     expect(parseUserTime(text, 'UTC')).toEqual({ wrong: expect.stringContaining(text) });
   });
 
-  test('a time that daylight saving skips or repeats must be given with its offset', () => {
+  test('a typed time that daylight saving skips or repeats is refused unless it has a UTC offset', () => {
     expect(parseUserTime('2026-03-29T02:30', 'Europe/Zurich')).toMatchObject({
       wrong: expect.stringContaining('skip'),
     });

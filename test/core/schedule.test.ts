@@ -14,14 +14,14 @@ function instants(every: number, zone: string, from: string, to: string): string
 }
 
 describe('a schedule', () => {
-  test('the schedule restarts at midnight in the time zone', () => {
+  test('a backup schedule counts its intervals from midnight in the configured time zone', () => {
     const summer = instants(4 * HOUR, 'Europe/Zurich', '2026-06-30T22:00Z', '2026-07-01T22:00Z');
     expect(summer.map((at) => at.slice(11))).toEqual(['22:00', '02:00', '06:00', '10:00', '14:00', '18:00']);
     const winter = instants(4 * HOUR, 'Europe/Zurich', '2026-01-01T23:00Z', '2026-01-02T23:00Z');
     expect(winter.map((at) => at.slice(11))).toEqual(['23:00', '03:00', '07:00', '11:00', '15:00', '19:00']);
   });
 
-  test('a schedule whose period does not divide the day ends the day with a shorter interval', () => {
+  test('a backup every 7 hours runs at 00:00, 07:00, 14:00 and 21:00, and then at midnight again', () => {
     const day = instants(7 * HOUR, 'UTC', '2026-06-01T00:00Z', '2026-06-02T08:00Z');
     expect(day.map((at) => at.slice(8))).toEqual([
       '01T00:00',
@@ -38,7 +38,7 @@ describe('a schedule', () => {
     expect(day.map((at) => at.slice(8))).toEqual(['01T00:00', '02T00:00']);
   });
 
-  test('a 25-hour day has one daily run, or 25 hourly ones', () => {
+  test('on the 25-hour day when daylight saving ends, a daily backup runs once and an hourly one 25 times', () => {
     // In Zurich, 25 October 2026 ends an hour later.
     const daily = instants(24 * HOUR, 'Europe/Zurich', '2026-10-23T22:00Z', '2026-10-27T00:00Z');
     expect(daily).toEqual(['2026-10-23T22:00', '2026-10-24T22:00', '2026-10-25T23:00', '2026-10-26T23:00']);
@@ -56,13 +56,13 @@ describe('a schedule', () => {
     expect(new Set(gaps.map((at, n) => Date.parse(`${at}Z`) - Date.parse(`${gaps[n - 1]}Z`)).slice(1)).size).toBe(1);
   });
 
-  test('on a day without midnight, the schedule starts at the day’s first instant', () => {
+  test('if daylight saving skips midnight, the day’s first backup is scheduled for 01:00', () => {
     // In Beirut, 27 March 2022 began at 01:00.
     const { last } = createSchedule(6 * HOUR, 'Asia/Beirut');
     expect(last(new Date('2022-03-27T01:00Z')).toISOString()).toBe('2022-03-26T22:00:00.000Z');
   });
 
-  test('any schedule’s previous and next runs are consecutive, in any time zone', () => {
+  test('no scheduled backup falls between the computed previous and next backup times, in any time zone', () => {
     const zone = fc.constantFrom(
       'UTC',
       'Europe/Zurich',

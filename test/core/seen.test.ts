@@ -62,14 +62,14 @@ describe('a member’s repeated verification', () => {
     expect(codes(verifyNoRollbackOrFork(before, 'acme', otherKind))).toEqual(['HISTORY_ROLLED_BACK']);
   });
 
-  test('concurrent verify runs may see different numbers of backups, but not conflicting ones', () => {
+  test('concurrent `verify` runs may see more or fewer backups, but fail if they see different manifests', () => {
     expect(verifyNoFork(before, 'acme', [trail(seals(3))])).toEqual([]);
     expect(codes(verifyNoFork(before, 'acme', [trail(seals(3, { turn: 3 }))]))).toEqual(['HISTORY_FORKED']);
   });
 });
 
 describe('the state that a verification saves', () => {
-  test('merging the checkpoints of two verify runs keeps the newest for each node', () => {
+  test('merging the saved state of two `verify` runs keeps the newest backups seen for each node', () => {
     const early = buildSeenRecord(acme, [trail(seals(3))], at(1));
     const late = buildSeenRecord(acme, [trail(seals(7))], at(2));
     expect(mergeSeenRecords(late, early)).toEqual(late);
@@ -91,7 +91,7 @@ describe('the state that a verification saves', () => {
 describe('comparing two members’ saved states', () => {
   const compare = (theirs: SeenLog[], ours: SeenLog[]) => compareManifestLogs('there', theirs, ours);
 
-  test('comparing two consortium members’ backups names the one that is behind, if any', () => {
+  test('comparing two consortium members’ copies of a chain says which one lacks the newer backups, if any', () => {
     expect(compare([trail(seals(5))], [trail(seals(5))])).toEqual([]);
     expect(compare([trail(seals(3))], [trail(seals(5))])).toMatchObject([{ level: 'note', code: 'HISTORY_LAGS' }]);
     expect(compare([trail(seals(5))], [trail(seals(3))])[0]?.text).toContain('this vault is behind');
@@ -113,7 +113,7 @@ describe('comparing two members’ saved states', () => {
     }
   });
 
-  test('comparing two consortium members’ backups is inconclusive if one is too far behind', () => {
+  test('comparing two consortium members’ copies of a chain is inconclusive if one lacks too many backups', () => {
     const far = trail(seals(300, { from: 201 }));
     const doubt = [{ level: 'unknown', code: 'COMPARISON_OUT_OF_REACH' }];
     expect(compare([far], [trail(seals(200))])).toMatchObject(doubt);

@@ -107,14 +107,17 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     expect([mayDelete(true, args), mayDelete(false, args), mayDelete(true, [])]).toEqual([true, false, false]);
   });
 
-  test.each(['# volume:', 'volume:'])('the chart’s Splice values give a valid config with "%s"', async (volume) => {
-    const text = read(`${CHART}/values-splice.yaml`)
-      .replace('age1-put-your-recipient-here', (await generateAgeIdentity()).recipient)
-      .replaceAll('put-your-', '')
-      .replaceAll('# volume:', volume);
-    const config = findResource(renderChart(parse(text)), 'ConfigMap').data?.['ledgerhold.yaml'] ?? '';
-    expect(parseConfig('ledgerhold.yaml', config).nodes).toMatchObject([{ protocol: 'splice' }]);
-  });
+  test.each(['# volume:', 'volume:'])(
+    'the Helm chart’s example values for Splice give a valid config, with or without volumes ("%s")',
+    async (volume) => {
+      const text = read(`${CHART}/values-splice.yaml`)
+        .replace('age1-put-your-recipient-here', (await generateAgeIdentity()).recipient)
+        .replaceAll('put-your-', '')
+        .replaceAll('# volume:', volume);
+      const config = findResource(renderChart(parse(text)), 'ConfigMap').data?.['ledgerhold.yaml'] ?? '';
+      expect(parseConfig('ledgerhold.yaml', config).nodes).toMatchObject([{ protocol: 'splice' }]);
+    },
+  );
 
   test('the Helm chart stops the backup service during a restore, and gives it no decryption key', () => {
     const deployment = findResource(resources, 'Deployment');
@@ -144,7 +147,7 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     [{ config: 'network: acme', ingress: { enabled: true } }, 'ingress needs `console` in the config'],
     [{ config: 'network: acme', image: {} }, 'image.repository is missing'],
     [{ config: 'network: acme', secret: ['keys'] }, 'secret'],
-  ])('the Helm chart refuses the values %j', (values, message) => {
+  ])('the Helm chart refuses to render with the invalid values %j', (values, message) => {
     expect(() => renderChart(values)).toThrow(message);
   });
 });

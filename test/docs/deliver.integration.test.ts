@@ -58,9 +58,12 @@ describe('the IAM role described in docs/deliver.md', () => {
     ['s3:GetObject', 'arn:aws:s3:::acme-vault/keys/x.pem', US],
     ['s3:GetObject', 'arn:aws:s3:::acme-vault/format.json', US],
     ['s3:ListBucket', 'arn:aws:s3:::acme-vault', US],
-  ])('the documented IAM role for uploads to members may %s %s', async (action, resource, owner) => {
-    expect(await allows(action, resource, owner)).toBe(true);
-  });
+  ])(
+    'the documented IAM role for uploads to consortium members is allowed %s on %s',
+    async (action, resource, owner) => {
+      expect(await allows(action, resource, owner)).toBe(true);
+    },
+  );
 
   test.each([
     ['s3:PutObject', share('chain/x'), '666666666666'],
@@ -69,9 +72,12 @@ describe('the IAM role described in docs/deliver.md', () => {
     ['s3:PutObject', 'arn:aws:s3:::acme-vault/chain/x', US],
     ['s3:GetObject', 'arn:aws:s3:::acme-vault/sets/x', US],
     ['kms:Decrypt', `arn:aws:kms:eu-west-1:${US}:key/ours`, US],
-  ])('the documented IAM role for uploads to members may not %s %s of %s', async (action, resource, owner) => {
-    expect(await allows(action, resource, owner)).toBe(false);
-  });
+  ])(
+    'the documented IAM role for uploads to consortium members is denied %s on %s in account %s',
+    async (action, resource, owner) => {
+      expect(await allows(action, resource, owner)).toBe(false);
+    },
+  );
 
   test('the documented IAM role for uploads to members trusts one principal, not a whole account', () => {
     expect(policyCalled('trust').Statement).toEqual([

@@ -7,7 +7,7 @@ const page = readFileSync(join(import.meta.dirname, '../../spec/consortium.md'),
 const access = { network: 'acme', member: 'bank-a', operatorAccount: '111111111111', bucket: 'b' };
 
 describe('spec/consortium.md', () => {
-  test('spec/consortium.md lists every policy statement once, in order, with its exact actions', () => {
+  test('spec/consortium.md lists every statement of a member’s bucket policy, with its exact actions', () => {
     const rows = [...page.matchAll(/^\| `(\w+)` \| ([^|]*) \| [^|]*\w[^|]* \|$/gm)];
     const documented = rows.map(([, sid, actions = '']) => ({
       sid,

@@ -43,7 +43,7 @@ test.each([
   ['CreateTags', SNAPSHOT, { 'ec2:CreateAction': 'CreateSnapshot' }],
   ['CreateTags', SNAPSHOT, { 'ec2:CreateAction': 'CreateSnapshots' }],
   ['DeleteSnapshot', SNAPSHOT, { 'aws:ResourceTag/ledgerhold:network': 'acme' }],
-])('the documented IAM policy allows ec2:%s of %s', async (action, resource, context) => {
+])('the documented IAM policy for volume snapshots allows ec2:%s on %s', async (action, resource, context) => {
   expect(await isAllowed(action, resource, context as Record<string, string>)).toBe(true);
 });
 
@@ -53,6 +53,9 @@ test.each([
   ['DeleteSnapshot', SNAPSHOT, {}],
   ['DeleteSnapshot', SNAPSHOT, { 'aws:ResourceTag/ledgerhold:network': 'other' }],
   ['DeleteVolume', VOLUME, {}],
-])('the documented IAM policy denies ec2:%s of %s with %j', async (action, resource, context) => {
-  expect(await isAllowed(action, resource, context as Record<string, string>)).toBe(false);
-});
+])(
+  'the documented IAM policy for volume snapshots denies ec2:%s on %s with the conditions %j',
+  async (action, resource, context) => {
+    expect(await isAllowed(action, resource, context as Record<string, string>)).toBe(false);
+  },
+);

@@ -72,7 +72,7 @@ describeWithEmulator('ministack', 'the CDK app, deployed to the MiniStack emulat
     expect(await listVaultKeys(network)).toEqual(before);
   });
 
-  test('the stack deploys again without a change', async () => {
+  test('deploying the unchanged AWS stack a second time reports no changes', async () => {
     expect(await network.app.cdk('deploy', '--require-approval', 'never')).toContain('(no changes)');
   });
 

@@ -76,7 +76,7 @@ describeWithEmulator('moto', 'RDS snapshots and restores, on the Moto emulator',
     ['instance', 'ledger', 'postgres', ['restore', 'done']],
     ['cluster', 'aurora', 'aurora-postgresql', ['restore', 'add-instance', 'done']],
     ['cluster', 'multi-az', 'postgres', ['restore', 'done']],
-  ] as const)('RDS %s %s is snapshotted and restored as a new resource', async (kind, id, engine, steps) => {
+  ] as const)('the RDS %s "%s" is snapshotted, and restored as a new database', async (kind, id, engine, steps) => {
     const target = await captureRestoreTarget({ kind, id }, `${id}-node-1-1`, place());
     expect(target.snapshot).toMatchObject({ kind, source: id, engine, arn: expect.stringContaining('snapshot:') });
     const found = await createSnapshotRestorer(client).snapshot(target);
@@ -90,7 +90,7 @@ describeWithEmulator('moto', 'RDS snapshots and restores, on the Moto emulator',
     ['instance', 'ledger', ['restore', 'done']],
     ['cluster', 'aurora', ['restore', 'add-instance', 'done']],
     ['cluster', 'multi-az', ['restore', 'done']],
-  ] as const)('RDS %s %s is restored to a point in time as a new resource', async (kind, id, steps) => {
+  ] as const)('the RDS %s "%s" is restored to a point in time as a new database', async (kind, id, steps) => {
     const asked = Date.now();
     const reach = await createRestoreWindowReader(client)({ kind, id });
     if (reach === undefined) throw new Error(`${id} has a log`);

@@ -191,7 +191,7 @@ describeWithEmulator('moto', 'the backup state machine, on the Moto emulator', (
     expect(await runStateMachine(moto.sfn, short, { run })).toMatchObject({ status: 'TIMED_OUT' });
   });
 
-  test('the backup workflow starts only once for the same name and input, and refuses that name with other input', async () => {
+  test('starting the AWS backup workflow twice under one name runs it once, or fails if the input differs', async () => {
     const { functions, names } = steps();
     moto.become(functions);
     const start = (slot: string) =>

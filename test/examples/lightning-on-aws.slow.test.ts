@@ -28,7 +28,7 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 describe('the example of a replica on AWS', () => {
-  test('the AWS Lightning replica example admits only the node, and only to the replica’s port', () => {
+  test('the example Lightning replica on AWS accepts connections only from the node, on one port', () => {
     template.hasResourceProperties('AWS::EC2::SecurityGroup', {
       SecurityGroupIngress: [Match.objectLike({ CidrIp: '203.0.113.7/32', FromPort: 9740, ToPort: 9740 })],
     });

@@ -37,20 +37,23 @@ const decrypt = (bytes: Uint8Array, piece = 100_000) =>
   collect(createAgeDecryption(key.identity)(splitIntoChunks(bytes, piece)));
 
 describe('age encryption', () => {
-  test.each(sizes)('age encryption round-trips %i bytes in chunks of any size', async (size) => {
-    const plain = createSampleBytes(size);
-    for (const piece of [7919, KIB64, 5 * KIB64 + 3]) {
-      expect((await decrypt(await encrypt(plain, piece), piece + 1)).equals(plain)).toBe(true);
-    }
-  });
+  test.each(sizes)(
+    '%i bytes encrypted with the age file format decrypt unchanged, in chunks of any size',
+    async (size) => {
+      const plain = createSampleBytes(size);
+      for (const piece of [7919, KIB64, 5 * KIB64 + 3]) {
+        expect((await decrypt(await encrypt(plain, piece), piece + 1)).equals(plain)).toBe(true);
+      }
+    },
+  );
 
-  test('age encryption does not overwrite buffers that it has already emitted', async () => {
+  test('encrypting a stream never modifies the chunks that it has already output', async () => {
     const plain = createSampleBytes(3_333_333);
     const kept = await Array.fromAsync(createAgeEncryption([key.recipient]).filter({})(splitIntoChunks(plain, KIB64)));
     expect((await decrypt(Buffer.concat(kept))).equals(plain)).toBe(true);
   });
 
-  test('an age file can be decrypted with the key of any one recipient', async () => {
+  test('a file encrypted for several public keys can be decrypted with any one of the private keys', async () => {
     const sealed = await collect(
       createAgeEncryption([other.recipient, key.recipient]).filter({})(splitIntoChunks(createSampleBytes(99), 10)),
     );
@@ -59,7 +62,7 @@ describe('age encryption', () => {
     }
   });
 
-  test('an age key file may hold comments, blank lines, carriage returns and several keys', async () => {
+  test('a file of decryption keys may hold comments, blank lines, carriage returns and several keys', async () => {
     const file = `# created: today\r\n\r\n${other.identity}\r\n${key.identity}\r\n`;
     expect(await collect(createAgeDecryption(file)(splitIntoChunks(await encrypt(createSampleBytes(5)), 9)))).toEqual(
       createSampleBytes(5),
@@ -79,35 +82,38 @@ describe('age encryption', () => {
   });
 
   test.each(['', 'age1', 'age1qqqq', 'ssh-ed25519 AAAA', 'age1tag1xx'])(
-    'age encryption refuses the recipient %j at once',
+    'encryption refuses the invalid public key %j at once',
     (text) => {
       expect(() => createAgeEncryption([text])).toThrow(InvalidRecipient);
     },
   );
 
-  test('age plugin recipients and identities are refused as unsupported', () => {
+  test('encryption keys that need a plugin of the `age` tool are refused as unsupported', () => {
     const yubikey = 'age1yubikey1qwt50d05nh5vutpdzmlg5wn80xq5negm4uj9ghv0snvdd3yysf5yw3rhl3t';
     expect(() => createAgeEncryption([yubikey])).toThrow(/the age plugin yubikey, and plugins are not supported/);
     expect(() => createAgeDecryption('AGE-PLUGIN-YUBIKEY-1Q')).toThrow(/plugins are not supported/);
     expect(() => createAgeEncryption(['age1tag1xx'])).toThrow(/is not an age recipient/);
   });
 
-  test('age encryption refuses to encrypt without a recipient', () => {
+  test('encryption is refused if no public key is given', () => {
     expect(() => createAgeEncryption([])).toThrow(InvalidRecipient);
   });
 
   test.each([
     ['a secret given as recipient', () => createAgeEncryption([key.identity])],
     ['a misspelt identity', () => createAgeDecryption(`${key.identity.slice(0, -1)}!`)],
-  ])('age encryption errors do not leak %s', (_, call) => {
+  ])('encryption and decryption errors do not leak %s', (_, call) => {
     const error = catchError(call);
     expect(error).toBeInstanceOf(Error);
     expect(dumpError(error)).not.toContain(key.identity.slice(20, 40));
   });
 
-  test.each(['', '# only a comment', 'AGE-SECRET-KEY-1XX'])('age encryption refuses the identity file %j', (text) => {
-    expect(() => createAgeDecryption(text)).toThrow(InvalidIdentity);
-  });
+  test.each(['', '# only a comment', 'AGE-SECRET-KEY-1XX'])(
+    'decryption refuses the invalid private key file %j',
+    (text) => {
+      expect(() => createAgeDecryption(text)).toThrow(InvalidIdentity);
+    },
+  );
 
   test('with encryption turned off, data passes through unchanged', async () => {
     expect(noEncryption.encoding).toBeUndefined();
@@ -126,7 +132,7 @@ function catchError(call: () => unknown): unknown {
 }
 
 describe('a damaged age file', () => {
-  test('a flipped bit in any byte of an age file is detected', async () => {
+  test('decryption detects a flipped bit in any byte of an encrypted file', async () => {
     const sealed = await encrypt(createSampleBytes(40));
     for (let at = 0; at < sealed.length; at++) {
       const flipped = Buffer.from(sealed);
@@ -136,7 +142,7 @@ describe('a damaged age file', () => {
     }
   });
 
-  test('a truncated age file is detected, and yields no unauthenticated byte', async () => {
+  test('decrypting a truncated file fails, and outputs no unverified data', async () => {
     const plain = createSampleBytes(3 * KIB64);
     const sealed = await encrypt(plain);
     const lengths = [0, 1, 50, 100, 166, 184, 200, 216, 217, 3000];
@@ -160,7 +166,7 @@ describe('a damaged age file', () => {
     ['repeated', (header, [a, b, c]) => [header, a!, a!, b!, c!]],
     ['missing in the middle', (header, [a, , c]) => [header, a!, c!]],
     ['appended after the last', (header, [a, b, c]) => [header, a!, b!, c!, c!]],
-  ])('age decryption fails if a ciphertext chunk is %s', async (_, shuffle) => {
+  ])('decryption fails if a chunk of the encrypted file is %s', async (_, shuffle) => {
     const sealed = await encrypt(createSampleBytes(2 * KIB64 + 50));
     const payload = sealed.length - 2 * (KIB64 + 16) - 66;
     const ends = [payload, payload + KIB64 + 16, payload + 2 * (KIB64 + 16), sealed.length];
@@ -169,7 +175,7 @@ describe('a damaged age file', () => {
     await expect(decrypt(shuffled)).rejects.toThrow(AgeDamaged);
   });
 
-  test('age decryption fails early on an unterminated header', async () => {
+  test('decryption fails early if the encrypted file’s header never ends', async () => {
     let pieces = 0;
     async function* endless() {
       for (;;) {
@@ -186,7 +192,7 @@ describe('the input stream of encryption', () => {
   test.each<[string, (source: AsyncIterable<Uint8Array>) => Promise<unknown>]>([
     ['when the header is refused', (source) => collect(createAgeDecryption(other.identity)(source))],
     ['when the reader stops early', (source) => firstOf(createAgeDecryption(key.identity)(source))],
-  ])('age decryption closes its input stream %s', async (_, read) => {
+  ])('decryption closes its input stream %s', async (_, read) => {
     let closed = false;
     const sealed = await encrypt(createSampleBytes(3 * KIB64));
     async function* source() {
@@ -224,15 +230,21 @@ withAge(`the standard age tool${hasAge ? '' : ' (skipped: no age on the PATH)'}`
     return stdout;
   };
 
-  test.each(sizes)('the age tool decrypts our file of %i bytes', async (size) => {
-    const opened = age(['-d', '-i', join(folder, 'identity.txt')], await encrypt(createSampleBytes(size)));
-    expect(opened.equals(createSampleBytes(size))).toBe(true);
-  });
+  test.each(sizes)(
+    'the standard `age` encryption tool can decrypt a %i-byte file that Ledgerhold encrypted',
+    async (size) => {
+      const opened = age(['-d', '-i', join(folder, 'identity.txt')], await encrypt(createSampleBytes(size)));
+      expect(opened.equals(createSampleBytes(size))).toBe(true);
+    },
+  );
 
-  test.each(sizes)('we decrypt the age tool’s file of %i bytes', async (size) => {
-    const written = join(folder, 'written.age');
-    age(['-r', other.recipient, '-r', key.recipient, '-o', written], createSampleBytes(size));
-    expect((await decrypt(readFileSync(written))).equals(createSampleBytes(size))).toBe(true);
-    rmSync(written);
-  });
+  test.each(sizes)(
+    'Ledgerhold can decrypt a %i-byte file that the standard `age` encryption tool encrypted',
+    async (size) => {
+      const written = join(folder, 'written.age');
+      age(['-r', other.recipient, '-r', key.recipient, '-o', written], createSampleBytes(size));
+      expect((await decrypt(readFileSync(written))).equals(createSampleBytes(size))).toBe(true);
+      rmSync(written);
+    },
+  );
 });

@@ -9,7 +9,7 @@ import {
 import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
 import { captureRejection } from '../support/errors.ts';
 
-test('each single flipped bit of an age file is found', async () => {
+test('flipping any single bit of an encrypted file makes its decryption fail', async () => {
   const { identity, recipient } = await generateAgeIdentity();
   const sealed = await collect(createAgeEncryption([recipient]).filter({})(splitIntoChunks(createSampleBytes(40), 40)));
   for (let bit = 0; bit < sealed.length * 8; bit++) {

@@ -52,7 +52,7 @@ describe('reading a compressed file', () => {
       3,
     ],
     ['gzip', 'with the name of its file', withHead(gzip, 3, 8, 'chain.rlp\0'), 1],
-  ])('a file compressed by %s, %s, is read completely', async (compression, _what, bytes, times) => {
+  ])('a file is read back completely whatever its compression (%s, %s)', async (compression, _what, bytes, times) => {
     const found = await read(bytes);
     expect(found).toMatchObject({ compression, read: bytes.length });
     expect(found.content.equals(Buffer.concat(Array.from({ length: times }, () => CONTENT)))).toBe(true);
@@ -96,7 +96,7 @@ describe('reading a compressed file', () => {
     ['a window of 64 MiB', '28b52ffd0080010000'],
     ['one segment of 64 MiB', '28b52ffda000000004010000'],
     ['one segment of 2^60 bytes', '28b52ffde00000000000000010010000'],
-  ])('a zstd file that needs %s is not read, and is not called damaged', async (_what, hexadecimal) => {
+  ])('a zstd file that needs too much memory (%s) is refused, but not called damaged', async (_what, hexadecimal) => {
     await expect(read(Buffer.from(hexadecimal, 'hex'))).rejects.toThrow(WindowTooLarge);
   });
 

@@ -87,7 +87,7 @@ describe('an HTTP call to an allowed host', () => {
     expect(sent).toBeLessThan(20 << 20);
   });
 
-  test('an HTTP call reads a body of exactly the limit', async () => {
+  test('an HTTP call accepts a response of exactly the size limit, but not one byte more', async () => {
     await using server = await serve((_, response) => response.end(Buffer.alloc(1000)));
     expect((await callTo(server.origin, { maxBytes: 1000 })).body).toHaveLength(1000);
     expect(await failure(server.origin, { maxBytes: 999 })).toMatchObject({ name: 'BodyTooLarge' });
@@ -170,7 +170,7 @@ describe('a host that does not answer as it should', () => {
     expect(await failure(server.origin)).toMatchObject({ name: 'HostUnreachable' });
   });
 
-  test('a server that does not speak HTTP is unreachable, and its output is not printed', async () => {
+  test('an HTTP call to a non-HTTP server reports it as unreachable, without printing its answer', async () => {
     await using server = await serveTcp((socket) => socket.end(`SSH-2.0-${SENTINEL}\r\n`));
     expect(await failure(`http://127.0.0.1:${server.port}/`)).toMatchObject({ name: 'HostUnreachable' });
   });

@@ -80,7 +80,7 @@ describe('calls over JSON-RPC', () => {
     expect(await asked(2, reply, { status })).toMatchObject({ kind: 'too much', why: expect.any(String) });
   });
 
-  test('a single JSON-RPC call never counts as too large, and keeps its own error', async () => {
+  test('a lone JSON-RPC call that fails reports the server’s error, never "batch too large"', async () => {
     const batch = await asked(1, () => ({ id: null, error: { code: -32600, message: 'no' } }));
     expect(outcomesOf(batch)).toEqual([{ error: { code: -32600, message: 'no' } }]);
     await expect(asked(1, () => 'x'.repeat(200_000))).rejects.toMatchObject({ name: 'BodyTooLarge' });

@@ -57,18 +57,21 @@ describe('a program with large writes', () => {
     ['works', 'export BUFFER="$1"; shift; exec "$@"', '-o256K'],
     ['cannot run it', 'echo broken >&2; exit 125', ''],
     ['is missing', undefined, ''],
-  ])('a child program keeps its arguments, input and exit status if the stdbuf tool %s', async (_, stdbuf, buffer) => {
-    const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
-    const writeScript = (name: string, text: string) =>
-      writeFile(join(folder, name), `#!/bin/sh\n${text}`, { mode: 0o755 });
-    try {
-      if (stdbuf !== undefined) await writeScript('stdbuf', stdbuf);
-      await writeScript('tool', 'read -r line; [ "$1" = --version ] && exit 0; echo "$BUFFER|$1|$line"; exit 3');
-      const [program = '', ...args] = withLargeWrites([join(folder, 'tool'), 'two $words']);
-      const ended = spawnSync(program, args, { env: { PATH: folder }, input: 'input\n', encoding: 'utf8' });
-      expect(ended).toMatchObject({ status: 3, stdout: `${buffer}|two $words|input\n`, stderr: '' });
-    } finally {
-      await rm(folder, { recursive: true });
-    }
-  });
+  ])(
+    'a child program gets its arguments and input even if the output buffering tool stdbuf %s',
+    async (_, stdbuf, buffer) => {
+      const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
+      const writeScript = (name: string, text: string) =>
+        writeFile(join(folder, name), `#!/bin/sh\n${text}`, { mode: 0o755 });
+      try {
+        if (stdbuf !== undefined) await writeScript('stdbuf', stdbuf);
+        await writeScript('tool', 'read -r line; [ "$1" = --version ] && exit 0; echo "$BUFFER|$1|$line"; exit 3');
+        const [program = '', ...args] = withLargeWrites([join(folder, 'tool'), 'two $words']);
+        const ended = spawnSync(program, args, { env: { PATH: folder }, input: 'input\n', encoding: 'utf8' });
+        expect(ended).toMatchObject({ status: 3, stdout: `${buffer}|two $words|input\n`, stderr: '' });
+      } finally {
+        await rm(folder, { recursive: true });
+      }
+    },
+  );
 });

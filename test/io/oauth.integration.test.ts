@@ -153,7 +153,7 @@ describe('unsafe auth', () => {
   const never = () => Promise.reject(new Error('called'));
   const at = new Date('2026-11-21T10:00:00.900Z');
 
-  test('Splice’s `unsafe` auth mode creates an HS256 token signed with the secret "unsafe"', async () => {
+  test('Splice’s test-only login mode, `unsafe`, creates a token signed with the fixed secret "unsafe"', async () => {
     const made = await createTokenProvider({ unsafe }, 'http://wallet.localhost/api/validator', never, () => at)();
     const [header = '', claims = '', signature] = made.split('.');
     const read = (part: string) => JSON.parse(Buffer.from(part, 'base64url').toString());
@@ -168,7 +168,7 @@ describe('unsafe auth', () => {
     'http://[::1]/',
     'http://wallet.localhost:80/',
     'http://validator:5003',
-  ])('Splice’s `unsafe` auth mode is allowed for the local URL %s', (url) => {
+  ])('Splice’s test-only login mode, `unsafe`, is allowed for the local URL %s', (url) => {
     expect(() => createTokenProvider({ unsafe }, url, never, () => at)).not.toThrow();
   });
 
@@ -178,11 +178,11 @@ describe('unsafe auth', () => {
     'http://localhost.example',
     'http://127.example',
     'http://167772165',
-  ])('Splice’s `unsafe` auth mode is refused for the remote URL %s', (url) => {
+  ])('Splice’s test-only login mode, `unsafe`, is refused for the remote URL %s', (url) => {
     expect(() => createTokenProvider({ unsafe }, url, never, () => at)).toThrow(UnsafeAuthRefused);
   });
 
-  test('using Splice’s `unsafe` auth mode instead of OAuth gives a warning', () => {
+  test('using Splice’s test-only login mode, `unsafe`, instead of OAuth gives a warning', () => {
     expect(getUnsafeAuthWarning({ unsafe })).toMatch(/anybody can make/);
     expect(getUnsafeAuthWarning({ tokenUrl: API, clientId: 'a', clientSecret: async () => 'b' })).toBeUndefined();
   });

@@ -142,7 +142,7 @@ describe('a Lambda’s bundle', () => {
     }
   });
 
-  test('a Lambda’s bundle keeps class names despite minification, since retries match on them', async () => {
+  test('minifying a Lambda’s code keeps its error class names, which Step Functions retries depend on', async () => {
     const code = `const { handler } = await bundle(); try { await handler({ run: 1 }) } ${catchClause}`;
     expect(await inNode('plan-waves', code)).toEqual([
       'ContractBroken',
@@ -175,7 +175,7 @@ describe('a Lambda’s bundle', () => {
   });
 });
 
-test('the bundled Lambdas fail a backup of an undumpable database, and record the error in S3', async () => {
+test('the packaged Lambdas fail the backup of a database they cannot dump, and record the error in S3', async () => {
   const s3 = await startFaultyS3();
   const [identities, database] = ['identities', 'postgres'].map((kind) => ({ elsewhere: { kind, at: 'somewhere' } }));
   const components = { identities, 'validator-app': database, participant: database };

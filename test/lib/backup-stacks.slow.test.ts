@@ -71,7 +71,7 @@ describe('a node’s backup schedule on AWS', () => {
   const [template] = templatesOf([canton('one'), canton('two', { enabled: false, every: '1 day' })]);
   const schedules = () => (template === undefined ? [] : schedulesOf(template));
 
-  test('each node has a schedule, by default every 4 hours in the time zone', () => {
+  test('each node gets a backup schedule on AWS, by default every 4 hours in the configured time zone', () => {
     expect(schedules()).toMatchObject([
       { ScheduleExpression: 'cron(0 0,4,8,12,16,20 * * ? *)', State: 'ENABLED' },
       { ScheduleExpression: 'cron(0 0 * * ? *)', State: 'DISABLED' },
@@ -172,13 +172,16 @@ describe('a node in a private network', () => {
   });
 });
 
-test.each(['strong', 'both', 'weak'])('all stacks pass cdk-nag with cross-stack references set to %s', (strength) => {
-  const context = { [UNBUNDLED]: true, [DEFAULT_CROSS_STACK_REFERENCES]: strength };
-  const app = new App({ context });
-  createBackupStacks(app, configOf([canton('public'), canton('private', { vpc: place })]));
-  Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
-  expect(() => app.synth()).not.toThrow();
-});
+test.each(['strong', 'both', 'weak'])(
+  'all stacks pass the AWS security linter (cdk-nag) with %s references between stacks',
+  (strength) => {
+    const context = { [UNBUNDLED]: true, [DEFAULT_CROSS_STACK_REFERENCES]: strength };
+    const app = new App({ context });
+    createBackupStacks(app, configOf([canton('public'), canton('private', { vpc: place })]));
+    Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
+    expect(() => app.synth()).not.toThrow();
+  },
+);
 
 test('each KMS key’s description and tags say what it is for, and what deleting it would lose', () => {
   const [main] = templatesOf([canton('one')]);

@@ -60,7 +60,7 @@ test('a deployment in a second Region of one account gets distinct role, dashboa
   expect(ofAccount[1]).toContain('AWS::IAM::Role ledgerhold-acme_us-east-1_Delivery');
 });
 
-test('a node can move to another CloudFormation stack without alarm name clashes if it is disabled', () => {
+test('a node can move to another CloudFormation stack without alarm name clashes if it is disabled first', () => {
   const [, second = []] = namesByStack('acme', [NODE, ISOLATED_NODE]);
   const takenWith = (enabled: boolean) => {
     const [first = []] = namesByStack('acme', [{ ...ISOLATED_NODE, enabled }, NODE]);

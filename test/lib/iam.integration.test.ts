@@ -220,15 +220,15 @@ const NEVER: readonly (readonly [action: string, resource: string])[] = [
 ];
 
 describe('the roles, judged by the policies that are to be deployed', () => {
-  test.each(ALLOWED)('the IAM role %s is allowed %s on %s', async (...call) => {
+  test.each(ALLOWED)('the deployed IAM role %s may call the AWS action %s on the resource %s', async (...call) => {
     expect(await judge(call)).toBe(true);
   });
 
-  test.each(DENIED)('the IAM role %s is denied %s on %s', async (...call) => {
+  test.each(DENIED)('the deployed IAM role %s may not call the AWS action %s on the resource %s', async (...call) => {
     expect(await judge(call)).toBe(false);
   });
 
-  test.each(NEVER)('every IAM role is denied %s on %s', async (action, resource) => {
+  test.each(NEVER)('no deployed IAM role may call the AWS action %s on the resource %s', async (action, resource) => {
     const may = await Promise.all(
       roles.map(async (each) => ({ each, may: await iam({ role: each, action, resource }) })),
     );

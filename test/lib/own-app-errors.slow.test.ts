@@ -51,7 +51,7 @@ test.each([
   expect(lines.length).toBeLessThan(5);
 });
 
-test('`instanceof` works for a user’s subclass of the LedgerBackup construct, with both classes', async () => {
+test('a user’s subclass of the backup CDK construct passes `instanceof` for itself and its parent', async () => {
   const file = join(folder, 'well.yaml');
   await writeFile(file, `network: acme\nnodes: [${participant('p-1')}]\n`);
   const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Mine');

@@ -39,7 +39,7 @@ interface Resource {
 const listProperties = (template: { Resources: Record<string, Resource> }, type: string) =>
   Object.values(template.Resources).flatMap(({ Type, Properties }) => (Type === type ? [Properties] : []));
 
-test('a CDK app built from low-level constructs warns of configured stacks that it omits', () => {
+test('a hand-assembled CDK app warns if it leaves out stacks that the config needs', () => {
   const app = createApp();
   const stack = new Stack(app, 'Mine', { env: BASE_CONFIG.aws });
   const { storage, watch } = new LedgerBackup(stack, 'Backup', backupsOf(file)[0]);
@@ -74,7 +74,7 @@ test('`createStacks` adds all configured stacks to a user’s CDK app', () => {
   expect(names).toEqual(expect.arrayContaining(expected));
 });
 
-test('`createStacks` refuses a config with placeholders', () => {
+test('creating the CDK stacks is refused if the config still has placeholders to fill in', () => {
   const unedited = join(folder, 'unedited.yaml');
   const node = { ...NODE, components: { participant: { rds: 'put-your-database-here' } } };
   writeFileSync(unedited, JSON.stringify({ ...BASE_CONFIG, nodes: [node] }));

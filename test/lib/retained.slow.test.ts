@@ -69,7 +69,7 @@ test('a stack reuses an earlier stack’s retained resources, and creates only w
   expect(JSON.stringify(again)).toContain(SECRET);
 });
 
-test('a stack that creates a new vault still reuses a node identities secret left by a deleted stack', () => {
+test('a new stack reuses the Secrets Manager secret for node keys that a deleted stack left behind', () => {
   const fresh = resourcesOf('');
   const again = resourcesOf(`\n    secrets: ['${SECRET}']`);
   const left = new Set(Object.keys(again));

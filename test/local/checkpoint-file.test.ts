@@ -39,7 +39,7 @@ test.each([
   ['was edited', (text: string) => text.replace('"objects":1', '"objects":2')],
   ['is truncated', (text: string) => text.slice(0, -9)],
   ['is of a later format', (text: string) => text.replace('checkpoint/1', 'checkpoint/2')],
-])('a backup verification checkpoint file is ignored if it %s', async (_, change) => {
+])('a file with the saved progress of a backup verification is ignored if it %s', async (_, change) => {
   await createSignedCheckpointStore(state, VAULT, signer).write(checkpoint);
   const file = join(state, 'checkpoints', readdirSync(join(state, 'checkpoints'))[0] ?? '');
   writeFileSync(file, change(readFileSync(file, 'utf8')));

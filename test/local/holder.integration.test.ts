@@ -39,7 +39,7 @@ describe('the owner of a backup lock', () => {
     ['another machine', (parts: string[]) => ['elsewhere', ...parts.slice(1)]],
     ['another boot', (parts: string[]) => [parts[0] ?? '', 'other-boot', ...parts.slice(2)]],
     ['another container', (parts: string[]) => [...parts.slice(0, 2), 'pid:[1]', ...parts.slice(3)]],
-  ])('a backup lock’s owner process is never assumed dead if it is from %s', (_where, change) => {
+  ])('a backup lock is never treated as abandoned by a dead process if it was taken from %s', (_where, change) => {
     const parts = createLeaseHolderId().split('/');
     parts[3] = '999999999';
     expect(isHolderProcessCertainlyDead(change(parts).join('/'))).toBe(false);

@@ -66,9 +66,12 @@ describe('createKeyFileSigner', () => {
     ['a Secret with the default mode', { mode: 0o644, uid: 0, gid: 2000 }, 1000, true],
     ['a key that the group can replace', { mode: 0o660, uid: 0, gid: 2000 }, 1000, true],
     ['a user’s own key that a group can read', { mode: 0o640, uid: 1000, gid: 2000 }, 1000, true],
-  ])('signing key file permissions are classified as safe or too open: %s', (_, stats, user, exposed) => {
-    expect(isAccessibleToOthers(stats, user)).toBe(exposed);
-  });
+  ])(
+    'the permission check of a signing key file flags only those that others can access: %s',
+    (_, stats, user, exposed) => {
+      expect(isAccessibleToOthers(stats, user)).toBe(exposed);
+    },
+  );
 
   test('a wrong signing key path gives an error that says what is there instead', async () => {
     await expect(createKeyFileSigner(path)).rejects.toThrow('it does not exist');

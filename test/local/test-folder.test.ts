@@ -51,7 +51,7 @@ test('cleanup deletes restore test folders from before a reboot, but not those i
   expect(await withTestFolder({ parent, vaultUrl, neededBytes: 0, signal }, sweep, async () => 1e9)).toEqual([old]);
 });
 
-test('another container’s restore test folder is deleted only once its heartbeat is stale', async () => {
+test('another container’s restore test folder is deleted only after that container stops updating it', async () => {
   const other = join(parent, 'ledgerhold-test-other');
   await mkdir(other);
   await writeFile(join(other, 'vault-url'), vaultUrl);

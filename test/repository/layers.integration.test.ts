@@ -104,7 +104,7 @@ describe('lint', () => {
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
   test.each(LAYERS)(
-    'the file %s may import only what its layer allows, also with import()',
+    'the linter rejects imports in %s that break the source code’s layering, dynamic ones included',
     (file, allowed, forbidden) => {
       const expected = [...forbidden, 'lazy'].map((_, index) => ({ line: allowed.length + index + 1, rule: 'layers' }));
       expect(listProblems(file)).toEqual(expected);

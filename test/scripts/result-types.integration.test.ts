@@ -20,7 +20,7 @@ test('TypeScript types generated for --json output keep optional and nullable fi
   expect(toTypeScript(toResultSchema(schema))).toContain('"a"?: ("x" | "y");\n  "b": (number | null)[];');
 });
 
-test('every result type that the manual names exists', async () => {
+test('every JSON output type that the documentation names has a schema', async () => {
   const named = readFileSync(new URL('../../docs/results.md', import.meta.url), 'utf8').match(/\w+Result\b/g);
   expect([...(await findResultSchemas()).keys()]).toEqual(expect.arrayContaining(named ?? ['none']));
 });

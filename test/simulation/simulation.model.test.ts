@@ -20,7 +20,7 @@ beforeAll(async () => {
 afterAll(() => simulator.close());
 
 test(
-  'backups are reported accurately in randomized failure simulations',
+  'in simulations with random failures, the reported state of each backup matches what really happened',
   async () => {
     const { scenarios, failures, counts } = await simulator.run(seeds, { isVerbose: isSingleSeed });
     expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');

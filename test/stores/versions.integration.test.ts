@@ -27,13 +27,10 @@ test.each([
   ['a rule that deletes them', withRule({ daysSinceNoncurrentTime: 30, matchesPrefix: ['acme/'] }), false],
   ['no versions', {}, false],
   ['settings that we may not read', undefined, false],
-])(
-  'never-expiring object versions are correctly detected in a Google Cloud bucket: %s',
-  async (_, bucket, expected) => {
-    const getLocation = (endpoint: string) => ({ gcs: { bucket: 'backups', prefix: 'acme', endpoint } });
-    expect(await hasEndlessVersions(getLocation, 'application/json', bucket && JSON.stringify(bucket))).toBe(expected);
-  },
-);
+])('a Google Cloud bucket is flagged only if it keeps old object versions forever: %s', async (_, bucket, expected) => {
+  const getLocation = (endpoint: string) => ({ gcs: { bucket: 'backups', prefix: 'acme', endpoint } });
+  expect(await hasEndlessVersions(getLocation, 'application/json', bucket && JSON.stringify(bucket))).toBe(expected);
+});
 
 const getVersion = (days: number) =>
   `<VersionId>${new Date(Date.now() - days * 86_400_000).toISOString().replace('Z', '1234Z')}</VersionId>`;
@@ -43,7 +40,7 @@ test.each([
   ['a recent one', getVersion(10), false],
   ['an old blob', `${getVersion(100)}<IsCurrentVersion>true</IsCurrentVersion>`, false],
   ['no versions', '', false],
-])('never-expiring blob versions are correctly detected in an Azure container: %s', async (_, version, expected) => {
+])('an Azure container is flagged only if it keeps old blob versions forever: %s', async (_, version, expected) => {
   const credentials = { accountKey: { env: 'KEY' } };
   const getLocation = (server: string) => ({
     azure: { account: 'acme', container: 'backups', endpoint: `${server}/acme`, credentials },

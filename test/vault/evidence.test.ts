@@ -81,7 +81,7 @@ describe('records of reads and restore tests', () => {
   });
 
   test.each(['forged', 'damaged', 'replayed'])(
-    'a %s verification record cannot clear a backup’s damaged status',
+    'a %s record of a successful verification cannot make a damaged backup count as intact',
     async (kind) => {
       const { record, load, vault } = await createRecords();
       await record(1, [read(1), read(2), { kind: 'key', seq: 1, opened: true }, { kind: 'restore', seq: 1 }]);
@@ -106,7 +106,7 @@ describe('records of reads and restore tests', () => {
     expect((await load()).restores).toHaveLength(100);
   });
 
-  test('saving a verification result fails clearly if sequence numbers are exhausted', async () => {
+  test('saving a verification result fails if the vault’s log of results has reached its highest number', async () => {
     const { record, vault } = await createRecords();
     await vault.putOnce(getEvidenceKey('node', MAX_SEQ), Buffer.of(1));
     await expect(record(1, [read(1)])).rejects.toMatchObject({ name: 'EvidenceBlocked' });

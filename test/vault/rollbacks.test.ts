@@ -62,7 +62,7 @@ describe('a ledger position that goes backwards', () => {
     [3, 2, [1]],
     [2, 50, [1]],
   ])(
-    'only a real Splice rollback protects older backups: migration id 3, then %i at offset %i, keeps %j',
+    'a Splice rollback protects the previous backup, but an upgrade does not (generation %i, position %i)',
     async (migration, end, kept) => {
       const node = createNode();
       const inMigration = (id: number, offset: number) => {
@@ -89,7 +89,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await verifyVault({ ...options, depth: 'bytes' })).toMatchObject({ status: 'proven', findings: [] });
   });
 
-  test('a ledger rollback is detected even if a backup in between has no readable offset', async () => {
+  test('a ledger rollback is detected even if the ledger position of a backup in between is unreadable', async () => {
     const { backUp, listKept } = createNode();
     await backUp(1, at(207));
     await backUp(2, { ...at(0), ledger: { status: 'unknown', reason: 'unclear' } });
@@ -97,7 +97,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await listKept()).toEqual([1]);
   });
 
-  test('a drop in the ledger offset counts as an unexpected rollback unless a logged restore explains it', async () => {
+  test('a ledger position lower than in the last backup counts as a rollback unless a restore explains it', async () => {
     const { backUp, listKept, recordRestore } = createNode();
     await backUp(1, at(207));
     await recordRestore(2);
@@ -110,16 +110,19 @@ describe('a ledger position that goes backwards', () => {
   test.each([
     [100, []],
     [99, [2]],
-  ])('after a restore to offset 100, only lower offsets count as a ledger rollback (%i)', async (end, kept) => {
-    const { vault, backUp, listKept, recordRestore } = createNode();
-    await backUp(1, at(100));
-    await backUp(2, at(207));
-    const manifest = Sha256.parse((await readManifest(vault, 'toy-1', 1))?.sha256);
-    const databases = [{ component: 'ledger', database: 'ledger', keptAs: null }];
-    await recordRestore(3, { set: 'toy-1/1', manifest, databases });
-    await backUp(4, at(end));
-    expect(await listKept()).toEqual(kept);
-  });
+  ])(
+    'after a restore to ledger position 100, a backup at %i counts as a rollback only if that is lower',
+    async (end, kept) => {
+      const { vault, backUp, listKept, recordRestore } = createNode();
+      await backUp(1, at(100));
+      await backUp(2, at(207));
+      const manifest = Sha256.parse((await readManifest(vault, 'toy-1', 1))?.sha256);
+      const databases = [{ component: 'ledger', database: 'ledger', keptAs: null }];
+      await recordRestore(3, { set: 'toy-1/1', manifest, databases });
+      await backUp(4, at(end));
+      expect(await listKept()).toEqual(kept);
+    },
+  );
 
   test('a future-dated restore log entry does not suppress ledger rollback detection', async () => {
     const { backUp, listKept, recordRestore } = createNode();
@@ -129,7 +132,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await listKept()).toEqual([1]);
   });
 
-  test('overlapping backups are not mistaken for a rollback', async () => {
+  test('a slow backup that finishes after a newer one is not mistaken for a ledger rollback', async () => {
     const { vault, backUp, listKept } = createNode();
     await backUp(1, at(5));
     const slow = createToySteps({ vault, keys, now: () => day(2) }, buildToyRun('slow'), at(10));

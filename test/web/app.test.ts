@@ -77,7 +77,7 @@ describe('a request with a session', () => {
     { origin: 'https://example.com' },
     { origin: 'http://127.0.0.1:3000' },
     { origin: 'null' },
-  ])('the web console refuses a request with the foreign headers %j', async (foreign) => {
+  ])('the web console refuses a request whose headers name another site: %j', async (foreign) => {
     const { send, session, codes, countJobs } = await startApp();
     const headers = { ...session, ...foreign } as Record<string, string>;
     expect((await send('GET', '/', headers)).status).toBe(403);

@@ -80,7 +80,7 @@ test('an operator signs in to the web console with PKCE, and returns to the requ
   await service.waitUntilIdle();
 });
 
-test('the console works whether or not a proxy strips its path', async () => {
+test('the web console works whether or not a reverse proxy strips its URL prefix', async () => {
   const { signIn, getStatus } = await startConsole();
   await signIn('viewer');
   for (const path of ['/backups/api/state', '/api/state', `${ORIGIN}//api/state`])
@@ -125,7 +125,7 @@ describe('sign-in is refused', () => {
     expect(log).toEqual([expect.stringMatching(reason)]);
   });
 
-  test('sign-in is refused with a wrong state, in another browser, after 15 minutes, or with a used code', async () => {
+  test('sign-in is refused if its callback is altered, reused, expired or opened in another browser', async () => {
     const { authorize, getStatus, getCookies, wait } = await startConsole();
     const callback = await authorize('operator');
     const cookie = getCookies();

@@ -63,7 +63,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     expect(await program.stop()).toBe(0);
   });
 
-  test('an administrator uploads to a consortium member, suspends it, and resumes it after a check', async () => {
+  test('in the web console, an administrator uploads backups to a member, then suspends and resumes uploads', async () => {
     const folder = await consortium.addMember('alpine-bank');
     await using program = await startConsoleProgram(['--allow-actions'], consortium);
     await using view = await openConsolePage(getBrowser(), program);

@@ -65,7 +65,7 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
     for (const cleanUp of cleanUps.toReversed()) await cleanUp();
   });
 
-  test('backups continue although the sign-in provider was down at the start', async () => {
+  test('`serve` runs backups even if the web console’s sign-in provider was down at startup', async () => {
     expect(await waitForLog(/validator-1\/1/)).toBeDefined();
   });
 

@@ -82,7 +82,7 @@ describe('reading a restore test’s RDS instance', () => {
   // A function in a VPC is inactive after 14 days without a call, and drills are further apart.
   const refusal = (name: string) => Object.assign(new Error('The function is not ready'), { name });
 
-  test('a restore test waits minutes for the inactive Lambda that queries its RDS instance', async () => {
+  test('a restore test on RDS waits for the Lambda that queries the database to become active', async () => {
     let calls = 0;
     lambda.on(InvokeCommand).callsFake(() => {
       calls += 1;

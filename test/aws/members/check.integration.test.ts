@@ -97,7 +97,7 @@ describe('the check of a member’s bucket', () => {
     },
   );
 
-  test('a consortium member’s bucket is reported as deletable unless a test delete gets HTTP 403', async () => {
+  test('a consortium member’s bucket fails its check unless it denies a test delete with HTTP 403', async () => {
     fixture.fake.plan('DeleteObject', { status: 405, code: 'MethodNotAllowed' });
     expect(await check()).toMatchObject([{ name: 'DELETABLE', message: expect.stringContaining('HTTP 405') }]);
   });
@@ -203,7 +203,7 @@ describe('a bucket that passed an earlier check', () => {
     expect(await again()).toEqual([]);
   });
 
-  test('a bucket that was emptied or recreated since its last check is reported', async () => {
+  test('a consortium member’s bucket fails its check if it was emptied or recreated since the last one', async () => {
     empty();
     expect(await again()).toMatchObject([{ name: 'EMPTIED', remedy: expect.stringContaining('again') }]);
   });
@@ -215,7 +215,7 @@ describe('a bucket that passed an earlier check', () => {
   });
 
   test.each(['the answer is lost', 'the server is away before it ends', 'what it found is lost'])(
-    'a consortium member’s emptied bucket is still detected after a check where %s',
+    'a consortium member’s emptied bucket is still detected after a failed check (%s)',
     async (how) => {
       empty();
       const first = PREFIX + (FIRST[0] ?? '');
@@ -230,7 +230,7 @@ describe('a bucket that passed an earlier check', () => {
     },
   );
 
-  test('a newly registered bucket is never reported as emptied at its first check', async () => {
+  test('a consortium member’s new, empty bucket is not mistaken for one that lost its backups', async () => {
     empty();
     expect(await check()).toEqual([]);
   });

@@ -268,7 +268,7 @@ if (binary === undefined) {
       expect(await fixture.destination('bank-b', { copies: false }).check()).toEqual([]);
     });
 
-    test('a consortium member’s bucket is reported if it lets us overwrite, delete and write anywhere', async () => {
+    test('a consortium member’s bucket fails its check if it gives the uploader full access', async () => {
       const { client, account } = fixture.members['bank-c'];
       const bucket = 'bank-c-open';
       await client.send(new CreateBucketCommand({ Bucket: bucket }));

@@ -89,7 +89,7 @@ describe('the AWS session for uploads to a member', () => {
     expect(await allows(session, 's3:PutObject', bucket('ledgerhold/acme/bank-a/x'), {}, '666666666666')).toBe(false);
   });
 
-  test('the AWS session for uploads to a consortium member can read only the vault’s shared files', async () => {
+  test('uploads to a consortium member can read chain backups in the vault, but not database backups', async () => {
     const reads = (key: string) => allows(session, 's3:GetObject', vault(key), {}, US);
     for (const key of ['chain/consortium/x', 'keys/abc.pem', 'format.json']) expect(await reads(key)).toBe(true);
     for (const key of ['sets/v/x', 'members/bank-b/1.json', 'deliveries/x', 'leases/x', 'format.json2']) {
@@ -138,7 +138,7 @@ describe('the AWS session for uploads to a member', () => {
     expect(await allows(checking, 's3:PutObject', bucket('ledgerhold/acme/bank-b/x'))).toBe(false);
   });
 
-  test('the AWS session that audits a member’s bucket may only read its prefix and add test objects', async () => {
+  test('the AWS session that audits a member’s bucket can only read its backups and write test files', async () => {
     const reading: DeliverySession = { ...session, purpose: 'read', source: undefined as never };
     expect(await allows(reading, 's3:GetObject', bucket('ledgerhold/acme/bank-a/chain/x'))).toBe(true);
     expect(await allows(reading, 's3:PutObject', CANARY)).toBe(true);

@@ -22,7 +22,7 @@ const put = (to: Destination) => to.put(item, bytes, AbortSignal.any([]));
 const inParts = () => createS3Destination({ ...fixture.options, partsFrom: 5 }, fixture.clock);
 
 describe('a response that is lost after the object was created', () => {
-  test('a PutObject retried after a lost response reports that the object already exists', async () => {
+  test('an S3 upload retried after a lost response reports that the object already exists', async () => {
     fixture.fake.plan('PutObject', 'drop after');
     expect(await put(fixture.streaming)).toEqual({ outcome: 'there' });
     expect(fixture.held(KEY)).toEqual(body);
@@ -55,20 +55,20 @@ describe('a response that is lost after the object was created', () => {
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('a multipart upload that gets HTTP 412 reports an existing object, even if its abort gets 404', async () => {
+  test('an S3 multipart upload reports that the object already exists, even if its cleanup fails', async () => {
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     fixture.fake.plan('AbortMultipartUpload', { status: 404, code: 'NoSuchUpload' });
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });
 
-  test('a multipart upload reports an existing object if its complete and abort responses are lost', async () => {
+  test('an S3 multipart upload reports that the object exists, even if two responses are lost', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     fixture.fake.plan('AbortMultipartUpload', 'drop after');
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });
 
-  test('an upload repeated after a lost CompleteMultipartUpload response finds the object', async () => {
+  test('repeating an S3 multipart upload whose last response was lost finds the object already stored', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     await expect(put(inParts())).rejects.toBeInstanceOf(MemberUnavailable);
     expect(await put(inParts())).toEqual({ outcome: 'there' });

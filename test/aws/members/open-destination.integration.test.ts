@@ -38,7 +38,7 @@ test('uploads to a consortium member go to its registered endpoint and bucket', 
   expect(fixture.held('chain/x')).toEqual(bytes);
 });
 
-test('files are copied server-side from a vault on the same service, and uploaded otherwise', async () => {
+test('files for a consortium member are copied within S3 if both buckets share a server, else uploaded', async () => {
   const destination = { ...bucket, endpoint: fixture.fake.endpoint };
   fixture.lay(`${SOURCE}chain/x`, bytes);
   const source = { bucket: 'vault', prefix: 'acme', region: 'eu-central-1', account: OWNER };

@@ -213,7 +213,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
 });
 
 describe('uploading a file to a member’s bucket', () => {
-  test('an upload’s checksum is not recorded as confirmed if S3 returns a different one', async () => {
+  test('an upload is not recorded as checksum-verified if S3 returns a different checksum', async () => {
     const result = { 'x-amz-server-side-encryption': 'AES256', 'x-amz-checksum-sha256': 'AAAA' };
     fixture.fake.memory.encrypts = () => result;
     expect(await put(fixture.streaming)).toEqual({
@@ -371,11 +371,14 @@ describe('copying a file to a member’s bucket', () => {
     ['hidden from us', () => hide(), VaultUnavailable],
     ['owned by another account', () => void fixture.fake.memory.owners.set('vault', '666666666666'), VaultUnavailable],
     ['unreachable', () => fixture.fake.plan('HeadObject', 'drop', 6), VaultUnavailable],
-  ])('copying a file that is %s is reported as the vault’s fault, not the member’s', async (_, harm, error) => {
-    harm();
-    await expect(put(fixture.copying)).rejects.toBeInstanceOf(error);
-    expect(fixture.fake.log.filter(({ key }) => key.startsWith(PREFIX))).toEqual([]);
-  });
+  ])(
+    'copying a vault file that is %s to a consortium member blames the vault, not the member',
+    async (_, harm, error) => {
+      harm();
+      await expect(put(fixture.copying)).rejects.toBeInstanceOf(error);
+      expect(fixture.fake.log.filter(({ key }) => key.startsWith(PREFIX))).toEqual([]);
+    },
+  );
 
   test.each<[string, () => void]>([
     ['is removed', () => void fixture.fake.memory.objects.delete(SOURCE + KEY)],

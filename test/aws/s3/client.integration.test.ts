@@ -22,7 +22,7 @@ afterEach(async () => {
 });
 
 test.each([createS3Client, createMemberS3Client])(
-  'an S3 client from %p opens a connection for each concurrent call',
+  'the S3 client made by %p sends concurrent requests in parallel, without queueing them',
   async (clientOf) => {
     const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
@@ -38,7 +38,7 @@ test.each([
   [{ endpoint: 'http://localhost:7070', pathStyle: false }, 'backups.localhost/key'],
   [{}, 'backups.s3.eu-central-1.amazonaws.com/key'],
   [{ pathStyle: true }, 's3.eu-central-1.amazonaws.com/backups/key'],
-])('a bucket with %j is addressed as %s', async (settings, address) => {
+])('with the S3 settings %j, an object’s URL is %s', async (settings, address) => {
   const { client } = createS3ClientAndVaultOptions({ bucket: 'backups', region: 'eu-central-1', ...settings });
   const { forcePathStyle, endpointProvider } = client.config;
   const parameters = { Bucket: 'backups', Region: 'eu-central-1', ForcePathStyle: forcePathStyle === true };

@@ -32,7 +32,7 @@ const without = (request: S3Request, header: string): S3Request => ({
   headers: { ...request.headers, [header]: undefined },
 });
 
-test('an S3-compatible server’s features are probed only once; later checks need one listing', async () => {
+test('an S3-compatible server’s features are tested only once; later checks just list the bucket', async () => {
   expect(await tried()).toBe(true);
   const first = fake.log.length;
   expect(await tried()).toBe(true);
@@ -44,12 +44,15 @@ test('an S3-compatible server’s features are probed only once; later checks ne
 test.each([
   ['any write', /^PutObject$/, 'overwrites'],
   ['an upload in parts', /^CompleteMultipartUpload$/, 'overwrites'],
-])('an S3 server that ignores the write condition of %s is refused every time', async (_, operation, word) => {
-  otherwise((request, s3) => s3(operation.test(request.operation) ? without(request, 'if-none-match') : request));
-  for (let run = 1; run <= 2; run += 1) {
-    await expect(tried()).rejects.toMatchObject({ name: 'VaultUnfit', message: expect.stringContaining(word) });
-  }
-});
+])(
+  'an S3 server is refused as a vault if %s can overwrite an object despite If-None-Match',
+  async (_, operation, word) => {
+    otherwise((request, s3) => s3(operation.test(request.operation) ? without(request, 'if-none-match') : request));
+    for (let run = 1; run <= 2; run += 1) {
+      await expect(tried()).rejects.toMatchObject({ name: 'VaultUnfit', message: expect.stringContaining(word) });
+    }
+  },
+);
 
 test.each([501, 400])(
   'an S3 server that answers a conditional write with %i is refused, naming the missing feature',
@@ -88,11 +91,14 @@ test('an S3 server whose listings lag behind writes is refused', async () => {
 test.each([
   ['start-after', 'after a key'],
   ['continuation-token', 'next page'],
-])('an S3 server that does not check %s is refused', async (parameter, word) => {
-  otherwise((request, s3) => {
-    const query = new URLSearchParams(request.query);
-    query.delete(parameter);
-    return s3({ ...request, query });
-  });
-  await expect(tried()).rejects.toMatchObject({ name: 'VaultUnfit', message: expect.stringContaining(word) });
-});
+])(
+  'an S3 server is refused as a vault if it ignores the %s parameter when listing objects',
+  async (parameter, word) => {
+    otherwise((request, s3) => {
+      const query = new URLSearchParams(request.query);
+      query.delete(parameter);
+      return s3({ ...request, query });
+    });
+    await expect(tried()).rejects.toMatchObject({ name: 'VaultUnfit', message: expect.stringContaining(word) });
+  },
+);

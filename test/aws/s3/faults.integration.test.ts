@@ -91,7 +91,7 @@ describe('a write whose response is lost', () => {
     expect(seen('HeadObject')).toHaveLength(1);
   });
 
-  test('when all retries of an S3 write fail, reading the object back decides whether it succeeded', async () => {
+  test('an S3 write whose retries all fail still succeeds if the object turns out to be stored', async () => {
     fake.plan('PutObject', 'drop after');
     fake.plan('PutObject', 'drop', RETRIES - 1);
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
@@ -290,7 +290,7 @@ describe('a request that S3 refuses', () => {
     }
   });
 
-  test('the error advises trying later if S3 throttles every retry', async () => {
+  test('if S3 throttles every retry of a request, the error advises trying again later', async () => {
     client.destroy();
     client = new S3Client({ ...connection(), forcePathStyle: true, maxAttempts: 1 });
     fake.plan('PutObject', { status: 503, code: 'SlowDown' });

@@ -88,7 +88,7 @@ describe('a server-side copy of a large S3 object', () => {
     await expect(large().copy('none', undefined, never)).rejects.toBeInstanceOf(NoSuchKey);
   });
 
-  test('a server-side copy reports a source that retention removes meanwhile, and leaves nothing', async () => {
+  test('a copy within S3 fails and leaves nothing if its source file expires and is deleted meanwhile', async () => {
     fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPartCopy') fake.memory.objects.delete('first/a/b+c');
     };

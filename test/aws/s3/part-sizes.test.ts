@@ -5,7 +5,7 @@ const GIB = 1024 ** 3;
 
 describe('the parts of a copy', () => {
   test.each([1, 512 * 1024 ** 2, 512 * 1024 ** 2 + 1, 5 * GIB, 5 * GIB + 1, 5e12, 50e12 - 1, 50e12, 10_000 * 5 * GIB])(
-    'the parts of a %d-byte copy cover it in order: at most 10,000, each at most 5 GiB',
+    'an S3 copy of %d bytes is split into at most 10,000 consecutive parts of at most 5 GiB',
     (size) => {
       const parts = splitIntoParts(size);
       expect(parts.length).toBeLessThanOrEqual(10_000);

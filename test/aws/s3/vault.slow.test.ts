@@ -92,7 +92,7 @@ if (binary === undefined) {
       await expect(client.send(new PutObjectCommand(request))).rejects.toMatchObject({ name: 'BadDigest' });
     });
 
-    test('exactly one of 20 concurrent writers of the same S3 key wins', async () => {
+    test('of 20 concurrent writes to the same S3 key, exactly one succeeds', async () => {
       const clients = Array.from({ length: 20 }, () => createS3Client(server));
       const won = await Promise.all(
         clients.map((each, index) => createS3Vault({ ...options, client: each }).putOnce('race', Buffer.from([index]))),

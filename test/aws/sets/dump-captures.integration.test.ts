@@ -93,7 +93,7 @@ describe('starting a dump task', () => {
     });
   });
 
-  test('a new backup attempt starts a new ECS task', async () => {
+  test('each new attempt at a backup starts its own ECS task to dump the database', async () => {
     await captures().start(order);
     await captures().start({ ...order, fence: 2 } as CaptureOrder);
     expect(ecs.tasks()).toHaveLength(2);
@@ -164,7 +164,7 @@ describe('waiting for a dump', () => {
   const poll = async (given?: string) => captures().poll(given ?? (await handle()), 0);
   const stopped = { lastStatus: 'STOPPED', stopCode: 'EssentialContainerExited', stoppedReason: 'OutOfMemoryError' };
 
-  test('polling a dump task shows progress from the newest heartbeat', async () => {
+  test('the progress shown for an ECS dump task comes from its latest heartbeat', async () => {
     expect(await poll()).toMatchObject({ ended: false, progress: { bytes: 0 } });
     await writeHeartbeat(vault, of, 1, new Date(), 5);
     await writeHeartbeat(vault, of, 2, new Date(), 700);
@@ -218,7 +218,7 @@ describe('waiting for a dump', () => {
     await expect(poll(given)).rejects.toMatchObject({ name: 'DumpTaskUnknown', kind: 'unknown' });
   });
 
-  test('a dump task is given up after 15 minutes without a heartbeat', async () => {
+  test('an ECS dump task counts as failed after 15 minutes without a heartbeat', async () => {
     const given = await handle();
     minutes = 14;
     await poll(given);

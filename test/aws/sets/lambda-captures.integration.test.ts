@@ -83,7 +83,7 @@ describe('backing up a component in a Lambda', () => {
     expect(await vault.stat(artifacts[0]?.key ?? '')).toMatchObject({ size: artifacts[0]?.size });
   });
 
-  test('a Lambda encrypts node identities with the node name and backup time as KMS encryption context', async () => {
+  test('a Lambda ties the KMS encryption of a node’s identity keys to that node and backup time', async () => {
     const handle = await captures().start(order('identities'));
     expect(handle).not.toContain(SENTINEL);
     expect(bound.at(-1)).toEqual({
@@ -158,7 +158,7 @@ describe('a component’s source on AWS', () => {
     });
   });
 
-  test('a Lambda’s config keeps just the type and address of a database that is backed up elsewhere', () => {
+  test('a Lambda knows only the type and address of a database that it does not back up itself', () => {
     const elsewhere = { kind: 'postgres', at: 'postgres://db/participant' };
     expect(createCaptureSourceByKind({ elsewhere }, reach())).toEqual(elsewhere);
     expect(createCaptureSourceByKind(undefined, reach())).toBeUndefined();
@@ -168,7 +168,7 @@ describe('a component’s source on AWS', () => {
     ['plain HTTP', { url: 'http://validator.example.com', auth }],
     ['a secret in place of its name', { url: 'https://v.example.com', auth: { ...auth, clientSecretArn: 'hunter2' } }],
     ['an unknown key', { url: 'https://v.example.com', auth: { ...auth, clientSecret: 'hunter2' } }],
-  ])('a Lambda’s settings for fetching a validator’s identities are refused with %s', (_, identities) => {
+  ])('a Lambda refuses to fetch a validator’s identity keys if its settings have %s', (_, identities) => {
     expect(CaptureSources.safeParse({ node: { identities: { identities } } }).success).toBe(false);
   });
 });

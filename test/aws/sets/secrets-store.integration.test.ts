@@ -22,7 +22,7 @@ function fakeWith() {
 }
 
 describe('storeCandidateSecretVersion', () => {
-  test('new node identities are stored as a pending secret version, leaving AWSCURRENT unchanged', async () => {
+  test('a node’s identity keys are saved in Secrets Manager without replacing the current version yet', async () => {
     const fake = createFakeSecretsManager();
     fake.add(secretId, PLACEHOLDER);
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
@@ -34,7 +34,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(gunzipSync(Buffer.from(gzip, 'base64'))).toEqual(body);
   });
 
-  test('an empty Secrets Manager secret gets a placeholder as AWSCURRENT before identities are stored', async () => {
+  test('an empty secret first gets a placeholder, so that new node identities do not become current yet', async () => {
     const fake = createFakeSecretsManager();
     fake.addEmpty(secretId);
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
@@ -42,7 +42,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(fake.stagesOf(secretId, stored.versionId)).toEqual([CANDIDATE]);
   });
 
-  test('storing the same identities file twice adds no secret version, but a new download does', async () => {
+  test('saving one download of a node’s identities twice adds only one Secrets Manager version', async () => {
     const fake = fakeWith();
     const first = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     expect(await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact)).toEqual(first);
@@ -73,7 +73,7 @@ describe('storeCandidateSecretVersion', () => {
     for (const id of ids) expect(id).toMatch(/^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/);
   });
 
-  test('for identities over 64 KiB compressed, Secrets Manager stores only a pointer to the vault', async () => {
+  test('node identities too large for Secrets Manager are stored there as a pointer to the vault', async () => {
     const fake = fakeWith();
     const incompressible = randomBytes(60_000);
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, incompressible, artifact);
@@ -126,7 +126,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(fake.countOf(secretId)).toBe(1);
   });
 
-  test('a hundred backups leave only three version labels on the Secrets Manager secret', async () => {
+  test('version labels do not pile up on a Secrets Manager secret: three remain after 100 backups', async () => {
     const fake = fakeWith();
     for (let fence = 1; fence <= 100; fence++) {
       const stored = await storeCandidateSecretVersion(fake.client, secretId, { ...run, fence }, body, artifact);

@@ -97,7 +97,7 @@ describe('an RDS snapshot', () => {
     });
   });
 
-  test('a cluster gets a cluster snapshot, which records its writer’s instance class', async () => {
+  test('an RDS cluster is backed up by a cluster snapshot, and its writer’s instance class is recorded', async () => {
     rds.addCluster('aurora', { DBClusterMembers: [{ DBInstanceIdentifier: 'aurora-2', IsClusterWriter: true }] });
     rds.addInstance('aurora-2', { DBClusterIdentifier: 'aurora', DBInstanceClass: 'db.r7g.xlarge' });
     const { artifacts } = await taken({ kind: 'cluster', id: 'aurora' });
@@ -207,7 +207,7 @@ describe('the RDS database to snapshot', () => {
     await refused('SourceUnusable', 'cannot use the KMS key', address);
   });
 
-  test('only real quota and throttling errors from RDS are reported as such', async () => {
+  test('other RDS errors are not mistaken for quota or throttling errors', async () => {
     rds.state.quota = 0;
     await refused('SourceUnusable', 'no more snapshots');
     for (const [code, name] of [

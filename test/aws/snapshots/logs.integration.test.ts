@@ -49,7 +49,7 @@ describe.each(SOURCES)('point-in-time recovery of an RDS %s', (kind, id) => {
     expect(await createRestoreWindowReader(place.client)({ kind, id })).toMatchObject({ from: time - 7 * DAY });
   });
 
-  test('a point-in-time restore picks the latest of several deleted RDS databases with one name', async () => {
+  test('if several deleted RDS databases had the same name, a point-in-time restore uses the newest', async () => {
     const target = await captureRestoreTarget({ kind, id }, `${id}-back`, place);
     time += DAY;
     remove(kind, id, 'db-old');

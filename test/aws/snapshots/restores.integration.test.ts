@@ -134,7 +134,7 @@ describe('restoring an RDS snapshot', () => {
     ['cluster', 'aurora', 'RestoreDBClusterFromSnapshot'],
     ['cluster', 'aurora', 'CreateDBInstance'],
   ] as const)(
-    'a retried restore of the RDS %s %s creates no duplicate if the response to %s was lost',
+    'retrying the restore of the RDS %s "%s" after a lost response creates no duplicate',
     async (kind, id, action) => {
       const own = await target({ kind, id });
       rds.onCall((call) => (call.action === action && asked(action).length === 1 ? 'answer lost' : undefined));
@@ -171,7 +171,7 @@ describe('a snapshot that is to be restored', () => {
   test.each([
     ['instance', 'ledger'],
     ['cluster', 'aurora'],
-  ] as const)('a snapshot of %s %s is found by its tags, and reported when it is gone', async (kind, id) => {
+  ] as const)('a restore finds the snapshot of an RDS %s, and fails if that snapshot was deleted', async (kind, id) => {
     const own = await target({ kind, id });
     const copies = createSnapshotRestorer(place.client);
     const found = await copies.snapshot(own);
@@ -275,7 +275,7 @@ describe('storage, tags and log exports', () => {
     ]);
   });
 
-  test('restoring an early release’s RDS backup reports that its storage settings are unknown', async () => {
+  test('restoring an RDS backup made by an early Ledgerhold release says its storage settings are unknown', async () => {
     const { snapshot } = await target({ kind: 'instance', id: 'ledger' });
     const { tags: _, ...settings } = snapshot.settings;
     expect(describeSettingsNotRestored({ ...snapshot, settings })).toEqual([

@@ -63,7 +63,7 @@ describe('servers whose writers are stopped', () => {
   });
 
   test.each([1, 2, 3, 4, 5, 6])(
-    'each server gets exactly one snapshot, even if RDS does not answer call %i',
+    'a backup takes only one RDS snapshot, even if the response to API call number %i is lost',
     async (silent) => {
       rds.onCall(() => (rds.log.length === silent ? 'answer lost' : undefined));
       expect(await capture([ledger])).toHaveLength(1);
@@ -71,7 +71,7 @@ describe('servers whose writers are stopped', () => {
     },
   );
 
-  test('waiting for snapshots stops as soon as a client writes to the database', async () => {
+  test('a backup of a stopped node gives up if a client writes to its database during the snapshot', async () => {
     const written = capture([ledger], async () => {
       throw new NotQuiet('participant', '1 rows were changed');
     });

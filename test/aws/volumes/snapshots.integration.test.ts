@@ -39,7 +39,7 @@ function fixture() {
 }
 
 describe('snapshots of EBS volumes', () => {
-  test('volumes of one instance are snapshotted in one call, which excludes its other volumes', async () => {
+  test('an EC2 instance’s configured EBS volumes are snapshotted in one call, without its other volumes', async () => {
     const { ec2, begun, cut, creations } = fixture();
     const snapshots = await cut([PARTICIPANT, SEQUENCER]);
     expect(creations()).toEqual(['CreateSnapshots']);
@@ -54,7 +54,7 @@ describe('snapshots of EBS volumes', () => {
     expect(creations()).toEqual(['CreateSnapshot', 'CreateSnapshot']);
   });
 
-  test('the stray snapshot of an unrelated EBS volume attached mid-backup is deleted', async () => {
+  test('an EBS backup keeps no snapshot of an unrelated volume that was attached during the backup', async () => {
     const { ec2, cut } = fixture();
     ec2.refuse = (action) => {
       if (action === 'CreateSnapshots') ec2.volumes.set('vol-0000000d', { instance: 'i-00000001', device: '/dev/sdi' });
@@ -162,7 +162,7 @@ describe('cleanup of EBS snapshots', () => {
     expect(await createEbsJanitor('other', reach).list('node-1')).toEqual([]);
   });
 
-  test('EBS cleanup deletes a snapshot, or says that an AMI needs it', async () => {
+  test('cleanup deletes an EBS snapshot, or reports that a machine image (AMI) still uses it', async () => {
     const { ec2, reach, cut } = fixture();
     await cut([PARTICIPANT]);
     const janitor = createEbsJanitor('acme', reach);
@@ -187,7 +187,7 @@ describe('checking an EC2 volume before the writers stop', () => {
       readyWithin: 60,
     });
 
-  test('an attached EBS volume is accepted for backup, without taking a snapshot', async () => {
+  test('checking that an attached EBS volume can be backed up takes no snapshot', async () => {
     const { ec2 } = fixture();
     await look(ec2, PARTICIPANT);
     expect(ec2.snapshots.size).toBe(0);
@@ -209,7 +209,7 @@ describe('checking an EC2 volume before the writers stop', () => {
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'Ec2Refused' });
   });
 
-  test('an EBS volume to back up is reported if it is an instance’s boot volume', async () => {
+  test('checking an EBS volume before backup points out if it is an instance’s boot volume', async () => {
     const { ec2 } = fixture();
     ec2.boot = PARTICIPANT;
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'BootVolume' });

@@ -15,7 +15,7 @@ const run = (...args: string[]) => runCli(args, { cwd, env: {} });
 const writeConfig = (config: object) => writeFileSync(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
 const inRds = { name: 'good', protocol: 'canton', components: { participant: { rds: 'a' } } };
 
-test('`plan` exits with 2 for a node whose backups would fail, and with 0 for the others', async () => {
+test('`plan` exits with 2 for a node whose config cannot be backed up on AWS, and with 0 otherwise', async () => {
   const components = { participant: { rds: 'b' }, mediator: { postgres: { url: 'postgres://u@db.invalid/m' } } };
   const aws = { account: '111111111111', region: 'eu-central-1' };
   writeConfig({ network: 'acme', aws, nodes: [inRds, { ...inRds, name: 'bad', components }] });
@@ -24,7 +24,7 @@ test('`plan` exits with 2 for a node whose backups would fail, and with 0 for th
   expect(await run('plan', '--node', 'good')).toMatchObject({ exit: 0 });
 });
 
-test('`members add --bucket` exits with 2 without the operator’s account, and registers nothing', async () => {
+test('adding a consortium member’s bucket is refused if the config lacks our own AWS account id', async () => {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   writeFileSync(join(cwd, 'key.pem'), privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 });
   const signing = { keyFile: 'key.pem' };

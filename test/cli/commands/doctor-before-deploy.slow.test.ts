@@ -56,7 +56,7 @@ describeWithEmulator('ministack', 'ledgerhold doctor --before-deploy', (python) 
     );
   });
 
-  test('before deployment, doctor reports a retained bucket or KMS key that cannot be reused', async () => {
+  test('`doctor` reports a bucket or KMS key left by a deleted AWS stack if it cannot be reused', async () => {
     const kms = new KMSClient(ministack.connection);
     const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
     const { KeyMetadata } = await kms.send(new CreateKeyCommand({}));

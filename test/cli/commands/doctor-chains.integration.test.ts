@@ -83,7 +83,7 @@ describe('doctor', () => {
     );
   });
 
-  test('doctor says how far back a pruned RPC node has blocks, and whether that is enough', async () => {
+  test('`doctor` fails if a chain node has already deleted old blocks that the next backup needs', async () => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url]);
@@ -95,7 +95,7 @@ describe('doctor', () => {
     });
   });
 
-  test('doctor reports a validator that was wiped, before and after the first backup', async () => {
+  test('`doctor` reports a validator whose chain data was wiped, whether or not a backup exists', async () => {
     const monitor = await node();
     const one = await node();
     const wiped = await node();
@@ -137,7 +137,7 @@ describe('doctor', () => {
     ['that is some other JSON', '[]', 'is not a genesis'],
     ['of another client', '{"config":{"raft":true,"ibft2":{}}}', 'is for besu (config.ibft2)'],
     ['of another network', '{"config":{},"gasLimit":"0x1234567"}', 'belongs to another network: gasLimit'],
-  ])('doctor exits with 2 for a genesis file %s', async (_, text, what) => {
+  ])('`doctor` exits with 2 if given a genesis file %s', async (_, text, what) => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url], 'restore: { genesis: ./genesis.json }');

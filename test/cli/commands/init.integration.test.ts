@@ -40,7 +40,7 @@ describe('init', () => {
     expect(stdout).not.toContain('AGE-SECRET');
   });
 
-  test('`init` keeps an existing ledgerhold-recovery.txt under a new name instead of overwriting it', async () => {
+  test('`init` renames an existing recovery instructions file instead of overwriting it', async () => {
     await writeFile(join(cwd, 'ledgerhold-recovery.txt'), 'the old vault');
     expect((await init()).stderr).toContain('ledgerhold-recovery.txt.1');
     expect(await read('ledgerhold-recovery.txt.1')).toBe('the old vault');
@@ -56,7 +56,7 @@ describe('init', () => {
     expect(await read('second.yaml')).toBe(await read('ledgerhold.yaml'));
   });
 
-  test('`init` does not overwrite the public key of a lost signing key, and says how to keep trusting it', async () => {
+  test('`init` keeps the public key of a lost signing key, and says how to verify old backups with it', async () => {
     const earlier = await generateKeys().signer.publicKeyPem();
     await writeFile(join(cwd, 'public-key.pem'), earlier);
     const { stdout, stderr } = await init();
@@ -107,7 +107,7 @@ describe('placeholders in a generated config', () => {
     },
   );
 
-  test('unfilled placeholders are detected in a config from the previous release', async () => {
+  test('example values that were never filled in are detected in a config from the previous release', async () => {
     expect(listPaths(await readReleased('splice-validator'))).toEqual(['encryption.recipients[0]']);
     expect(listPaths(await readReleased('splice-sv'))).toEqual([
       'encryption.recipients[0]',
@@ -118,7 +118,7 @@ describe('placeholders in a generated config', () => {
     expect(listPaths(chain)).toEqual(['monitor', 'validator']);
   });
 
-  test('config placeholders for stack outputs are allowed before deployment', async () => {
+  test('before the first AWS deployment, the config may still have a placeholder for the vault’s bucket', async () => {
     const text = await readReleased('on-aws');
     expect(listPaths(text)).toContain('vault.s3.bucket');
     expect(findPlaceholders('', text)[0]?.message).toContain('init --outputs');
@@ -132,7 +132,7 @@ describe('placeholders in a generated config', () => {
     'url: http://wallet.localhost/api/validator',
     'url: https://rpc.bank-a.example.com.mybank.ch',
     'folder: /srv/output-the-logs-here',
-  ])('no unfilled config placeholders are reported in %s', (text) => {
+  ])('the valid config line "%s" is not mistaken for an unfilled placeholder', (text) => {
     expect(listPaths(text)).toEqual([]);
   });
 });
@@ -144,7 +144,7 @@ describe('init with a chain’s address', () => {
     return startFakeEthereumNode({ blocks: (await buildToyChain([{}])).blocks, chainId: 7 });
   }
 
-  test('init refuses a genesis with another chainId, and says why it cannot read one', async () => {
+  test('`init` refuses a genesis file that is unreadable or belongs to another chain, and says why', async () => {
     await using node = await startNode();
     await writeFile(join(cwd, 'other.json'), (await read('genesis.json')).replace('7', '8'));
     expect(await init(node.url, '--genesis', 'other.json')).toMatchObject({
@@ -170,13 +170,13 @@ describe('init with a chain’s address', () => {
     expect(json()['found']).toMatchObject([{ parts: [new URL(node.url).host] }]);
   });
 
-  test('the only config in a folder gets ./vault, whatever its name', async () => {
+  test('`init` uses ./vault for the first config in a folder, whatever the config file is called', async () => {
     await using node = await startNode();
     await init(node.url, '-c', 'b.yaml');
     expect(parseConfig('', await read('b.yaml'))).toMatchObject({ vault: { folder: './vault' } });
   });
 
-  test('a second config in a folder gets its own vault and secrets', async () => {
+  test('`init` gives a second config in the same folder its own vault and secrets', async () => {
     await using node = await startNode();
     await init(`${node.url}/first-key`);
     expect(await init(`${node.url}/second-key`, '-c', 'b.yaml')).toMatchObject({ exit: 0 });
@@ -192,14 +192,14 @@ describe('init with a chain’s address', () => {
 test.each([
   ['Ctrl-C', '\x03', 'interrupted by SIGINT'],
   ['Ctrl-D', '\x04', 'the input ended without an answer'],
-])('%s at a question ends init with its own message', async (_, key, message) => {
+])('%s at an interactive prompt ends `init` with a message that says why', async (_, key, message) => {
   const input = new PassThrough();
   const answer = createAsk(input, new PassThrough(), new AbortController().signal)('Address: ');
   input.write(key);
   await expect(answer).rejects.toThrow(message);
 });
 
-test('the service can see a database’s socket in /tmp', async () => {
+test('the systemd unit that `init` writes can reach a database socket in /tmp', async () => {
   // Outside /tmp, because a config there turns PrivateTmp off too.
   const folder = await mkdtemp('/dev/shm/ledgerhold-unit-');
   try {

@@ -132,7 +132,7 @@ describe('a signing key that was lost', () => {
     await writeFile(join(cwd, 'old-public.pem'), old.publicKey);
   });
 
-  test('a lost signing key is reported while the config does not list it in `signing.earlier`', async () => {
+  test('`doctor` and `status` report backups signed by a lost key that the config does not list', async () => {
     const lost = await old.signer.fingerprint();
     expect(await signing()).toMatchObject([
       { level: 'fail', text: expect.stringContaining(lost), remedy: expect.stringContaining('signing.earlier') },
@@ -154,7 +154,7 @@ describe('a signing key that was lost', () => {
     expect((await choose(next.publicKey, old.publicKey)).chosen.id).toBe('toy-1/1');
   });
 
-  test('an earlier signing key, given as file, text or fingerprint, verifies its backups', async () => {
+  test('backups signed with a previous key verify if it is given as a file, as text or by fingerprint', async () => {
     const text = JSON.stringify(old.publicKey);
     for (const earlier of ['./old-public.pem', text, await old.signer.fingerprint()]) {
       await configure(`{ keyFile: ./signing-key.pem, earlier: [${earlier}] }`);

@@ -17,7 +17,7 @@ describeWhereKnown('postgres install', () => {
   const install = (...args: string[]) =>
     runCli(['postgres', 'install', ...args], { cwd, env: { LEDGERHOLD_CACHE: cwd, CONDA_CHANNEL_ALIAS: 'none' } });
 
-  test('postgres install lists the installed versions, and which server lacks ICU', async () => {
+  test('`postgres install` does not reinstall PostgreSQL versions that are already installed', async () => {
     const installed = [16, 18].map((major) => {
       const { path = '' } = CONDA_PACKAGES.find((each) => each.path.includes(`/postgresql-${major}.`)) ?? {};
       const version = /-([\d.]+)-/.exec(path)?.[1];

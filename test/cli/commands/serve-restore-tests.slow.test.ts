@@ -49,7 +49,7 @@ describeWithPostgres('automatic restore tests under serve', () => {
     expect(getReadAt(await read(), { seq: 1 }, 'second')).toBeDefined();
   });
 
-  test('serve tests a restore without the operator’s decryption key, and reports that key as untested', async () => {
+  test('`serve` can run a restore test without the operator’s decryption key', async () => {
     const { ctx, read } = await load(4);
     expect((await serveOnce(ctx)).errors).toEqual([]);
     expect(await read()).toMatchObject({ restores: [{ seq: 2 }], keys: [], failures: [] });
@@ -59,7 +59,7 @@ describeWithPostgres('automatic restore tests under serve', () => {
     expect([...new Set(manifest.match(/age1\w+/g))]).toEqual(fixture.yaml.match(/age1\w+/g));
   });
 
-  test('serve runs no second restore test within the interval, unless requested', async () => {
+  test('`serve` runs no restore test before the next one is due, unless asked to', async () => {
     const { ctx, read } = await load(8);
     await serveOnce(ctx);
     expect((await read()).restores).toHaveLength(1);

@@ -38,7 +38,7 @@ const MISSING = [
 ] as const;
 
 describe('problems that would keep the first alarm from arriving', () => {
-  test('missing alarm settings are logged with the time when serve starts', async () => {
+  test('`serve` logs a timestamped message at startup if alarm settings are missing', async () => {
     const now = () => new Date('2026-11-21T10:00:00Z');
     const missing = await runCli(['serve', '--once'], { cwd, env: {}, now });
     expect(missing.exit).toBe(0);
@@ -73,7 +73,7 @@ describe('a chain that is deployed', () => {
     return runCli(['serve', '--once', '--json', '--config', 'deployed.yaml'], { cwd, env: {} });
   };
 
-  test('serve leaves a deployed chain to AWS, says so, and backs up the other nodes', async () => {
+  test('`serve` skips a chain whose backups already run on AWS, and says so', async () => {
     const { exit, stderr, json } = await start(NODES.replace('nodes:\n', '') + DEPLOYED);
     expect(stderr).toContain('deployed: its runs and alarms are on AWS, not here');
     expect(stderr).not.toContain('chain: its runs');

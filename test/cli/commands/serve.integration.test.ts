@@ -45,7 +45,7 @@ test('an error that ends `serve` is logged as one JSON line', async () => {
 });
 
 test.each([['9464'], ['127.0.0.1:65536'], ['http://127.0.0.1:9464'], ['127.0.0.1:0', '--once']])(
-  'serve --listen %s is a usage error',
+  '`serve` rejects the invalid --listen address %s as a usage error',
   async (...args) => {
     expect(await runServe('--listen', ...args)).toMatchObject({ exit: 2, stderr: expect.stringContaining('--listen') });
   },

@@ -59,7 +59,7 @@ describe('verify --dumps', () => {
     });
   });
 
-  test('verify --dumps says which dumps would fork the network, and by how much', async () => {
+  test('`verify --dumps` says which dump is ahead of another, and by how many seconds', async () => {
     const { exit, stdout } = await runCli(['verify', '--dumps', 'b-participant', 'b-sequencer'], { cwd });
     expect(exit).toBe(1);
     expect(stdout).toMatch(/problem: b-participant .* is 5\.569876 s ahead of b-sequencer.* \[POSITIONS_VIOLATED]/);
@@ -69,10 +69,13 @@ describe('verify --dumps', () => {
   test.each([
     ['app-223', 0, 'ORDERED'],
     ['app-225', 1, 'VIOLATED'],
-  ])('`verify --dumps` passes the dump %s only if it is not past its source’s offset 224', async (app, exit, code) => {
-    const result = await verify(app, 'validator');
-    expect([result.exit, result.json()['code']]).toEqual([exit, code]);
-  });
+  ])(
+    '`verify --dumps` passes an app’s dump (%s) only if it is not ahead of its Canton node’s dump',
+    async (app, exit, code) => {
+      const result = await verify(app, 'validator');
+      expect([result.exit, result.json()['code']]).toEqual([exit, code]);
+    },
+  );
 
   test('verify --dumps finds each database in a dump of a whole server', async () => {
     const dumps = (['b-sequencer', 'b-participant'] as const).map((name) => {
@@ -138,7 +141,7 @@ whenRecorded(
       [['a-participant', 'b-sequencer'], 0],
       [['b-mediator', 'a-sequencer'], 1],
       [['validator-splice-0.4.15-EMPTY', 'a-participant'], 3],
-    ])('verify --dumps with %j exits with %i', async (names, exit) => {
+    ])('`verify --dumps` checks whether the Canton dumps %j are consistent, and exits with %i', async (names, exit) => {
       const result = await verify(...names.map((name) => join(fixtures ?? '', 'canton', `${name}.dump`)));
       expect(result.exit).toBe(exit);
     });

@@ -36,7 +36,7 @@ describe('verify of a vault with members', () => {
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
   test.each(['of the newest', '--quick', '--all'])(
-    'verify --verbose prints a line per consortium member: %s',
+    '`verify --verbose` prints one result line for each consortium member (mode: %s)',
     async (how) => {
       const { exit, stdout } = await prove('--verbose', ...(how.startsWith('--') ? [how] : []));
       expect(stdout).toMatch(/^verified {2}member bank-a {2}1 delivery, 12 objects there, 1 read-back$/m);

@@ -32,7 +32,7 @@ describeWithPostgres('the demo’s simulated ledger traffic', () => {
   const ingested = async () => BigInt(`0x${(await dumped(network.appUrl, 'store_last_ingested_offsets'))[2]}`);
   const ledgerEnd = async () => BigInt(String((await dumped(network.participantUrl, 'lapi_parameters'))[0]));
 
-  test('dumps taken in the right order during traffic are always consistent', async () => {
+  test('in the demo, databases dumped in the right order under load are always consistent', async () => {
     for (let pair = 0; pair < 5; pair += 1) {
       const app = await ingested();
       await network.load.waitForOffset(network.load.ingested + 1n);
@@ -40,7 +40,7 @@ describeWithPostgres('the demo’s simulated ledger traffic', () => {
     }
   });
 
-  test('dumps taken in reverse order are inconsistent if an event arrives between them', async () => {
+  test('in the demo, databases dumped in reverse order are inconsistent if written to in between', async () => {
     for (let pair = 0; pair < 5; pair += 1) {
       const end = await ledgerEnd();
       await network.load.waitForOffset(network.load.ingested + 1n);

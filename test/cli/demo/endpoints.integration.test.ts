@@ -87,7 +87,7 @@ describe('the mock validator', () => {
     );
   });
 
-  test('the mock validator serves only key names in KMS mode', async () => {
+  test('the mock validator returns no private keys if its keys are kept in KMS', async () => {
     const kms = await startValidatorEndpoint({ participant: who, keys: 'kms', accepts: () => true });
     try {
       const response = await fetch(`${kms.url}/v0/admin/participant/identities`, {

@@ -24,7 +24,7 @@ function format(root: string, cwd: string, env: Record<string, string>): string 
   return `${program} ${formatPath('vault')}`;
 }
 
-test('in a git clone, suggested commands use the clone’s Node.js, relative to the user’s folder', () => {
+test('when run from a git clone, suggested commands use paths that work from the user’s folder', () => {
   const start = (from: string) => format('clone', 'clone', { npm_lifecycle_event: 'start', INIT_CWD: at(from) });
   expect(start('clone')).toBe('npx node dist/ledgerhold.js vault');
   expect(start('clone/docs')).toBe('npx node ../dist/ledgerhold.js ../vault');

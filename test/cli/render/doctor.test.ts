@@ -18,7 +18,7 @@ function format(findings: object, isVerbose: boolean): string[] {
 const listShownChecks = (findings: object, isVerbose: boolean): string[] =>
   format(findings, isVerbose).flatMap((line) => /^(?:fail|unknown|warn) +(\w+)/.exec(line)?.[1] ?? []);
 
-test('doctor counts only the warnings that it shows', () => {
+test('the warning count in `doctor`’s summary leaves out warnings that are hidden', () => {
   expect(format({ databases: DATABASES, ...OTHERS }, false)[0]).toContain(': 1 problem, 1 warning (');
 });
 
@@ -27,6 +27,6 @@ test('doctor reports a wrong database password once, unless --verbose is given',
   expect(listShownChecks({ databases: DATABASES, ...OTHERS }, true)).toHaveLength(4);
 });
 
-test('doctor prints all its warnings if no database connection failed', () => {
+test('`doctor` hides none of its warnings when all databases are reachable', () => {
   expect(listShownChecks(OTHERS, false)).toEqual(['replication', 'positions', 'disk']);
 });

@@ -117,7 +117,7 @@ describe('progress output', () => {
     expect(lines).toEqual(['fail  failed: gone', 'slow  in progress', 'slow  1 GB']);
   });
 
-  test('progress output shows no rate or time left while the tools are starting', () => {
+  test('progress output shows no transfer rate in the first second, or before any data has moved', () => {
     expect([computeRate(10_000, 0.8), computeRate(0, 5), computeRate(5e6, 5)]).toEqual([undefined, undefined, 1e6]);
   });
 });

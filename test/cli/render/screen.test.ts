@@ -34,7 +34,7 @@ function written(json: boolean, print: (to: ReturnType<typeof createScreen>) => 
   return { ...printed, lines: `${printed.stdout}${printed.stderr}`.split('\n').length - 1 };
 }
 
-describe.each(FOREIGN)('untrusted text, such as %j,', (words) => {
+describe.each(FOREIGN)('printing untrusted text, such as %j, to the terminal', (words) => {
   const outcome = {
     exit: 0,
     code: 'DONE',
@@ -61,7 +61,7 @@ describe.each(FOREIGN)('untrusted text, such as %j,', (words) => {
     expect(shows(stdout + stderr)).toBe(true);
   });
 
-  test('secrets are also hidden in the report of a bug', () => {
+  test('the CLI hides secrets when it prints an unexpected internal error', () => {
     const { stderr } = written(false, (to) => to.failure(bug, 70));
     const [first, ...others] = stderr.trimEnd().split('\n');
     expect(first).toMatch(/^TypeError: /);
@@ -76,7 +76,7 @@ describe.each(FOREIGN)('untrusted text, such as %j,', (words) => {
   });
 });
 
-test('very long lines are truncated in messages, but not in output that is a document', () => {
+test('the CLI truncates very long lines in messages, but not when it prints a whole document', () => {
   const text = ['x'.repeat(5000)];
   const outcome = { exit: 0, code: 'DONE', schema: z.object({}), data: {}, text } as const;
   expect(written(false, (to) => to.result(outcome)).stdout).toMatch(

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { formatServedSlots } from '../../../src/cli/render/serve.ts';
 import { toServeJson } from '../../../src/features/serve/json.ts';
 
-test('a finished backup is logged as finished, even if retention then failed', () => {
+test('`serve` logs a backup as successful even if deleting old backups fails afterwards', () => {
   const run = { outcome: 'sealed', set: 'bank/3', verdict: 'proven' } as const;
   const served = {
     node: 'bank',

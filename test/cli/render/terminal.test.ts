@@ -23,7 +23,7 @@ describe('line wrapping', () => {
     ['a comment', '  # one two three four five six', ['  # one two three four', '  # five six']],
     ['backticks', 'Then run `ledgerhold verify --deep` again.', ['Then run', '`ledgerhold verify --deep`', 'again.']],
     ['options in prose', 'Name it with --config FILE, or not.', ['Name it with --config', 'FILE, or not.']],
-  ])('line wrapping handles %s', (_, line, expected) => {
+  ])('the CLI wraps %s to the terminal’s width with the right indentation', (_, line, expected) => {
     expect(wrapLines([line], 24)).toEqual(expected);
   });
 
@@ -33,20 +33,20 @@ describe('line wrapping', () => {
     'pg_restore --dbname "the new one" app.dump',
     'PRIVATE_CONFIG=ignore geth import blocks.rlp',
     'openssl ec -in signing-key.pem -pubout',
-  ])('line wrapping never breaks %s', (command) => {
+  ])('the CLI never wraps the shell command %s onto a second line', (command) => {
     for (const line of [`  ${command}`, `To go on, run: ${command}`, `old_app  tomorrow  ${command}`]) {
       expect(wrapLines([line], 24).at(-1)).toContain(command);
     }
   });
 
   test.each(['  - one two three four five six', 'One two three four five six'])(
-    'line wrapping resumes after a block of shell commands at %s',
+    'the CLI wraps the prose line "%s" even if it directly follows shell commands',
     (line) => {
       expect(wrapLines(['  # why', '  true', line], 24)).toHaveLength(4);
     },
   );
 
-  test('line wrapping does not wrap the commands after a comment, up to the next empty line', () => {
+  test('the CLI does not wrap long shell commands that follow a # comment, up to the next empty line', () => {
     const line = '  mv the-old-folder the-new-folder';
     expect(wrapLines(['  # why', line, '', line], 24)).toEqual([
       '  # why',
@@ -73,7 +73,10 @@ describe('terminal output', () => {
     expect(print(['fail    vault'], { env })).toBe('fail    vault\n');
   });
 
-  test.each([{ isTTY: false }, { isDocument: true }])('output is neither wrapped nor colored with %j', (options) => {
-    expect(print([ROW], options)).toBe(`${ROW}\n`);
-  });
+  test.each([{ isTTY: false }, { isDocument: true }])(
+    'CLI output is not wrapped or colored if it is piped or is a document: %j',
+    (options) => {
+      expect(print([ROW], options)).toBe(`${ROW}\n`);
+    },
+  );
 });

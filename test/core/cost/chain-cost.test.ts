@@ -25,7 +25,7 @@ test('the chain backup workflow runs one export task per block range', () => {
   expect(calls(false, 2)).toEqual([claim]);
 });
 
-test('a chain’s monthly cost includes its backups, the hourly schedule poll and storing all its blocks', () => {
+test('a chain’s monthly cost estimate includes backup runs, hourly schedule checks and block storage', () => {
   const [runs, stored] = linesOf([chain]);
   // 120 runs of 9 states with 6 calls, and 600 looks of 3 states with one.
   expect(runs?.how).toContain('2,880 transitions and 1,320 calls of 120 runs');
@@ -36,7 +36,7 @@ test('a chain’s monthly cost includes its backups, the hourly schedule poll an
   expect(twice?.dollars).toBeCloseTo(3.2 * prices.s3PerGigabyteMonth + 0.6 * 0.02, 6);
 });
 
-test('a locally exported chain costs only its storage, and a network without chains has no chain cost', () => {
+test('the cost estimate for a chain that is backed up outside AWS includes only S3 storage', () => {
   expect(linesOf([{ ...chain, onAws: false }]).map(({ what }) => what)).toEqual(['Chains in S3']);
   expect(linesOf([])).toEqual([]);
 });

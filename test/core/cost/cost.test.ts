@@ -94,11 +94,14 @@ describe('the cost estimate’s request counts', () => {
     [1, 1],
     [1, 3],
     [4, 2],
-  ])('the cost estimate’s call counts match a real backup: %i extra databases, %i polls', async (extra, polls) => {
-    const { steps, shape } = await counted(extra, polls);
-    // One machine promotes nothing, and asks nothing of the vault for it; the step is called all the same.
-    expect(callsByStep(shape)).toEqual(Object.fromEntries(steps));
-  });
+  ])(
+    'the cost estimate counts as many workflow steps as a real backup runs (%i extra databases, %i polls)',
+    async (extra, polls) => {
+      const { steps, shape } = await counted(extra, polls);
+      // One machine promotes nothing, and asks nothing of the vault for it; the step is called all the same.
+      expect(callsByStep(shape)).toEqual(Object.fromEntries(steps));
+    },
+  );
 
   test.each([
     [0, 1],
@@ -113,7 +116,7 @@ describe('the cost estimate’s request counts', () => {
 });
 
 describe('the monthly cost estimate', () => {
-  test('the cost estimate counts each database of each restore test, and nothing for nodes without restore tests', () => {
+  test('the cost estimate charges for restore tests per database, and only for nodes that have them', () => {
     const costOf = (...nodes: NodeLoad[]) =>
       estimateMonthlyCost({ backup: definition }, load(...nodes), prices).lines.find(({ what }) => what === 'Drills');
     expect(costOf(validator)).toBeUndefined();
@@ -124,7 +127,7 @@ describe('the monthly cost estimate', () => {
     expect(costOf({ ...validator, drillDays: 15 })?.dollars).toBeCloseTo(2 * (monthly?.dollars ?? 0), 6);
   });
 
-  test('six daily backups of three databases cost less than a dollar to orchestrate', () => {
+  test('the AWS workflow for six backups a day of three databases is estimated at under a dollar a month', () => {
     const three = { ...validator, waves: [1, 1, 1], snapshotGibibytes: [20, 20, 50], hasSecrets: false };
     const { orchestration, lines } = estimateMonthlyCost({ backup: definition }, load(three), prices);
     expect(orchestration).toBeLessThan(1);

@@ -79,7 +79,7 @@ describe('the request counts of a delivery’s cost estimate', () => {
     [3, 3, 1],
     [1, 1, 10],
   ])(
-    'the S3 request estimate for an upload is off by at most 2 (%i backups, %i files each, %i earlier backups)',
+    'the S3 request estimate for uploading %i backups (%i files each, %i sent before) is off by 2 at most',
     async (manifests, files, before) => {
       const { turn, look } = await counted(manifests, files, before);
       const objects = manifests * (2 * files + 3);

@@ -19,7 +19,7 @@ function eventsOf(definition: AllowedMachine, items: number, course: RunScenario
 }
 
 describe('the transitions of a backup', () => {
-  test('a backup takes 8 Step Functions transitions, plus 1 per stage, 4 per database and 3 per wait', () => {
+  test('the number of billed Step Functions transitions in a backup follows from its databases and waits', () => {
     const outside = transitions([], 1);
     expect(transitions([1], 1) - outside).toBe(1 + 4);
     expect(transitions([1], 5) - transitions([1], 1)).toBe(4 * 3);

@@ -38,7 +38,7 @@ test.each([
   [7 * DAY, { keepLast: 4 }, 14],
   [DAY, {}, 14],
 ])(
-  'the estimated number of stored backups is within 20 percent (every %i s, retention %j, %i-day Object Lock)',
+  'the estimate of stored backups is within 20% of a simulation (every %i s, retention %j)',
   (everySeconds, keep, lockDays) => {
     for (const days of [30, 365]) {
       const ratio =

@@ -6,8 +6,11 @@ import { DumpDamaged, RestoreIncomplete } from '../../../src/io/postgres/errors.
 test.each([
   [new RestoreIncomplete('FK CONSTRAINT public.box box_fkey'), 0],
   [new DumpDamaged('it is cut'), 1],
-])('a failed restore test marks its backup unusable only if rows are lost: %s', ({ name, message }, count) => {
-  const step = { name: 'restore app', milliseconds: 1, outcome: 'failed', text: `${name}: ${message}` } as const;
-  const drill = { set: 'node-1/2', outcome: 'failed', steps: [step] } as DrillRecord;
-  expect(toRestoreResults(drill)).toHaveLength(count);
-});
+])(
+  'a failed restore test marks a backup unusable for lost data, but not a missing constraint: %s',
+  ({ name, message }, count) => {
+    const step = { name: 'restore app', milliseconds: 1, outcome: 'failed', text: `${name}: ${message}` } as const;
+    const drill = { set: 'node-1/2', outcome: 'failed', steps: [step] } as DrillRecord;
+    expect(toRestoreResults(drill)).toHaveLength(count);
+  },
+);

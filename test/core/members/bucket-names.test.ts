@@ -39,7 +39,7 @@ describe('validating a member’s bucket settings', () => {
     expect(names({ bucket })).toContain('BAD_NAME');
   });
 
-  test('an account and Region in a consortium member’s bucket name must match its registration', () => {
+  test('a member’s bucket is refused if its name contains another AWS account or Region than it declared', () => {
     const bucket = 'bank-111111111111-eu-central-1-an';
     expect(names({ bucket })).toEqual([]);
     expect(names({ bucket, account: '222222222222' })).toEqual(['NAME_LIES']);
@@ -47,7 +47,7 @@ describe('validating a member’s bucket settings', () => {
     expect(names({ bucket: 'bank-an' })).toEqual(['NAME_LIES']);
   });
 
-  test('a consortium member’s KMS key must be a full ARN in the same account and Region', () => {
+  test('a consortium member’s KMS key must be a full ARN in the account and Region of its bucket', () => {
     const arn = (account: string, region = 'eu-central-1', of = 'key/1234-abcd') => {
       return `arn:aws:kms:${region}:${account}:${of}`;
     };

@@ -17,14 +17,14 @@ const member = (id: string, minutes: number | undefined, more: Partial<MeasuredM
 const named = (...members: MeasuredMember[]) => measureLaggingMembers(members, now).map((each) => each.member);
 
 describe('members with their own metrics', () => {
-  test('consortium members over an hour behind get their own metrics, the furthest behind first', () => {
+  test('consortium members whose uploads lag by over an hour get their own metrics, the worst first', () => {
     const off = member('off', 900, { environmentBackupTarget: false });
     expect(
       named(member('whole', undefined), member('late', 61), member('served', 60), off, member('worst', 90)),
     ).toEqual(['worst', 'late']);
   });
 
-  test('a consortium member’s metrics report what it lacks and what it has received', () => {
+  test('a consortium member’s metrics show how much backup data it has received and still lacks', () => {
     expect(measureLaggingMembers([member('late', 90)], now)).toEqual([
       { member: 'late', lagSeconds: 5400, lagBlocks: 7, files: 1, bytes: 2, percent: 50 },
     ]);

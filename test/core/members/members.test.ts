@@ -32,7 +32,7 @@ describe('a member’s state transitions', () => {
     expect(after(...registered)).toMatchObject({ state: 'active', since: 1, wasSound: true });
   });
 
-  test('adding a chain to a consortium member’s subscription starts a backfill', () => {
+  test('a consortium member that subscribes to another chain is also sent that chain’s past backups', () => {
     const later = new Date('2026-11-02T00:00:00Z');
     const some = after(...registered, { what: 'set', chains: ['a', 'b'] });
     const since = (chains: string[] | null) => applyMemberAction(some, { what: 'set', chains }, 9, later).targetSince;
@@ -49,7 +49,7 @@ describe('a member’s state transitions', () => {
     expect(after(...refused, sound, { what: 'resume' })).toMatchObject({ state: 'active', fault: null });
   });
 
-  test('uploads to a consortium member’s emptied bucket stay suspended until it is registered again', () => {
+  test('if a consortium member’s bucket was emptied, uploads stop until the bucket is registered again', () => {
     const emptied: MemberAction = { what: 'check', report: { at, faults: [fault(EMPTIED)] } };
     const found = [...registered, emptied];
     expect(after(...found)).toMatchObject({ state: 'suspended', fault: { name: EMPTIED } });

@@ -7,6 +7,6 @@ test.each([
   ['00000008', 1],
   ['ffffffff', 3],
   ['0000000d', 6],
-])('integrity checks are spread over the week by file name hash: %s falls on day %i', (start, day) => {
+])('each file is verified on one day of the week, chosen by its hash: %s gives day %i', (start, day) => {
   expect(getReadBackDayIndex(Sha256.parse(start.padEnd(64, 'f')))).toBe(day);
 });

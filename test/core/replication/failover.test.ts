@@ -37,7 +37,7 @@ describe('a failover', () => {
     expect(assessFailover([participant(5), sequencer(5)], canton.laws)).toEqual({ forks: [], open: [], compared: 1 });
   });
 
-  test('a failover would fork the ledger if the participant has read an event that the sequencer’s standby lacks', () => {
+  test('a failover is flagged unsafe if a Canton participant has an event that its sequencer’s standby lacks', () => {
     const { forks } = assessFailover([participant(6), sequencer(5)], canton.laws);
     expect(forks).toEqual([
       { reader: 'n/participant', text: expect.stringMatching(/0.000001 s ahead of n\/sequencer/) },

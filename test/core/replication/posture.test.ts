@@ -42,7 +42,7 @@ describe('a sequencer’s replication', () => {
     ['waits until its standby has written', { ...SYNCHRONOUS, commit: 'remote_write' }],
     ['has no standby at all', {}],
     ['has no standby, and waits for its own disk', { commit: 'local' }],
-  ])('a sequencer’s replication is safe if it %s', (_, given) => {
+  ])('a Canton sequencer’s database passes the replication check if it %s', (_, given) => {
     expect(listProblems(part('sequencer', given))).toEqual([]);
   });
 
@@ -67,7 +67,7 @@ describe('a sequencer’s replication', () => {
     ],
     ['does not show its standbys', { names: 'b', hidden: 1 }, /^unknown .*may not see/],
     ['hides whether it streams to a standby or to a base backup', { hidden: 1 }, /^unknown .*may not see/],
-  ])('a sequencer’s replication is unsafe if it %s', (_, given, text) => {
+  ])('a Canton sequencer’s database fails the replication check if it %s', (_, given, text) => {
     expect(listProblems(part('sequencer', given))).toEqual([expect.stringMatching(text)]);
   });
 
@@ -86,7 +86,7 @@ describe('a sequencer’s replication', () => {
 });
 
 describe('a participant’s replication', () => {
-  test('asynchronous replication of a Canton participant is warned of only if its app is on another server', () => {
+  test('asynchronous replication of a Canton participant gets a warning only if its app is on another server', () => {
     const one = part('participant', ASYNCHRONOUS);
     expect(listProblems(one)).toEqual([]);
     expect(listProblems(one, [part('app', { server: 'participant' })])).toEqual([]);
@@ -100,7 +100,10 @@ describe('a participant’s replication', () => {
     ['asynchronous', {}, /says asynchronous replication, but it has no standby/],
     // Somebody copies the database.
     ['none', ASYNCHRONOUS, /says no standby, but it has asynchronous replication .* to b\)/],
-  ] as const)('a participant’s replication must match the config: %s', (declared, given, text) => {
-    expect(listProblems(part('participant', given, declared))).toEqual([expect.stringMatching(text)]);
-  });
+  ] as const)(
+    'the replication check fails a database whose real replication differs from the configured "%s"',
+    (declared, given, text) => {
+      expect(listProblems(part('participant', given, declared))).toEqual([expect.stringMatching(text)]);
+    },
+  );
 });

@@ -21,7 +21,7 @@ test.each([
   ['sequencer', 'asynchronous', REPLICA, /the network forks.*Make db a Multi-AZ instance/],
   ['sequencer', undefined, REPLICA, undefined],
 ] as const)(
-  'the replication check of a Canton %s configured as %s gives the right verdict for the RDS setup %j',
+  'a Canton %s configured for %s replication passes only if RDS replicates it safely: %j',
   (role, declared: Mode | undefined, nature, wrong) => {
     const found = detectRdsReplication({ kind: 'instance', id: 'db' }, nature, declared);
     if (found === undefined) throw new Error('it is PostgreSQL');
@@ -33,7 +33,7 @@ test.each([
   },
 );
 
-test('the replication of other database engines is not checked', () => {
+test('replication is not checked for RDS engines other than PostgreSQL', () => {
   expect(
     detectRdsReplication({ kind: 'instance', id: 'db' }, { ...PAIR, engine: 'oracle-ee' }, 'synchronous'),
   ).toBeUndefined();

@@ -8,11 +8,17 @@ test.each([
   ['week', '2026-11-02T00:00Z', 'UTC', '2026-10-26T00:00Z', '2026-11-02T00:00Z'],
   ['month', '2026-12-31T22:00Z', 'Asia/Tokyo', '2026-11-30T15:00Z', '2026-12-31T15:00Z'],
   ['quarter', '2027-02-15T00:00Z', 'UTC', '2026-10-01T00:00Z', '2027-01-01T00:00Z'],
-] as const)('a report covers the last full %s before %s in the time zone %s', (unit, now, timeZone, from, to) => {
-  expect(getLastCompletePeriod(unit, new Date(now), timeZone)).toEqual({ from: Date.parse(from), to: Date.parse(to) });
-});
+] as const)(
+  'an audit report covers the last full %s before %s in the time zone %s',
+  (unit, now, timeZone, from, to) => {
+    expect(getLastCompletePeriod(unit, new Date(now), timeZone)).toEqual({
+      from: Date.parse(from),
+      to: Date.parse(to),
+    });
+  },
+);
 
-test('an audit report measures possible data loss from one backup’s read time to the next backup’s end', () => {
+test('an audit report counts data as at risk from when one backup was taken until the next one finished', () => {
   const points = [
     { dataAt: 0, sealedAt: 0 },
     { dataAt: 4, sealedAt: 7 },

@@ -23,7 +23,7 @@ const choose = (candidates: Candidate[], wish: Partial<ChooseSetOptions> = {}) =
   chooseSetToRestore(candidates, { now: NOW, policy, ...wish });
 
 describe('choosing a backup automatically', () => {
-  test('the newest good backup is chosen, with a reason for skipping each newer one', () => {
+  test('a restore picks the newest usable backup, and says why it skipped each newer one', () => {
     const choice = choose([
       set(1, 5),
       set(2, 4, { verdict: 'unknown' }),
@@ -52,7 +52,7 @@ describe('choosing a backup automatically', () => {
     expect(choose([set(1, 3), set(2, 2), set(3, 1)], { to })).toMatchObject({ ok: true, chosen: { seq: 2 } });
   });
 
-  test('restore skips a backup whose first dump is past the age limit, and says why', () => {
+  test('a restore skips a backup if its oldest dump exceeds the maximum backup age, and says why', () => {
     const old = set(2, 29.9, { takenAt: daysAgo(30.2) });
     const choice = choose([set(1, 40), old]);
     expect(choice).toMatchObject({ ok: false, hazards: [{ hazard: 'absent' }] });
@@ -77,7 +77,7 @@ describe('choosing a backup by name', () => {
   const named = (more: Partial<Candidate>, wish: Partial<ChooseSetOptions> = {}) =>
     choose([set(1, 50, more), set(2, 1)], { set: 'validator-1/1', ...wish });
 
-  test('a backup with a known risk is refused until that risk is accepted', () => {
+  test('a restore refuses a backup with a known risk until the user accepts that risk', () => {
     expect(named({ verdict: 'unknown' })).toMatchObject({
       ok: false,
       hazards: [{ hazard: 'unproven' }, { hazard: 'old' }],

@@ -5,7 +5,7 @@ import { canton } from '../../../src/protocols/canton/canton.ts';
 import { generateLostNetwork, type LostNetwork } from '../../support/restore/lost-networks.ts';
 import { listSeeds } from '../../support/seeds.ts';
 
-test('in 20,000 random failures, no restore plan forks the ledger, and every restorable network gets one', () => {
+test('in 20,000 simulated disasters, a restore plan is found if one exists, and never forks the ledger', () => {
   const seen = { fits: 0, repair: 0, setBack: 0, undone: 0 };
   for (const seed of listSeeds(20_000)) {
     const network = generateLostNetwork(seed);

@@ -59,7 +59,7 @@ describe('choosing backups after a loss', () => {
     expect(decided.decisions.flatMap(({ rejected }) => rejected)).toEqual([]);
   });
 
-  test('restoring a lost sequencer rolls back only the nodes that are ahead of its newest backup', () => {
+  test('restoring a Canton sequencer rolls back only the nodes that have events its backup lacks', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets),
       part('bank/participant', participantSets, { 'sequenced-ts': 25.5, 'ledger-end': 250 }),
@@ -77,7 +77,7 @@ describe('choosing backups after a loss', () => {
     expect(reasons(decided, 'bank/app')).toEqual(['it is 59 ahead of bank/participant of bank/2']);
   });
 
-  test('losing a participant rolls back its own app, but never a surviving sequencer', () => {
+  test('restoring a Canton participant also rolls back its app’s database, but never a running sequencer', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets, { position: 15 }),
       part('bank/participant', participantSets),
@@ -89,7 +89,7 @@ describe('choosing backups after a loss', () => {
 });
 
 describe('when no consistent choice exists', () => {
-  test('a restore plan flags another operator’s participant that is ahead of the restored sequencer', () => {
+  test('a restore plan flags another operator’s Canton node that has events the restored sequencer will lack', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets),
       part('sync/mediator', [{ 'sequenced-ts': 9 }], { 'sequenced-ts': 29 }),
@@ -104,7 +104,7 @@ describe('when no consistent choice exists', () => {
     expect(reasons(decided, 'theirs/participant')).toEqual(['it is 9.000000 s ahead of sync/sequencer of sync/2']);
   });
 
-  test('a restore plan does not roll back a participant if its lost sequencer has no usable backup', () => {
+  test('if a lost Canton sequencer has no usable backup, the restore plan does not roll back other nodes', () => {
     const { states, ...sequencer } = part('sync/sequencer', sequencerSets);
     const damaged = { ...sequencer, states: states.map((each) => ({ ...each, against: 'it is damaged' })) };
     const decided = choose([damaged, part('bank/participant', participantSets, { 'sequenced-ts': 29 })]);
@@ -155,7 +155,7 @@ describe('a backup taken between the restores of the sequencer and of its partic
     ['a point-in-time restore', byLog, 1.5 * HOUR],
     ['a failover to a standby that just missed an event', byStandby, HOUR - 1],
     ['an undone restore whose events the participant has read', { undone: 9_000_000 }, 8000],
-  ])('an older backup is chosen if the newest has events that a restore undid: %s', (_, restore, newest) => {
+  ])('a restore skips a Canton backup with events that the network lost through %s', (_, restore, newest) => {
     expect(chosenWith(restore, newest)).toBe('bank/1');
   });
 
@@ -165,7 +165,7 @@ describe('a backup taken between the restores of the sequencer and of its partic
     ['newer than the restore', byStandby, 2.5 * HOUR],
     ['one that undoing the restore brought back', { undone: 9_000_000 }, 1.5 * HOUR],
   ])(
-    'after a sequencer’s restore, a participant’s newest backup is chosen if its last event is %s',
+    'after a Canton network rollback, a node’s newest backup stays usable if its last event is %s',
     (_, restore, newest) => {
       expect(chosenWith(restore, newest)).toBe('bank/2');
     },
@@ -178,7 +178,7 @@ describe('the sequencer was restored from its first backup, and that was undone'
   // Captured before the restore, while it was in place, and after it was undone.
   const bank = part('bank/participant', [{ 'sequenced-ts': 9 }, { 'sequenced-ts': 11 }, { 'sequenced-ts': 49 }]);
 
-  test('restore skips a Canton participant’s backup that has events discarded by undoing a restore', () => {
+  test('a restore skips a Canton backup with events that were lost when an earlier restore was undone', () => {
     const { states, ...rest } = bank;
     const [newest, ...older] = states;
     expect(choices(choose([sequencer, bank]))).toMatchObject({ 'bank/participant': 'bank/3' });
@@ -204,7 +204,7 @@ describe('snapshots have no positions, so their time decides', () => {
     expect(choices(decided)).toEqual({ 'sync/sequencer': 'stay', 'bank/participant': 'bank/2' });
   });
 
-  test('after a sequencer rollback, restore picks a participant backup from before the rollback point', () => {
+  test('after a Canton network is rolled back, a node is restored from a backup without the discarded events', () => {
     const bank = unread(part('bank/participant', participantSets));
     const sequencer = unread(part('sync/sequencer', [{ position: 10 }], { position: 50 }));
     const after = (restore: EarlierRestore) => choices(choose([{ ...sequencer, restored: [restore] }, bank]));
@@ -225,7 +225,7 @@ describe('snapshots have no positions, so their time decides', () => {
   });
 });
 
-test('a Canton participant with an unreadable ledger offset is rolled back along with its sequencer', () => {
+test('restoring a Canton sequencer also rolls back a participant whose ledger position cannot be read', () => {
   const { states, ...participant } = part('bank/participant', participantSets, { 'sequenced-ts': 1 });
   const [, ...sets] = states;
   const unread: State = { at: NOW, choice: { kind: 'stay' }, reading: { status: 'unknown', reason: 'no such table' } };
@@ -236,7 +236,7 @@ test('a Canton participant with an unreadable ledger offset is rolled back along
   ]);
 });
 
-test('restore skips a participant backup that is ahead of its sequencer’s (real Canton data)', () => {
+test('a restore skips a participant’s backup with events that its sequencer’s lacks (real Canton data)', () => {
   // As recorded: the second set was captured with the sequencer first, and its restored participant stopped after 8 s.
   const at = (name: string, value: string): Counter => ({
     name,
@@ -331,7 +331,7 @@ describe('after an upgrade of the synchronizer', () => {
   });
 });
 
-test('a restore plan reports an unreadable database only if it needs that database’s ledger offset', () => {
+test('a restore plan reports an unreadable database only if the plan depends on its ledger position', () => {
   const unread = (id: string, sets: readonly Record<string, number>[]): Part => {
     const { states, ...rest } = part(id, sets);
     return { ...rest, states: [{ choice: { kind: 'stay' }, at: NOW, against: 'it cannot be read' }, ...states] };

@@ -32,7 +32,7 @@ describe('restore commands for Docker Compose', () => {
       { environment },
     );
 
-  test('the Compose commands stop everything, start only PostgreSQL for the restore, and then start everything', () => {
+  test('a restore’s Docker Compose commands stop all services, start only PostgreSQL, and finally start all', () => {
     const dir = join(bin, "it's - here");
     mkdirSync(dir);
     for (const name of ['start.sh', 'stop.sh']) {
@@ -51,7 +51,7 @@ describe('restore commands for Docker Compose', () => {
     );
   });
 
-  test('the Compose commands fail with PostgreSQL’s log if the server does not answer', () => {
+  test('a restore’s Docker Compose commands fail and print PostgreSQL’s log if it does not answer', () => {
     standIn('docker', 'case "$2" in exec) exit 1;; logs) echo "no such user" >&2;; esac');
     standIn('sleep');
     expect(() => shell(ofNode(stepsIn('/').stop).slice(2))).toThrow('no such user');
@@ -63,11 +63,14 @@ describe('the backup service is stopped first and started last', () => {
     [{ service: 'ledgerhold' }, 'systemctl stop ledgerhold', 'systemctl start ledgerhold'],
     ['aws', '# disable the schedule', '# enable the schedule'],
     [undefined, '# stop `ledgerhold serve`', '# start `ledgerhold serve`'],
-  ] as const)('a restore stops the backup service first and starts it last: %j', (backups, first, last) => {
-    const { stop, start } = buildDeploymentSteps(undefined, { backups });
-    expect(stop[0]?.run).toContain(first);
-    expect(start.at(-1)?.run).toContain(last);
-  });
+  ] as const)(
+    'a restore’s instructions stop scheduled backups first, and restart them last (run by %j)',
+    (backups, first, last) => {
+      const { stop, start } = buildDeploymentSteps(undefined, { backups });
+      expect(stop[0]?.run).toContain(first);
+      expect(start.at(-1)?.run).toContain(last);
+    },
+  );
 });
 
 describe('restore commands for Kubernetes', () => {
@@ -76,7 +79,7 @@ describe('restore commands for Kubernetes', () => {
   });
   const pods = (...names: string[]) => `echo '${names.map((name) => `pod/${name}`).join('\n')}'`;
 
-  test('the Kubernetes commands scale to zero, wait until the last pod is gone, and scale to one', () => {
+  test('a restore’s kubectl commands scale the node to zero, wait until its pods are gone, and scale it back', () => {
     standIn(
       'kubectl',
       `case "$*" in *get*) if [ -e ${bin}/asked ]; then ${pods('postgres-0', 'participant-web-5f7-x2x')}; else touch ${bin}/asked; ${pods('participant-7c9f-abcde')}; fi;; esac`,
@@ -88,7 +91,7 @@ describe('restore commands for Kubernetes', () => {
     expect(shell(start)).toContain('scale --replicas=1 deployment/participant deployment/validator-app');
   });
 
-  test('the Kubernetes commands do not mistake a failing kubectl for pods that are gone', () => {
+  test('a restore’s shell commands do not assume that the pods are gone when kubectl fails', () => {
     standIn(
       'kubectl',
       `case "$*" in *get*) if [ -e ${bin}/asked ]; then exit 0; fi; touch ${bin}/asked; exit 1;; esac`,
@@ -98,7 +101,7 @@ describe('restore commands for Kubernetes', () => {
   });
 });
 
-test('if it is unknown how a node is run, its stop and start instructions are shell comments', () => {
+test('a restore plan gives the stop and start steps as shell comments if it does not know how a node is run', () => {
   const { kind, stop, start } = buildDeploymentSteps(undefined);
   expect(kind).toBe('other');
   for (const { run } of [...stop, ...start]) expect(run).toMatch(/^# /);

@@ -44,13 +44,13 @@ describe('a participant’s snapshots after its sequencer was rolled back', () =
   });
   const sets = [snapshot('after', 600), snapshot('between', 400), snapshot('lost', 200), snapshot('before', 90)];
 
-  test('Canton snapshots taken between a sequencer’s rollback and the participant’s own are unusable', () => {
+  test('a Canton node’s snapshot is unusable if taken after the network’s rollback but before the node’s', () => {
     const reader = participant(sets, { restored: [{ at: 500, set: 'before' }] });
     expect(listTroubles(reader, source)).toEqual({ after: 'fits', between: 'undone', lost: 'undone', before: 'fits' });
   });
 
   test.each(['between', 'lost'])(
-    'after a Canton participant is restored ahead of its sequencer, new snapshots need user confirmation: %s',
+    'after a Canton node is restored from an unsafe backup (%s), using new snapshots needs confirmation',
     (set) => {
       expect(listTroubles(participant(sets, { restored: [{ at: 500, set }] }), source)).toMatchObject({
         after: 'unconfirmed',
@@ -58,12 +58,12 @@ describe('a participant’s snapshots after its sequencer was rolled back', () =
     },
   );
 
-  test('undoing a Canton participant’s rollback makes its later snapshots need user confirmation to restore', () => {
+  test('if a Canton node’s restore is undone, snapshots taken afterwards need the user’s confirmation to use', () => {
     const reader = participant(sets, { restored: [{ at: 450, set: 'before', undone: 500 }] });
     expect(listTroubles(reader, source)).toMatchObject({ after: 'unconfirmed' });
   });
 
-  test('a participant’s snapshots stay usable if it was rolled back before its sequencer was', () => {
+  test('a Canton node’s snapshots stay usable if the node was rolled back before its network was', () => {
     const first = { at: 250, set: 'before' };
     expect(listTroubles(participant(sets, { restored: [first] }), source)).toMatchObject({
       after: 'fits',
@@ -73,7 +73,7 @@ describe('a participant’s snapshots after its sequencer was rolled back', () =
     expect(listTroubles(twice, source)).toMatchObject({ after: 'fits', between: 'undone' });
   });
 
-  test('if a Canton participant missed a network rollback, its snapshots need user confirmation to restore', () => {
+  test('if a Canton network was rolled back but a node was not, its later snapshots need confirmation to use', () => {
     const list = (more: Partial<Part>) => listTroubles(participant(sets.slice(0, 2), more), source);
     expect(list({})).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });
     expect(list({ fitted: [250] })).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });
@@ -81,7 +81,7 @@ describe('a participant’s snapshots after its sequencer was rolled back', () =
     expect(list({ acceptsUnconfirmed: true })).toEqual({ after: 'fits', between: 'fits' });
   });
 
-  test('a participant’s snapshots that a rollback invalidated stay unusable even if the user confirms them', () => {
+  test('a user cannot force a restore from a Canton snapshot that has events the network has rolled back', () => {
     const reader = participant(sets, { restored: [{ at: 500, set: 'before' }], acceptsUnconfirmed: true });
     expect(listTroubles(reader, source)).toMatchObject({ between: 'undone' });
   });

@@ -11,6 +11,6 @@ test.each([
   ['DEFAULT ACL public.DEFAULT PRIVILEGES FOR TABLES', false],
   ['EXTENSION pg_stat_statements', false],
   ["the database's setting log_statement", false],
-])('a missing PostgreSQL object %s makes a restore count as incomplete: %p', (what, needed) => {
+])('a restore counts as incomplete if it left out the PostgreSQL object %s: %p', (what, needed) => {
   expect(isMissingRequiredObject([{ what, why: 'refused', make: '' }])).toBe(needed);
 });

@@ -11,7 +11,7 @@ const PAIRS = [
 const IDS = ['app', 'participant', 'mediator', 'sequencer'];
 
 describe('point-in-time restores of self-hosted servers', () => {
-  test('a point-in-time restore gives a server a later target time than the servers that read from it', () => {
+  test('a point-in-time restore rolls a database server back further than the server it gets its events from', () => {
     const alone = new Map(IDS.map((id) => [id, id]));
     expect([...computeRestorePointOffsetsByServer(alone, PAIRS, 60)]).toEqual([
       ['app', 0],
@@ -51,7 +51,7 @@ describe('point-in-time restores of self-hosted servers', () => {
     expect(refused).toBeGreaterThan(20);
   });
 
-  test('restoring a server rolls back all its databases, and whatever reads from them', () => {
+  test('restoring a server rolls back all its databases, and every database that gets its events from them', () => {
     const readers = (lost: ReadonlySet<string>) =>
       new Set([...lost, ...PAIRS.filter(([, source]) => lost.has(source)).map(([reader]) => reader)]);
     const serverOf = new Map(IDS.map((id) => [id, ['mediator', 'participant'].includes(id) ? 'shared' : id]));

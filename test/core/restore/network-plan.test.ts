@@ -13,7 +13,7 @@ test.each([
   ['bank/participant', ['bank/app', 'bank/participant', 'sync/sequencer']],
   ['sync/mediator', ['sync/mediator', 'sync/sequencer']],
   ['sync/sequencer', ['sync/mediator', 'bank/app', 'shop/participant', 'bank/participant', 'sync/sequencer']],
-])('a restore plan for a lost %s lists each affected database before the one it reads from', (lost, expected) => {
+])('the restore plan for a lost Canton %s lists the affected databases, dependent ones first', (lost, expected) => {
   const found = listAffectedPartsReadersFirst(parts, canton.laws, new Set([lost]));
   expect(found.toSorted()).toEqual(expected.toSorted());
   for (const [reader, source] of [
@@ -27,7 +27,7 @@ test.each([
   }
 });
 
-test('a restored node counts as caught up once its events are newer than the old node’s stop, plus a margin', () => {
+test('a restored node counts as caught up once it has an event from over 60 s after the old node stopped', () => {
   const reached = ['1060000000', '1060000001'].map((value) => ({ source: 'sync', value }));
   expect(computeCatchUpProgress(reached, { stoppedBy: 1_000_000, seconds: 60 }).map(({ isOver }) => isOver)).toEqual([
     false,

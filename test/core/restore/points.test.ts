@@ -20,7 +20,7 @@ const logged = (id: string, role: string, from: number, to: number): ComponentLo
 });
 
 describe('choosing points in time to restore to', () => {
-  test('a point-in-time restore targets a time 60 s later for a database than for those that read from it', () => {
+  test('a point-in-time restore rolls a database back 60 s further than the one it gets its events from', () => {
     const delayOf = createRestorePointOffsetLookup(canton.laws, 60);
     const roles = ['app', 'participant', 'mediator', 'cantonbft', 'sequencer', 'another'];
     expect(roles.map(delayOf)).toEqual([0, 60_000, 60_000, 60_000, 120_000, 0]);
@@ -71,7 +71,7 @@ describe('choosing points in time to restore to', () => {
     );
   });
 
-  test('planning a point-in-time restore needs a correct clock', () => {
+  test('planning a point-in-time restore fails if this machine’s clock is an hour behind that of RDS', () => {
     const window = { from: 0, to: 0, now: 3_600_000 };
     assertClockMatchesRds(3_590_000, window);
     expect(() => assertClockMatchesRds(0, window)).toThrow(
@@ -79,7 +79,7 @@ describe('choosing points in time to restore to', () => {
     );
   });
 
-  test('planning a point-in-time restore needs the database servers’ clocks to agree', () => {
+  test('planning a point-in-time restore fails if the servers’ clocks differ enough to risk a fork', () => {
     const clocks = (source: number, most = source) =>
       new Map([
         ['participant', { least: 0, most: 100 }],
@@ -98,7 +98,7 @@ describe('choosing points in time to restore to', () => {
     );
   });
 
-  test('a node is never restored to a later time than the one it reads from, whatever is lost', () => {
+  test('a restore plan never leaves a node with newer data than the node it gets its events from', () => {
     const random = createSeededRandom(17);
     const roles = ['app', 'participant', 'mediator', 'sequencer'];
     let byLog = 0;

@@ -26,6 +26,6 @@ test.each([
   [0.95, 0.5, 'it is 22.8 hours old; the limit is 12'],
   [1.5, 1.5, 'it is 36.0 hours old; the limit is 36'],
   [1 / 24, 2 / 1440, 'it is 60.0 minutes old; the limit is 2'],
-])('a backup age of %d days and an age limit of %d are printed in the same unit', (days, limit, text) => {
+])('an error shows a backup’s age (%d days) and the maximum age (%d days) in the same unit', (days, limit, text) => {
   expect(describeAgeAndLimit(days, limit)).toBe(text);
 });

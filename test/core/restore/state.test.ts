@@ -65,7 +65,7 @@ describe('detecting a restore’s progress from the databases on the server', ()
       { db: mark('in-place') },
       { next: 'nothing', old: false },
     ],
-  ])('resuming a database restore picks the right next step when %s', (_, comments, state) => {
+  ])('an interrupted restore works out from the existing databases where to continue when %s', (_, comments, state) => {
     expect(stateOf(comments)).toMatchObject(state);
   });
 });

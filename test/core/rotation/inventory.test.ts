@@ -38,7 +38,7 @@ test('comparing a node with its backup ignores keys and Daml packages that only 
   expect(describeChanges(findChanges(saved, { packages: ['p'], keySerial: 1 }))).toEqual([]);
 });
 
-test('a node is reported to have lost a key change only if the Canton network knows a newer key than it does', () => {
+test('a Canton node is reported to have forgotten a key change only if the network has a newer key for it', () => {
   const describe = (keySerial: number) => describeForgottenKeyChanges('bank', { keySerial, confirmedKeySerial: 3 });
   expect(describe(2)?.what).toMatch(/^bank has forgotten 1 key change,/);
   expect([describe(3), describe(4)]).toEqual([undefined, undefined]);

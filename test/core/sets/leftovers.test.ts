@@ -35,7 +35,7 @@ describe('cleanup of failed runs’ files', () => {
     ['a run without a lock file stays', { lease: undefined }, false],
     ['a run whose attempt is newer than its lock file stays', { fence: 2 }, false],
     ['a run whose lock file says finished stays, although no manifest lists it', { lease: lease('sealed', 48) }, false],
-  ])('cleanup of failed runs: %s', (_, more, sweep) => {
+  ])('cleanup removes only the files that abandoned backup runs left in the vault: %s', (_, more, sweep) => {
     expect(classifyLeftoverRuns([run(more)], NOW)).toEqual([expect.objectContaining({ sweep })]);
   });
 

@@ -66,9 +66,12 @@ describe('the order of physical backups', () => {
       physical('source', 2, 9, 'x'),
       'violated',
     ],
-  ])('the backup order check of two pgBackRest backups is correct when %s', (_, reader, source, status) => {
-    expect(evaluateInvariants({ laws: [LAW], sameIdentity: [], readings: [reader, source] }).status).toBe(status);
-  });
+  ])(
+    'the start and end positions of two pgBackRest backups decide whether they are consistent, when %s',
+    (_, reader, source, status) => {
+      expect(evaluateInvariants({ laws: [LAW], sameIdentity: [], readings: [reader, source] }).status).toBe(status);
+    },
+  );
 
   test('two databases cannot share a pgBackRest backup if a third must be backed up between them', () => {
     const roles = { a: {}, b: {}, c: {} };
@@ -99,9 +102,12 @@ describe('a database restored from a physical backup', () => {
     [{ a: 10 }, false],
     [{ a: 7, begun: 3 }, false],
     [{}, false],
-  ])('a database restored from pgBackRest with ledger offsets %j matches its backup: %s', (values, matches) => {
-    expect(matchesCapturedPositions(before, after, read('source', values))).toBe(matches);
-  });
+  ])(
+    'a pgBackRest restore must reach a ledger position between the backup’s start and end (%j passes: %s)',
+    (values, matches) => {
+      expect(matchesCapturedPositions(before, after, read('source', values))).toBe(matches);
+    },
+  );
 
   test('a database restored from pgBackRest fails validation if its node id differs from the backup’s', () => {
     expect(matchesCapturedPositions(before, after, read('source', { a: 7 }, 'another'))).toBe(false);

@@ -40,11 +40,11 @@ const judged = (readings: ComponentReading[], laws: Invariant[] = [law, second])
   evaluateInvariants({ laws, sameIdentity: [], readings });
 
 describe('comparing the databases’ ledger positions', () => {
-  test('the consistency check passes a database at the same ledger offset as the one it reads from', () => {
+  test('a backup is consistent if a database has exactly the events of the database that feeds it', () => {
     expect(judged([reader(5n), source(5n)])).toMatchObject({ status: 'proven', comparisons: [{ difference: '0' }] });
   });
 
-  test('the consistency check fails a database one event ahead of the one it reads from, giving both offsets', () => {
+  test('a backup is inconsistent if a database has one event more than the database that feeds it', () => {
     const violations = ['reader (read 9007199254740993) is 1 ahead of source (written 9007199254740992): it forks'];
     const verdict = judged([reader(2n ** 53n + 1n), source(2n ** 53n)]);
     expect(verdict).toMatchObject({ status: 'violated', violations, comparisons: [{ difference: '1' }] });
@@ -58,7 +58,7 @@ describe('comparing the databases’ ledger positions', () => {
     ]);
   });
 
-  test('the consistency check compares ledger offsets only between databases on the same event stream', () => {
+  test('the consistency check compares two databases only if they follow the same ledger', () => {
     const verdict = judged([
       reader(1n, { scope: 'x' }, 'reader-1'),
       reader(4n, { scope: 'y' }, 'reader-2'),
@@ -72,7 +72,7 @@ describe('comparing the databases’ ledger positions', () => {
     expect(verdict).toHaveProperty('violations', [expect.stringContaining('reader-2 (read 4)')]);
   });
 
-  test('the consistency check passes two independent pairs of databases on different event streams', () => {
+  test('the consistency check passes a backup with two pairs of databases that follow different ledgers', () => {
     const readings = [reader(1n, { scope: 'x' }), known('auditor', 'auditor', counter('read', 1n, { scope: 'y' }))];
     const sources = [source(2n, { scope: 'x' }, 's1'), source(2n, { scope: 'y' }, 's2')];
     expect(judged([...readings, ...sources]).status).toBe('proven');
@@ -159,7 +159,7 @@ describe('property tests of comparing ledger positions', () => {
     .array(fc.oneof(side('reader', 'read'), side('auditor', 'read'), side('source', 'written')), { maxLength: 6 })
     .map((sides) => sides.map(({ role, counters }, i) => known(`${role}-${i}`, role, ...counters)));
 
-  test('the consistency check fails exactly when a database is ahead of the one it reads from', () => {
+  test('a backup is inconsistent if, and only if, a database has events that the one feeding it lacks', () => {
     fc.assert(
       fc.property(readings, (given) => {
         const at = (role: string) => given.filter((each) => each.role === role).flatMap(countersOf);
@@ -183,7 +183,7 @@ describe('property tests of comparing ledger positions', () => {
     );
   });
 
-  test('a consistency verdict matches its schema, and is deterministic', () => {
+  test('the consistency check gives the same result for the same input, in the documented format', () => {
     fc.assert(
       fc.property(readings, (given) => {
         const verdict = judged(given);
@@ -233,16 +233,16 @@ describe('components that name their source', () => {
     });
   };
 
-  test('the consistency check compares a database only with the one it is configured to read from', () => {
+  test('the consistency check compares a database only with the event source that the config names for it', () => {
     expect(among('source-1')).toMatchObject({ status: 'proven', comparisons: [{ upper: { component: 'source-1' } }] });
     expect(among('source-2')).toMatchObject({ status: 'violated', comparisons: [{ difference: '4' }] });
   });
 
-  test('the consistency check compares a database with all it could read from if the config names none', () => {
+  test('if the config names no event source for a database, its consistency is checked against all of them', () => {
     expect(among(undefined)).toMatchObject({ status: 'violated', comparisons: [{}, { difference: '4' }] });
   });
 
-  test('the consistency check is inconclusive if a database reads from one whose offset is unreadable', () => {
+  test('the consistency check is inconclusive if it cannot read the position of a database’s event source', () => {
     const unread: ComponentReading = {
       component: 'source-1',
       role: 'source',

@@ -104,7 +104,7 @@ describe('retention', () => {
     ]);
   });
 
-  test('retention keeps just enough extra backups to stay within the maximum time gap between them', () => {
+  test('retention keeps extra backups so that no two kept ones are further apart than the configured maximum', () => {
     const sets = every6h(17);
     const pinned = sets.map((set) => (set.seq === 1 ? { ...set, pinned: true } : set));
     expect(decide(pinned, { keepLast: 1 }, { maxGapHours: 24 }).kept).toEqual([17, 13, 9, 5, 1]);

@@ -16,7 +16,7 @@ const slotOf = (slot: string, reason?: string) => normalizeRunRequest(asked(slot
 
 describe('the scheduled time of a run', () => {
   test.each(['2026-11-21T08:00:00Z', '2026-11-21T08:00:00.000Z', '2026-11-21T09:00:00+01:00', '2026-11-21T08:00Z'])(
-    'the scheduled time %s is normalized to the same UTC timestamp as its other spellings',
+    'a backup’s scheduled time written as %s is normalized to one UTC format',
     (time) => expect(slotOf(time)).toBe('2026-11-21T08:00:00Z'),
   );
 

@@ -28,7 +28,7 @@ describe('ordering components into stages', () => {
     expect(sortIntoWaves(components('mediator', 'app'), ordering()).waves).toEqual([['mediator', 'app']]);
   });
 
-  test('the backup order is transitive: A goes before C even if the node lacks the B between them', () => {
+  test('if A must be backed up before B, and B before C, then A goes before C even on a node without B', () => {
     const plan = sortIntoWaves(
       components('sequencer', 'app'),
       ordering(['app', 'participant'], ['participant', 'sequencer']),
@@ -101,7 +101,7 @@ describe('components that share a database server', () => {
     placed('sequencer', instance('prod')),
   ];
 
-  test('two databases on one instance are refused if another instance must be backed up between them', () => {
+  test('two databases may not share an RDS instance if a third, elsewhere, must be backed up between them', () => {
     expect(() => sortIntoWaves(between, order)).toThrow(SharedSource);
     expect(() => sortIntoWaves(between.toReversed(), order)).toThrow(
       'taken for app, but sequencer must come after participant',
@@ -117,7 +117,7 @@ describe('components that share a database server', () => {
     expect(() => sortIntoWaves(same, order, 'yes')).toThrow(SharedSource);
   });
 
-  test('databases that do not depend on each other may share an instance', () => {
+  test('databases that need no particular backup order may share an RDS instance', () => {
     const given = [placed('participant', instance('prod')), placed('mediator', instance('prod'))];
     expect(sortIntoWaves(given, order).waves).toEqual([['participant', 'mediator']]);
   });

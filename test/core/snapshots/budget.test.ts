@@ -48,7 +48,7 @@ describe('the number of backups that are kept', () => {
   const cases = policies.flatMap((keep) => periods.map((every) => ({ keep, every })));
 
   test.each(cases)(
-    'the estimated number of kept backups is at most 2 too high, never too low (retention $keep, every $every s)',
+    'the estimate of how many backups retention keeps is at most 2 too high ($keep, every $every s)',
     ({ keep, every }) => {
       for (const [day, real] of keptInFact(36, every, keep).entries()) {
         if (real === undefined) continue;
@@ -65,7 +65,7 @@ describe('the RDS snapshot quota', () => {
     expect(computeSnapshotBudgets([validator])).toEqual([{ kind: 'instance', most: null, limit: 100, failsOnDay: 9 }]);
   });
 
-  test('a retention that exceeds the RDS snapshot quota is detected, and the suggested one fits', () => {
+  test('retention that would exceed the RDS snapshot quota is detected, and a policy that fits is suggested', () => {
     const nodes = [validator, validator, validator];
     const [budget] = computeSnapshotBudgets(nodes, { keepLast: 12, daily: 14, weekly: 2 });
     expect(budget).toEqual({ kind: 'instance', most: 150, limit: 100, failsOnDay: 6 });
@@ -91,7 +91,7 @@ describe('the default retention', () => {
   });
 
   test.each([1, 2, 3, 5, 10, 17])(
-    'the default retention keeps %s validators below the RDS snapshot quota alarm',
+    'with the default retention, %s validators use at most 70 percent of the RDS snapshot quota',
     (count) => {
       const nodes = Array.from({ length: count }, () => validator);
       const keep = chooseDefaultRetention(nodes) ?? {};

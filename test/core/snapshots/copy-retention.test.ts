@@ -51,7 +51,7 @@ test('the newest backup’s off-site snapshot is kept even if older ones were co
   expect(listKept([aurora(3, 8, 9), aurora(2, 4, 10), aurora(1, 0, 11)], { keepLast: 1 })).toEqual(['a3']);
 });
 
-test('retention keeps fourteen daily Aurora backups, although all were copied on one day', () => {
+test('a 14-day retention keeps 14 daily Aurora snapshots, even if all were copied off-site on the same day', () => {
   const copies = Array.from({ length: 14 }, (_, day) => aurora(day, 24 * day, 24 * 14 + 14 - day));
   expect(prune(copies, { keepLast: 6, daily: 14 })).toEqual(copies);
 });
@@ -61,7 +61,7 @@ test('daily retention dates a snapshot copy by when it was taken, not when it wa
   expect(listKept(copies, { daily: 2 })).toEqual(['a2', 'a4']);
 });
 
-test('off-site retention keeps a backup protected from deletion, and a snapshot that was just copied', () => {
+test('off-site retention does not delete a pinned backup, or a snapshot that was only just copied', () => {
   const pinned = [copy(1, 'a', 4, { isPinned: true }), copy(1, 'b')];
   const late = copy(3, 'a', 12, { copiedAt: atHour(99) });
   const copies = [...pinned, copy(2, 'a'), late, copy(4, 'a'), copy(4, 'b')];

@@ -41,7 +41,7 @@ describe('the fake of an Ethereum node', () => {
     });
   });
 
-  test('the fake Ethereum node shows a block and its hash, and no block above its head', async () => {
+  test('the fake Ethereum node returns a block by number, and null for a block that it does not have yet', async () => {
     await using node = await startFakeEthereumNode({ blocks: chain.blocks });
     const shown = await post(node, call('eth_getBlockByNumber', '0x1', true));
     expect(shown.body).toMatchObject({ result: { number: '0x1', hash: chain.hashes[1], parentHash: chain.hashes[0] } });

@@ -150,7 +150,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
     expect(imports.length).toBeGreaterThan(20);
   });
 
-  test('the fake MultiChain node answers like a real one when restored with initprivkey', async () => {
+  test('the fake MultiChain node answers like a real one that was restored from its private key alone', async () => {
     const chain = buildRecordedChain(read('02-read'), 99);
     const restore = read('14-keyonly-initprivkey').filter(({ name }) => !LEFT_OUT.test(name));
     const fixed = { getinfo: parseResult(getRecording(restore, 'initprivkey.getinfo')) };

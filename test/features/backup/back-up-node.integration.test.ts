@@ -12,7 +12,7 @@ import { assertMatchesSchema } from '../../support/json-result.ts';
 const request = { slot: Slot.parse('first'), reason: 'manual' } as const;
 
 describe('backUpNode', () => {
-  test('backUpNode exports a chain once per scheduled time, and reports its progress', async () => {
+  test('backing up a chain exports its blocks once per scheduled time, and reports progress', async () => {
     await using chain = await startChainCli(12);
     const events: ProgressEvent[] = [];
     const ctx = await loadTestContext({ cwd: chain.cwd, events });
@@ -33,7 +33,7 @@ describe('backUpNode', () => {
     await expect(backUpNode(ctx, { ...request, node: 'other' })).rejects.toThrow(UnknownNode);
   });
 
-  test('backUpNode runs the workflow on AWS for a deployed node, and returns its backup', async () => {
+  test('backing up a node deployed on AWS runs the Step Functions workflow, and returns the backup', async () => {
     await using aws = await startAwsFixture();
     aws.fake.onStart = async (execution) => {
       const steps = createExecutionSteps(aws.fixture, execution);

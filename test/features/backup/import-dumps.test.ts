@@ -50,7 +50,7 @@ const writeDumps = (set: 'a' | 'b') =>
   );
 
 describe('importDumps', () => {
-  test('importDumps turns existing database dumps into a backup', async () => {
+  test('existing database dumps can be imported as a backup', async () => {
     const files = await writeDumps('a');
     const observed: string[] = [];
     const backup = await importDumps(ctx, {
@@ -69,7 +69,7 @@ describe('importDumps', () => {
     await expect(importDumps(ctx, { files, dumpedAt: '2026-11-22T06:00' })).rejects.toThrow(NewerSetThere);
   });
 
-  test('importDumps rejects dumps that are incomplete or in the wrong order', async () => {
+  test('importing existing dumps fails if they are incomplete, or were taken in the wrong order', async () => {
     const files = await writeDumps('b');
     await expect(importDumps(ctx, { files: files.slice(1) })).rejects.toThrow('there is no file for participant');
     await expect(importDumps(ctx, { files })).rejects.toThrow(OrderViolated);

@@ -10,7 +10,7 @@ import { buildBranch } from '../../support/chain/toy-network.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 
-test('importing exported blocks skips non-canonical files with a warning', async () => {
+test('importing exported blocks skips, with a warning, files of blocks that the chain has since replaced', async () => {
   await using chain = await startChainCli(8);
   const { blocks, hashes } = await buildToyChain(buildBranch(8, 1));
   const toBlock = (block: number) => ({

@@ -24,7 +24,7 @@ describe('doctor’s check of a WAL archive', () => {
     [{ archive: cut, archiver: { ...archiver, lastArchived: `${FILE}04` } }, /^ok /],
     [{ archiver: { ...archiver, lastArchived: `${FILE}0A` } }, /^fail .*has archived 0+20+A, but the archive ends at/],
     [{ archiver: { ...archiver, lastArchived: '00000001000000000000000F' } }, /^fail .*is on timeline 1, but another/],
-  ])('doctor reports the state of a WAL archive: %j', (known, text) => {
+  ])('`doctor` reports whether PostgreSQL’s WAL archiving works and is up to date, given %j', (known, text) => {
     expect(find(known)).toEqual([typeof text === 'string' ? text : expect.stringMatching(text)]);
   });
 
@@ -34,7 +34,7 @@ describe('doctor’s check of a WAL archive', () => {
     );
   });
 
-  test('doctor warns of a WAL gap before a later base backup, unless another repository covers it', () => {
+  test('`doctor` warns of a gap in the archived WAL, unless another pgBackRest repository fills it', () => {
     const early = { from: 0, to: 60_000, missing: `${FILE}05` };
     expect(find({ archive: { ...archive, spans: [early, { from: 120_000, to }] } })).toEqual([
       expect.stringMatching(/^ok /),

@@ -29,7 +29,7 @@ async function ask(...options: string[]) {
 const about = (seconds: number) => expect.closeTo(seconds, -3);
 const VAULT_ONLY = ['--vault', 'vault', '--public-key', 'public-key.pem'];
 
-test('after an RDS snapshot is deleted, the previous backup counts as the newest, until none is left', async () => {
+test('if a backup’s RDS snapshot is deleted, `status` falls back to the previous backup, if there is one', async () => {
   await site.backUpRds();
   site.shiftClock(5 * MINUTE_MS);
   await site.backUp('bank');
@@ -160,7 +160,7 @@ describeWithPostgres('a participant and its sequencer', () => {
     return { bank, sync };
   }
 
-  test('status counts a Canton participant’s new backup only once its sequencer has one at least as new', async () => {
+  test('`status` calls a Canton participant’s backup restorable only once its sequencer’s backup is as recent', async () => {
     const { bank, sync } = await backUpBoth();
     await sync.moveTo(40);
     await bank.moveTo(30);
@@ -170,7 +170,7 @@ describeWithPostgres('a participant and its sequencer', () => {
     expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'bank/2' });
   });
 
-  test('a Canton backup is reported unrestorable if it is ahead of the network, or too old to catch up', async () => {
+  test('a Canton backup is reported as not restorable if it has events the network lacks, or is too old', async () => {
     const { bank, sync } = await backUpBoth();
     await sync.moveTo(5);
     expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('ahead') });

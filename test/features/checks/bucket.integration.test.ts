@@ -35,7 +35,7 @@ async function found(text: string) {
 }
 const listMessages = async (text: string) => (await found(text)).map(({ level, text }) => `${level} ${text}`);
 
-test('doctor passes a bucket in the account with versioning and Object Lock', async () => {
+test('`doctor` passes an S3 bucket that is in the expected account and has versioning and Object Lock', async () => {
   expect(await listMessages(configOf(`account: '${OURS}'`))).toEqual([
     `ok backups belongs to account ${OURS}`,
     'ok backups keeps versions of removed objects',
@@ -90,7 +90,7 @@ test('a bucket on an S3 server without versioning support gets a warning', async
   expect(await listMessages(configOf(''))).toEqual(['warn backups keeps no versions: removed objects are lost']);
 });
 
-test('doctor fails a bucket without Object Lock only if the deployment locks objects', async () => {
+test('`doctor` fails a bucket without Object Lock only if the AWS deployment is configured to use it', async () => {
   s3.memory.bucket.locks = false;
   const findings = await found(configOf('', deployed(OURS)));
   expect(findings.filter(({ level }) => level !== 'ok')).toMatchObject([

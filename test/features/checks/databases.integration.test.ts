@@ -20,13 +20,13 @@ const check = (ingested: string, end: string) =>
   ]);
 
 describe('the positions of a running node', () => {
-  test('the health check fails a running node whose app database is ahead of the one it reads from', () => {
+  test('the health check fails a running node whose app database has events that its participant lacks', () => {
     const [finding, ...others] = check('26', '1');
     expect(others).toEqual([]);
     expect(finding).toMatchObject({ level: 'fail', text: expect.stringContaining('25 ahead of participant') });
   });
 
-  test('the health check passes a running node whose app database is behind the one it reads from', () => {
+  test('the health check passes a running node whose app database merely lags behind its participant', () => {
     expect(check('16', '99')).toMatchObject([{ level: 'ok', text: expect.stringContaining('16 ≤ participant 99') }]);
   });
 });

@@ -113,7 +113,7 @@ describeWithPostgres('every command that reports checks shows the fault, or list
   afterAll(() => validator.stop());
 
   test.each(ALL_CHECKS.map((check) => ({ ...check, ...FAULTS[check.id] }) as Row))(
-    'a fault that health check $id detects shows up in status, doctor, serve, the console and the watchdog',
+    'a failure of the health check $id is shown by the CLI, the web console and the monitoring Lambda',
     async (row) => {
       await using site = await openFakeSite();
       await row.cause(site, validator);

@@ -94,7 +94,7 @@ describe('overdue checks without a config', () => {
     expect(await assess(48, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
   });
 
-  test('after `prune`, a disabled node raises no RPO alarm until it is backed up again', async () => {
+  test('a disabled node raises no overdue-backup alarm after `prune`, unless it is backed up again', async () => {
     await backUp(0);
     await pruneBackups(await folder.load([SET_NODE.replace('every', 'enabled: false, every')]), { node: 'toy-1' });
     expect(await assess(48, { hasConfig: false })).toMatchObject({ needsAttention: false });

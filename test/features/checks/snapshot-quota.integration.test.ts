@@ -23,13 +23,13 @@ async function found(...given: Parameters<typeof config>) {
   return createSnapshotQuotaCheck(() => fetchSnapshotQuotas(client)).run(context);
 }
 
-test('the account’s snapshot quota is enough for the default retention', async () => {
+test('`doctor` confirms that the RDS snapshot quota is enough for the default retention', async () => {
   expect(await found('{ rds: ledger-1 }')).toMatchObject([
     { level: 'ok', text: 'at most 27 manual snapshots of instances at a time; the quota is 100' },
   ]);
 });
 
-test('a retention that would exceed the snapshot quota gives a warning, with the day and a fix', async () => {
+test('`doctor` warns on which day the configured retention will exceed the RDS snapshot quota, with a fix', async () => {
   const [finding] = await found('{ rdsCluster: ledger-1 }', 'retention: { keepLast: 150 }');
   expect(finding).toMatchObject({ level: 'warn', text: expect.stringContaining('from day 17 on every run fails') });
   expect(finding?.remedy).toContain('a quota of 151');
@@ -41,7 +41,7 @@ test('the snapshot quota is not queried if no database is in RDS', async () => {
   expect(await createSnapshotQuotaCheck(never).run(context)).toEqual([]);
 });
 
-test('a snapshot quota of zero is reported as failing the first backup', async () => {
+test('`doctor` reports that every backup will fail if the RDS snapshot quota is zero', async () => {
   const context = { config: config('{ rds: ledger-1 }') } as unknown as CheckContext;
   const rds = createFakeRds({ now: () => new Date(0) });
   rds.state.quota = 0;

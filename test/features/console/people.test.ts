@@ -16,7 +16,7 @@ test.each([
   ['email', { email: 'admins', email_verified: 'false' }, undefined],
   ['realm_access.roles', { realm_access: null }, undefined],
   ['https://example.test/roles', { 'https://example.test/roles': ['auditors'] }, 'viewer'],
-])('the sign-in claim %s of %j gives the console role %s', (claim, claims, role) => {
+])('a user whose sign-in token has the claim "%s" as in %j gets the web console role %s', (claim, claims, role) => {
   expect(toPerson({ sub: '1', ...claims }, { claim, ...ROLES }).role).toBe(role);
 });
 

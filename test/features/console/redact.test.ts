@@ -22,7 +22,7 @@ test.each([
   expect(redactJson(text, [])).toBe(text);
 });
 
-test('redaction masks the secrets of the environment wherever they are', async () => {
+test('redaction masks secrets from environment variables wherever they appear in a text', async () => {
   const secrets = await listKnownSecrets({ AWS_SESSION_TOKEN: KEY, AWS_SECRET_ACCESS_KEY: 'test' });
   expect(redactJson(`the latest token was ${KEY}`, secrets)).toBe('the latest token was ***');
 });

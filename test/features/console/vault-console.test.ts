@@ -179,7 +179,7 @@ describe('a vault with problems', () => {
     expect((await read('recovery', NODE)).unreadable).toHaveLength(1);
   });
 
-  test('the console lists each backup with its real state', async () => {
+  test('the web console’s list of backups shows which ones are damaged', async () => {
     const { read, vault } = await openCopy();
     const edit = (seq: number, from: string, to: string) =>
       vault.overwrite(

@@ -20,7 +20,7 @@ nodes:
 const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-signing-key-'));
 afterAll(() => rm(cwd, { recursive: true }));
 
-test('after a signing key rotation, trusting the old or the new key makes both trusted', async () => {
+test('after a signing key rotation, either the old or the new public key is enough to trust both', async () => {
   const current = generateKeys();
   await writeFile(join(cwd, 'signing-key.pem'), current.privateKey, { mode: 0o600 });
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
@@ -42,6 +42,6 @@ test.each([
   ['/etc/keys-1/signing-key-9.pem', '/etc/keys-1/signing-key-10.pem'],
   ['./key', './key-2'],
   ['./a.b/key', './a.b/key-2'],
-])('rotating the signing key in %s names the new key file %s', (name, next) => {
+])('when the signing key in the file %s is rotated, the new key’s file is named %s', (name, next) => {
   expect(getNextKeyFileName(name)).toBe(next);
 });

@@ -33,6 +33,6 @@ test.each([
   ['UPDATE version SET version = 3 WHERE version = 2', 'version, row 2'],
   ['DELETE FROM pairs', "pairs, where one = a and two = x'0b'"],
   ['DROP TABLE version', 'version, which only one of them has'],
-])('after the SQL %j, the first row that differs between two databases is %s', (more, row) => {
+])('comparing a Lightning database with a copy changed by %j finds the first differing row: %s', (more, row) => {
   expect(describeFirstDifferingRow(database('one', ''), database('other', more))).toBe(row);
 });

@@ -272,7 +272,7 @@ test('a Lightning node that lost its write buffer cannot start until its databas
   expect(await check()).toMatchObject({ status: 'GUARDED' });
 });
 
-test('`lightning snapshot` copies the database before rolling back an unfinished commit', async () => {
+test('`lightning snapshot` keeps a copy of a crashed node’s database before SQLite rolls it back', async () => {
   writeDatabase(STORED + 2);
   writeJournal(STORED + 2);
   const bytes = readFileSync(file);

@@ -43,7 +43,7 @@ test.each([true, false])('a consortium member gets backups only if enabled in th
   expect(await listMembersServedByThisMachine(registry, members)).toHaveLength(enabled ? 1 : 0);
 });
 
-test('`deliver` resumes uploads only for the consortium member whose disk is back', async () => {
+test('suspended uploads to a consortium member’s disk resume only once that disk is available again', async () => {
   const registry = await registered();
   const fault = { name: 'NO_SUCH_FOLDER', message: 'm', remedy: 'r' };
   await updateMember(registry, 'bank-a', { what: 'suspend', fault });

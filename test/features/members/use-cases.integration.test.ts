@@ -101,7 +101,7 @@ test('uploads to a consortium member can be paused, suspended and resumed, and t
   expect((await markMemberAsLeft(ctx, { member })).status).toBe('LEFT');
 });
 
-test('a consortium member with its own KMS key gets a key policy statement with its bucket policy', async () => {
+test('the bucket policy generated for a consortium member with its own KMS key comes with a key policy', async () => {
   const vault = "{ s3: { bucket: acme-vault, region: eu-central-1, account: '111111111111' } }";
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG.replace('{ folder: ./vault }', vault));
   const events: ProgressEvent[] = [];

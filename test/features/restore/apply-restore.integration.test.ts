@@ -144,7 +144,7 @@ test('a dry run of a chain restore does not create the data directory', async ()
   expect(await apply(moved, { chain, dryRun: true })).toMatchObject({ kind: 'chain-previewed' });
 });
 
-test('printed commands include --vault only if the restore plan does not say how to reach the vault', () => {
+test('suggested restore commands include --vault only if the plan file does not say how to reach the vault', () => {
   const vault = 's3://backups/acme?endpoint=http://127.0.0.1:7070';
   expect(pickAccessBeyondPlan({ vault })).toEqual({ vault });
   expect(pickAccessBeyondPlan({ vault: 's3://backups/acme', publicKey: ['key.pem'] })).toEqual({

@@ -202,7 +202,7 @@ describeWithPostgres('restore apply', () => {
     return { ...options, source: (component) => ({ url: Object.assign(url(component), { username: role }).href }) };
   };
 
-  test('restore apply loads its databases in parallel, unless there is only one job', async () => {
+  test('a restore loads its databases in parallel, unless it is limited to one job', async () => {
     for (const [jobs, isSideBySide] of [
       [1, false],
       [2, true],
@@ -608,7 +608,7 @@ describeWithPostgres('restore apply', () => {
     await admin.end();
   });
 
-  test('an older restore plan is refused if a newer backup exists', async () => {
+  test('a restore plan is refused as outdated if a new backup was taken after the plan was made', async () => {
     const { plan, options } = await fixture.target('older');
     await fixture.backup('second');
     await expect(restorePlannedDatabases(plan, options)).rejects.toMatchObject({

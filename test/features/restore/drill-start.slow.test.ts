@@ -71,7 +71,7 @@ test('a restore test is inconclusive if the node’s health check port is alread
   ]);
 });
 
-test('without a health URL, the start command itself decides whether the node is healthy', async () => {
+test('without a health URL, a restore test passes if the node’s start command exits with 0', async () => {
   const check = `process.exit(process.env.DRILL_VALIDATOR_APP_PASSWORD === 'made here' ? 0 : 1)`;
   expect(await rehearse(check)).toMatchObject([{ outcome: 'passed' }]);
   expect(await rehearse(`console.log('no licence'); process.exit(4)`)).toMatchObject([

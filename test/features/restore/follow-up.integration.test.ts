@@ -64,7 +64,7 @@ test('approving a restore records the approver and the reason', async () => {
   assertMatchesSchema(ApprovalJson, result);
 });
 
-test('`restore resume` changes nothing if no restore blocks the backups', async () => {
+test('`restore resume` does nothing if backups are not paused by a restore', async () => {
   const result = await unblockBackupsAfterRestore(ctx, {});
   expect(result).toEqual({ status: 'RESUMED', node: 'bank-users', ended: null, reused: [], replaced: [] });
   assertMatchesSchema(ResumedBackupsJson, toResumedBackupsJson(result));
@@ -79,7 +79,7 @@ test('restoring users lists a missing user in a dry run, and creates it in a rea
   expect(participant.state.users.has('alice')).toBe(true);
 });
 
-test('after a Canton restore, the wait until duplicates are detected again uses the ledger’s clock', async () => {
+test('a restored Canton node’s wait until it can detect duplicate commands is timed by the ledger’s clock', async () => {
   const { state } = participant;
   state.times = [{ synchronizerId: state.synchronizers[0]?.synchronizerId ?? '', recordTime: '2020-01-01T08:01:30Z' }];
   const stopped = '2020-01-01T08:00:00Z';

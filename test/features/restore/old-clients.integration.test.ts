@@ -55,7 +55,7 @@ describeWithPostgres('the clients of an old instance in RDS', () => {
     await monitor.end();
   });
 
-  test('a restore reports the old RDS instance’s clients as unknown if it cannot log in', async () => {
+  test('a restore says that it cannot tell who still uses the old RDS database if it cannot log in to it', async () => {
     const gone = new URL(server.url('postgres'));
     gone.username = 'nobody';
     for (const found of [await clientsAt(gone.href), await clientsAt('', '{ rds: old }')]) {

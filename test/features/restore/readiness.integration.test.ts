@@ -31,7 +31,7 @@ describe('free space on a server', () => {
     return each.map(({ missing, doubts }) => [missing, doubts].map((lack) => lack.map(({ why }) => why)));
   };
 
-  test('a restore has enough free space if it covers the databases’ total size', async () => {
+  test('the disk space check before a restore passes if the databases’ total size fits', async () => {
     expect(await found(both(120e6))).toEqual([
       [[], []],
       [[], []],

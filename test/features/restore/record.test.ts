@@ -36,7 +36,7 @@ async function recorded(commands: readonly string[]): Promise<string[]> {
   return entries.toReversed().map(({ value: { act, set, databases } }) => `${act} ${set} ${databases?.[0]?.component}`);
 }
 
-test('two restore plans for one node are logged once each, even if both are applied again', async () => {
+test('running the same two restores of a node a second time adds no duplicates to the restore log', async () => {
   const both = ['restored bank/5 participant', 'restored bank/4 app'];
   expect(await recorded([...both, ...both])).toEqual(both);
 });

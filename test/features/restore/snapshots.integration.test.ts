@@ -163,12 +163,12 @@ describe('a restore of snapshots', () => {
     expect(rds.calls.filter((call) => call.startsWith('restore'))).toHaveLength(2);
   });
 
-  test('an RDS snapshot restore reports the databases whose ledger offset could not be read', async () => {
+  test('an RDS snapshot restore names the databases whose position in the ledger it could not read', async () => {
     heights['ledger'] = undefined;
     expect(await restoreSnapshots(plan, options)).toMatchObject({ positionsUnknown: ['ledger'] });
   });
 
-  test('a snapshot restore detects a fork by querying the restored databases', async () => {
+  test('a snapshot restore fails if a restored database is not at the ledger position that was expected', async () => {
     heights['app'] = 8;
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({
       name: 'RestoredDiffers',
@@ -195,7 +195,7 @@ describe('a restore of snapshots', () => {
     expect(rds.calls).toEqual([]);
   });
 
-  test('an RDS snapshot restore is refused unless the old node is known to be shut out', async () => {
+  test('an RDS snapshot restore is refused until it is confirmed that the old node can no longer run', async () => {
     const { fencedBy: _, ...open } = options;
     await expect(restoreSnapshots(plan, open)).rejects.toMatchObject({ name: 'FenceMissing' });
     expect(rds.calls).toEqual([]);
@@ -240,7 +240,7 @@ describe('a restore to points in time', () => {
     options = { ...options, copies: { ...rds.copies, snapshot: async () => undefined } };
   });
 
-  test('a point-in-time restore creates instances named after their times, and checks their consistency', async () => {
+  test('a point-in-time restore puts the target time in each new RDS instance’s name, and checks its data', async () => {
     const { copies } = await restoreSnapshots(plan, options);
     expect(copies.map(({ identifier, old }) => [identifier, old])).toEqual([
       ['db-now-toy-1-20261101t010000z', 'db-now'],
@@ -253,12 +253,15 @@ describe('a restore to points in time', () => {
   test.each([
     ['shorter', { from: 0, to: Date.parse('2026-11-01T01:00:30Z'), now: 0 }, 'reaches from'],
     ['missing', undefined, 'RDS keeps no log of it'],
-  ])('a point-in-time restore creates nothing if the time is outside RDS’s log (log: %s)', async (_, window, why) => {
-    reach = window;
-    const refused = { name: 'OutsideLog', message: expect.stringContaining(why) };
-    await expect(restoreSnapshots(plan, options)).rejects.toMatchObject(refused);
-    expect(rds.calls).toEqual([]);
-  });
+  ])(
+    'a point-in-time restore creates nothing if RDS cannot go back to the requested time (log: %s)',
+    async (_, window, why) => {
+      reach = window;
+      const refused = { name: 'OutsideLog', message: expect.stringContaining(why) };
+      await expect(restoreSnapshots(plan, options)).rejects.toMatchObject(refused);
+      expect(rds.calls).toEqual([]);
+    },
+  );
 
   test('an interrupted point-in-time restore continues even if RDS no longer has the WAL for that time', async () => {
     const broken = { ...options, pause: async () => Promise.reject(new Error('killed')) };

@@ -103,7 +103,7 @@ describe('serving a chain', () => {
     expect(fixture.pings).toHaveLength(3);
   });
 
-  test('serve runs a chain’s backups back to back until all its blocks are backed up', async () => {
+  test('`serve` starts one backup of a chain after another until all its blocks are backed up', async () => {
     const fixture = chainServer('2026-11-21T06:30Z', { enabled: true, timesADay: 4 });
     fixture.long.runs = 3;
     served(fixture);

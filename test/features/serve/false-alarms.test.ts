@@ -17,7 +17,7 @@ import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../support/status-fo
 const folder = useStatusFolder();
 const SLOT = '2026-11-01T00:00:00Z';
 
-test('after a signing key rotation, the off-site vault verifies with the new key at once', async () => {
+test('after the signing key is replaced, the off-site vault is verified with the new key at once', async () => {
   await folder.sealSet(SLOT);
   const ctx = await folder.load([SET_NODE], { more: 'secondVault: { folder: ./second }' });
   await serveOnce(ctx);
@@ -55,7 +55,7 @@ test('the alarms of a node or a second vault that has left the config are cleare
   expect(log).toMatch(/renamed: RUN_FAILED cleared[^]*toy-1: SECOND_VAULT_BEHIND cleared/);
 });
 
-test('an unknown signing key in the vault is reported only after it has signed a backup', async () => {
+test('the health check reports an unknown signing key in the vault only once it has signed a backup', async () => {
   await folder.sealSet(SLOT);
   const vault = folder.openVault();
   const keys = generateKeys();
@@ -68,7 +68,7 @@ test('an unknown signing key in the vault is reported only after it has signed a
   expect(await check()).toMatchObject([{ severity: 'fail', remedy: expect.stringMatching(/who made toy-1\/2/) }]);
 });
 
-test('a consortium member that is in the config but not registered is reported', async () => {
+test('the health check warns of a configured consortium member that `members add` was never run for', async () => {
   await folder.sealSet(SLOT);
   const more = 'members: [{ id: bank-z, folder: ./z }, { id: bank-y, folder: ./y, enabled: false }]';
   const { findings } = await assessNetwork(await folder.load([SET_NODE], { more }), { reach: ['vault'] });

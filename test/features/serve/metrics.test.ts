@@ -34,7 +34,7 @@ function createService() {
   return { time, alarms, assess, backup, ports, scrape, monitor: () => refreshAlarms(ports, signal) };
 }
 
-test('no metric reports healthy before the first checks, and a scrape does not run them', async () => {
+test('Prometheus metrics show a node’s health as unknown until the first health check has run', async () => {
   const { scrape, assess } = createService();
   const samples = await scrape();
   expect(samples).toContain('restorable{node="a",state="unknown"} 1');
@@ -42,7 +42,7 @@ test('no metric reports healthy before the first checks, and a scrape does not r
   expect(assess).not.toHaveBeenCalled();
 });
 
-test('Prometheus metrics for findings and alarms follow the latest check', async () => {
+test('Prometheus metrics show the problems and alarms that the latest health check found', async () => {
   const { scrape, assess, monitor } = createService();
   const problem = { id: 'restorable', subject: 'a', alarm: 'RPO_EXCEEDED' };
   const notChecked = [{ id: 'positions', title: '', subject: 'a', reason: '' }];
@@ -74,18 +74,21 @@ test.each([
   [901, true],
   [-901, true],
   [901, false],
-])('Prometheus metrics go stale after %i s without a health check (ever checked: %s)', async (seconds, hasChecked) => {
-  const { scrape, monitor, time } = createService();
-  if (hasChecked) await monitor();
-  time.seconds += seconds;
-  const samples = await scrape();
-  expect(samples).toEqual(
-    expect.arrayContaining(['assessment_stale 1', 'needs_attention 1', 'restorable{node="a",state="yes"} 0']),
-  );
-  expect(samples.join()).not.toContain('recovery_point');
-  await monitor();
-  expect(await scrape()).toContain('assessment_stale 0');
-});
+])(
+  'Prometheus metrics flag the health status as outdated after %i s without a check (ever checked: %s)',
+  async (seconds, hasChecked) => {
+    const { scrape, monitor, time } = createService();
+    if (hasChecked) await monitor();
+    time.seconds += seconds;
+    const samples = await scrape();
+    expect(samples).toEqual(
+      expect.arrayContaining(['assessment_stale 1', 'needs_attention 1', 'restorable{node="a",state="yes"} 0']),
+    );
+    expect(samples.join()).not.toContain('recovery_point');
+    await monitor();
+    expect(await scrape()).toContain('assessment_stale 0');
+  },
+);
 
 test('in the metrics, backups are counted and timed, except those stopped by a signal', async () => {
   const { scrape, backup, ports, time } = createService();

@@ -311,7 +311,7 @@ describe('alarm notifications', () => {
     expect(warnings.filter((line) => line.includes('may send the same notifications again'))).toHaveLength(1);
   });
 
-  test('after a restart, serve notifies that an earlier alarm cleared without raising it again', async () => {
+  test('if a problem ends after `serve` restarts, it sends the all-clear without repeating the alarm', async () => {
     const { alarms, sent } = board();
     alarms.adopt('RUN_FAILED', 'a', 'slot-1 TypeError');
     await alarms.raise('RUN_FAILED', 'a', 'slot-1 TypeError', { what: 'down' }, signal);

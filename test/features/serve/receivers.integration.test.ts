@@ -60,7 +60,7 @@ async function openBoard(env: Record<string, string>, timeoutMs?: number) {
 }
 
 describe('an alarm', () => {
-  test('an alarm reaches each service in its format, and clearing it resolves the same alert', async () => {
+  test('each notification service gets an alarm in its own format, and later a matching all-clear', async () => {
     await using services = await startServices();
     const { alarms } = await openBoard(services.env);
     await alarms.raise('RPO_EXCEEDED', 'shop', '', { what: 'cnadmin@db is unreachable' }, signal);
@@ -82,15 +82,18 @@ describe('an alarm', () => {
     '<https://evil.test|Runbook> [Runbook](https://evil.test) ![](https://evil.test) &lt;!here&gt;',
     '&😀'.repeat(3000),
     '\u0000'.repeat(3000),
-  ])('a notification has no mentions or disguised links, and fits the size limits: case %#', async (what) => {
-    await using services = await startServices();
-    const { alarms } = await openBoard(services.env);
-    await alarms.raise('RUN_FAILED', 'shop', '', { what }, signal);
-    for (const messages of Object.values(services.received)) {
-      expect(messages).toHaveLength(1);
-      expect(JSON.stringify(messages)).not.toMatch(/@\w|<[!@#/\w]|\]\(|\\ud[89ab]/);
-    }
-  });
+  ])(
+    'text in an alarm cannot @-mention people, disguise links or exceed message size limits: case %#',
+    async (what) => {
+      await using services = await startServices();
+      const { alarms } = await openBoard(services.env);
+      await alarms.raise('RUN_FAILED', 'shop', '', { what }, signal);
+      for (const messages of Object.values(services.received)) {
+        expect(messages).toHaveLength(1);
+        expect(JSON.stringify(messages)).not.toMatch(/@\w|<[!@#/\w]|\]\(|\\ud[89ab]/);
+      }
+    },
+  );
 
   test('an alarm reaches the other receivers if one refuses and one hangs', async () => {
     await using services = await startServices({ slack: 'refuses', teams: 'hangs' });
@@ -138,11 +141,14 @@ describe('notify test', () => {
     ['slack', {}, 'SLACK_URL is not set'],
     ['slack', { SLACK_URL: 'xoxb-secret' }, 'notify.slack.url is not a web address'],
     ['webhook', {}, 'has no notify.webhook'],
-  ])('`notify test --only %s` with %j fails with: %s', async (receiver, env, message) => {
-    await using services = await startServices();
-    const { exit, stdout, stderr } = await runCli(['notify', 'test', '--only', receiver], { cwd, env });
-    expect(exit).not.toBe(0);
-    expect(stdout + stderr).toContain(message);
-    expect(services.calls).toEqual({ slack: 0, teams: 0, pagerDuty: 0 });
-  });
+  ])(
+    '`notify test --only %s` with the environment %j sends nothing, and reports "%s"',
+    async (receiver, env, message) => {
+      await using services = await startServices();
+      const { exit, stdout, stderr } = await runCli(['notify', 'test', '--only', receiver], { cwd, env });
+      expect(exit).not.toBe(0);
+      expect(stdout + stderr).toContain(message);
+      expect(services.calls).toEqual({ slack: 0, teams: 0, pagerDuty: 0 });
+    },
+  );
 });

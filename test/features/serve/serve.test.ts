@@ -104,7 +104,7 @@ describe('the order of a round of backups', () => {
     expect(listStarts()).toEqual(['11-21T04:20 sync 11-21T04:00', '11-21T08:20 sync 11-21T08:00']);
   });
 
-  test('a Canton sequencer’s backup waits at most a quarter of its interval for a stuck node backup', async () => {
+  test('a stuck node backup delays the Canton sequencer’s backup by at most 1/4 of the backup interval', async () => {
     const { time, ports, listStarts } = serveSlowly({ a: 600, b: 0 });
     start(network, ports);
     await time.pass('2026-11-21T06:00Z');
@@ -251,7 +251,7 @@ describe('the serve scheduler', () => {
     expect(slots).toEqual(['06:00:00Z', '07:00:00Z', '08:00:00Z', '09:00:00Z', '10:00:00Z']);
   });
 
-  test('serve backs up two nodes at a time, and starts the next when one ends or has run for five minutes', async () => {
+  test('`serve` starts two node backups at once, and another when one ends or has run for five minutes', async () => {
     const backup = async (name: string): Promise<RunResult> => {
       await time.pause(name < 'c' ? 48 * HOUR : 60);
       return sealed(`${name}/1`);
@@ -289,18 +289,21 @@ describe('the serve scheduler', () => {
     ]);
   });
 
-  test.each(['2026-11-20', '2026-11-22'])('serve follows the clock when it is set to %s', async (day) => {
-    const { time, ports, runs } = server('2026-11-21T06:30Z');
-    start([node('a')], ports);
-    await time.pass('2026-11-21T06:40Z');
-    time.step(`${day}T06:40Z`);
-    await time.pass(`${day}T08:01Z`);
-    expect(
-      runs()
-        .slice(1)
-        .map((line) => line.slice(-11)),
-    ).toEqual([`${day.slice(5)}T04:00`, `${day.slice(5)}T08:00`]);
-  });
+  test.each(['2026-11-20', '2026-11-22'])(
+    '`serve` keeps backing up on schedule after the system clock jumps by a day, to %s',
+    async (day) => {
+      const { time, ports, runs } = server('2026-11-21T06:30Z');
+      start([node('a')], ports);
+      await time.pass('2026-11-21T06:40Z');
+      time.step(`${day}T06:40Z`);
+      await time.pass(`${day}T08:01Z`);
+      expect(
+        runs()
+          .slice(1)
+          .map((line) => line.slice(-11)),
+      ).toEqual([`${day.slice(5)}T04:00`, `${day.slice(5)}T08:00`]);
+    },
+  );
 
   test('serve reruns a due backup that is still missing when the clock is set back', async () => {
     const { time, ports, runs } = server('2026-11-21T07:30Z', { isSealed: async () => false });
@@ -338,7 +341,7 @@ describe('the serve scheduler', () => {
     expect(notices).toEqual([]);
   });
 
-  test('serve raises RPO_EXCEEDED once when no verified backup is recent enough, even while a run hangs, and clears it', async () => {
+  test('`serve` alarms once if the last verified backup is too old, even if a run hangs, and later clears it', async () => {
     let hangs = false;
     const backup = async (name: string): Promise<RunResult> => {
       if (hangs) await time.pause(7 * HOUR);
@@ -434,7 +437,7 @@ describe('serve --once', () => {
     expect((await ends).slots.map(({ node }) => node)).toEqual(['a', 'b']);
   });
 
-  test('separate runs of serve --once raise RPO_EXCEEDED if backups fail for too long, and clear it', async () => {
+  test('`serve --once` raises an alarm if backups keep failing across runs, and clears it on recovery', async () => {
     let failing = true;
     const backup = async (): Promise<RunResult> => {
       if (failing) throw new Error('down');

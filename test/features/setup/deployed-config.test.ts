@@ -8,7 +8,7 @@ describe('what `init --retained` writes', () => {
   test.each([
     ['a block', "network: acme\naws: # ours\n  account: '111111111111' # backups\n  region: eu-central-1\nnodes: []\n"],
     ['one line', "network: acme\naws: { account: '111111111111', region: eu-central-1 } # ours\nnodes: []\n"],
-  ])('`init --retained` adds leftover AWS resources and keeps the rest of the YAML (`aws` as %s)', (_, text) => {
+  ])('`init --retained` adds a deleted stack’s resources to the config, and keeps its comments (%s)', (_, text) => {
     const written = setAwsRetainedInYaml(text, RETAINED);
     const before = parse(text);
     expect(parse(written)).toEqual({ ...before, aws: { ...before.aws, retained: RETAINED } });
@@ -18,7 +18,7 @@ describe('what `init --retained` writes', () => {
     expect(parse(setAwsRetainedInYaml(written, other)).aws.retained).toEqual(other);
   });
 
-  test('`init --retained` refuses a config without `aws`, and prints the line to add', () => {
+  test('`init --retained` refuses a config with no `aws` section, and prints the line to add', () => {
     expect(() => setAwsRetainedInYaml('network: acme\n', RETAINED)).toThrow(
       expect.objectContaining({ name: 'NotWritable' }),
     );

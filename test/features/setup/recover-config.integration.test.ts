@@ -120,7 +120,7 @@ test('config recovery falls back to an example config if the vault holds none', 
   expect(written).not.toHaveProperty('retention');
 });
 
-test('a warning is logged once if the stored recovery.txt instructions point to a different vault', async () => {
+test('a warning is logged once if the recovery instructions stored in a vault point to another vault', async () => {
   await store();
   await store();
   expect(events.map(({ message }) => message)).toEqual([expect.stringMatching(/recovery.txt .*init --page/)]);

@@ -58,7 +58,7 @@ afterAll(async () => {
 
 const locate = (text = address) => parseVaultLocation(text, '/');
 
-test('a vault viewed as of the time of a key theft shows only earlier backups, and they verify', async () => {
+test('reading a vault as it was before a key was stolen shows only the earlier backups, which verify', async () => {
   const vault = await openVault(locate(), { path: String });
   expect([await listManifestSeqs(whole, 'toy-1'), await listManifestSeqs(vault, 'toy-1')]).toEqual([
     [1, 2, 3],
@@ -82,7 +82,7 @@ test('a vault viewed as of a past time is read-only', async () => {
   await expect(openJanitor(locate(), { path: String })).rejects.toMatchObject(refused);
 });
 
-test('a vault URL’s asOf timestamp survives formatting and parsing', () => {
+test('a vault URL that asks for the vault as of a past time keeps that time when printed and parsed', () => {
   expect(locate(formatVaultLocation(locate(), String))).toEqual(locate());
   expect(locate(address.replace('asOf', 'as-of'))).toEqual(locate());
   expect(() => locate('s3://second?asOf=yesterday')).toThrow('"yesterday" is not a time');

@@ -51,7 +51,7 @@ describe('prepareSetNode', () => {
   });
 
   test.each(['postgres://s@db.internal/sequencer', 'postgres://s:old/one@db.internal/sequencer'])(
-    'a password with any characters can be added to %s',
+    'a password with any special characters can be inserted into the database URL %s',
     async (url) => {
       const password = 'p$&$1@:/?#%41 ü';
       const text = synchronizer.replace('url: { env: SEQUENCER_DB_URL }', '$&, password: { env: PASSWORD }');
@@ -124,7 +124,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     expect(() => assertLocalCaptureSupported(prepared, true)).toThrow(NotSupportedYet);
   });
 
-  test('the backup workflow’s input contains no database password', async () => {
+  test('the input that starts a backup contains no database password', async () => {
     const context = loaded(synchronizer, urls);
     const run = buildBackupRunInput(context, await prepare(urls), parseSlot('manual-1', 'UTC'), 'manual');
     expect(JSON.stringify(run)).not.toContain('pw');

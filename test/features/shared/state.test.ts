@@ -35,7 +35,7 @@ test.each([
   [{ HOME: 'home' }, /\/home\/\.local\/state\/ledgerhold\/lab-\w{12}$/],
   [{ HOME: 'one.yaml' }, /\/etc\/\.ledgerhold$/],
   [{}, /\/etc\/\.ledgerhold$/],
-])('the state folder is chosen from the environment %j', (variables, expected) => {
+])('the folder for Ledgerhold’s local state is chosen from the environment variables %j', (variables, expected) => {
   const env = Object.fromEntries(Object.entries(variables).map(([name, path]) => [name, at(path)]));
   expect(findStateFolders(at('etc'), 'lab', env).current).toMatch(expected);
 });
@@ -47,14 +47,14 @@ test('CLI commands share the systemd service’s state folder for the same confi
   expect(findStateFolders(root, 'lab', { HOME: at('home') }, at('service')).current).toContain(at('home'));
 });
 
-test('two configs do not share a state folder, and nothing is written next to them', async () => {
+test('two configs get separate folders for local state, and nothing is written next to the config files', async () => {
   await createStateStore(await load(), 'x.json').write(1);
   const read = async (file: string) => createStateStore(await load(file), 'x.json').read();
   expect(await Promise.all(['etc/one.yaml', 'etc/two.yaml', 'one.yaml'].map(read))).toEqual([1, undefined, undefined]);
   expect(existsSync(at('etc/.ledgerhold'))).toBe(false);
 });
 
-test('local state is still read from an older release’s folder, but not after it was cleared', async () => {
+test('local state saved by an older release is still read, but does not come back once it is cleared', async () => {
   await mkdir(at('etc/.ledgerhold'));
   await writeFile(at('etc/.ledgerhold/x.json'), '1');
   const store = createStateStore(await load(), 'x.json');

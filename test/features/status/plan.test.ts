@@ -6,7 +6,7 @@ import { CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/stat
 
 const folder = useStatusFolder();
 
-test('`plan` shows a chain’s next block, and what retention would do with each backup', async () => {
+test('`plan` shows the next block to back up, and which backups retention would keep', async () => {
   await folder.sealSet('one');
   const plan = await planBackups(
     await folder.load([SET_NODE, CHAIN_NODE_CONFIG], { more: 'retention: { keepLast: 1 }' }),
@@ -19,7 +19,7 @@ test('`plan` shows a chain’s next block, and what retention would do with each
   assertMatchesSchema(BackupPlanJson, toBackupPlanJson(plan));
 });
 
-test('`plan` shows the use of the RDS snapshot quota, and costs that include consortium members', async () => {
+test('`plan` shows how much of the RDS snapshot quota is used, and includes members’ copies in the cost', async () => {
   const node = '{ name: p-1, protocol: canton, components: { participant: { rds: a } } }';
   const more = `aws: { account: '111111111111', region: eu-central-1 }
 members: [{ id: bank-a, account: '222222222222' }]`;

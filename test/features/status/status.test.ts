@@ -13,7 +13,7 @@ import { BACKED_UP_AT, CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../.
 
 const folder = useStatusFolder();
 
-test('a node counts as on time for one and a half intervals after its last backup, and then as overdue', async () => {
+test('status shows a node as overdue once its last backup is older than 1.5 backup intervals', async () => {
   expect((await readNetworkStatus(await folder.load([SET_NODE]))).status).toBe('NO_SETS');
   await folder.sealSet('one');
   const result = await readNetworkStatus(await folder.load([SET_NODE], { hours: 6 }));
@@ -26,7 +26,7 @@ test('a node counts as on time for one and a half intervals after its last backu
   expect(later).toMatchObject({ status: 'OVERDUE', nodes: [{ overdue: true }] });
 });
 
-test('a damaged manifest is reported, with the backup before it as the last one', async () => {
+test('status reports a backup with a damaged manifest, and shows the one before it as the latest', async () => {
   await folder.sealSet('one');
   await folder.sealSet('two');
   await writeFile(folder.resolve(`vault/${getManifestKey('toy-1', 2)}`), '{');
@@ -59,7 +59,7 @@ test.each([
   );
 });
 
-test('a chain’s status shows its files and the age of its recovery point', async () => {
+test('status shows how many backup files a chain has, and how much recent data would be lost', async () => {
   const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => BACKED_UP_AT };
   await (await createHistoryRunner(place, 5)).run('one');
   const result = await readNetworkStatus(await folder.load([CHAIN_NODE_CONFIG]));
@@ -84,7 +84,7 @@ test('status reads each node, chain and consortium member from the vault only on
   expect(requested.filter((key) => once.includes(key)).sort()).toEqual(once.sort());
 });
 
-test('a node that is backed up every second gets a data loss limit of one minute', async () => {
+test('a node backed up every second is still allowed one minute of data loss before it counts as late', async () => {
   const { assessment } = await readNetworkStatus(await folder.load([SET_NODE.replace('4 hours', '1 second')]));
   expect(assessment.recovery).toMatchObject([{ maxLossSeconds: 60 }]);
 });

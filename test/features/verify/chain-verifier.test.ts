@@ -42,7 +42,7 @@ test('a file of exported blocks fails verification if its compression differs fr
 test.each([
   ['other bytes', Buffer.from('hidden')],
   ['another frame', zstdCompressSync('hidden')],
-])('a block file in a bucket fails verification if %s follow its compressed blocks', async (_, tail) => {
+])('a backup file of blocks fails verification if extra data (%s) follows its compressed content', async (_, tail) => {
   const fixture = await createHistoryFixture(4);
   await fixture.run('one');
   const record = parseStoredJson<ChainRecord>(fixture.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
@@ -57,7 +57,7 @@ test.each([
   expect(await verify(Buffer.concat([frame, tail]))).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
 });
 
-test('Ctrl-C ends the verification of a file in a bucket before its end', async () => {
+test('Ctrl-C stops the verification of a large file in a bucket midway', async () => {
   const fixture = await createHistoryFixture(4);
   await fixture.run('one');
   const record = parseStoredJson<ChainRecord>(fixture.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
@@ -71,7 +71,7 @@ test('Ctrl-C ends the verification of a file in a bucket before its end', async 
   await expect(verify([record])).rejects.toThrow('interrupted');
 });
 
-test('verify checks the genesis file against the backed-up block 0, and ignores a superseded block 0', async () => {
+test('verify checks the genesis file against the chain’s current first block, not a replaced one', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
   const vault = new MemoryVault();
   const all = await createMembers(5);

@@ -37,14 +37,17 @@ test('verify sorts exported block files by block number, and fails the first fil
 test.each([
   [223n, 'proven', []],
   [225n, 'violated', ['POSITIONS_VIOLATED']],
-])('an app dump at ledger offset %d and its node’s dump at 224 get the verdict %s', async (offset, status, codes) => {
-  await writeFile(join(cwd, 'app'), renderPlainDump(buildAppFacts(['0', formatStoreOffset(offset)])));
-  await writeFile(join(cwd, 'participant'), renderPlainDump(buildLedgerFacts('224')));
+])(
+  'verify refuses an app dump that is ahead of its node’s dump (app at %d, node at 224: %s)',
+  async (offset, status, codes) => {
+    await writeFile(join(cwd, 'app'), renderPlainDump(buildAppFacts(['0', formatStoreOffset(offset)])));
+    await writeFile(join(cwd, 'participant'), renderPlainDump(buildLedgerFacts('224')));
 
-  const result = await verifyDumpFilesRestorableTogether(ctx, { files: ['app', 'participant'] });
+    const result = await verifyDumpFilesRestorableTogether(ctx, { files: ['app', 'participant'] });
 
-  expect(result.status).toBe(status);
-  expect(result.nodes.map(({ reading }) => reading.role)).toEqual(['app', 'participant']);
-  expect(result.findings.map(({ code }) => code)).toEqual(codes);
-  assertMatchesSchema(DumpsJson, toDumpsJson(result));
-});
+    expect(result.status).toBe(status);
+    expect(result.nodes.map(({ reading }) => reading.role)).toEqual(['app', 'participant']);
+    expect(result.findings.map(({ code }) => code)).toEqual(codes);
+    assertMatchesSchema(DumpsJson, toDumpsJson(result));
+  },
+);

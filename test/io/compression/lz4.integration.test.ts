@@ -9,7 +9,7 @@ const FRAME = Buffer.from('04224d18604082' + '08000000' + '3561626303001021' + '
 const withLz4 = spawnSync('lz4', ['--version']).status === 0 ? test : test.skip;
 
 describe('an LZ4 frame', () => {
-  test('LZ4 decoding handles literals, overlapping matches, and stored blocks', () => {
+  test('LZ4 decompression handles plain bytes, repeated sequences and uncompressed blocks', () => {
     expect(decompressLz4(FRAME).toString()).toBe('abcabcabcabc!xy');
   });
 

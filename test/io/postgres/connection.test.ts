@@ -43,7 +43,7 @@ describe('a database’s address', () => {
   });
 
   test.each(['password=hunter2', 'sslcert=/x', 'options=-csearch_path'])(
-    'a database address with ?%s is refused, not partly applied',
+    'a database URL with the unsupported parameter ?%s is refused',
     (query) => {
       expect(() => parseConnection({ url: `postgres://me@db/shop?${query}` })).toThrow(BadPostgresSource);
       expect(PostgresUrl.safeParse(`postgres://me@db/shop?${query}`).success).toBe(false);
@@ -69,7 +69,7 @@ describe('a database’s address', () => {
     'docker exec -i compass-db',
     'kubectl --context=prod exec -i POD --',
     'env DOCKER_HOST=tcp://h docker exec -i db',
-  ])('a database URL is accepted with the psql wrapper command %s', (via) => {
+  ])('a database may be reached by running psql through the command %s', (via) => {
     expect(formatSourceWithoutCredentials({ url: 'postgres://me@/shop', via })).toContain(via);
   });
 
@@ -135,15 +135,18 @@ describe('an unencoded password in the address', () => {
     ['pa#s%20s', '%23'],
     ['pa/s%2Fs', '%2F'],
     ['pa%sword', '%25'],
-  ])('a possibly half-encoded password is refused without being shown: %s', (password, remedy) => {
-    const refused = () => parseConnection({ url: `postgres://node:${password}@127.0.0.1:5432/app` });
-    expect(refused).toThrow(BadPostgresSource);
-    expect(refused).toThrow(remedy);
-    expect(refused).not.toThrow(password);
-  });
+  ])(
+    'a database URL whose password may be only partly URL-encoded is refused without showing it: %s',
+    (password, remedy) => {
+      const refused = () => parseConnection({ url: `postgres://node:${password}@127.0.0.1:5432/app` });
+      expect(refused).toThrow(BadPostgresSource);
+      expect(refused).toThrow(remedy);
+      expect(refused).not.toThrow(password);
+    },
+  );
 
   test.each(['p@secret/w#r?d', 'p@secret/word', 'p@secret?word', 'p@secret#word'])(
-    'no part of the password %s is taken for a host',
+    'no part of the password %s in a database URL is mistaken for the host name',
     (password) => {
       const parse = () => parseConnection({ url: `postgres://node:${password}@db/app` });
       expect(parse).toThrow('@ as %40');
@@ -162,11 +165,14 @@ describe('parsing a `via` command', () => {
     ['docker exec -i db', ['docker', 'exec', '-i', 'db']],
     ['  kubectl  exec "-n" my\\ space \'a "b"\' -- ', ['kubectl', 'exec', '-n', 'my space', 'a "b"', '--']],
     ['a""b \'\' "c\\"$d"', ['ab', '', 'c"$d']],
-  ])('the psql wrapper command %s is split as a shell would split it', (command, words) => {
+  ])('the configured command for reaching a database, %s, is split into words as a shell would', (command, words) => {
     expect(splitShellWords(command)).toEqual(words);
   });
 
-  test.each(['', '  ', "docker 'exec", 'docker "exec', 'docker \\'])('the psql wrapper %j is refused', (command) => {
-    expect(() => splitShellWords(command)).toThrow(BadPostgresSource);
-  });
+  test.each(['', '  ', "docker 'exec", 'docker "exec', 'docker \\'])(
+    'the empty or badly quoted command %j for reaching a database is refused',
+    (command) => {
+      expect(() => splitShellWords(command)).toThrow(BadPostgresSource);
+    },
+  );
 });

@@ -108,7 +108,7 @@ describe('the rows of tables in a dump', () => {
     ]);
   });
 
-  testRecorded('a custom-format dump is closed when its reader stops early', async () => {
+  testRecorded('a pg_dump archive is closed if reading its rows stops early', async () => {
     const archive = await recorded();
     let isClosed = false;
     const source = async function* () {

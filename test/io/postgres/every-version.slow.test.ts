@@ -91,13 +91,16 @@ describeWithEveryPostgres('restores across PostgreSQL versions', () => {
     [15, NEWEST, 't'],
     [NEWEST, NEWEST, 'p'],
     [NEWEST, NEWEST, 'd'],
-  ])('a PostgreSQL %i database is restored from an import of pg_dump %i -F%s', async (version, tools, format) => {
-    const server = servers.get(version);
-    if (server === undefined) throw new Error(`no server ${version}`);
-    const dump = await dumpAndConvert(getPostgresBin(tools), server.own.url('origin'), `-F${format} --create`);
-    expect(await restored({ url: server.own.url('postgres') }, `imported_${format}`, [dump])).toEqual([]);
-    expect(await readAllRows(server, `imported_${format}`)).toEqual(await readAllRows(server, 'origin'));
-  });
+  ])(
+    'a PostgreSQL %i database is restored from a dump that a user made with pg_dump %i -F%s',
+    async (version, tools, format) => {
+      const server = servers.get(version);
+      if (server === undefined) throw new Error(`no server ${version}`);
+      const dump = await dumpAndConvert(getPostgresBin(tools), server.own.url('origin'), `-F${format} --create`);
+      expect(await restored({ url: server.own.url('postgres') }, `imported_${format}`, [dump])).toEqual([]);
+      expect(await readAllRows(server, `imported_${format}`)).toEqual(await readAllRows(server, 'origin'));
+    },
+  );
 
   test.each(MAJORS)(
     'on PostgreSQL %i, running the suggested GRANT lets a restore replace another role’s database',
@@ -164,7 +167,7 @@ describeWithEveryPostgres('restores across PostgreSQL versions', () => {
     },
   );
 
-  test('a restore keeps the access method of a partitioned table', async () => {
+  test('a restore keeps a partitioned table’s storage engine (PostgreSQL’s "access method")', async () => {
     const { own, admin } = servers.get(NEWEST) as FeatureServer & { own: ThrowawayPostgres };
     await admin.query('CREATE DATABASE method');
     await answers(own.url('method'), 'CREATE TABLE parts (id int) PARTITION BY LIST (id) USING heap');

@@ -21,7 +21,7 @@ describeRecorded('dumps of a real Canton network', () => {
   afterAll(() => server.stop());
 
   test.each(['a', 'b'].flatMap((set) => ['participant', 'mediator', 'sequencer'].map((role) => [set, role] as const)))(
-    'real Canton dumps restore completely, with their recorded ledger offsets (%s, %s)',
+    'real Canton database dumps restore completely, to the expected ledger position (%s, %s)',
     async (set, role) => {
       const name = `${set}-${role}`;
       const dump = () => createReadStream(join(folder, `${name}.dump`));

@@ -150,7 +150,7 @@ describeWithPostgres('a database restored from its dump', () => {
     expect(stdout).not.toContain(server.password);
   });
 
-  test('a restored database does not inherit the connection blocks of the database that it replaces', async () => {
+  test('a restored database accepts connections even if the database that it replaces was locked down', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     for (const name of ['fenced', 'fresh']) await databases.create(name, 'origin');
     for (const command of [

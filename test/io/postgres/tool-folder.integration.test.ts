@@ -51,10 +51,13 @@ describe('the tools that read an archive', () => {
     [14, [14, 18], 14],
     [15, [15, 16, 17], 16],
     [16, [15, 16, 17, 18], 17],
-  ])('dump format 1.%i with PostgreSQL %j installed selects pg_restore %i', (minor, found, major) => {
-    const folders = found.map((each) => named(each));
-    expect(selectArchiveReader(folders, minor)).toEqual(named(major));
-  });
+  ])(
+    'a dump of format 1.%i, with PostgreSQL versions %j installed, is read by pg_restore %i',
+    (minor, found, major) => {
+      const folders = found.map((each) => named(each));
+      expect(selectArchiveReader(folders, minor)).toEqual(named(major));
+    },
+  );
 
   test('missing restore tools are reported, with what to install', () => {
     expect(() => selectArchiveReader([named(15)], 16)).toThrow(

@@ -17,7 +17,7 @@ beforeEach(() => {
 afterEach(() => fs.rmSync(folder, { recursive: true }));
 
 test.each([writeFileAtomically, writeFileAtomicallySync])(
-  '%p replaces a file without writing into the old one, and leaves no temporary file',
+  '%p replaces a file atomically, and leaves no temporary file',
   async (replace) => {
     fs.writeFileSync(file, 'old', { mode: 0o644 });
     fs.linkSync(file, join(folder, 'old'));

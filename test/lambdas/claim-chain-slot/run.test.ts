@@ -69,7 +69,7 @@ describe('a chain that is started every hour', () => {
     expect(await day('2026-11-26')).toEqual([]);
   });
 
-  test('a chain backup that stops at its file limit continues the next hour, unless one is still running', async () => {
+  test('a chain backup that hits its limit of files per run continues at the next hourly run', async () => {
     const it = await createHistoryFixture(FILES_PER_RUN + 3, { blocksPerFile: 1 });
     await it.run('2026-11-24T06:00:00Z');
     const start = (slot: string) => startIn(it.vault, { ...ON, timeZone: 'UTC' }, slot, 'schedule');

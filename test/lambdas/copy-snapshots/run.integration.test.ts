@@ -69,7 +69,7 @@ describe('the copies of a backup’s snapshots', () => {
     }
   });
 
-  test('off-site snapshot copies get the ownership tags of their originals', async () => {
+  test('off-site snapshot copies keep the tags that say which backup they belong to', async () => {
     for (const { shape } of fixture.here.state.snapshots.values()) shape.TagList?.push({ Key: 'team', Value: 'db' });
     await untilDone();
     expect(fixture.copies().map((copy) => tagsOf(copy)['team'])).toEqual(['db', undefined]);
@@ -172,7 +172,7 @@ describe('the copies of a backup’s snapshots', () => {
 
 describe('waiting for snapshot copies', () => {
   test.each(['ModifyDBSnapshotAttribute', 'CopyDBSnapshot'])(
-    'copying an RDS snapshot off-site waits and retries if %s finds the snapshot busy',
+    'copying an RDS snapshot off-site waits and retries if the AWS call %s says that it is busy',
     async (busy) => {
       const strike = ({ action }: { action: string }) =>
         action === busy ? { code: 'InvalidDBSnapshotState' } : undefined;
@@ -344,7 +344,7 @@ describe('permanent faults of a snapshot copy', () => {
     await fails(/AccessDenied/, /^Deploy both stacks/);
   });
 
-  test('a snapshot copy is reported after 45 minutes without progress, and fails after 4 hours', async () => {
+  test('an off-site snapshot copy logs a warning after 45 minutes without progress, and fails after 4 hours', async () => {
     fixture.there.state.course = () => holdStatus('creating', 40);
     for (const minutes of [0, 44, 2]) {
       await fixture.look();

@@ -160,7 +160,7 @@ describe('a delivery picks up changes made while it runs', () => {
     expect((await readMember(vault, 'bank-a'))?.value.checkAsked).toBeUndefined();
   });
 
-  test('a bucket that a member registers during the check of its old one is checked on the next run', async () => {
+  test('if a member switches buckets while the old one is being checked, the next run checks the new one', async () => {
     const { act, turn, storeOf, vault } = createDeployedDelivery();
     const to = (path: string) => ({ what: 'register', destination: { kind: 'folder', path } }) as const;
     await act('bank-a', to('/first'));

@@ -41,7 +41,7 @@ describe('listing the members of a deployed network', () => {
     expect((await look()).pages).toEqual([]);
   });
 
-  test('the upload scheduler reschedules a member whose upload has just ended with files still missing', async () => {
+  test('a new upload is scheduled for a consortium member whose last one ended with files still missing', async () => {
     const { history, join, look, turn, busy } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('served', 'passed-over', 'at-work');
@@ -54,7 +54,7 @@ describe('listing the members of a deployed network', () => {
     expect(found.pages).toEqual([['passed-over']]);
   });
 
-  test('the upload scheduler reports lag but starts no upload for members served from outside AWS', async () => {
+  test('AWS measures the delay of members whose uploads run outside AWS, but starts no upload for them', async () => {
     const { history, join, look, gauges, busy, elsewhere, later } = createDeployedDelivery();
     await join('folder', 'moved', 'lacking');
     await history.seal(bytes('a'));
@@ -110,7 +110,7 @@ describe('listing the members of a deployed network', () => {
     expect(gauges['MemberBytes part']).toBeGreaterThan(4);
   });
 
-  test('the upload scheduler reads consortium members in parallel, and only their newest upload record', async () => {
+  test('scheduling uploads reads only each consortium member’s latest upload record, in parallel', async () => {
     const { vault, history, join, look, turn } = createDeployedDelivery();
     const members = Array.from({ length: 8 }, (_, n) => `bank-${n}`);
     await join(...members);
@@ -162,7 +162,7 @@ describe('listing the members of a deployed network', () => {
     expect(await look(wait, 1000)).toMatchObject({ pages: [{ length: 5 }], more: false });
   });
 
-  test('the upload scheduler caps its member list to fit a Step Functions state, and flags that more remain', () => {
+  test('if there are too many members for one Step Functions run, the upload list is cut and marked so', () => {
     const count = MEMBERS_PER_PAGE * MAX_MEMBER_PAGES;
     const ids = Array.from({ length: count + 1 }, (_, n) => MemberId.parse(`${n}-`.padEnd(39, 'x') + String(n % 10)));
     const found = paginateMembers(ids);
@@ -170,7 +170,7 @@ describe('listing the members of a deployed network', () => {
     expect(Buffer.byteLength(JSON.stringify({ ...found, members: 10_000 }))).toBeLessThan(256 * 1024);
   });
 
-  test('a member’s upload execution gets the same name if started twice within a minute', async () => {
+  test('an upload to a member is named after the member and the minute, so that it cannot start twice', async () => {
     const started: [string, object][] = [];
     const start = async (name: string, input: object) => {
       started.push([name, input]);
@@ -181,7 +181,7 @@ describe('listing the members of a deployed network', () => {
     expect(started).toEqual([['bank-a_20261129T1234', { member: 'bank-a' }]]);
   });
 
-  test('an upload to a member gets a new Step Functions execution name on a collision', async () => {
+  test('an upload to a member gets a numbered Step Functions execution name if its usual name is taken', async () => {
     const ended = ['bank-a_20261129T1234', 'bank-a_20261129T1234_2'];
     const started: string[] = [];
     const start = async (name: string) => {
@@ -222,7 +222,7 @@ describe('re-verifying members’ files on AWS', () => {
     expect([...storeOf('open').keysRead].sort()).toEqual([...storeOf('open').objects.keys()].sort());
   });
 
-  test('a consortium member is suspended and counted for the alarm if a file in its bucket has changed', async () => {
+  test('a changed file in a consortium member’s bucket suspends uploads to it, and counts toward an alarm', async () => {
     const { history, joinReadable, look, turn, later, storeOf, vault, gauges } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await joinReadable('open');

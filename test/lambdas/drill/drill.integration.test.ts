@@ -39,7 +39,7 @@ describe('a restore test on AWS', () => {
     ]);
   });
 
-  test('a restore test on AWS protects its backup from retention', async () => {
+  test('a restore test on AWS keeps the backup under test from being deleted by retention', async () => {
     await fixture.drill();
     expect([...(await readActiveHolds(fixture.vault, 'toy-1', fixture.now())).keys()]).toEqual([1]);
     fixture.days(1);
@@ -54,7 +54,7 @@ describe('a restore test on AWS', () => {
     expect(record?.rtoMilliseconds).toBeLessThan(2_000_000);
   });
 
-  test('a restore test on AWS fails if the restored databases violate the ledger’s invariants', async () => {
+  test('a restore test on AWS fails if the restored databases are inconsistent with each other', async () => {
     Object.assign(fixture.heights, { app: 9 });
     await fixture.drill();
     const record = await fixture.newest();

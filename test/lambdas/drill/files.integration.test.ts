@@ -77,7 +77,7 @@ describe('a restore test on AWS that may decrypt', () => {
     ['KMSInvalidStateException', 'failed', 'nobody can decrypt it'],
     ['DisabledException', 'failed', 'nobody can decrypt it'],
     ['AccessDeniedException', 'unknown', 'not opened: KmsKeyUnusable'],
-  ])('the KMS error %s gives a restore test the outcome %s', async (refusal, outcome, text) => {
+  ])('if decrypting fails with the KMS error %s, a restore test’s result is "%s"', async (refusal, outcome, text) => {
     const fixture = await createFixtureWith();
     fixture.kms.refusal = refusal;
     await fixture.drill();
@@ -119,7 +119,7 @@ describe('a restore test on AWS that may decrypt', () => {
     });
   });
 
-  test('a restore test on AWS aborts and reports a file that takes longer than a Lambda may run', async () => {
+  test('a restore test on AWS stops decrypting a file before the Lambda times out, and reports it unchecked', async () => {
     const fixture = await createFixtureWith({ minutes: 14 });
     await fixture.drill();
     expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });

@@ -33,7 +33,7 @@ const CONTENT = 'pg_dump-custom';
 const ACCOUNT = '111111111111';
 
 describeRecorded('the bundle that opens the files of a backup', () => {
-  test('the Lambda bundle reads a real participant’s dump, and finds a changed byte', async () => {
+  test('the restore test’s Lambda reads a real Canton database dump, and detects a changed byte in it', async () => {
     const dump = join(fixtures ?? '', 'canton/a-participant.dump');
     await using kms = await serveAwsJson(createFakeKms());
     const s3 = await startFaultyS3();

@@ -15,7 +15,7 @@ const put = '/members/bank-a/destination';
 const one = '/members/bank-a';
 
 describe('a member that registers itself', () => {
-  test('a consortium member registers a bucket in its own account, and gets no files until it opts in', async () => {
+  test('a consortium member can register its own bucket, and gets no backups until it turns uploads on', async () => {
     const fixture = createApiFixture();
     const { status, json } = await fixture.call(BANK_A, 'PUT', put, BUCKET);
     expect({ status, json }).toMatchObject({
@@ -38,7 +38,7 @@ describe('a member that registers itself', () => {
     expect((await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, region: 'eu-west-2' })).json.n).toBe(2);
   });
 
-  test('a member’s request to resend all files counts toward its daily limit of registrations', async () => {
+  test('a member’s request to resend all files counts toward its daily limit of bucket registrations', async () => {
     const fixture = createApiFixture();
     const { json } = await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, again: false });
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -49,7 +49,7 @@ describe('a member that registers itself', () => {
     expect(await again()).toMatchObject({ status: 429, json: { error: { name: 'TooManyActs' } } });
   });
 
-  test('two concurrent bucket registrations by one member are stored in order, and one bucket wins', async () => {
+  test('if a member registers two buckets at once, both requests succeed and are saved one after the other', async () => {
     const fixture = createApiFixture();
     const asked = ['one', 'two'].map((bucket) =>
       fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: `a-${bucket}` }),
@@ -89,7 +89,7 @@ describe('a member that registers itself', () => {
     ['an access point’s alias', { bucket: 'something-s3alias' }],
     ['an invalid Region', { region: 'evil.example.com/' }],
     ['a key by its alias', { kmsKey: 'arn:aws:kms:eu-west-1:222222222222:alias/mine' }],
-  ])('a member cannot register %s', async (_what, field) => {
+  ])('the API refuses a consortium member’s bucket registration that has %s', async (_what, field) => {
     const fixture = createApiFixture();
     const { status, json } = await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, ...field });
     expect({ status, name: json.error.name }).toEqual({ status: 400, name: 'RequestInvalid' });
@@ -193,7 +193,7 @@ describe('a member that changes its entry', () => {
     }
   });
 
-  test('registering a bucket again lifts a member’s automatic suspension, but never a manual one', async () => {
+  test('registering a bucket again resumes uploads stopped by a failed check, but not by the operator', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     const suspended = (name: string) => ({ what: 'suspend', fault: { name, message: 'm', remedy: 'r' } }) as const;
@@ -238,7 +238,7 @@ describe('anyone other than the member', () => {
   ] as const;
 
   test.each(routes)(
-    '%s /members/{id}%s returns the same 403 to every caller other than that member',
+    'the API request %s /members/{id}%s gets the same 403 for every caller other than that member',
     async (method, rest) => {
       const fixture = createApiFixture();
       const asked = [
@@ -255,7 +255,7 @@ describe('anyone other than the member', () => {
     },
   );
 
-  test.each(routes)('%s /members/{id}%s is refused for unsigned requests', async (method, rest) => {
+  test.each(routes)('the API request %s /members/{id}%s is refused if it is not signed', async (method, rest) => {
     const { status, json } = await createApiFixture().call(undefined, method, `/members/bank-a${rest}`, BUCKET);
     expect({ status, name: json.error.name }).toEqual({ status: 403, name: 'CallerUnknown' });
   });
@@ -309,7 +309,7 @@ describe('a request to the members’ API', () => {
     expect((await fixture.call(BANK_A, 'GET', one)).json.by).toBe(arn.slice(0, 300));
   });
 
-  test('a tampered member registry is logged, and the API’s response does not reveal it', async () => {
+  test('if a member’s stored registration was tampered with, the API logs it but tells the caller no details', async () => {
     const fixture = createApiFixture();
     fixture.vault.objects.set('members/bank-a/00000001.json', Buffer.from('{"secret":1}'));
     const { status, json } = await fixture.call(BANK_A, 'GET', one);

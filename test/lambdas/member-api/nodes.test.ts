@@ -81,7 +81,7 @@ describe('the backup of a chain', () => {
     },
   );
 
-  test('the API reports an error if a chain’s stored settings do not link to their previous version', async () => {
+  test('the API reports an error if an earlier version of a chain’s backup settings was tampered with', async () => {
     const fixture = createApiFixture();
     await fixture.call(OPERATOR, 'PATCH', URL, { enabled: true });
     await fixture.call(OPERATOR, 'PATCH', URL, { timesADay: 1 });

@@ -48,7 +48,7 @@ test('the retention step’s result fits into a Step Functions state', async () 
   expect((await retain(1)).snapshots).toEqual([]);
 });
 
-test('the retention step leaves no gap between backups longer than the ledger’s pruning window', async () => {
+test('retention keeps extra backups so that none are further apart than a node can catch up', async () => {
   const short = { ...toyProtocol, restore: { ...toyProtocol.restore, maxAgeDays: 10 } };
   // The policy keeps the last backup of each week, and these are 13 days apart.
   const { ports } = await fixture(2, 9, 14, 15);

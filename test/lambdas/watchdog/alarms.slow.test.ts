@@ -292,7 +292,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(blind.filter(([, { Namespace }]) => Namespace === 'Ledgerhold')).toEqual([]);
   });
 
-  test.each(faults)('if %s, the monitoring Lambda raises the alarms %j', async (_, expected, fault) => {
+  test.each(faults)('if %s, monitoring of a node’s backups on AWS raises the alarms %j', async (_, expected, fault) => {
     await sealAt(4);
     await sealAt(8);
     await fault();

@@ -190,13 +190,13 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
 ];
 
 describe('monitoring a chain’s backups', () => {
-  test.each(faults)('if %s, the monitoring Lambda raises the alarms %j', async (_, expected, act) => {
+  test.each(faults)('if %s, monitoring of a chain’s backups on AWS raises the alarms %j', async (_, expected, act) => {
     await act();
     const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([...expected].sort());
   });
 
-  test('the alarm about a stalled chain clears with the next finished backup', async () => {
+  test('the alarm for a chain that stopped producing blocks clears with the next finished backup', async () => {
     history.stall();
     await history.run('2026-11-01T08:02:00Z').catch(() => {});
     history = await createHistoryRunner({ ...history, network: 'toy-net', now: () => fixture.now }, 10);

@@ -96,7 +96,7 @@ describe('the alarm for RDS replication that differs from the config', () => {
   const BANK = 'ledgerhold-acme_bank_REPLICATION_UNSAFE';
   const replica = { MultiAZ: false, ReadReplicaDBInstanceIdentifiers: ['standby'] };
 
-  test('the replication alarm fires if a database’s standby is missing or of the wrong kind', async () => {
+  test('the replication alarm fires if a database lacks the kind of standby that the config requires', async () => {
     expect(await states(declared, databases({ MultiAZ: true }, replica))).toEqual({ [SYNC]: 'OK', [BANK]: 'OK' });
     expect(await states(declared, databases({ MultiAZ: false }, replica))).toEqual({ [SYNC]: 'ALARM', [BANK]: 'OK' });
     expect(await states(declared, databases(replica, { MultiAZ: true }))).toEqual({ [SYNC]: 'ALARM', [BANK]: 'ALARM' });

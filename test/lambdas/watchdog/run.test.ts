@@ -91,7 +91,7 @@ const seal = (vault: WatchedVault, node: string, slot: string, minutes = 1) =>
 const SLOT = '2026-11-01T08:00:00Z';
 
 describe('one watchdog run', () => {
-  test('the monitoring Lambda measures the RPO from the start of the last backup', async () => {
+  test('monitoring on AWS measures possible data loss as the time since the last backup started', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = fixture(vault);
@@ -231,7 +231,7 @@ describe('one watchdog run', () => {
     expect([values.get('Damages toy-1'), values.get('RpoAge toy-1 app')]).toEqual([0, 540]);
   });
 
-  test('the monitoring Lambda reports stale node identities in Secrets Manager 15 minutes after a backup', async () => {
+  test('monitoring on AWS reports if Secrets Manager still lacks a backup’s node keys after 15 minutes', async () => {
     const vault = new WatchedVault();
     const now = () => new Date('2026-11-01T08:01:00Z');
     const steps = createToySteps({ vault, keys, now }, buildToyRun(SLOT));

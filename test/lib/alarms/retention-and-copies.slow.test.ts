@@ -149,15 +149,15 @@ describe('RETENTION_SILENT', () => {
     }
   }
 
-  test('the "retention not running" alarm stays off after one run in two hours, even if nodes failed', async () => {
+  test('the "retention not running" alarm stays off if retention ran in the last two hours, even with errors', async () => {
     expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(undefined, vault))).toBe('OK');
   });
 
-  test('the RETENTION_SILENT alarm fires if the retention workflow never runs', async () => {
+  test('the "retention not running" alarm fires if the job that deletes old backups never runs', async () => {
     expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(undefined, undefined))).toBe('ALARM');
   });
 
-  test('the RETENTION_SILENT alarm fires if listing the backed-up nodes keeps failing', async () => {
+  test('the "retention not running" alarm fires if listing the backed-up nodes keeps failing', async () => {
     const unlisted = new Unlisted();
     expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(unlisted, unlisted))).toBe('ALARM');
   });

@@ -91,7 +91,7 @@ async function exportedBy(exportRange: string, chains: string, signers: readonly
   }
 }
 
-test('the chain export Lambda stores no block that too few of the genesis file’s validators signed', async () => {
+test('a chain backup on AWS stores no block that too few of the chain’s validators have signed', async () => {
   const functions = Template.fromStack(stackFor('genesis.json')).findResources('AWS::Lambda::Function');
   const chains = Object.entries(functions).find(([id]) => id.includes('ExportRange'))?.[1].Properties.Environment
     .Variables.CHAINS as string;
@@ -102,7 +102,7 @@ test('the chain export Lambda stores no block that too few of the genesis file�
   expect(await exportedBy(step, chains, validators)).toMatchObject({ result: { blocks: 6 }, files: 2 });
 });
 
-test('a missing genesis file gives a warning at synthesis', () => {
+test('`cdk synth` warns if a chain’s genesis file is missing', () => {
   const found = Annotations.fromStack(stackFor('nowhere.json', { [UNBUNDLED]: true })).findWarning(
     '*',
     Match.stringLikeRegexp('seals are not checked: .*ENOENT'),

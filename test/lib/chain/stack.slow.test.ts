@@ -75,21 +75,24 @@ describe('a chain on AWS', () => {
   test.each([
     [1, false],
     [4, true],
-  ])('a chain’s EventBridge schedule is always hourly (%i backups a day, enabled: %s)', (timesADay, enabled) => {
-    const { template: changed } = appOf(chain({ timesADay, enabled }));
-    changed.hasResourceProperties('AWS::Scheduler::Schedule', {
-      ScheduleExpression: 'cron(0 * * * ? *)',
-      ScheduleExpressionTimezone: 'Europe/Zurich',
-      State: 'ENABLED',
-      FlexibleTimeWindow: { Mode: 'OFF' },
-      Target: Match.objectLike({ RetryPolicy: { MaximumEventAgeInSeconds: 3600, MaximumRetryAttempts: 185 } }),
-    });
-    changed.hasResourceProperties('AWS::Lambda::Function', {
-      Environment: {
-        Variables: Match.objectLike({ TICK: JSON.stringify({ enabled, timesADay, timeZone: 'Europe/Zurich' }) }),
-      },
-    });
-  });
+  ])(
+    'AWS checks hourly whether a chain’s backup is due, whatever is configured (%i a day, enabled: %s)',
+    (timesADay, enabled) => {
+      const { template: changed } = appOf(chain({ timesADay, enabled }));
+      changed.hasResourceProperties('AWS::Scheduler::Schedule', {
+        ScheduleExpression: 'cron(0 * * * ? *)',
+        ScheduleExpressionTimezone: 'Europe/Zurich',
+        State: 'ENABLED',
+        FlexibleTimeWindow: { Mode: 'OFF' },
+        Target: Match.objectLike({ RetryPolicy: { MaximumEventAgeInSeconds: 3600, MaximumRetryAttempts: 185 } }),
+      });
+      changed.hasResourceProperties('AWS::Lambda::Function', {
+        Environment: {
+          Variables: Match.objectLike({ TICK: JSON.stringify({ enabled, timesADay, timeZone: 'Europe/Zurich' }) }),
+        },
+      });
+    },
+  );
 
   test.each([0, 5, 1.5])('deploying a chain to AWS is refused with %d backups a day', (timesADay) => {
     expect(() => appOf(chain({ timesADay }))).toThrow(/timesADay/);
@@ -144,7 +147,7 @@ describe('a chain on AWS', () => {
     expect(retries(template)).toBeNull();
   });
 
-  test('a chain’s stack passes cdk-nag’s AwsSolutions rules', () => {
+  test('a chain’s backup stack passes the AWS security linter (cdk-nag)', () => {
     const { app: checked } = appOf(chain());
     Validations.of(checked).addPlugins(new AwsSolutionsChecks(checked));
     expect(() => checked.synth()).not.toThrow();
@@ -191,7 +194,7 @@ describe('the roles of a chain', () => {
     ['PlanRanges', 's3:PutObject', 'acme/chain/consortium/a-block-0-9.rlp', false],
     ['SealChain', 's3:PutObject', 'acme/chain/consortium/manifests/00000001.json', true],
     ['SealChain', 's3:DeleteObject', 'acme/chain/consortium/manifests/00000001.json', false],
-  ])('IAM policy of chain backup step %s: permission for %s on %s is %s', async (step, action, key, allowed) => {
+  ])('whether the chain backup’s %s step may call %s on the file %s is: %s', async (step, action, key, allowed) => {
     expect(await may({ role: `Chain/Steps/${step}`, action, resource: `${vault}/${key}`, context: once })).toBe(
       allowed,
     );

@@ -263,7 +263,7 @@ describe('with resources that the app defines', () => {
     expect(listActions(listPolicy(/^OnCall/)).filter((action) => /Delete/.test(action))).toEqual([]);
   });
 
-  test('a node’s data loss metric is the age of its least recently backed-up database', () => {
+  test('a node’s data loss metric is the time since the oldest of its databases’ latest backups', () => {
     const [alarm] = Object.values(
       template.findResources('AWS::CloudWatch::Alarm', { Properties: { Threshold: 3600, AlarmName: Match.absent() } }),
     );
@@ -288,7 +288,7 @@ describe('with resources that are known only later', () => {
     expect((stack.node.root as App).synth().manifest.missing).toMatchObject([{ provider: 'vpc-provider' }]);
   });
 
-  test('alarm recipients given as CDK tokens are not subscribed in the off-site account, with a warning', () => {
+  test('alarm recipients known only at deploy time are left out of the off-site account, with a warning', () => {
     const subscriptions = Object.values(Template.fromStack(stack).findResources('AWS::SNS::Subscription'));
     expect(subscriptions.map(({ Properties }) => Properties.Endpoint)).toEqual([{ Ref: 'Contact' }, { Ref: 'Pager' }]);
     Template.fromStack(second).resourceCountIs('AWS::SNS::Subscription', 0);
@@ -313,7 +313,7 @@ test('a lifecycle rule that would delete or archive backups fails the synthesis,
   );
 });
 
-test('a bucket or key that would take backups with it when its stack is deleted fails the synthesis', () => {
+test('`cdk synth` fails if deleting a stack would also delete the backups’ bucket or encryption key', () => {
   const stack = createStack();
   const removalPolicy = RemovalPolicy.DESTROY;
   const createKey = (id: string) => new Key(stack, id, { removalPolicy });
@@ -364,7 +364,7 @@ describe('with an imported bucket, and only a pager topic under an imported key'
     });
   });
 
-  test('the bucket policy that synthesis prints for an imported bucket has no unresolved CDK tokens', () => {
+  test('the bucket policy that `cdk synth` prints for an existing bucket contains no placeholders', () => {
     expect(readStatement('Own')).toMatchObject({ Resource: 'arn:aws:s3:::own/acme/*' });
     expect(warnings).not.toMatch(/Token|YOUR-VALUE/);
   });
@@ -548,7 +548,7 @@ test.each<[string, (stack: Stack) => object, RegExp]>([
   );
 });
 
-test('the reference docs match the types, and each optional prop has a default', () => {
+test('the CDK construct’s reference page matches its types, and gives each optional setting’s default', () => {
   const reference = renderConstructReference();
   expect(readFileSync(join(import.meta.dirname, '../../../spec/construct.md'), 'utf8')).toBe(reference);
   const types = readFileSync(join(import.meta.dirname, '../../../lib/props.ts'), 'utf8');

@@ -82,7 +82,7 @@ describe('the role that copies snapshots in the second account', () => {
     });
   });
 
-  test('the off-site IAM role may copy RDS snapshots to its prefix, but not delete, share, modify or restore', () => {
+  test('the off-site IAM role may copy this deployment’s RDS snapshots, but not delete, share or restore any', () => {
     expect(listActions(own).filter((action) => action.startsWith('rds:'))).toEqual([
       'rds:AddTagsToResource',
       'rds:CopyDBClusterSnapshot',

@@ -157,7 +157,7 @@ describe('the stack of the second vault', () => {
     });
   });
 
-  test('an off-site bucket in the main AWS account does not deny deletions to that account', () => {
+  test('if the off-site bucket is in the main AWS account, its policy does not forbid that account to delete', () => {
     const same = createStacks({ ...S3, account: '111111111111' }).second;
     expect(JSON.stringify(same && Template.fromStack(same).toJSON())).not.toContain('FirstAccountDeletesNothing');
   });
@@ -274,7 +274,7 @@ describe('IAM, with the policies of both accounts', () => {
 });
 
 describe('the workflow that copies to the second vault', () => {
-  test('the off-site copy state machine matches the ASL file shipped in the package', () => {
+  test('the off-site copy workflow that CDK deploys matches the definition file shipped in the package', () => {
     const { secondVault } = main.backup;
     if (secondVault === undefined) throw new Error('the first group has it');
     expect(extractDefinitionWithStepNames(secondVault.workflow.stateMachine, secondVault.all)).toEqual(
@@ -318,7 +318,7 @@ describe('SECOND_VAULT_BEHIND', () => {
   });
 });
 
-test('cdk-nag has only acknowledged findings in the main and off-site accounts’ stacks', () => {
+test('the main and off-site stacks pass the AWS security linter (cdk-nag), apart from listed exceptions', () => {
   const { app } = createStacks();
   Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
   expect(() => app.synth()).not.toThrow();

@@ -49,7 +49,7 @@ describe('restore tests on AWS', () => {
     expect(after?.['Resources']).toEqual(before?.['Resources']);
   });
 
-  test('switching decryption in restore tests on or off does not change the stack exports', () => {
+  test('turning decryption in restore tests on or off does not change the CloudFormation exports', () => {
     const [off, on] = [{}, { open: true }].map((more) => {
       const { app, stacks: all } = appOf({ every: '30 days', ...more });
       // References between stacks are made when the app is synthesized.
@@ -235,7 +235,7 @@ describe('the roles of a restore test', () => {
   });
 });
 
-test('the restore tests’ stack has no cdk-nag findings', () => {
+test('the restore tests’ stack passes the AWS security linter (cdk-nag)', () => {
   const checked = appOf({ every: '30 days' });
   Validations.of(checked.app).addPlugins(new AwsSolutionsChecks(checked.app));
   expect(() => checked.app.synth()).not.toThrow();

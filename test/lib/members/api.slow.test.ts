@@ -110,7 +110,7 @@ describe('the API of members on AWS', () => {
     expect(() => appOf([member('bank-a', '222222222222'), member('bank-a', '333333333333')])).toThrow(/same id/);
   });
 
-  test('the members’ API passes cdk-nag, even if aws-cdk-lib knows a newer Lambda runtime', () => {
+  test('the members’ API passes the AWS security linter (cdk-nag), even if a newer Lambda runtime exists', () => {
     Runtime.ALL.push(new Runtime('nodejs98.x', RuntimeFamily.NODEJS));
     // Another one: an app that was synthesized is not looked at again.
     const { app: checked } = appOf([member('bank-a', '222222222222')]);
@@ -166,9 +166,12 @@ describe('the policy of the API', () => {
     ['999999999999', 'v1/GET/nodes/consortium/backup', false],
     [ACCOUNT, 'v1/PATCH/nodes/consortium/backup', true],
     [ACCOUNT, 'v1/GET/members/bank-a', true],
-  ])('the members’ API policy lets account %s call %s: %s', async (account, call, allowed) => {
-    expect(await may(account, call)).toBe(allowed);
-  });
+  ])(
+    'whether AWS account %s may send the request %s to the consortium members’ API is: %s',
+    async (account, call, allowed) => {
+      expect(await may(account, call)).toBe(allowed);
+    },
+  );
 
   test.each(['222222222222', ACCOUNT])(
     'the members’ API denies callers from account %s who lack IAM permission',
@@ -236,9 +239,12 @@ describe('the role of the API’s Lambda', () => {
     ['kms:Sign', key('SigningKey'), {}, false],
     ['sts:AssumeRole', `arn:aws:iam::${ACCOUNT}:role/ledgerhold-acme-delivery`, {}, false],
     ['secretsmanager:GetSecretValue', `arn:aws:secretsmanager:${REGION}:${ACCOUNT}:secret:a-AbCdEf`, {}, false],
-  ])('the members’ API’s IAM permission for %s on %s (%j) is %s', async (action, resource, context, allowed) => {
-    expect(await iam({ role: 'MemberApi/Answer', action, resource, context })).toBe(allowed);
-  });
+  ])(
+    'the members’ API has only the AWS permissions that it needs: action %s on %s (conditions %j)',
+    async (action, resource, context, allowed) => {
+      expect(await iam({ role: 'MemberApi/Answer', action, resource, context })).toBe(allowed);
+    },
+  );
 
   test('the members’ API cannot write to a same-named bucket in another AWS account', async () => {
     const call = { role: 'MemberApi/Answer', action: 's3:PutObject', resource: `${vault}members/a/00000001.json` };

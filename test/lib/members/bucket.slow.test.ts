@@ -79,11 +79,14 @@ describe('a member’s bucket', () => {
     expect(() => new MemberBucket(new Stack(), 'C', { ...plain, key: 'alias/mine' })).toThrow('full ARN');
   });
 
-  test.each(VARIANTS)('a member’s bucket satisfies cdk-nag with %s', (_what, props) => {
-    expect(synth((stack) => new MemberBucket(stack, 'Destination', props))).not.toThrow();
-  });
+  test.each(VARIANTS)(
+    'a consortium member’s bucket with %s passes the AWS security linter (cdk-nag)',
+    (_what, props) => {
+      expect(synth((stack) => new MemberBucket(stack, 'Destination', props))).not.toThrow();
+    },
+  );
 
-  test('the cdk-nag check of members’ buckets fails on an unhardened S3 bucket', () => {
+  test('the security linter used on members’ buckets (cdk-nag) does reject an insecure S3 bucket', () => {
     expect(synth((stack) => new Bucket(stack, 'Destination'))).toThrow('AwsSolutions-S10');
   });
 });

@@ -106,7 +106,7 @@ describe('deliveries on AWS', () => {
     expect(stateAfter(0, 0, 0, undefined, undefined, undefined)).toBe('ALARM');
   });
 
-  test('the stack for uploads to consortium members passes cdk-nag', async () => {
+  test('the stack for uploads to consortium members passes the AWS security linter (cdk-nag)', async () => {
     const nagged = appOf(MEMBERS).app;
     Validations.of(nagged).addPlugins(new AwsSolutionsChecks(nagged));
     expect(() => nagged.synth()).not.toThrow();
@@ -209,12 +209,18 @@ describe('permissions of the deliveries', () => {
   ];
   const judge = ([role, action, resource, rest]: Case) => iam({ role, action, resource, ...rest });
 
-  test.each(ALLOWED)('uploads to members: IAM role %s is allowed %s on %s', async (...each) => {
-    expect(await judge(each)).toBe(true);
-  });
-  test.each(DENIED)('uploads to members: IAM role %s is denied %s on %s', async (...each) => {
-    expect(await judge(each)).toBe(false);
-  });
+  test.each(ALLOWED)(
+    'for uploads to consortium members, the IAM role %s may call %s on the resource %s',
+    async (...each) => {
+      expect(await judge(each)).toBe(true);
+    },
+  );
+  test.each(DENIED)(
+    'for uploads to consortium members, the IAM role %s may not call %s on the resource %s',
+    async (...each) => {
+      expect(await judge(each)).toBe(false);
+    },
+  );
 
   test('the IAM role for uploads may write to a member’s bucket in the operator’s own AWS account', async () => {
     const app = appOf([...MEMBERS, { id: 'bank-us', account: ACCOUNT, bucket: 'our-files', region: REGION }]).app;

@@ -122,7 +122,7 @@ describe('a Lambda that uses the member list', () => {
   });
 });
 
-test('changing the member list changes the Lambda asset, and reordering it does not', () => {
+test('changing the list of consortium members changes the Lambda’s package, and reordering it does not', () => {
   const codeOf = (list: object | undefined) => {
     const stack = new Stack(new App(), 'One', { env: { account: ACCOUNT, region: REGION } });
     const environment = { VAULT_BUCKET: 'b', VAULT_PREFIX: 'p', VAULT_ACCOUNT: ACCOUNT, DELIVERIES: '' };

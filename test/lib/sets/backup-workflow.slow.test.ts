@@ -109,7 +109,7 @@ const failing =
   };
 
 describe('the backup workflow', () => {
-  test('the backup workflow takes a lock, plans, backs up databases in order, and returns the backup', async () => {
+  test('the backup workflow takes a lock, backs up the databases in the planned order, and returns a result', async () => {
     const { calls, run } = backup();
     const state = await run();
     expect(state).toMatchObject({ run: input, sealManifest: { set: 'validator-1/1', verdict: 'proven' } });

@@ -167,7 +167,7 @@ describe('a node’s Fargate dump tasks', () => {
     expect(actionsOf(role('finishCapture')).filter((each) => /ecs|iam/.test(each))).toEqual([]);
   });
 
-  test('the Fargate dump tasks have no cdk-nag findings', () => {
+  test('the Fargate tasks that dump databases pass the AWS security linter (cdk-nag)', () => {
     const { app, stack } = deployment(PLACE);
     Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
     expect(() => app.synth()).not.toThrow();

@@ -52,7 +52,7 @@ describe('a stack for a component with ledger-specific backup code', () => {
     expect(lambda?.['Properties'].VpcConfig).toEqual({ SubnetIds: vpc.subnets, SecurityGroupIds: vpc.securityGroups });
   });
 
-  test('one Lambda may write the secret with a node’s keys, another may make it current, none may read it', () => {
+  test('no Lambda may read the secret with a node’s keys; one may write it, and one may activate a version', () => {
     const secrets = template.findResources('AWS::SecretsManager::Secret');
     expect(Object.values(secrets).map(({ Properties }) => Properties.Name)).toEqual(['ledgerhold/acme/master/keys']);
     expect(rightsTo({ Ref: Object.keys(secrets)[0] }).toSorted()).toEqual([
@@ -62,7 +62,8 @@ describe('a stack for a component with ledger-specific backup code', () => {
     ]);
   });
 
-  test('a stack with ledger-specific backup code passes cdk-nag', () => expect(() => app.synth()).not.toThrow());
+  test('a stack with ledger-specific backup code passes the AWS security linter (cdk-nag)', () =>
+    expect(() => app.synth()).not.toThrow());
 
   test('the estimated size of a Lambda’s environment variables matches the real size', () => {
     const [variables] = Object.values(template.findResources('AWS::Lambda::Function'))

@@ -124,7 +124,7 @@ const gone = () => new ResourceNotFoundException({ message: 'gone', $metadata: {
 const current = ({ secrets }: ReturnType<typeof deployed>) => secrets.holderOf(SECRET, 'AWSCURRENT');
 
 describe('identities of a deployed node', () => {
-  test('a finished backup makes its node keys the current Secrets Manager version, and records which', async () => {
+  test('a finished backup makes its node keys the current version in Secrets Manager, and records its id', async () => {
     const fixture = deployed();
     const placeholder = current(fixture);
     expect(await fixture.backup('s1')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
@@ -244,7 +244,7 @@ describe('making backed-up identities current', () => {
     expect(current(fixture)).toBe(newest);
   });
 
-  test('a node’s keys are not made AWSCURRENT in Secrets Manager if their backup’s metadata was altered', async () => {
+  test('a backup’s node keys do not become current in Secrets Manager if its metadata was tampered with', async () => {
     const fixture = deployed();
     const { sealManifest: sealed } = await fixture.backup('s1');
     const { manifest, seq } = sealed as { manifest: never; seq: never };

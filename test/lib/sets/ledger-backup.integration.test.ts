@@ -55,13 +55,13 @@ describe('the backup state machine', () => {
     expect(deployed).toEqual(loadBuiltWorkflow('backup'));
   });
 
-  test('the backup workflow’s definition is valid States Language', () => {
+  test('the backup workflow is a valid AWS Step Functions definition', () => {
     const text = JSON.stringify(loadBuiltWorkflow('backup'));
     const bound = JSON.parse(text.replaceAll(/\$\{(\w+)\}/g, 'arn:aws:lambda:eu-central-1:111111111111:function:$1'));
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });
   });
 
-  test('the state machine logs every event and none of its data', () => {
+  test('the backup workflow on AWS logs each step, but not the steps’ input or output', () => {
     template.hasResourceProperties('AWS::StepFunctions::StateMachine', {
       LoggingConfiguration: { Level: 'ALL', IncludeExecutionData: false },
     });
@@ -244,7 +244,7 @@ describe('the vault’s bucket', () => {
   });
 });
 
-test('the backup stack passes cdk-nag, but not with an added s3:* permission', () => {
+test('the backup stack passes the AWS security linter (cdk-nag), which catches an added s3:* permission', () => {
   const synth = (spoil: (steps: LedgerBackup['steps']) => void) => {
     const { app, backup: other } = deployment();
     Validations.of(app).addPlugins(new AwsSolutionsChecks(app));

@@ -35,7 +35,7 @@ const statements = (): [string, Statement][] =>
   );
 
 describe('retention on AWS', () => {
-  test('the retention state machine matches the ASL file shipped in the package', () => {
+  test('the retention workflow that CDK deploys matches the definition file shipped in the package', () => {
     if (backup.retention === undefined) throw new Error('the first group has the retention');
     const { workflow, steps } = backup.retention;
     expect(extractDefinitionWithStepNames(workflow.stateMachine, steps.all)).toEqual(loadBuiltWorkflow('retention'));

@@ -198,7 +198,7 @@ class Run {
 }
 
 describe('delivery into folders, by a program that is killed', () => {
-  test(`uploads to consortium members recover from being killed, in ${seeds.length} random runs`, async () => {
+  test(`uploads to consortium members recover after being killed at random (${seeds.length} runs)`, async () => {
     let killed = 0;
     const isEnough = () => seeds.length === 1 || killed > seeds.length / 5;
     // A busy machine often comes too late for a kill: then there are further runs.

@@ -91,12 +91,12 @@ describe('the users of a participant', () => {
   test.each([
     ['another web page', '<html>'],
     ['other JSON', '{"participantId":7}'],
-  ])('a user backup fails if the Ledger API’s address returns %s', async (_, body) => {
+  ])('backing up a Canton node’s users fails if the node’s API address returns %s', async (_, body) => {
     await using other = await serve((_request, response) => response.end(body));
     await expect(fetchUsersDocument(apiOf(other.origin), ports.now)).rejects.toMatchObject({ name: 'NotLedgerApi' });
   });
 
-  test('a user backup fails if the Ledger API’s list of users never ends', async () => {
+  test('backing up a Canton node’s users fails if the node’s paginated user list never ends', async () => {
     await using other = await serve(({ url = '' }, response) => {
       if (url.includes('participant-id')) response.end(JSON.stringify({ participantId: state.id }));
       else response.end(JSON.stringify({ identityProviderConfigs: [], users: [], nextPageToken: 'again' }));
@@ -125,7 +125,7 @@ describe('logging in to the Ledger API', () => {
     clientSecret: { env: 'SECRET' },
   });
 
-  test('a user backup authenticates every Ledger API call, and stores a readable list', async () => {
+  test('backing up a Canton node’s users authenticates every API call, and stores a readable list', async () => {
     const server = await start({ admin: 'admin', reader: 'reader' });
     const stored: Buffer[] = [];
     const store: FetchPorts['store'] = async (bytes) => {

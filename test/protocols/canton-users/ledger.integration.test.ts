@@ -116,7 +116,7 @@ describe('a participant restored to a time before its users were created', () =>
   });
   afterEach(async () => fresh[Symbol.asyncDispose]());
 
-  test('a dry run of restoring Canton users lists the differences and changes nothing', async () => {
+  test('a dry run of restoring Canton users lists how the node differs from the backup, and changes nothing', async () => {
     const { stdout } = await cli(...usersRestore('--dry-run'));
     expect(stdout).toContain(`  - user bob@example.com: CanActAs ${bob}, ParticipantAdmin\n`);
     expect(stdout).toContain(`  - right of user alice: CanActAs ${alice}\n`);
@@ -157,7 +157,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect([...restored.providers.keys()]).toEqual(['partner']);
   });
 
-  test('before Canton 3.6, `restore users` recreates ledger parties only with --caught-up', async () => {
+  test('before Canton 3.6, ledger accounts are restored only if the operator says the node has caught up', async () => {
     delete restored.times;
     await cli(...usersRestore());
     const { stdout } = await cli(...usersRestore());
@@ -168,7 +168,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect([...restored.parties.keys()].toSorted()).toEqual([alice, bob]);
   });
 
-  test('`restore users --caught-up` recreates no ledger parties if the Canton node reports being behind', async () => {
+  test('no ledger accounts are restored while a Canton node reports being behind, even with --caught-up', async () => {
     expect(await json(...usersRestore('--caught-up'))).toMatchObject({ code: 'USERS_RESTORED' });
     expect(restored.parties.size).toBe(0);
   });
@@ -205,14 +205,14 @@ describe('the deduplication of a restored participant', () => {
     participant.state.namesAll = false;
   });
 
-  test('`restore await-dedup` says that commands are safe to resubmit once ledger time passes the cutoff', async () => {
+  test('after a Canton restore, resubmitting commands is declared safe once the node has caught up', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     const { stdout } = await cli(...awaiting);
     expect(stdout).toContain('Commands can be submitted again');
     expect(stdout).toContain('has reached 2026-11-21T08:01:30.000000Z, and must pass 2026-11-21T08:01:00.000000Z');
   });
 
-  test('`restore await-dedup` names the Canton synchronizers that the restored node is disconnected from', async () => {
+  test('waiting for a restored Canton node to catch up names the networks that it is disconnected from', async () => {
     const old = 'old::1220ab';
     const passed = 'passed::1220ab';
     participant.state.namesAll = true;
@@ -226,7 +226,7 @@ describe('the deduplication of a restored participant', () => {
     expect(stderr).toContain(`${old}: the participant is not connected to it`);
   });
 
-  test('`restore await-dedup` adds `--tolerance` to the ledger time that it waits for', async () => {
+  test('`--tolerance` extends the ledger time that a restored Canton node must reach before it is used', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     let interrupt = () => {};
     const ended = await runCli([...awaiting, '--tolerance', '2 minutes'], {
@@ -243,7 +243,7 @@ describe('the deduplication of a restored participant', () => {
     expect(ended.stderr).not.toContain('must pass 2026-11-21T08:00:00.000000Z');
   });
 
-  test('`restore await-dedup` is inconclusive before Canton 3.6, which does not report ledger time', async () => {
+  test('waiting for a restored node to catch up is inconclusive before Canton 3.6, which reports no progress', async () => {
     delete participant.state.times;
     const ended = await cli(...awaiting, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([3, { code: 'TIMES_NOT_SHOWN' }]);
@@ -253,8 +253,11 @@ describe('the deduplication of a restored participant', () => {
     ['--stopped', '21.11.2026', 'is not a date or time'],
     ['--stopped', '2999-01-01', 'is later than now'],
     ['--tolerance', '60', 'is not a duration'],
-  ])('`restore await-dedup` rejects the option %s %s', async (option, value, why) => {
-    const ended = await cli('restore', 'await-dedup', option, value, '--json');
-    expect([ended.exit, ended.json()]).toMatchObject([2, { error: { message: expect.stringContaining(why) } }]);
-  });
+  ])(
+    'the command that waits for a restored Canton node to catch up rejects the option %s %s',
+    async (option, value, why) => {
+      const ended = await cli('restore', 'await-dedup', option, value, '--json');
+      expect([ended.exit, ended.json()]).toMatchObject([2, { error: { message: expect.stringContaining(why) } }]);
+    },
+  );
 });

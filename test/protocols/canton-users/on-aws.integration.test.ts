@@ -61,7 +61,7 @@ test.each([
     '`auth`',
   ],
   ['an address without TLS outside of a private network', { vpc: undefined }, '`ledgerApi`'],
-])('a backup of Canton users cannot be deployed to AWS with %s', (_, more, why) => {
+])('a backup of Canton users cannot be deployed to AWS if its config has %s', (_, more, why) => {
   expect(explainUsersNotOnAws(nodeWith(more))).toContain(why);
   expect(getUsersAwsCaptureSource(nodeWith(more))).toHaveProperty('elsewhere');
 });

@@ -58,20 +58,23 @@ describeWithPostgres('the restored databases of a recorded network', () => {
         'DELETE FROM sequencer_synchronizer_configuration',
         'sequencer_synchronizer_configuration is empty',
       ],
-    ])('verifying a Canton %s database is inconclusive after the SQL change %s', async (altered, command, reason) => {
-      await sql('postgres', `CREATE DATABASE altered TEMPLATE ${altered}`);
-      await sql('altered', command);
-      const readings = await Promise.all(
-        CANTON_ROLES.map(async (role) => {
-          const reading = canton.positions.read(role, await facts(role === altered ? 'altered' : role));
-          return { component: role, role, reading: reading as Reading };
-        }),
-      );
-      await sql('postgres', 'DROP DATABASE altered');
-      expect(evaluateInvariants({ laws: canton.laws, sameIdentity: [], readings })).toMatchObject({
-        status: 'unknown',
-        reasons: expect.arrayContaining([expect.stringContaining(reason)]),
-      });
-    });
+    ])(
+      'a Canton %s database cannot be checked for consistency after being altered with %s',
+      async (altered, command, reason) => {
+        await sql('postgres', `CREATE DATABASE altered TEMPLATE ${altered}`);
+        await sql('altered', command);
+        const readings = await Promise.all(
+          CANTON_ROLES.map(async (role) => {
+            const reading = canton.positions.read(role, await facts(role === altered ? 'altered' : role));
+            return { component: role, role, reading: reading as Reading };
+          }),
+        );
+        await sql('postgres', 'DROP DATABASE altered');
+        expect(evaluateInvariants({ laws: canton.laws, sameIdentity: [], readings })).toMatchObject({
+          status: 'unknown',
+          reasons: expect.arrayContaining([expect.stringContaining(reason)]),
+        });
+      },
+    );
   });
 });

@@ -99,13 +99,13 @@ describe('detecting a database’s role', () => {
     });
   });
 
-  test('a Canton app’s ledger offset is unknown if its database has no offsets table', () => {
+  test('a Canton app’s position in the ledger is unknown if its database lacks the table that stores it', () => {
     expect(read('app', {})).toEqual({ status: 'unknown', reason: 'no schema has a table store_last_ingested_offsets' });
   });
 });
 
 describe('a Canton node’s ledger position', () => {
-  test('a Canton sequencer’s progress is read from its watermark timestamp if it has no blocks', () => {
+  test('a Canton sequencer without blocks has its progress read from a timestamp in its database instead', () => {
     const facts = {
       ...sequencer,
       seq_block_height: buildRows(),
@@ -140,7 +140,7 @@ describe('a Canton node’s ledger position', () => {
     expect(read('sequencer', { ...sequencer, ...blocks, ...facts })).toMatchObject({ status: 'known', counters });
   });
 
-  test('Canton dump order cannot be verified if a synchronizer id is missing or duplicated', () => {
+  test('a Canton dump’s position in the ledger is unknown if its network’s id is missing or duplicated', () => {
     const strings = (...ids: string[]) => buildRows(...ids.map((id) => ({ id, string: 'sync::1220ab::35-0' })));
     const events = buildRows({ physical_synchronizer_idx: '2', ts: '5' }, { physical_synchronizer_idx: '3', ts: '6' });
     const unclear = (facts: Facts, reason: string) =>
@@ -156,7 +156,7 @@ describe('a Canton node’s ledger position', () => {
     });
   });
 
-  test('a Canton node’s ledger offset is unknown if it is non-numeric or differs between schemas', () => {
+  test('a Canton node’s ledger position is unknown if it is not a number or differs between SQL schemas', () => {
     expect(read('participant', buildLedgerFacts('12e3'))).toMatchObject({
       status: 'unknown',
       reason: 'lapi_parameters.ledger_end is "12e3", not a whole number',
@@ -173,7 +173,7 @@ describe('a Canton node’s ledger position', () => {
     });
   });
 
-  test('a Canton node’s ledger offset is unknown if its database has two different node ids', () => {
+  test('a Canton node’s position in the ledger is unknown if its database has two different node ids', () => {
     const facts = buildLedgerFacts('7', {
       common_node_id: buildRows({ identifier: 'other', namespace: `1220${'ab'.repeat(32)}` }),
     });

@@ -31,28 +31,31 @@ interface Recorded {
 whenRecorded(
   `recorded dumps of a Canton network${fixtures === undefined ? ' (LEDGERHOLD_FIXTURES is not set)' : ''}`,
   () => {
-    test.each(['a', 'b'])('ledger offsets are read correctly from the dumps of real Canton backup %s', async (set) => {
-      const recorded: Recorded = JSON.parse(readFileSync(join(folder, 'positions.json'), 'utf8'))[set];
-      const readings = await Promise.all(CANTON_ROLES.map((role) => readingOf(set, role)));
-      const values = readings.map(({ reading }) => reading.counters.map(({ name, value }) => [name, value]));
-      expect(values).toEqual([
-        [
-          ['ledger-end', recorded.participant.lapi_parameters.ledger_end],
-          ['sequenced-ts', String(recorded.participant.sequenced_events_max_ts_us)],
-        ],
-        [['sequenced-ts', String(recorded.mediator.sequenced_events_max_ts_us)]],
-        [
-          ['position', String(recorded.sequencer.block_latest_event_max_ts_us)],
-          ['block-height', String(recorded.sequencer.block_height_max)],
-        ],
-      ]);
-      const verdict = evaluateInvariants({ laws: canton.laws, sameIdentity: canton.sameIdentity, readings });
-      const { participant_minus_sequencer_us, mediator_minus_sequencer_us, forked } = recorded.verdict;
-      expect(verdict.status).toBe(forked ? 'violated' : 'proven');
-      expect(verdict.comparisons.map(({ difference }) => difference)).toEqual(
-        [participant_minus_sequencer_us, mediator_minus_sequencer_us].map(String),
-      );
-    });
+    test.each(['a', 'b'])(
+      'each node’s position in the ledger is read from the database dumps of real Canton backup %s',
+      async (set) => {
+        const recorded: Recorded = JSON.parse(readFileSync(join(folder, 'positions.json'), 'utf8'))[set];
+        const readings = await Promise.all(CANTON_ROLES.map((role) => readingOf(set, role)));
+        const values = readings.map(({ reading }) => reading.counters.map(({ name, value }) => [name, value]));
+        expect(values).toEqual([
+          [
+            ['ledger-end', recorded.participant.lapi_parameters.ledger_end],
+            ['sequenced-ts', String(recorded.participant.sequenced_events_max_ts_us)],
+          ],
+          [['sequenced-ts', String(recorded.mediator.sequenced_events_max_ts_us)]],
+          [
+            ['position', String(recorded.sequencer.block_latest_event_max_ts_us)],
+            ['block-height', String(recorded.sequencer.block_height_max)],
+          ],
+        ]);
+        const verdict = evaluateInvariants({ laws: canton.laws, sameIdentity: canton.sameIdentity, readings });
+        const { participant_minus_sequencer_us, mediator_minus_sequencer_us, forked } = recorded.verdict;
+        expect(verdict.status).toBe(forked ? 'violated' : 'proven');
+        expect(verdict.comparisons.map(({ difference }) => difference)).toEqual(
+          [participant_minus_sequencer_us, mediator_minus_sequencer_us].map(String),
+        );
+      },
+    );
 
     test.each(['a', 'b'] as const)('the test fixture matches the real Canton backup %s', async (set) => {
       const facts = await Promise.all(CANTON_ROLES.map(async (role) => [role, await factsOf(`${set}-${role}.dump`)]));
@@ -65,7 +68,7 @@ whenRecorded(
       expect(splice.positions.read('participant', facts)).toMatchObject({ status: 'refused' });
     });
 
-    test('Splice backups can read the ledger offset from a plain Canton participant’s dump', async () => {
+    test('a Splice backup can read a node’s position in the ledger from a plain Canton database dump', async () => {
       const facts = await factsOf('a-participant.dump', splice);
       expect(splice.positions.read('participant', facts)).toMatchObject({
         status: 'known',

@@ -70,7 +70,7 @@ describe('a validator app’s dump', () => {
     });
   });
 
-  test('a Canton app’s ledger offset is compared only with that of the node that it reads from', () => {
+  test('a Canton app’s position in the ledger is compared only with that of the node that it reads from', () => {
     const own = read('app', app(200n, { store_descriptors: descriptor(VALIDATOR_ID) }));
     const behind = { ...read('participant', buildLedgerFacts('100'), splice), identity: OTHER_ID };
     expect(judgeAsDumps(own, participant, behind)).toMatchObject({
@@ -104,7 +104,7 @@ describe('the recorded sequencer', () => {
   const prunedTo = (ts: bigint) =>
     read('sequencer', { ...facts.sequencer, sequencer_lower_bound: buildRows({ ts: String(ts) }) });
 
-  test('the client nodes and pruning state are read correctly from a real Canton sequencer’s database', () => {
+  test('a real Canton sequencer’s database shows which nodes it serves, and that it has deleted no events', () => {
     const { members, peers, servesFrom } = read('sequencer', facts.sequencer);
     expect({ members, peers, servesFrom }).toEqual({
       members: [read('mediator', facts.mediator).identity, participant.identity],

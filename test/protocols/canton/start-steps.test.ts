@@ -7,7 +7,7 @@ const listSteps = async (protocol: string, ...parts: RestoredPart[]) =>
   (await planDeploymentSteps(undefined, undefined, getProtocol(protocol), parts)).start.map(({ run }) => run);
 
 test.each(['canton', 'splice', 'splice-sv'])(
-  'a %s node’s restore instructions re-add keys and Daml packages before reconnecting',
+  'a %s node’s restore instructions re-add keys and smart contract packages before reconnecting',
   async (name) => {
     const changes = { keys: ['1220ab'], packages: ['0123456789ab', '8541ef08471b=bonds-1.2.0'], keyChanges: 2 };
     expect(await listSteps(name, { component: 'bank', role: 'participant', changes })).toEqual(

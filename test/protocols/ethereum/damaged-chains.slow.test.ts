@@ -122,7 +122,7 @@ describe('a file of blocks', () => {
     expect(problems).toEqual([{ error: 'BlockDamaged', text, block: number, offset: startOf(number) }]);
   });
 
-  test('a block without the withdrawals that its header commits to is damaged', () => {
+  test('an Ethereum block is reported as damaged if it lacks the withdrawals that its header declares', () => {
     const [header, ...body] = RLP.decode(chain.blocks[3] ?? file) as Uint8Array[];
     const short = RLP.encode([header ?? [], ...body.slice(0, 2)]);
     expect(verify(short).problems).toEqual([
@@ -184,7 +184,7 @@ describe('a chain of the Istanbul family', () => {
     expect(verify(...blocks)).toMatchObject({ problems: [], rules: { keccak: 1, qbft: 2 } });
   });
 
-  test('a block’s hash cannot be verified if its extraData has an unknown format', async () => {
+  test('a block’s hash cannot be verified if its header’s consensus data has an unknown format', async () => {
     const strange = { ...buildQbftSeal(), extra: RLP.encode([new Uint8Array(32), [], [], 1, [], 6]) };
     const { blocks } = await buildToyChain([{}, { seal: strange }, {}]);
     expect(verify(...blocks).problems).toMatchObject([{ error: 'HashRuleUnclear', block: 2 }]);
@@ -229,7 +229,7 @@ describe('one flipped bit in a chain file', () => {
   );
 
   // Its list would be hashed as the string that it was.
-  test('a flipped bit that turns a header’s extra data into a list is detected', async () => {
+  test('a flipped bit that changes the data type of a block header field is reported as damage', async () => {
     const seal = buildIbftSeal();
     const { blocks } = await buildToyChain([{}, { seal }, { seal }]);
     const at = (blocks[0]?.length ?? 0) + Buffer.from(blocks[1] ?? file).indexOf(seal.extra) - 3;

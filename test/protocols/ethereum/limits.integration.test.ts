@@ -8,7 +8,7 @@ import { wrapRlpList } from '../../../src/protocols/ethereum/files/receipts.ts';
 import { verifySealedChain } from '../../support/chain/sealed-chain.ts';
 import { buildQbftSeal, buildToyChain } from '../../support/chain/toy-chain.ts';
 
-test('a block with too many items in one RLP list is refused', () => {
+test('an Ethereum block is refused if one of its lists has too many items', () => {
   const countItems = (count: number) => {
     const list = wrapRlpList([Buffer.alloc(count, 0xc0)]);
     return readItemOffsets(list, 0, list.length, []);
@@ -48,7 +48,7 @@ function encodeHeaderRecord(extraBytes: number): Buffer {
   return record;
 }
 
-test('an era archive with too many headers lacking a block body is refused', async () => {
+test('a Geth history archive is refused if too many of its block headers lack a block body', async () => {
   const record = encodeHeaderRecord(64_000);
   async function* read() {
     yield Buffer.from('6532000000000000', 'hex');

@@ -72,7 +72,7 @@ describeWithRecordings('recorded chains', () => {
     },
   );
 
-  test('block hashes match EthereumJS’s, from mainnet’s first blocks to those of Prague', () => {
+  test('block hashes match the EthereumJS library, from Ethereum’s first blocks to recent block formats', () => {
     for (const [file, count] of [
       ['besu-mainnet/blocks-0-999.rlp', 1000],
       ['execution-apis/chain.rlp', 54],

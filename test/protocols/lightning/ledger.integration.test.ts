@@ -58,7 +58,7 @@ afterAll(async () => {
 });
 
 describe('a Core Lightning node', () => {
-  test('a Lightning node’s hsm_secret and emergency.recover are backed up, verified and restore-tested', async () => {
+  test('a Lightning node’s key file and channel recovery file are backed up, verified and restore-tested', async () => {
     expect(await json('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(await json('verify', '--deep', '--identity', 'identity.txt')).toMatchObject({ code: 'PROVEN_DEEP' });
     expect(await json('drill', '--identity', 'identity.txt')).toMatchObject({ code: 'DRILL_PASSED' });
@@ -70,7 +70,7 @@ describe('a Core Lightning node', () => {
   test.each([
     ['26.06', { backed_up_channel_ids: [] }],
     ['25.09', {}],
-  ])('a backup of Core Lightning %s fails if emergency.recover has suddenly lost all channels', async (_, ids) => {
+  ])('a backup of Core Lightning %s fails if its recovery file suddenly lists no payment channels', async (_, ids) => {
     const before = { ...node.answers };
     node.answers['getemergencyrecoverdata'] = { result: { filedata: recovery.toString('hex'), ...ids } };
     node.answers['staticbackup'] = { result: { scb: [] } };
@@ -82,7 +82,7 @@ describe('a Core Lightning node', () => {
     });
   });
 
-  test('a Lightning node’s hsm_secret and emergency.recover are restored as files', async () => {
+  test('a Lightning node’s secret key and channel recovery data are restored as files', async () => {
     for (const [component, bytes] of [
       ['hsm-secret', secret],
       ['emergency-recover', recovery],
@@ -99,7 +99,7 @@ describe('a Core Lightning node', () => {
     for (const { name, bytes } of await readAllFiles(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
 
-  test('emergency.recover is read from disk if Core Lightning is too old to serve it over RPC', async () => {
+  test('the channel recovery file is read from disk if Core Lightning is too old to serve it over RPC', async () => {
     const { getemergencyrecoverdata } = node.answers;
     delete node.answers['getemergencyrecoverdata'];
     expect(await json('backup')).toMatchObject({ code: 'RECOVERY_UNREADABLE' });

@@ -116,7 +116,7 @@ nodes:
     expect(fresh?.wallet.size).toBe(1);
   });
 
-  test('a MultiChain restore sends no RPC password to the old node’s URL unless the config names it', async () => {
+  test('a MultiChain restore does not send the RPC password to whatever now listens at the old node’s URL', async () => {
     const { origin } = master ?? { origin: '' };
     await stop(master);
     const headers: IncomingHttpHeaders[] = [];
@@ -295,7 +295,7 @@ nodes:
     );
   });
 
-  test('a restore plan is refused if the config now points to a different node', async () => {
+  test('a MultiChain restore is refused if the config names a different target node than the restore plan', async () => {
     await stop(master);
     await config(replica);
     expect(await apply('--fenced')).toMatchObject({

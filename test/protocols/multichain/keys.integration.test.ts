@@ -151,7 +151,7 @@ describe('backing up a wallet', () => {
     expect(node.calls.get('walletlock')).toBe(1);
   });
 
-  test('a MultiChain wallet backup includes a watch-only script address', async () => {
+  test('a MultiChain wallet backup includes a script address that the wallet tracks but has no key for', async () => {
     const network = makeNetwork(1);
     await using node = await startNodeWithAllKeys(network);
     const address = deriveScriptAddress('51', network.chain.parameters);
@@ -263,7 +263,7 @@ describe('restoring a wallet’s keys', () => {
     expect(node.wallet.get(other.address)).toMatchObject({ key: other, label: 'mine' });
   });
 
-  test('a MultiChain key restore imports the script of a multisig address that is watch-only on the node', async () => {
+  test('a MultiChain restore makes a multi-signature address usable on a node that only tracked it', async () => {
     const network = makeNetwork(2);
     const members = network.keys.map(({ address }) => address);
     let address = '';
@@ -400,7 +400,7 @@ describe('restoring a wallet’s keys', () => {
     ['mine', [{}], false],
     ['send', [], false],
   ])(
-    'a MultiChain restore pauses mining only on a miner without peers (%s, peers %j, paused: %s)',
+    'a MultiChain restore pauses mining only on a miner without peers (permission %s, peers %j)',
     async (type, getpeerinfo, miningpaused) => {
       const network = makeNetwork(1);
       network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type }));

@@ -96,7 +96,7 @@ describe('a running MultiChain node', () => {
     (master.wallet as Map<string, unknown>).delete(extra.address);
   });
 
-  test('a MultiChain node gets a warning when keys are missing from its wallet', async () => {
+  test('`doctor` fails and a backup is refused if a MultiChain wallet has fewer keys than its last backup', async () => {
     const lost = own.slice(-2);
     for (const { address } of lost) master.put({ address, label: '' });
     const { stdout, exit } = await cli('doctor');
@@ -113,7 +113,7 @@ describe('a running MultiChain node', () => {
     for (const key of lost) master.put({ address: key.address, key, label: '' });
   });
 
-  test('a MultiChain node is not backed up if it has lost watch-only addresses or scripts', async () => {
+  test('a MultiChain backup is refused if the wallet has lost tracked addresses or multi-signature scripts', async () => {
     const multisig = [...master.wallet.values()].find(({ script }) => script !== undefined);
     if (multisig === undefined) throw new Error('no multisig');
     master.put({ address: watched.address, isLost: true });
@@ -169,7 +169,7 @@ describe('a lost MultiChain node', () => {
     expect(holdings(fresh)).toEqual(holdings(master));
   });
 
-  test('a MultiChain restore is incomplete until the new node has synced all the streams', async () => {
+  test('a MultiChain restore is incomplete until the new node has synced all its subscribed data streams', async () => {
     const behind = { ...chain, streams: chain.streams.slice(0, 1) };
     await using fresh = await startNode({ chain: behind, password });
     await writeFile(join(cwd, 'behind.yaml'), config(fresh.origin, recipient).replace('./vault', './vault-copy'));

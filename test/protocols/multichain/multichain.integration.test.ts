@@ -63,7 +63,7 @@ test.each([
   expect(multichainLedger.warnings?.(MultiChainNode.parse({ ...node, rpc }))).toHaveLength(count);
 });
 
-test('a redeem script is parsed as a multisig, or else rejected', () => {
+test('a MultiChain multi-signature script is parsed into its keys, and other scripts are rejected', () => {
   const key = `02${'ab'.repeat(32)}`;
   expect(parseMultisigScript(`5121${key}21${key}52ae`)).toEqual({ signatures: 1, keys: [key, key] });
   for (const other of [

@@ -20,7 +20,9 @@ test.each([
   ['https://standby.example.com', false],
   ['http://standby.example.com:6450', true],
   ['http://10.0.0.7:6450', true],
-])('the URL %s is flagged as remote and unencrypted: %s', (url, is) => expect(isUnencryptedRemoteUrl(url)).toBe(is));
+])('the MultiChain standby URL %s counts as insecure only if it is remote and unencrypted', (url, is) =>
+  expect(isUnencryptedRemoteUrl(url)).toBe(is),
+);
 
 describe('a standby with the keys of its master', () => {
   let cwd = '';
@@ -86,7 +88,7 @@ nodes:
     expect(find(Buffer.from(stdout))).toEqual([]);
   });
 
-  test('a MultiChain standby gets a multisig script even if it already has the address as watch-only', async () => {
+  test('a MultiChain standby gets a multi-signature script even if it already tracks the address', async () => {
     standby.answer('pause', 'mining');
     const partner = deriveKey(randomBytes(32), network.chain.parameters);
     const shared = master.answer('addmultisigaddress', 2, [network.keys[0]?.address, partner.publicKey]);

@@ -114,7 +114,7 @@ async function digests(root: string): Promise<Map<string, string>> {
 }
 
 describe('a stored data folder', () => {
-  test('a backed-up data folder reads the same from a buffer and from a stream', async () => {
+  test('verifying a MultiChain data folder’s archive gives the same result in memory and streamed', async () => {
     const archive = await archiveOf(await makeData());
     expect(await reader?.stream?.(inHalves(archive))).toEqual(reader?.(archive));
     expect(reader?.(archive)).toMatchObject({ status: 'known' });

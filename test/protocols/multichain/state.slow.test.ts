@@ -73,7 +73,7 @@ describe('a replica that a backup stops', () => {
     ['after the time limit', 'stopWithin: 10 seconds', undefined, 'REPLICA_NOT_STOPPED'],
     ['after an interruption', '', 'SIGINT', 'INTERRUPTED'],
   ] as const)(
-    'a MultiChain replica stopped for a backup is restarted even if the stop takes effect %s',
+    'a MultiChain replica stopped for a backup is restarted even if it only stops %s',
     async (_when, more, signal, code) => {
       const at = (name: string) => join(fixture.cwd, name);
       const late = `sh -c "touch told; (sleep 13; ${fixture.command('stop')}) >/dev/null 2>&1 &"`;

@@ -55,7 +55,10 @@ describe('the files of a replica that is stopped', () => {
     ['has written into its log', () => appendFile(join(folder, 'debug.log'), 'MultiChain version')],
     ['has made a file and removed it', () => writeFile(join(folder, 'pid'), '').then(() => rm(join(folder, 'pid')))],
     ['has renamed a file that was to be read', () => rename(join(folder, 'blocks/blk00000.dat'), join(folder, 'old'))],
-  ])('a data folder backup is discarded if the node %s, even if it has stopped again', async (_what, meanwhile) => {
-    await expect(capture(meanwhile)).rejects.toMatchObject({ name: 'ReplicaWoke' });
-  });
+  ])(
+    'a copy of a stopped MultiChain node’s data folder is discarded if the node %s meanwhile',
+    async (_what, meanwhile) => {
+      await expect(capture(meanwhile)).rejects.toMatchObject({ name: 'ReplicaWoke' });
+    },
+  );
 });

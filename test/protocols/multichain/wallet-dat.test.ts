@@ -15,7 +15,7 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
     return { keys, form, wallet };
   };
 
-  test('parsing a real wallet.dat finds the node’s own addresses, but not its unused key pool', () => {
+  test('parsing a real MultiChain wallet file finds the node’s addresses, but not its spare, unused keys', () => {
     const { keys, form, wallet } = readRecording();
     const addresses = extractOwnedAddresses(wallet, form);
     expect(addresses).toHaveLength(200);
@@ -35,7 +35,7 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
   });
 });
 
-test('the fake node writes a wallet.dat in MultiChain’s format', () => {
+test('the mock MultiChain node used in tests writes a wallet file from which its addresses can be read', () => {
   const { chain, keys } = makeNetwork(5);
   const addresses = extractOwnedAddresses(buildWalletDat(keys.slice(0, 3), keys.slice(3)), chain.parameters);
   expect(addresses).toEqual(keys.slice(0, 3).map(({ address }) => address));

@@ -100,7 +100,7 @@ describe('backing up the node’s own wallet export', () => {
   });
 });
 
-test('the warning that an encrypted wallet is exported unencrypted is given even if the folder is missing', () => {
+test('the warning that an export exposes an encrypted wallet’s keys appears even without an export folder', () => {
   const node = { name: 'main', walletFolder: join(tmpdir(), 'ledgerhold-missing', 'wallet') } as MultiChainNode;
   expect(listSetRisks(node, { 'keys.wallet': 'encrypted' })).toEqual([
     expect.stringContaining('writes its keys unencrypted'),

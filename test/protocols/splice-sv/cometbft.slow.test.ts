@@ -62,7 +62,7 @@ nodes:
     await rm(folder, { recursive: true });
   });
 
-  test('a CometBFT backup records the PersistentVolumeClaim needed to restore it', async () => {
+  test('a backup of a Splice consensus (CometBFT) volume records the Kubernetes claim needed to restore it', async () => {
     await config('cometbft-data');
     const before = await snapshots();
     expect(await cli('backup')).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
@@ -90,7 +90,7 @@ nodes:
     });
   });
 
-  test('a backup fails if CometBFT’s volume snapshot does not get ready, and leaves no snapshot', async () => {
+  test('a backup fails if a Kubernetes volume snapshot never becomes ready, and leaves no snapshot', async () => {
     const before = await snapshots();
     await config('cometbft-data', { readyWithin: '1 second' });
     await writeFile(inCluster('slow'), '');
@@ -101,14 +101,14 @@ nodes:
     expect(await snapshots()).toEqual(before);
   });
 
-  test('a missing CometBFT volume is reported', async () => {
+  test('a missing Kubernetes volume of Splice’s consensus engine (CometBFT) is reported', async () => {
     await config('other-data');
     expect(await cli('backup')).toMatchObject({
       json: { code: 'KUBECTL_FAILED', error: { message: expect.stringContaining('"other-data" not found') } },
     });
   });
 
-  test('CometBFT’s volume snapshot is deleted with its backup, and those of kept backups stay', async () => {
+  test('a Kubernetes volume snapshot is deleted with its backup, and those of kept backups stay', async () => {
     await config('cometbft-data', { more: 'retention: { keepLast: 1 }' });
     expect(await cli('backup')).toMatchObject({ exit: 0 });
     const old = await snapshots();

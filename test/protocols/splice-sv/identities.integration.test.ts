@@ -81,7 +81,7 @@ test.each([
   [200, { identities: { ...identities, participant: { id: SENTINEL } } }, 'NotSvIdentities', 'violation'],
   [200, buildSvIdentities(`PAR::other::1220${'cd'.repeat(32)}`), 'ForeignParticipant', 'violation'],
 ])(
-  'fetching Splice node keys reports HTTP %i with body %.40j as %s, without printing the body',
+  'fetching a Splice node’s keys fails on HTTP %i with the body %.40j, raising %s',
   async (status, body, name, kind) => {
     await using server = await serve((_, response) => void response.writeHead(status).end(JSON.stringify(body)));
     const source = { url: `${server.origin}/api/sv`, auth, registered: identities.participant.id };

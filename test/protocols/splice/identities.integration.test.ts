@@ -65,7 +65,7 @@ describe('fetchIdentities', () => {
     }
   });
 
-  test('the fingerprint of a node’s identities depends only on its id and keys', async () => {
+  test('the checksum of a node’s identity export depends only on the node’s id and keys', async () => {
     const dump = buildIdentitiesDump();
     const { fingerprint } = await factsOf(dump);
     const again = {
@@ -183,7 +183,7 @@ describe('fetchIdentities', () => {
     expect(error).toMatchObject({ name: 'RequestTimedOut', kind: 'external' });
   });
 
-  test('identities of another participant than the configured one are refused, with both ids', async () => {
+  test('a key export from a different Splice node than the configured one is refused, naming both nodes', async () => {
     const error = await outcomeOf(answering(buildIdentitiesDump('mallory')), {}, buildParticipantId('alice'));
     expect(error).toMatchObject({ name: 'ForeignParticipant', kind: 'violation' });
     expect(error.message).toContain(buildParticipantId('mallory'));

@@ -39,7 +39,7 @@ const judged = (app: Facts, participant: Facts, id = VALIDATOR_ID) =>
   });
 
 describe('a Splice validator’s backup', () => {
-  test('a Splice backup fails verification if the app’s dump is one ledger offset ahead of its node’s', () => {
+  test('a Splice backup fails verification if the app’s dump is even one event ahead of its node’s dump', () => {
     const verdict = judged(buildAppFacts(['4', formatStoreOffset(66n)]), buildLedgerFacts('65'));
     expect(verdict).toMatchObject({ status: 'violated', comparisons: [{ difference: '1' }] });
     const text = 'validator-app (ingested-offset 66) is 1 ahead of participant (ledger-end 65)';
@@ -58,7 +58,7 @@ describe('a Splice validator’s backup', () => {
     );
   });
 
-  test('a Splice backup verifies only if the app’s ledger offsets are not ahead of its Canton node’s', () => {
+  test('a Splice backup verifies only if the app’s data is not further along the ledger than its node’s', () => {
     const offset = fc.bigInt({ min: 0n, max: 2n ** 63n - 1n });
     const stores = fc.array(fc.tuple(fc.nat(2), offset), { minLength: 1, maxLength: 6 });
     fc.assert(
@@ -84,7 +84,7 @@ describe('a validator’s app', () => {
   const readWith = (...offsets: readonly (readonly [string, string | null])[]) =>
     splice.positions.read('validator-app', buildAppFacts(...offsets));
 
-  test('a Splice validator without data has an unknown ledger offset', () => {
+  test('a Splice validator’s position in the ledger is reported as unknown if it has no data yet', () => {
     const nothing = { status: 'unknown', reason: expect.stringContaining('has no data yet') };
     expect(readWith()).toMatchObject(nothing);
     expect(readWith(['4', null])).toMatchObject(nothing);
@@ -92,7 +92,7 @@ describe('a validator’s app', () => {
   });
 
   test.each(['42', `0x${'0'.repeat(16)}`, formatStoreOffset(10n).toUpperCase(), `${formatStoreOffset(1n)}0`, ''])(
-    'a Splice validator’s ledger offset is unknown if it is stored as %j',
+    'a Splice validator’s position in the ledger is unknown if it is stored in the invalid form %j',
     (text) => expect(readWith(['4', text]).status).toBe('unknown'),
   );
 
@@ -113,7 +113,7 @@ describe('a validator’s participant', () => {
       expect(answer).toMatchObject({ status: 'refused', reason: expect.stringContaining('empty') });
   });
 
-  test('a Canton node id is read the same whether or not the database stores its PAR:: prefix', () => {
+  test('a Canton node’s id is read the same whether or not its database stores it with a type prefix', () => {
     expect(splice.positions.read('participant', buildLedgerFacts('7'))).toMatchObject({ identity: VALIDATOR_ID });
     const prefixed = { lapi_parameters: buildRows({ ledger_end: '7', participant_id: VALIDATOR_ID }) };
     expect(splice.positions.read('participant', buildLedgerFacts('7', prefixed))).toMatchObject({

@@ -12,7 +12,7 @@ const read = (facts: object) => tessera.positions.read('tessera', { ...sound, ..
 behavesLikeAProtocol(tessera, { tessera: sound });
 
 describe('a database that the config calls Tessera’s', () => {
-  test('a database without any Tessera table is refused', () => {
+  test('a database configured as a private transaction store (Tessera) is refused if it has no such tables', () => {
     const none = { ...buildLedgerFacts('12'), encrypted_transaction: [], encrypted_raw_transaction: [] };
     expect(read(none)).toMatchObject({
       status: 'refused',
@@ -20,7 +20,7 @@ describe('a database that the config calls Tessera’s', () => {
     });
   });
 
-  test('a Tessera database without private transactions is unverified, since it may be the wrong one', () => {
+  test('an empty private transaction (Tessera) database is unverified, since it may be the wrong one', () => {
     for (const answer of [buildRows(), buildRows({ timestamp: null })]) {
       expect(read({ encrypted_transaction: answer })).toMatchObject({
         status: 'unknown',

@@ -118,7 +118,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await expectSafeClose('old', 2);
     });
 
-    test('repairing a Lightning node after a power cut needs its replica and replication queue', async () => {
+    test('repairing a Lightning node after a power cut is refused until its replica and queue disk are back', async () => {
       using usb = new OtherDisk();
       await addSpool(usb);
       await operator.killReplica();
@@ -154,7 +154,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test.each(['runs on', 'is restarted'])(
-      'a Lightning write waits while the vault’s disk is unmounted and the replica %s',
+      'a Lightning payment waits until the unmounted backup disk is back, while the replica %s',
       async (replica) => {
         const nas = operator.dir('nas');
         const share = operator.dir('share');
@@ -269,7 +269,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test.each(['check', 'lightningd'])(
-      'if %s finds a Lightning backup stale, funds are recovered without restoring its database',
+      'if %s finds that a Lightning backup missed changes, funds are recovered by closing channels',
       async (witness) => {
         await payWhileStopping('killed plugin');
         if (witness === 'check') expect(await operator.query('old', 'check')).toMatchObject({ code: 'UNGUARDED' });

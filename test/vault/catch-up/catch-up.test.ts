@@ -103,7 +103,7 @@ describe('catching up a vault that was rolled back', () => {
     ['forked', [4]],
     ['forked', [4, 5, 6]],
   ] as const)(
-    'a main vault that is %s (own backups: %j) resyncs from the off-site vault, which stays unchanged',
+    'an outdated main vault (%s, with extra backups %j) is resynced from the unchanged off-site vault',
     async (state, own) => {
       const { vault, second } = await createOlderVault();
       await backUp(vault, own);
@@ -167,27 +167,30 @@ describe('catching up a vault that was rolled back', () => {
     ['is renumbered after the off-site backups', [4], 2, 'toy-1/4'],
     ['has expired', [4, 5], 1, undefined],
     ['is set aside as diverged', [3.5], 2, undefined],
-  ])('resyncing from the off-site vault keeps the restore log of a local backup that %s', async (_, own, kept, set) => {
-    const { vault, second } = await createOlderVault();
-    await backUp(vault, own);
-    const at = toInstant(day(6));
-    await appendRestoreEntry(vault, keys.signer, {
-      network: NetworkName.parse('toy-net'),
-      node: NodeName.parse('toy-1'),
-      act: 'restored',
-      plan: sha256(Buffer.from('plan')),
-      set: 'toy-1/2',
-      manifest: sha256(vault.objects.get(getManifestKey('toy-1', 2)) ?? Buffer.alloc(0)),
-      at,
-      user: 'ada',
-      by: 'ada',
-    });
-    await keepLast(vault, kept);
-    await catchUp(vault, second);
-    const restore = await findNewestRestoreOrUndo(vault, 'toy-1');
-    expect([restore?.at, restore?.set]).toEqual([at, set]);
-    await expectBothSound(vault, second);
-  });
+  ])(
+    'a resync from the off-site vault still records a past restore if the restored backup %s',
+    async (_, own, kept, set) => {
+      const { vault, second } = await createOlderVault();
+      await backUp(vault, own);
+      const at = toInstant(day(6));
+      await appendRestoreEntry(vault, keys.signer, {
+        network: NetworkName.parse('toy-net'),
+        node: NodeName.parse('toy-1'),
+        act: 'restored',
+        plan: sha256(Buffer.from('plan')),
+        set: 'toy-1/2',
+        manifest: sha256(vault.objects.get(getManifestKey('toy-1', 2)) ?? Buffer.alloc(0)),
+        at,
+        user: 'ada',
+        by: 'ada',
+      });
+      await keepLast(vault, kept);
+      await catchUp(vault, second);
+      const restore = await findNewestRestoreOrUndo(vault, 'toy-1');
+      expect([restore?.at, restore?.set]).toEqual([at, set]);
+      await expectBothSound(vault, second);
+    },
+  );
 
   describe('when the lost backup reached the second vault without its manifest', () => {
     /** Both branches have a second backup, for the same slot. */
@@ -270,7 +273,7 @@ describe('catching up a vault that was rolled back', () => {
     await expect(assertCatchUpFinished(vault, 'toy-1')).resolves.toBeUndefined();
   });
 
-  test('a vault refuses to resync from a copy that still has the history it dropped in an earlier resync', async () => {
+  test('a vault refuses to resync from a copy that has the conflicting backups it discarded earlier', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [4]);
     const onOldBranch = clone(vault);
@@ -293,7 +296,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(planned?.take.map((each) => each.key)).not.toContain(key);
   });
 
-  test('a resync moves diverged chain backups aside, and adopts those of the off-site vault', async () => {
+  test('a resync moves chain backups that conflict with the off-site vault aside, and copies the latter’s', async () => {
     const run = async (vault: MemoryVault, blocks: number, slot: string) =>
       (await createHistoryRunner({ vault, keys, network: 'acme', now: clock.now }, blocks)).run(slot);
     const second = new MemoryVault();

@@ -73,26 +73,29 @@ test.each([
   ['a new block', 40, 1, { files: 41, orphaned: 0 }],
   ['no new block', 40, 0, { files: 40, orphaned: 0 }],
   ['a reorganisation', 38, 3, { files: 39, orphaned: 2 }],
-])('after %s, the cached state of a chain backup equals the recomputed state', async (_, kept, blocks, totals) => {
-  const vault = small.copy();
-  await backUp(vault, kept, blocks);
-  const whole = await readWithoutSummaries(vault);
-  expect(whole).toMatchObject(totals);
-  expect(await readChainState(vault, node)).toEqual(whole);
-  expect(await vault.count(() => readChainState(vault, node))).toBeLessThan(20);
-  const report = await verifyVault({
-    vault,
-    publicKeys: [keys.publicKey],
-    lookupProtocol: getProtocol,
-    depth: 'bytes',
-  });
-  expect({ status: report.status, findings: report.findings }).toEqual({ status: 'proven', findings: [] });
-  expect([...vault.objects.keys()].filter((key) => !isVaultKey(key))).toEqual([]);
-  // As if an older release had made the run.
-  for (const key of [...vault.objects.keys()].filter((each) => each.includes(`${NEXT_SLOT}/summary-`)))
-    await vault.remove(key);
-  expect(await readChainState(vault, node)).toEqual(whole);
-});
+])(
+  'after %s, a chain backup’s cached summary matches the one computed from all its metadata',
+  async (_, kept, blocks, totals) => {
+    const vault = small.copy();
+    await backUp(vault, kept, blocks);
+    const whole = await readWithoutSummaries(vault);
+    expect(whole).toMatchObject(totals);
+    expect(await readChainState(vault, node)).toEqual(whole);
+    expect(await vault.count(() => readChainState(vault, node))).toBeLessThan(20);
+    const report = await verifyVault({
+      vault,
+      publicKeys: [keys.publicKey],
+      lookupProtocol: getProtocol,
+      depth: 'bytes',
+    });
+    expect({ status: report.status, findings: report.findings }).toEqual({ status: 'proven', findings: [] });
+    expect([...vault.objects.keys()].filter((key) => !isVaultKey(key))).toEqual([]);
+    // As if an older release had made the run.
+    for (const key of [...vault.objects.keys()].filter((each) => each.includes(`${NEXT_SLOT}/summary-`)))
+      await vault.remove(key);
+    expect(await readChainState(vault, node)).toEqual(whole);
+  },
+);
 
 test('a chain backup’s cached state is ignored if it is signed by an unknown key', async () => {
   const vault = small.copy();

@@ -63,7 +63,7 @@ describe('whether a node can be restored', () => {
     expect(await answer(vault, hour(limit + 1))).toMatchObject({ restorable: 'no' });
   });
 
-  test('the status check flags a node whose restorability is unknown', () => {
+  test('the status check asks for attention if it cannot tell whether a node can be restored', () => {
     const recovery = [{ node: name, restorable: 'unknown' as const, maxLossSeconds: HOUR }];
     expect(toAssessment({ now: hour(0), results: [], skipped: [], recovery }).needsAttention).toBe(true);
   });

@@ -314,7 +314,7 @@ describe('damage in the second vault', () => {
     expect((await proof(to)).heads).toMatchObject([{ seq: 3 }]);
   });
 
-  test('a damaged newest manifest is not mistaken for a diverged history', async () => {
+  test('vault copying reports a corrupt newest manifest as damage, not as conflicting backup histories', async () => {
     const { from, to } = await copyAndFlip();
     flip(to, 'sets/toy-1/manifests/00000002.json');
     await expect(copyMissingVaultObjects(from, to)).rejects.toMatchObject({ name: 'CopyDamaged' });

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { readLongestStallSeconds, trackStallSeconds } from '../../../src/vault/copies/seen-progress.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
-test('stall detection does not confuse the dumps of databases named app and app-2', async () => {
+test('detecting a stalled dump does not confuse databases with similar names (app and app-2)', async () => {
   const vault = new MemoryVault();
   const at = (minutes: number) => new Date(Date.parse('2026-11-01T00:00:00Z') + minutes * 60_000);
   const capture = { node: 'validator-1', slot: '2026-11-01T00:00:00Z', fence: 1 };

@@ -115,7 +115,7 @@ describe('a fault in one chain, member or registration', () => {
     expect(arrived.slice(3)).toEqual([['bank-b', 'failed']]);
   });
 
-  test('the result of an upload to a member’s old bucket does not apply to its new one', async () => {
+  test('a failed upload to a consortium member’s old bucket does not count against its new bucket', async () => {
     const { vault, history, join, run, storeOf, register, act, held, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
@@ -253,7 +253,7 @@ describe('protection against a tampered vault', () => {
     ],
     ['a public key under the name of another', 'keys/%.pem', generateKeys().publicKey],
     ['an invalid key endorsement', 'keys/%.endorsed-by-%.sig', 'secret'],
-  ])('%s is reported, and stops uploads to consortium members', async (_, name, text) => {
+  ])('uploads to consortium members stop with an error if the vault contains %s', async (_, name, text) => {
     const { vault, run, storeOf, held } = await fixture();
     const key = name.replaceAll('%', 'a'.repeat(64));
     vault.objects.set(key, Buffer.from(text));

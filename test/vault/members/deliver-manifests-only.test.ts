@@ -58,7 +58,7 @@ describe('a member that takes no chain files', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 0 } });
   });
 
-  test('a metadata-only consortium member gets each manifest after the files that it lists', async () => {
+  test('a consortium member that takes only metadata gets each manifest after the files that it lists', async () => {
     const { history, join, run, putsOf, storeOf, vault } = witnessFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(`${n}a`), bytes(`${n}b`));
     await join('bank-a', { chainFiles: false });
@@ -181,7 +181,7 @@ describe('a member that takes no chain files', () => {
     expect(held('bank-b')).toContain('chain/consortium/manifests/00000003.json');
   });
 
-  test('a consortium member that opts in to old block files raises no lag alarm for them', async () => {
+  test('a consortium member that newly asks for old block files raises no alarm for not having them yet', async () => {
     const { history, join, run, take, later, status } = witnessFixture();
     await join('bank-a', { chainFiles: false });
     await history.seal(bytes('a'));

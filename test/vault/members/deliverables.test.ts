@@ -79,7 +79,7 @@ describe('listing the manifests that a member lacks', () => {
     }
   });
 
-  test('prefetched manifests are returned in order, however slowly earlier ones are read', async () => {
+  test('manifests read ahead for an upload keep their sequence, even if earlier reads are slower', async () => {
     const { units, hooks } = await chainOf(20);
     hooks.before = async (key) => {
       const seq = parseKeyNumber(key);
@@ -112,7 +112,7 @@ describe('listing the manifests that a member lacks', () => {
     ['its signature is missing', (key: string) => key.startsWith(manifestKey(6).replace('.json', '-'))],
     ['its record is missing', (key: string) => key.includes('records/slot-6-')],
     ['its agreement is missing', (key: string) => key.includes('runs/slot-6/')],
-  ])('reading a chain’s backups for upload stops at a damaged one and reports it, if %s', async (_, isLost) => {
+  ])('an upload to consortium members stops at a chain backup and reports damage if %s', async (_, isLost) => {
     const { units, memory } = await chainOf(12);
     for (const key of memory.objects.keys()) if (isLost(key)) memory.objects.delete(key);
     const { seqs, error } = await taken(units());

@@ -21,7 +21,7 @@ async function createLaggingMember() {
   return { fixture, readStatus };
 }
 
-test('a consortium member’s status shows a remaining time only during an upload', async () => {
+test('a consortium member’s status estimates the remaining upload time only while an upload runs', async () => {
   const { fixture, readStatus } = await createLaggingMember();
   expect((await readStatus()).estimateSeconds).toBeGreaterThan(0);
   fixture.later(3600);

@@ -87,7 +87,7 @@ describe('a destination that another vault has filled', () => {
     expect(now.held('bank-b')).toEqual(now.shared());
   });
 
-  test('uploads to a member’s bucket resume if the first one was interrupted before being logged', async () => {
+  test('uploads to a consortium member resume after an earlier upload arrived but was not logged', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -171,7 +171,7 @@ describe('a copy that is newer than the vault', () => {
     ['the history', 9],
     ['everything', 1],
   ] as const)(
-    'a rolled-back vault uploads nothing to a member with newer backups (vault keeps %s, %i runs since)',
+    'a rolled-back vault uploads nothing to a member with newer backups (%s kept, %i backups since)',
     async (keeps, runs) => {
       const { now, written } = await setBack(keeps);
       for (let run = 0; run < runs; run++) await now.history.seal(Buffer.from(`other ${run}`));

@@ -212,7 +212,7 @@ describe('a read-back record', () => {
     await expect(readBack('bank-a')).rejects.toMatchObject({ name: 'NotADocument' });
   });
 
-  test('auditing a member’s bucket also verifies objects that existed before the upload', async () => {
+  test('auditing a member’s bucket also verifies files that the upload skipped as already present', async () => {
     const { store, joinReadable, run, week, status } = await readable();
     const put = store.put.bind(store);
     // A bucket does not look: it says no more than that the key is taken.

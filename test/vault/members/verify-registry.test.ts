@@ -98,18 +98,18 @@ const WRONG: readonly (readonly [what: string, change: (objects: Objects) => unk
   ];
 
 describe('the registry of members', () => {
-  test('a consortium’s untouched member registry passes verification', async () => {
+  test('the vault’s list of consortium members passes verification if it is unmodified', async () => {
     const report = await prove(fixture.vault);
     expect([getFindings(report), report.status]).toEqual([[], 'proven']);
   });
 
-  test.each(WRONG)('verifying the member registry reports %s', async (_, change, code, about) => {
+  test.each(WRONG)('verifying the vault’s list of consortium members reports %s', async (_, change, code, about) => {
     const report = await prove(await changed(change));
     expect(report.status).toBe('violated');
     expect(getFindings(report)).toContainEqual([code, about]);
   });
 
-  test('a missing member registry makes verification inconclusive, since it may not be copied yet', async () => {
+  test('verify is inconclusive if the list of consortium members is missing, as it may not be copied yet', async () => {
     const report = await prove(await changed((all) => [1, 2, 3].map((n) => all.delete(at(n)))));
     expect([report.status, getFindings(report)]).toEqual(['unknown', [['REGISTRY_MISSING', at(1)]]]);
   });

@@ -52,7 +52,7 @@ describe('re-reading stored backups', () => {
     return copyAndOpen(fixture.vault, fixture.keys, 'sets');
   }
 
-  test('backups in both vaults are re-verified periodically, before their last verification is too old', async () => {
+  test('backups in the main and off-site vaults are verified again every few days, not on every run', async () => {
     const { read, load } = await createBackups();
     const counts = [];
     for (const on of [1, 1, 5, 6]) counts.push((await read(on)).whole);

@@ -131,20 +131,20 @@ describe('the RPO', () => {
     ['backups stop', [0, 4, 8], 16, 10],
     ['the gap began before the period', [-10, 4, 8, 12, 16, 20], 14, 4],
     ['there is no backup in the period', [-1], 25, 19],
-  ])('the RPO is not met if %s', async (_, hours, worst, exceeded) => {
+  ])('the compliance report shows the data loss limit (RPO) as exceeded if %s', async (_, hours, worst, exceeded) => {
     expect(await assess(hours)).toMatchObject({
       result: 'not-met',
       figures: { worstLossSeconds: worst * 3600, exceededSeconds: exceeded * 3600, objectiveSeconds: 6 * 3600 },
     });
   });
 
-  test('the RPO calculation ignores a damaged backup, and names the last good one before the gap', async () => {
+  test('the reported data loss window ignores a damaged backup, and names the last good one before it', async () => {
     const row = await assess(EVERY_4_HOURS, ({ vault }) => vault.objects.delete('sets/toy-1/runs/at-8/1/app.bin'));
     expect(row?.details).toEqual(['2026-11-01 10:00 to 2026-11-01 12:00: exceeded, after toy-1/2']);
     expect(row?.evidence.map(({ key }) => key)).toContain('sets/toy-1/manifests/00000002.json');
   });
 
-  test('backups that later expired still count toward meeting the RPO', async () => {
+  test('backups that later expired still count toward meeting the data loss limit (RPO)', async () => {
     expect(await assess(EVERY_4_HOURS, (fixture) => expire(fixture, 4))).toMatchObject({ result: 'met' });
   });
 
@@ -155,14 +155,14 @@ describe('the RPO', () => {
     expect(await assess(hours)).toMatchObject({ result: 'unknown' });
   });
 
-  test('a compliance report without a start date measures the RPO from the first backup', async () => {
+  test('a compliance report without a start date measures possible data loss from the first backup on', async () => {
     const fixture = await createReportFixture();
     await fixture.backUp([12, 16, 20]);
     const report = await fixture.report({ skipsTimeBeforeFirstBackup: true });
     expect([report.from, findRow(report, 'rpo')?.result]).toEqual(['2026-11-01T12:00:00.000Z', 'met']);
   });
 
-  test('the RPO target comes from the schedule in force at the time, not from today’s config', async () => {
+  test('the data loss limit (RPO) for a past period comes from the schedule then in force, not today’s', async () => {
     const fixture = await createReportFixture();
     const schedule = toRecordedSchedule({ enabled: true, everySeconds: 4 * 3600, timeZone: 'UTC' });
     await fixture.backUp([0, 4, 8], undefined, undefined, undefined, { schedule });
@@ -176,12 +176,12 @@ describe('the RPO', () => {
     expect(findRow(await fixture.report(), 'rpo')).toMatchObject({ gaps: [{ kind: 'exceeded' }, { kind: 'off' }] });
   });
 
-  test('without a config, the RPO result is unknown', async () => {
+  test('without a config, the compliance report cannot say whether the data loss limit (RPO) was met', async () => {
     const row = findRow(await (await createCompliantDay()).report({ policy: undefined }), 'rpo');
     expect(row).toMatchObject({ result: 'unknown', text: expect.stringMatching(/would have lost 4 h/) });
   });
 
-  test('time during which a chain’s backups were disabled does not count against its RPO', async () => {
+  test('time during which a chain’s backups were disabled does not count against its data loss limit', async () => {
     const fixture = await createReportFixture();
     await fixture.runChain(0, 6);
     const assessChain = async () => findRow(await fixture.report({ policy: WITH_CHAIN }), 'rpo', 'consortium');
@@ -305,7 +305,7 @@ describe('restore tests', () => {
     ['a test before the period, and none due since', [[-100, {}]], 30, 'met'],
     ['a test before the period, and the next one overdue', [[-100, {}]], 2, 'not-met'],
   ] as const)(
-    'the compliance report judges the restore test requirement correctly: %s',
+    'the compliance report counts only a successful, timely restore test as meeting the requirement: %s',
     async (_, tests, restoreTestDays, result) => {
       const fixture = await createReportFixture();
       await fixture.backUp([-101, 0]);

@@ -204,7 +204,7 @@ describe('retention of backups with RDS snapshots', () => {
     expect((await kept())?.keep).toBe(false);
   });
 
-  test('retention deletes nothing based on an incomplete listing', async () => {
+  test('retention deletes nothing if it cannot list all RDS snapshots', async () => {
     const { rds, plan } = await withSets(at(1), at(2));
     rds.onCall(({ action }) =>
       action === 'DescribeDBClusterSnapshots' ? { code: 'AccessDenied', status: 403 } : undefined,

@@ -116,7 +116,7 @@ describe('retention of a node', () => {
     expect((await proof(vault)).status).toBe('proven');
   });
 
-  test('raising the retention limit stops the deletion of an expired backup’s remaining files', async () => {
+  test('retention stops deleting an expired backup’s files if it is reconfigured to keep more backups', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     const sparing = { remove: async () => false, sweepUnfinished: async () => 0 };
     await applyRetention(await planRetention(question(vault, 1)), { ...ports(vault), janitor: sparing });

@@ -94,7 +94,7 @@ describe('a backup whose components share one snapshot', () => {
   });
 
   test.each([false, true])(
-    'databases in one RDS snapshot verify if their recorded ledger offsets are consistent (deep: %s)',
+    'databases in one RDS snapshot verify if their ledger positions are consistent (--deep: %s)',
     async (deep) => {
       vault = new MemoryVault();
       await sealed(toApp, positions(7, 7));
@@ -105,7 +105,7 @@ describe('a backup whose components share one snapshot', () => {
     },
   );
 
-  test('databases in one snapshot fail verification if their offsets are inconsistent or missing', async () => {
+  test('databases in one snapshot fail verification if their ledger positions are inconsistent or missing', async () => {
     vault = new MemoryVault();
     await expect(sealed(toApp, positions(8, 7))).rejects.toMatchObject({ name: 'OrderViolated' });
     vault = new MemoryVault();
@@ -148,7 +148,7 @@ describe('the consistency of snapshots', () => {
     }
   });
 
-  test('verify checks the dumps’ ledger offsets in a backup that mixes dumps and snapshots', () => {
+  test('verify checks the dumps’ ledger positions in a backup that mixes dumps and snapshots', () => {
     expect(verdict([dump('app', 'seen', 9), snapshot('wallet'), dump('ledger', 'end', 8)])).toBe('violated');
     expect(verdict([dump('app', 'seen', 8), snapshot('wallet'), dump('ledger', 'end', 8)])).toBe('proven');
     const unread = { component: 'app', role: 'app', reading: { status: 'unknown', reason: 'a schema' } as const };

@@ -69,7 +69,7 @@ describe('verify --deep', () => {
     expect(sets[0]?.findings.filter(({ code }) => code === 'BYTES_CHANGED')).toHaveLength(2);
   });
 
-  test('a backup stays unverified if its ledger offsets could not be read when it was made', async () => {
+  test('a backup stays unverified if its databases’ ledger positions could not be read when it was made', async () => {
     const vault = await oneSet({ ...healthy, app: { status: 'unknown', reason: 'a schema of the time' } });
     expect((await proveWith(vault, () => knowing)).status).toBe('unknown');
   });

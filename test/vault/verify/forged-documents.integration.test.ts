@@ -404,9 +404,12 @@ describe('the record of a restore', () => {
     ['another manifest', { manifest: OTHER }, ['RESTORE_WRONG']],
     ['a backup without its manifest', { manifest: undefined }, ['RESTORE_WRONG']],
     ['a backup of another node', { set: 'toy-2/1' }, ['RESTORE_WRONG']],
-  ])('verify cross-checks a restore log entry against the backups, when it names %s', async (_, change, expected) => {
-    expect(await restored(change)).toEqual(expected);
-  });
+  ])(
+    'verify checks that a logged restore refers to a real backup (the log entry names %s)',
+    async (_, change, expected) => {
+      expect(await restored(change)).toEqual(expected);
+    },
+  );
 
   test('both full and incremental verify detect a restore log entry signed by an unknown key', async () => {
     expect(await restored({}, generateKeys().signer)).toEqual(['SIGNATURE_WRONG']);
@@ -414,7 +417,7 @@ describe('the record of a restore', () => {
 });
 
 test.each(['sets/toy-1', `chain/${CHAIN_NODE}`])(
-  'verify reports a stray manifest numbered 99999999 in %s as one gap, not millions',
+  'a stray manifest numbered 99999999 in %s gives one missing-manifest error, not millions',
   async (log) => {
     const vault = await changed((objects) => objects.set(`${log}/manifests/99999999.json`, Buffer.of()));
     const report = await prove(vault);

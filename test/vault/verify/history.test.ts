@@ -85,7 +85,7 @@ describe('the history of a chain', () => {
     expect(codes(await prove(vault)).some((each) => [code, 'ARTIFACT_CUT'].includes(each))).toBe(true);
   });
 
-  test('verify detects deleted newest manifests when given the expected latest digest', async () => {
+  test('verify detects that the newest manifests were deleted when given the expected newest one’s hash', async () => {
     const { heads } = await prove(fixture.vault);
     const vault = changed((objects) => {
       for (const key of objects.keys()) if (key.includes('/00000003')) objects.delete(key);
@@ -122,7 +122,7 @@ describe('the history of a chain', () => {
     return { key: found, sha256: document?.sha256 ?? sha256(new Uint8Array()) };
   };
 
-  test('if two backups have the same blocks, verify --deep checks the later backup’s file', async () => {
+  test('if two backups have the same blocks, verify --deep checks block signatures in the later one’s file', async () => {
     const middle = await record('two-block-4-7');
     const last = await record('two-block-8-11');
     const left = await record('one-block-4-7');

@@ -66,7 +66,7 @@ describe('verify reads the records of a ledger’s own commands', () => {
     return stored;
   };
 
-  test('unmodified Splice data snapshots and Canton key inventories pass verification', async () => {
+  test('unmodified Splice state exports and Canton key lists pass verification', async () => {
     expect(await codes()).toEqual([]);
     expect(await codes({ publicKeys: [] })).toEqual(['NO_PUBLIC_KEY', 'NO_PUBLIC_KEY']);
   });

@@ -134,7 +134,7 @@ describe('verify', () => {
     expect(codes(report)).toEqual(expect.arrayContaining(['ORDER_VIOLATED', 'VERDICT_WRONG']));
   });
 
-  test('inconsistent ledger offsets fail verification, even if the recorded dump order is right', async () => {
+  test('verify fails if the dumps’ ledger positions are inconsistent, even if their recorded order is right', async () => {
     const fixture = { vault: new MemoryVault(), keys: generateKeys() };
     const forked = { app: buildReading('app', 'seen', 8), ledger: buildReading('ledger', 'end', 7) };
     await runToyBackup({ ...fixture, protocol: { ...toyProtocol, laws: [] } }, 'forked', {}, forked);
@@ -143,7 +143,7 @@ describe('verify', () => {
     expect(codes(report)).toContain('POSITIONS_VIOLATED');
   });
 
-  test('structure-only verification does not detect changed bytes in a dump', async () => {
+  test('a quick verification that skips file contents does not detect changed bytes in a dump', async () => {
     const { vault, keys } = await threeSets();
     const [key] = [...vault.objects.keys()].filter((each) => each.endsWith('app.bin'));
     const body = vault.objects.get(key ?? '') ?? new Uint8Array();

@@ -32,14 +32,19 @@ describe('a responding node that blocks the export of all new blocks', () => {
     ['a validator', () => [at(17), at(17), at(5)], 'blocks 6 to 17 are not backed up; bank-2 stands still'],
     ['the monitor', () => [at(5), at(5), at(6)], 'the monitor stays at block 5, while bank-2 is at block 6'],
     ['a validator on another branch', () => [at(17), at(20, fork), at(17)], /bank-1 has 0x\w+ for block 6: it is on/],
-  ])('a chain backup fails with ConsensusStalled if %s does not confirm new blocks', async (_, nodes, text) => {
-    await backUpToBlock5();
-    await network.start(nodes());
-    const error = { name: 'ConsensusStalled', message: expect.stringMatching(text) };
-    expect(await network.run(2, 'backup')).toMatchObject({ exit: 4, json: { error } });
-    expect((await network.run(2, 'doctor')).exit).toBe(4);
-    expect((await network.run(2, 'status')).json).toMatchObject({ chains: [{ last: { seq: 1 }, failed: { error } }] });
-  });
+  ])(
+    'a chain backup fails with the error ConsensusStalled if %s does not confirm new blocks',
+    async (_, nodes, text) => {
+      await backUpToBlock5();
+      await network.start(nodes());
+      const error = { name: 'ConsensusStalled', message: expect.stringMatching(text) };
+      expect(await network.run(2, 'backup')).toMatchObject({ exit: 4, json: { error } });
+      expect((await network.run(2, 'doctor')).exit).toBe(4);
+      expect((await network.run(2, 'status')).json).toMatchObject({
+        chains: [{ last: { seq: 1 }, failed: { error } }],
+      });
+    },
+  );
 
   test('a chain backup waits briefly for a node that is one block behind, and gives no warning', async () => {
     await backUpToBlock5();
@@ -62,7 +67,7 @@ describe('a validator that does not answer', () => {
   test.each([
     [40, false],
     [600, true],
-  ])('only a long validator outage raises an alarm (down for %d s, alarm: %s)', async (awaySeconds, pages) => {
+  ])('only a long validator outage raises an alarm (down for %d seconds, alarm: %s)', async (awaySeconds, pages) => {
     await backUpToBlock5();
     const [, validator] = await network.start([at(17), at(17)]);
     const dropNextCall = () => validator?.plan('drop', 'drop', 'drop');
@@ -80,7 +85,7 @@ describe('a validator that does not answer', () => {
   });
 });
 
-test('QBFT nodes that are all stuck at one block are reported after an hour', async () => {
+test('a backup warns if no node of a QBFT chain has produced a new block for an hour', async () => {
   const qbft = await buildToyChain([{}, { seal: buildQbftSeal() }]);
   await network.start([qbft, qbft]);
   await network.run(1, 'backup');

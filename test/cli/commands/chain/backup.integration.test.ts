@@ -78,7 +78,7 @@ test('a node that stays down is reported once, not at each retry', () => {
 });
 
 describe('the chain of a consortium', () => {
-  test('a backup names the address of a node that is down, and checks signatures when it is back', async () => {
+  test('a chain backup names an unreachable node by its address, and continues when it is back', async () => {
     const config = join(cwd, 'ledgerhold.yaml');
     await writeFile(config, `${await readFile(config, 'utf8')}    restore: { genesis: genesis.json }\n`);
     await writeFile(join(cwd, 'genesis.json'), '{"config":{"chainId":1},"gasLimit":"0x1","alloc":{}}');
@@ -134,7 +134,7 @@ describe('the chain of a consortium', () => {
     });
   });
 
-  test('a validator that is down stalls a chain’s backup, which reports it and stores nothing', async () => {
+  test('a chain backup stores nothing while a validator is down, and reports why', async () => {
     const [, , other] = nodes;
     await other?.[Symbol.asyncDispose]();
     nodes.pop();
@@ -231,7 +231,7 @@ describe('the chain of a consortium', () => {
     expect(await audit('--quick', '--genesis', 'ours.json')).toEqual(says(2, 'cannot be used with --quick'));
   });
 
-  test('a chain that Clique has reorganized still verifies against its signers', async () => {
+  test('backups of a Clique chain still pass the block signature check after a chain reorganization', async () => {
     const signers = await createMembers(3);
     /** Each signer waits for another one; from `at` on, they take turns in the other direction. */
     const chain = (length: number, at: number) =>
@@ -280,7 +280,7 @@ describe('the chain of a consortium', () => {
     });
   });
 
-  test('doctor reports a disabled chain as not checked', async () => {
+  test('`doctor` reports a chain whose backups are turned off as not checked', async () => {
     const file = join(cwd, 'ledgerhold.yaml');
     await writeFile(file, (await readFile(file, 'utf8')).replace('enabled: true', 'enabled: false'));
     expect((await cli('doctor')).stdout).toContain('consortium is not enabled, and was not checked');

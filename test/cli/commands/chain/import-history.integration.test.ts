@@ -79,7 +79,7 @@ afterEach(async () => {
 });
 
 describe('importing a chain’s history from another service', () => {
-  test('another backup service’s block exports are imported, verified, and then continued', async () => {
+  test('block files from another backup service are imported and verified, and new backups extend them', async () => {
     const imported = await importing();
     expect(imported.json()).toMatchObject({ code: 'IMPORTED', head: { number: 19 }, leftOut: [] });
     const first = listing.history[0]?.file ?? '';
@@ -102,7 +102,7 @@ describe('importing a chain’s history from another service', () => {
     expect((await cli('verify', '--all', '--deep')).json()).toMatchObject({ code: 'PROVEN_DEEP' });
   });
 
-  test('another service’s block exports are refused if the genesis validators did not sign them', async () => {
+  test('importing another service’s block files is refused unless the chain’s validators signed them', async () => {
     const config = join(cwd, 'ledgerhold.yaml');
     const text = await readFile(config, 'utf8');
     await writeFile(join(cwd, 'genesis.json'), JSON.stringify({ config: { qbft: {} } }));
@@ -110,7 +110,7 @@ describe('importing a chain’s history from another service', () => {
     expect((await importing()).json()).toMatchObject({ error: { name: 'SealsWrong' } });
   });
 
-  test('importing another backup service’s block files skips those marked as not canonical', async () => {
+  test('importing another service’s block files skips those marked as being from an abandoned fork', async () => {
     listing.history.push({
       ...(listing.history[2] as Listing['history'][number]),
       file: 'old.rlp',

@@ -6,7 +6,7 @@ import { startChainCli } from '../../../support/chain/cli.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 
 describe('a chain that has more blocks than one run takes', () => {
-  test('`serve` resumes a chain backup that hit its file limit without waiting for the schedule', async () => {
+  test('if a chain backup reaches its limit of files per run, `serve` starts the next one at once', async () => {
     await using it = await startChainCli(FILES_PER_RUN + 7, () => new Date('2026-11-24T06:10:00Z'));
     const config = join(it.cwd, 'ledgerhold.yaml');
     await writeFile(config, (await readFile(config, 'utf8')).replace('blocksPerFile: 8', 'blocksPerFile: 1'));

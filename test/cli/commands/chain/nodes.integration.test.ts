@@ -18,7 +18,7 @@ beforeEach(async () => {
 afterEach(async () => fixture[Symbol.asyncDispose]());
 
 describe('the chains of a configuration', () => {
-  test('`nodes set` overrides a chain’s configured schedule, and status and serve follow it', async () => {
+  test('a chain’s backup schedule changed with `nodes set` overrides the one in the config', async () => {
     const { nodes } = (await json('nodes', 'list')) as { nodes: readonly Listed[] };
     expect(nodes).toMatchObject([{ node: 'consortium', version: 0, by: null, at: null }]);
     const { node, enabled, timesADay } = nodes[0] as Listed;
@@ -40,7 +40,7 @@ describe('the chains of a configuration', () => {
     ['consortium'],
     ['consortium', '--times-a-day', '5'],
     ['consortium', '--enable', '--disable'],
-  ])('`nodes set %s %s %s` exits with 2 and changes no setting', async (...args) => {
+  ])('`nodes set %s %s %s` is refused with exit code 2, and changes no setting', async (...args) => {
     expect((await fixture.cli('nodes', 'set', ...args)).exit).toBe(2);
     expect((await json('nodes', 'list')).nodes).toMatchObject([{ version: 0 }]);
   });

@@ -42,23 +42,26 @@ describe('blocks that the chain replaced after their backup', () => {
     ['IBFT', ibft, {}],
     ['Raft', raft, {}],
     ['a chain with `finalized`', plain, { finalized: 17 }],
-  ])('a backup warns if blocks of %s were replaced since they were saved', async (_, consensus, finality) => {
-    const { later } = await backUpEarlier(consensus);
-    await network.start([{ ...later, ...finality }, later]);
-    expect(await network.run(2, 'backup')).toMatchObject({
-      exit: 0,
-      json: { replaced: REPLACED, warnings: [expect.stringContaining('restore plan --set consortium/1')] },
-    });
-  });
+  ])(
+    'a chain backup warns if already saved blocks of %s have since been replaced on the chain',
+    async (_, consensus, finality) => {
+      const { later } = await backUpEarlier(consensus);
+      await network.start([{ ...later, ...finality }, later]);
+      expect(await network.run(2, 'backup')).toMatchObject({
+        exit: 0,
+        json: { replaced: REPLACED, warnings: [expect.stringContaining('restore plan --set consortium/1')] },
+      });
+    },
+  );
 
-  test('on a chain without finality, a reorg of backed-up blocks causes no warning', async () => {
+  test('a backup does not warn about replaced blocks on a chain where reorganizations are normal', async () => {
     const { later } = await backUpEarlier(plain);
     await network.start([later, later]);
     const { json } = await network.run(2, 'backup');
     expect(json).toMatchObject({ replaced: null, warnings: [], orphaned: [expect.any(String), expect.any(String)] });
   });
 
-  test('a reorg of backed-up QBFT blocks raises an alarm that clears after a day', async () => {
+  test('a one-day alarm is raised if a chain replaces backed-up blocks that should have been final', async () => {
     const { later } = await backUpEarlier(qbft);
     await network.start([later, later]);
     const doctor = await network.run(2, 'doctor');
@@ -73,7 +76,7 @@ describe('blocks that the chain replaced after their backup', () => {
     expect(verified).toMatchObject({ exit: 0, json: { chains: [{ findings: [{ code: 'BLOCKS_REPLACED' }] }] } });
   });
 
-  test('a restore plan can use a chain backup taken before a reorg', async () => {
+  test('a restore plan can use a chain backup whose blocks the chain has since replaced', async () => {
     const { earlier, later } = await backUpEarlier(qbft);
     await network.start([later, later]);
     await network.run(2, 'backup');
@@ -98,7 +101,7 @@ describe('blocks that the chain replaced after their backup', () => {
   });
 });
 
-test('backup advises waiting for a lagging RPC node only if it can catch up from validators', async () => {
+test('a chain backup advises waiting for a lagging node only if other nodes have the missing blocks', async () => {
   const { earlier, later } = await backUpEarlier(qbft);
   const old = { ...earlier, head: 4 };
   const rebuilding = { ...later, head: 7 };

@@ -216,7 +216,7 @@ describe('chain verify', () => {
     ]);
   });
 
-  test('chain verify joins the pieces of a file, and finds a missing one', async () => {
+  test('`chain verify` joins the parts of a split block file, and detects a missing part', async () => {
     const whole = gzipSync(Buffer.concat(chain.blocks), { level: 0 });
     const folder = join(cwd, 'cut');
     mkdirSync(folder);
@@ -239,7 +239,7 @@ describe('chain verify', () => {
     expect([lacking.exit, lacking.json()]).toMatchObject([1, { files: [{ file: 'cut/chain.rlp.gz' }] }]);
   });
 
-  test('chain verify joins parts with the default names of `split`', async () => {
+  test('`chain verify` joins the parts of a block file that was cut with the Unix `split` command', async () => {
     mkdirSync(join(cwd, 'split'));
     execFileSync('split', ['-n', '3', '../a.rlp'], { cwd: join(cwd, 'split') });
     expect((await verify('split')).json()).toMatchObject({ code: 'PROVEN', blocks: 10, files: [{ file: 'split/x' }] });
@@ -258,7 +258,7 @@ describe('chain verify', () => {
     });
   });
 
-  test('chain verify says that a BFT chain’s validator signatures were not checked', async () => {
+  test('`chain verify` says so when it has not checked the validators’ signatures on the blocks', async () => {
     const { stdout } = await runCli(['chain', 'verify', 'a.rlp'], { cwd });
     expect(stdout).toContain('Not checked: the validators’ signatures on 9 blocks: add `--genesis FILE`');
     expect((await verify('a.rlp')).json()).toMatchObject({ code: 'PROVEN', uncheckedSeals: 9 });
@@ -276,7 +276,7 @@ describe('chain verify', () => {
     );
   });
 
-  test('chain verify exits with 3 (unknown) if a file’s zstd window is too large to decompress', async () => {
+  test('`chain verify` exits with 3 (unknown) if a zstd file needs too much memory to decompress', async () => {
     const { exit, json } = await verify('wide.rlp.zst');
     expect(exit).toBe(3);
     expect(json()).toMatchObject({ ok: false, code: 'UNKNOWN', files: [{ problems: [{ error: 'WindowTooLarge' }] }] });
@@ -289,7 +289,7 @@ describe('chain verify', () => {
     [['a.rlp', '--after', '0x12'], 'UsageError'],
     [['a.rlp', '--rule', 'clique'], 'UsageError'],
     [[], 'UsageError'],
-  ])('chain verify exits with 2 for %j', async (args, name) => {
+  ])('`chain verify` refuses the invalid arguments %j with exit code 2', async (args, name) => {
     const { exit, json } = await verify(...args);
     expect(exit).toBe(2);
     expect(json()).toMatchObject({ ok: false, error: { name } });
@@ -317,7 +317,7 @@ describe('chain verify --genesis', () => {
     genesis('no-genesis.json', {});
   });
 
-  test('chain verify reports who signed the blocks across files, and who never signed', async () => {
+  test('`chain verify` reports which validators signed the blocks, and which never did', async () => {
     const args = ['chain', 'verify', '--genesis', 'genesis.json', 'sealed-2.rlp', 'sealed-1.tar'];
     const { stdout, exit } = await runCli(args, { cwd });
     expect(exit).toBe(0);

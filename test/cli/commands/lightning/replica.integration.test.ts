@@ -36,7 +36,7 @@ async function started(args: readonly string[]) {
 }
 
 describe('lightning replica', () => {
-  test('lightning replica prints its address and certificate pin, and keeps its key across restarts', async () => {
+  test('a Lightning replica prints its address and key fingerprint, and keeps its key across restarts', async () => {
     const key = generatePrivateKey();
     const args = [
       '--node',

@@ -127,7 +127,7 @@ describe('lightning restore', () => {
     await old.append(addsChannel(NEWEST + 1));
   });
 
-  test('lightning restore advises closing channels if the replica is lost', async () => {
+  test('`lightning restore` advises closing the payment channels if the database’s replica is lost', async () => {
     await setUp('new');
     await server.close();
     expect(await on('new', 'restore')).toMatchObject({ code: 'PLACE_AWAY', places: ['replica'] });
@@ -151,7 +151,7 @@ describe('lightning restore', () => {
   });
 
   test.each([[[]], [[NEWEST + 9]]])(
-    'lightning restore refuses another node’s buffered database writes (numbered %j)',
+    '`lightning restore` refuses queued database changes that belong to a different node (%j)',
     async (versions) => {
       await old.allowSpool();
       await setUp('new');
@@ -248,7 +248,7 @@ describe('a replica that has seen evidence of a newer state', () => {
         expect(await shipOnce()).toMatchObject({ code: 'NOT_RESTORABLE', newerVersion: NEWER });
       },
     ],
-  ])('a Lightning replica proved outdated by %s refuses restores until it is updated', async (_sign, give) => {
+  ])('a Lightning replica refuses restores once %s shows that its data is outdated', async (_sign, give) => {
     await give();
     await old.close();
     await server.close();
@@ -300,7 +300,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWER });
   });
 
-  test('lightning check tells a node that kept running after it was replaced not to close channels', async () => {
+  test('a Lightning node that kept running after it was replaced is told not to close its channels', async () => {
     await old.close();
     await setUp('new');
     await on('new', 'restore');
@@ -314,7 +314,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'status')).toMatchObject({ code: 'IN_STEP' });
   });
 
-  test('lightning restore warns of an unclean stop if the node wrote again after its last clean stop', async () => {
+  test('`lightning restore` warns if it cannot tell that the old node was shut down cleanly', async () => {
     await old.report({ version: NEWEST, isStopped: true });
     expect(await on('old', 'status')).toMatchObject({ isStopped: true });
     await old.append(addsChannel(NEWEST + 1));
@@ -373,7 +373,7 @@ describe('lightning snapshot', () => {
     await again.close();
   });
 
-  test('lightning snapshot refuses a database with the newest version number but different rows', async () => {
+  test('uploading a Lightning database is refused if it differs from the replica at the same version', async () => {
     await setUp('new');
     await on('new', 'restore');
     await old.close();
@@ -389,7 +389,7 @@ describe('lightning snapshot', () => {
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWEST });
   });
 
-  test('a Lightning replica with a damaged log still refuses a snapshot of an outdated database', async () => {
+  test('a Lightning replica refuses an outdated copy of the database, even if its own data is damaged', async () => {
     await old.close();
     await server.close();
     truncateSync(join(cwd, 'replica/shop/1.log'), 20);
@@ -427,7 +427,7 @@ describe('lightning status', () => {
     [{ connected: false }, { exit: 4, code: 'NODE_AWAY' }],
     [{ version: undefined }, { exit: 3, code: 'NOTHING_YET' }],
     [{ failure: 'byte 7 does not start a complete write' }, { exit: 1, code: 'NOT_RESTORABLE' }],
-  ])('lightning status has a distinct exit code for the state %j', (more, outcome) => {
+  ])('`lightning status` exits with the code for the replica’s condition, given the report %j', (more, outcome) => {
     const { version, ...rest } = { ...found, ...more };
     expect(statusOf({ ...rest, ...(version !== undefined && { version }) })).toMatchObject(outcome);
   });
@@ -439,7 +439,7 @@ describe('lightning status', () => {
     expect(text).toHaveLength(5);
   });
 
-  test('lightning status gives a disconnected node a next step with the arguments of lightningd', () => {
+  test('`lightning status` suggests a command to run if the node is not connected to its replica', () => {
     const { text } = statusOf({ ...found, connected: false });
     expect(text[0]).toContain('shop is not connected to its replica');
     expect(text[1]).toContain('`ledgerhold lightning check -- --testnet`');

@@ -93,7 +93,7 @@ describe('lightning setup and check', () => {
     file.close();
   };
 
-  test('lightning setup picks the plugin launcher for the bundled Node.js if installed from the archive', () => {
+  test('`lightning setup` makes the plugin use the bundled Node.js if installed from the release archive', () => {
     const root = join(home, 'lib/ledgerhold');
     expect(findPluginPath(root)).toBe(join(root, 'dist/ledgerhold-lightning-plugin.js'));
     mkdirSync(join(root, 'node/bin'), { recursive: true });
@@ -182,7 +182,7 @@ describe('lightning setup and check', () => {
     });
   });
 
-  test('lightning check fails on a wrong certificate pin, since retrying cannot fix it', async () => {
+  test('`lightning check` fails if the replica’s certificate is not the expected one', async () => {
     await setUp();
     await run(defineSetup, '--replica', `127.0.0.1:${replica?.port}=${'ab'.repeat(32)}`);
     expect(await run(definePreStartCheckCommand)).toMatchObject({
@@ -191,7 +191,7 @@ describe('lightning setup and check', () => {
     });
   });
 
-  test('lightning check refuses to start a node that was restored on another machine', async () => {
+  test('`lightning check` refuses to start the old Lightning node once it was restored on another machine', async () => {
     await setUp();
     await store(3);
     const { replica: address, ...own } = await readSettings(folder);
@@ -243,7 +243,7 @@ describe('lightning setup and check', () => {
     ]);
   });
 
-  test('lightning check verifies that the node key in hsm_secret matches the database’s node id', async () => {
+  test('`lightning check` verifies that the node’s secret key and its database belong together', async () => {
     await setUp();
     const secret = randomBytes(32);
     const file = new DatabaseSync(join(folder, 'lightningd.sqlite3'));
@@ -276,7 +276,7 @@ describe('lightning setup and check', () => {
     expect(data['problems']).toEqual([`${folder}/config:2 disables the plugin`, expect.stringContaining('PostgreSQL')]);
   });
 
-  test('lightning check refuses a plugin that is removed by `clear-plugins`', async () => {
+  test('`lightning check` fails if the node’s `clear-plugins` option would turn off the backup plugin', async () => {
     await setUp();
     const config = readFileSync(join(folder, 'config'), 'utf8');
     const check = async (text: string, ...args: string[]) => {
@@ -290,7 +290,7 @@ describe('lightning setup and check', () => {
     expect(await check(config, '--clear-plugins')).toEqual([expect.stringContaining('the command line has')]);
   });
 
-  test('lightning check refuses a start before setup', async () => {
+  test('`lightning check` refuses to start a node until `lightning setup` has been run', async () => {
     expect((await run(definePreStartCheckCommand, '--', '--network=regtest')).data['problems']).toContainEqual(
       expect.stringContaining('there is no such file'),
     );

@@ -50,7 +50,7 @@ async function opened(vault: Config['vault'], destination = ON_AWS) {
 const given = { AccessKeyId: 'of-the-role', SecretAccessKey: 's', SessionToken: 't', Expiration: new Date(4e12) };
 
 describe('a member’s bucket on AWS, delivered to from one machine', () => {
-  test('a consortium member’s bucket is accessed through a prefix-limited role, never as the user', async () => {
+  test('a consortium member’s bucket is accessed with a restricted IAM role, not the user’s own rights', async () => {
     sts.on(AssumeRoleCommand).resolves({ Credentials: given });
     const destination = await opened({ s3: OURS });
     expect(await destination.check()).toEqual([]);

@@ -70,7 +70,7 @@ const check = async (faults: { name: string; message: string; remedy: string }[]
 };
 
 describe('members of a deployed network', () => {
-  test('on AWS, `members check` and `deliver` run asynchronously and say so', async () => {
+  test('on AWS, `members check` and `deliver` only start the work in the background, and say so', async () => {
     const added = await cli('members', 'add', 'bank-a', '--deliver');
     expect(added.json()).toMatchObject({ code: 'CHECK_ASKED', state: 'invited', environmentBackupTarget: true });
     expect(starts()).toEqual(['bank-a_2']);
@@ -96,7 +96,7 @@ describe('members of a deployed network', () => {
     expect(await print('deliver', '--member', 'bank-b')).toMatch(/^FAILED: 0 of 1 member .*\nbank-b is suspended/);
   });
 
-  test('resuming a removed consortium member fails with a suggested command, which adds it back', async () => {
+  test('resuming uploads to a removed consortium member fails, and prints the command to add it back', async () => {
     await cli('members', 'add', 'bank-b');
     await cli('members', 'remove', 'bank-b');
     const { stderr } = await runCli(['members', 'resume', 'bank-b'], { cwd });
@@ -124,7 +124,7 @@ describe('members of a deployed network', () => {
       expect(await isDueNow('bank-a')).toBe(true);
     });
 
-    test('a local `deliver` retries named consortium members at once, and the others after their backoff', async () => {
+    test('`deliver` waits before retrying a failed upload, unless that consortium member is named', async () => {
       await cli('members', 'add', 'bank-b', '--deliver');
       expect(await fail('bank-b')).toBe(false);
       expect((await cli('deliver')).json()).toMatchObject({ members: [{ outcome: 'later' }] });

@@ -78,7 +78,7 @@ describe('a consortium member that receives only manifests', () => {
     expect([found.exit, JSON.stringify(found.json())]).toEqual([1, expect.stringContaining(`"${code}"`)]);
   });
 
-  test('verify detects a rolled-back or forked backup history from manifests alone', async () => {
+  test('`verify` detects that the newest backups were removed, even from a copy without block files', async () => {
     await grow();
     const visit = (...args: string[]) => verify('bank-a', '--no-chain-files', ...args);
     expect((await visit('--remember', 'seen.json')).exit).toBe(0);

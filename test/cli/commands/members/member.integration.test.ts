@@ -97,7 +97,7 @@ test('a consortium member’s self-service commands work without a config file',
   });
 });
 
-test('a consortium member’s bucket template admits the upload role of an operator in another Region', async () => {
+test('the bucket template for a consortium member names the right upload role in another AWS Region', async () => {
   Object.assign(api.ports, { namedRegion: 'eu-north-1' });
   expect(await member('template', '--for', 'cdk')).toMatchObject({
     role: expect.stringMatching(/eu-north-1_Delivery$/),

@@ -77,7 +77,7 @@ describe('members of a network on one machine', () => {
     expect((await verified('bank-a')).json()).toMatchObject({ code: 'PROVEN' });
   });
 
-  test('consortium members that are in the config but not registered are reported', async () => {
+  test('`members list` shows consortium members that are in the config but not yet added by `members add`', async () => {
     await fixture.configure('members: [ { id: bank-a, folder: ./bank-a } ]\n');
     expect((await cli('members', 'list')).json()).toMatchObject({ code: 'NO_MEMBERS', unregistered: ['bank-a'] });
     expect((await cli('members', 'add', 'bank-a', '--deliver')).json()).toMatchObject({ code: 'ACTIVE' });
@@ -202,7 +202,7 @@ describe('members of a network on one machine', () => {
     expect(after).toMatch(/bank-b receives the backups\n +delivered +3 chain files, /);
   });
 
-  test('status shows a consortium member as DAMAGED if its registration was altered', async () => {
+  test('`status` shows a consortium member as DAMAGED if its record in the vault was altered', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a');
     await writeFile(join(fixture.cwd, 'vault/members/bank-a/00000002.json'), '{}');
     expect((await cli('status')).json()).toMatchObject({
@@ -398,7 +398,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('members', 'check', 'bank-a')).json()).toMatchObject({ code: 'CHECKED' });
   });
 
-  test('a consortium member that registers too often in one day is refused until the next', async () => {
+  test('a consortium member can change its backup destination at most ten times a day', async () => {
     for (let n = 0; n < 10; n++) await cli('members', 'add', 'bank-a', '--folder', n % 2 === 0 ? 'bank-b' : 'bank-c');
     const refused = await cli('members', 'add', 'bank-a', '--folder', 'bank-a');
     expect(refused.json()).toMatchObject({ error: { name: 'TooManyActs' } });

@@ -269,12 +269,15 @@ describe('the Terraform module', () => {
     );
   });
 
-  test.each([[[]], [ALL]])('the Terraform module uses the given bucket name with %j', async (args) => {
-    const { stdout } = await cli('--for', 'terraform', '--member', 'bank-a', ...args);
-    const attributes = parseTerraformModule(stdout).blocks['resource.aws_s3_bucket.ledgerhold']?.attributes;
-    expect(attributes).toMatchObject({ bucket: 'bank-a-ledger' });
-    expect(attributes).not.toHaveProperty('bucket_namespace');
-  });
+  test.each([[[]], [ALL]])(
+    'the Terraform template for a consortium member uses the configured bucket name (options %j)',
+    async (args) => {
+      const { stdout } = await cli('--for', 'terraform', '--member', 'bank-a', ...args);
+      const attributes = parseTerraformModule(stdout).blocks['resource.aws_s3_bucket.ledgerhold']?.attributes;
+      expect(attributes).toMatchObject({ bucket: 'bank-a-ledger' });
+      expect(attributes).not.toHaveProperty('bucket_namespace');
+    },
+  );
 
   (hasTerraform() ? test : test.skip)(
     'the Terraform module is formatted as `terraform fmt` would, if Terraform is installed',
@@ -326,7 +329,7 @@ describe('ledgerhold members policy', () => {
     });
   });
 
-  test('with `regionInNames`, `members policy` puts the Region in resource names', async () => {
+  test('`members policy` includes the AWS Region in the upload role’s name if the config asks for that', async () => {
     const further = CONFIG.replace(`region: ${REGION} }`, 'region: us-east-1, regionInNames: true }');
     await writeFile(join(cwd, 'further.yaml'), further);
     const ours = role(OPERATOR, 'ledgerhold-acme_us-east-1_Delivery');
@@ -384,7 +387,7 @@ describe('ledgerhold members policy', () => {
     expect(stderr).toContain(named);
   });
 
-  test('members policy checks that a self-registered bucket is in the member’s account', async () => {
+  test('`members policy` refuses a bucket name that contains another AWS account’s id', async () => {
     await writeFile(join(cwd, 'itself.yaml'), CONFIG.replace(`, bucket: bank-a-ledger, region: ${REGION}`, ''));
     const args = ['--for', 'cdk', '--config', 'itself.yaml', '--member', 'bank-a'];
     expect((await cli(...args)).exit).toBe(0);

@@ -66,7 +66,7 @@ describe('the operator changes a member’s settings', () => {
     expect(await filesOf('consortium')).toHaveLength(3);
   });
 
-  test('setting a consortium member’s option to its current value records no change', async () => {
+  test('setting a consortium member’s option to the value it already has records no change', async () => {
     const before = await versions();
     expect((await cli('members', 'set', 'bank-a', '--target', '--all-chains')).json()).toMatchObject({
       code: 'ACTIVE',
@@ -82,13 +82,16 @@ describe('the operator changes a member’s settings', () => {
     [['bank-a', '--chains', '../sets'], 'UsageError', 2],
     [['bank-a', '--chains', 'consortium', '--all-chains'], 'UsageError', 2],
     [['bank-x', '--no-target'], 'UsageError', 2],
-  ] as const)('the member setting %j is refused as %s, and nothing is written', async (args, name, exit) => {
-    const before = await versions();
-    const refused = await cli('members', 'set', ...args);
-    expect(refused.json()).toMatchObject({ ok: false, error: { name } });
-    expect(refused.exit).toBe(exit);
-    expect(await versions()).toBe(before);
-  });
+  ] as const)(
+    'the invalid consortium member setting %j fails with the error %s, and nothing is written',
+    async (args, name, exit) => {
+      const before = await versions();
+      const refused = await cli('members', 'set', ...args);
+      expect(refused.json()).toMatchObject({ ok: false, error: { name } });
+      expect(refused.exit).toBe(exit);
+      expect(await versions()).toBe(before);
+    },
+  );
 
   test('`members set` cannot reactivate a suspended or removed consortium member', async () => {
     await cli('members', 'suspend', 'bank-a');

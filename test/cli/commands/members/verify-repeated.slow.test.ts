@@ -53,7 +53,7 @@ describe('a member that verifies repeatedly', () => {
   test.each([
     ['shorter', 2],
     ['gone', 0],
-  ])('`verify --remember` reports a rollback if the backup history is now %s', async (_, upTo) => {
+  ])('`verify --remember` fails if the list of backups that it saw last time is now %s', async (_, upTo) => {
     await member('bank-a');
     await visit('bank-a');
     const before = await memory();
@@ -103,7 +103,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe('{"format":"ledgerhold/seen/1"');
   });
 
-  test('concurrent `verify --remember` runs save the longest backup history', async () => {
+  test('when `verify --remember` runs concurrently, the run that saw the most backups is remembered', async () => {
     await member('early', 2);
     await member('late');
     const ends = await Promise.all(['late', 'early', 'late', 'early'].map(visit));

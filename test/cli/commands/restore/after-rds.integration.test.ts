@@ -84,7 +84,7 @@ describe('after a restore in RDS', () => {
     expect(await network.cli('verify', '--all')).toMatchObject({ exit: 0 });
   });
 
-  test('a second RDS restore replaces the instance that the first restore created', async () => {
+  test('a second RDS restore supersedes the first: backing up the first one’s instance is refused', async () => {
     await using network = await startBank();
     await network.backUp('bank');
     await restore(network, 'first.json');
@@ -100,7 +100,7 @@ describe('after a restore in RDS', () => {
     expect(await undo('first.json')).toMatchObject({ stderr: expect.stringContaining('RDS has no ledger to go back') });
   });
 
-  test('backups refuse an RDS instance that was replaced by reapplying an older restore plan', async () => {
+  test('after an older restore plan is applied again, backing up the instance it created is refused', async () => {
     await using network = await startBank();
     await network.backUp('bank');
     await restore(network, 'first.json');
@@ -123,7 +123,7 @@ describe('after a restore in RDS', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/2' });
   });
 
-  test('backing up an RDS instance that a restore replaced is refused, even if the restore log has gaps', async () => {
+  test('backing up an RDS instance that a restore replaced is refused, even if a restore record is lost', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
     const log = join(network.folder, 'vault/restores/bank');

@@ -58,7 +58,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true, force: true }));
 
-test('verify detects that the primary and off-site vaults have diverged, and `catch-up` repairs it', async () => {
+test('`verify` detects that the main and off-site vaults have diverged, and `catch-up` repairs that', async () => {
   await forkFromSecondVault();
   expect(await run('verify')).toMatchObject({ exit: 1, findings: [{ code: 'VAULT_BEHIND' }] });
   const before = await listFiles('vault');

@@ -92,7 +92,7 @@ describe('restore plan of a chain', () => {
     ['1.13.15', '{"config":{"clique":{"period":1}}}', undefined],
     ['1.17.8', '{"config":{"terminalTotalDifficulty":0}}', undefined],
     ['nothing', '{"config":{"ethash":{}}}', 'geth 1.14 and later support only proof of stake'],
-  ])('a chain’s restore plan warns only if geth %s may not support the genesis %s', async (...it) => {
+  ])('a chain’s restore plan warns only if geth version %s may be unable to run that kind of chain', async (...it) => {
     const [version, genesis, hazard] = it;
     await writeFile(join(folder, 'version.json'), genesis);
     const geth = ['--binary', client.binary, '--genesis', 'version.json'];
@@ -118,7 +118,7 @@ describe('restore plan of a chain', () => {
     expect(existsSync(join(folder, 'clique'))).toBe(false);
   });
 
-  test('a legacy IBFT chain’s restore plan includes the converted genesis file that GoQuorum needs', async () => {
+  test('the restore plan for a chain with old-style consensus settings includes a converted genesis file', async () => {
     await writeFile(join(folder, 'ibft.json'), '{"config":{"chainId":1,"istanbul":{"epoch":50,"policy":0}}}');
     const args = [
       'restore',
@@ -159,7 +159,7 @@ describe('restore plan of a chain', () => {
 describe('restore apply of a chain', () => {
   const blocks = () => Buffer.concat(fixture.node.chain.blocks as Uint8Array[]);
 
-  test('a chain restore imports every block in order into a new folder, and checks the head', async () => {
+  test('a chain restore imports all blocks in order into a new folder, and checks the last block', async () => {
     await plan('vault', 'good.json');
     const { exit, json } = await apply('good.json', 'restored');
     expect([exit, json()]).toMatchObject([0, { code: 'RESTORED', head: { number: 9, client: 'Toy/v1' } }]);
@@ -203,7 +203,7 @@ describe('restore apply of a chain', () => {
     expect(await client.listSubcommands()).toHaveLength(before);
   });
 
-  test('if the client rejects blocks, a chain restore shows why and leaves the folder empty', async () => {
+  test('if the Ethereum client rejects blocks, a chain restore shows why and leaves the folder empty', async () => {
     const refused = Buffer.from(fixture.node.chain.blocks[5] ?? []).toString('hex');
     const { exit, json } = await apply('good.json', 'refused', { TOY_REFUSES: refused });
     expect([exit, json()]).toMatchObject([1, { error: { name: 'ImportRefused' } }]);
@@ -218,13 +218,13 @@ describe('restore apply of a chain', () => {
     ],
     ['a wrong head number', { TOY_HEAD: JSON.stringify({ number: '0x8', hash: '0x', stateRoot: '0x' }) }],
     ['no state', { TOY_STATELESS: '1' }],
-  ])('a chain restore fails if the client ends with %s', async (_what, env) => {
+  ])('a chain restore fails if, after the import, the Ethereum client has %s', async (_what, env) => {
     const { exit, json } = await apply('good.json', 'differs', env);
     expect([exit, json()]).toMatchObject([1, { error: { name: 'RestoredChainDiffers' } }]);
     expect(await readdir(join(folder, 'differs'))).toEqual([]);
   });
 
-  test('a chain restore fails before the client reads a file that differs from the manifest', async () => {
+  test('a chain restore stops at a block file with a wrong checksum before importing it', async () => {
     await cp(join(folder, 'vault'), join(folder, 'damaged'), { recursive: true });
     await plan('damaged', 'damaged.json');
     const file = join(folder, 'damaged/chain/consortium/one-block-4-7.rlp.zst');
@@ -255,7 +255,7 @@ describe('restore apply of a chain', () => {
     expect(JSON.stringify(json())).toContain('its SHA-256 is different');
   });
 
-  test('a chain’s restore plan stays valid after new blocks, but is refused after a reorg of its blocks', async () => {
+  test('a chain’s restore plan stays valid as the chain grows, but not if its blocks are replaced', async () => {
     await plan('vault', 'before.json');
     fixture.node.chain = await extendChain(fixture.node.chain, 10, buildBranch(2, 1));
     await fixture.run('two');
@@ -289,7 +289,7 @@ describe('restore apply of a chain', () => {
     expect(left).toEqual([]);
   });
 
-  test('a chain restore reports a missing client before anything is created', async () => {
+  test('a chain restore reports that the Ethereum client is not installed before it creates anything', async () => {
     const args = ['restore', 'apply', 'good.json', '--to', 'none', '--public-key', 'public-key.pem'];
     const { exit, json } = await cli([...args, '--genesis', 'genesis.json', '--binary', './no-such-client']);
     expect([exit, json()]).toMatchObject([2, { error: { name: 'ClientMissing' } }]);
@@ -365,7 +365,7 @@ nodes:
     expect(JSON.stringify(json()['steps'])).toContain('is not the record that was signed');
   });
 
-  test('a chain’s restore test gives no verdict if the client does not start', async () => {
+  test('a chain’s restore test neither passes nor fails if the Ethereum client does not start', async () => {
     const { exit, json } = await drill({ TOY_HEAD: 'no JSON' });
     expect([exit, json()]).toMatchObject([3, { code: 'DRILL_UNKNOWN', outcome: 'unknown' }]);
   });

@@ -60,7 +60,7 @@ describe('the backup that a restore chooses', () => {
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-  test('restore plan picks the newest backup, and defers file checksums to restore apply', async () => {
+  test('`restore plan` picks the newest backup, and leaves checking its files to `restore apply`', async () => {
     const { exit, json } = await plan();
     expect({ exit, ...json() }).toMatchObject({
       exit: 0,
@@ -71,23 +71,26 @@ describe('the backup that a restore chooses', () => {
     });
   });
 
-  test.each([0, 40, 700])('restore skips a newest manifest with a flipped bit (byte %i), and says why', async (at) => {
-    await damage('sets/toy-1/manifests/00000003.json', at);
-    const { exit, json } = await plan();
-    expect({ exit, ...json() }).toMatchObject({
-      exit: 0,
-      set: 'toy-1/2',
-      passedOver: [{ id: 'toy-1/3', why: [expect.stringMatching(/^damaged: .*00000003/)] }],
-    });
-    expect(JSON.stringify(json())).not.toMatch(/NaN|forks/);
-  });
+  test.each([0, 40, 700])(
+    'a restore skips the newest backup if byte %i of its manifest is corrupted, and says why',
+    async (at) => {
+      await damage('sets/toy-1/manifests/00000003.json', at);
+      const { exit, json } = await plan();
+      expect({ exit, ...json() }).toMatchObject({
+        exit: 0,
+        set: 'toy-1/2',
+        passedOver: [{ id: 'toy-1/3', why: [expect.stringMatching(/^damaged: .*00000003/)] }],
+      });
+      expect(JSON.stringify(json())).not.toMatch(/NaN|forks/);
+    },
+  );
 
   test('a damaged backup that is chosen by name is refused', async () => {
     await damage('sets/toy-1/manifests/00000003.json');
     expect((await plan('--set', '3')).json()).toMatchObject({ ok: false });
   });
 
-  test('the previous backup is chosen if reading the newest finds a damaged file', async () => {
+  test('a restore falls back to the previous backup if a file in the newest is damaged', async () => {
     await damage(`sets/toy-1/runs/${SLOTS[2]}/1/app.bin`, 3);
     expect((await plan()).json()).toMatchObject({ set: 'toy-1/3' });
     expect((await plan('--full')).json()).toMatchObject({
@@ -98,7 +101,7 @@ describe('the backup that a restore chooses', () => {
     expect((await plan('--full', '--set', '3')).json()).toMatchObject({ code: 'NO_SAFE_SET' });
   });
 
-  test('restore skips a backup with a missing file, and gives only that as the reason', async () => {
+  test('a restore skips a backup that is missing a file, and names that file', async () => {
     await rm(inVault(`sets/toy-1/runs/${SLOTS[2]}/1/app.bin`));
     expect((await plan()).json()['passedOver']).toEqual([
       { id: 'toy-1/3', why: [expect.stringMatching(/^the vault does not have .*app.bin$/)] },

@@ -119,7 +119,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     });
   });
 
-  test('a restore plan warns of a fork if a participant’s backup is newer than any of its sequencer’s', async () => {
+  test('`restore plan` warns that a Canton node would fork if its backup is newer than its sequencer’s', async () => {
     const warning = 'no backup of sync fits with this plan: restoring both would fork the network';
     expect(await planFromVault('--set', 'bank/2', '--runbook')).toMatchObject({
       exit: 0,
@@ -129,7 +129,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect(await readFile(join(folder, 'restore-bank-2.md'), 'utf8')).toContain(warning);
   });
 
-  test('a restore plan warns of a fork with a Canton sequencer that is in the vault but not the config', async () => {
+  test('`restore plan` warns of a fork even if the Canton sequencer involved is not in the config', async () => {
     await writeConfig({ bank: ['participant'] });
     expect((await plan('--json')).json()).toMatchObject({ set: 'bank/1' });
     expect((await plan('--lost', 'bank')).stdout).toContain('no backup of sync fits with this plan');
@@ -181,24 +181,27 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
   test.each<[string, Record<string, string[]>, string]>([
     ['in the config', { sync: ['sequencer'] }, 'bank/participant: it is later than sync/sequencer of sync/1'],
     ['only in the vault', {}, 'no backup of sync fits with this plan'],
-  ])('a point-in-time restore plan warns of a fork with a Canton sequencer that is %s', async (_, others, caution) => {
-    await writeConfig({ bank: ['participant'], ...others });
-    const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
-    await writeFile(
-      join(folder, 'ledgerhold.yaml'),
-      config.replace('/nowhere"', '$&, pgbackrest: { stanza: b, data: /b }'),
-    );
-    await writeFakeBackrest(join(folder, 'bin'), {
-      backups: [{ segment: '1:1', stop: BEGIN }],
-      segments: { '1:1': [clock] },
-    });
-    const env = { PATH: `${join(folder, 'bin')}:/usr/bin:/bin` };
-    const args = ['restore', 'plan', '--node', 'bank', '--at', 'latest'];
-    expect(await runCli(args, { cwd: folder, env, now: () => new Date(clock) })).toMatchObject({
-      exit: 0,
-      stdout: expect.stringContaining(caution),
-    });
-  });
+  ])(
+    'a point-in-time restore plan warns if a Canton node would be ahead of its sequencer (%s)',
+    async (_, others, caution) => {
+      await writeConfig({ bank: ['participant'], ...others });
+      const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
+      await writeFile(
+        join(folder, 'ledgerhold.yaml'),
+        config.replace('/nowhere"', '$&, pgbackrest: { stanza: b, data: /b }'),
+      );
+      await writeFakeBackrest(join(folder, 'bin'), {
+        backups: [{ segment: '1:1', stop: BEGIN }],
+        segments: { '1:1': [clock] },
+      });
+      const env = { PATH: `${join(folder, 'bin')}:/usr/bin:/bin` };
+      const args = ['restore', 'plan', '--node', 'bank', '--at', 'latest'];
+      expect(await runCli(args, { cwd: folder, env, now: () => new Date(clock) })).toMatchObject({
+        exit: 0,
+        stdout: expect.stringContaining(caution),
+      });
+    },
+  );
 
   test('a restore plan checks against the sequencer’s backup if the live sequencer is unreachable', async () => {
     await writeConfig({ bank: ['participant'], sync: ['sequencer'] });
@@ -216,7 +219,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
   });
 });
 
-test('a restore plan skips a participant backup that has pruned events its app still needs', async () => {
+test('a restore plan skips a Canton node’s backup that no longer has events its app needs to catch up', async () => {
   await writeConfig({ bank: ['app', 'participant'] });
   await backUp('bank', app(10), participant(10));
   await backUp('bank', participant(50, { servesFrom: [offset('ledger-end', 40)] }));
@@ -239,7 +242,7 @@ describe('backups of 35 days ago', () => {
     clock += 35 * DAY_MS;
   };
 
-  test('backups past the age limit may be restored if the whole Canton network is restored together', async () => {
+  test('backups normally too old to restore are allowed if the entire Canton network is restored', async () => {
     await backUpAll(sequencer(20));
     expect((await planFromVault('--json')).json()).toMatchObject({ set: 'all/1', plan: WAIVED });
     expect(await planFromVault('--only', 'app')).toMatchObject({
@@ -255,7 +258,7 @@ describe('backups of 35 days ago', () => {
     ['another sequencer may have kept running', sequencer(20, { peers: ['SEQ::other'] }), ''],
     ['the backup does not list the members', sequencer(20, { members: undefined }), ''],
     ['the config has a limit of its own', sequencer(20), 'maxSetAge: 20 days, '],
-  ])('restoring backups past the age limit needs `--accept old` if %s', async (_, source, limit) => {
+  ])('restoring backups that are too old to catch up needs `--accept old` if %s', async (_, source, limit) => {
     await backUpAll(JSON.parse(JSON.stringify(source)));
     await writeConfig({ all: ['app', 'participant', 'sequencer'] }, limit);
     expect(await plan('--lost', 'all')).toMatchObject({
@@ -265,7 +268,7 @@ describe('backups of 35 days ago', () => {
     expect(await plan('--lost', 'all', '--accept', 'old')).toMatchObject({ exit: 0 });
   });
 
-  test('without a config, backups past the age limit may be restored if the whole network is lost', async () => {
+  test('even without a config, very old backups can be restored if the entire network is lost', async () => {
     await backUp('bank', participant(10));
     await backUp('sync', sequencer(20));
     clock += 35 * DAY_MS;

@@ -58,19 +58,22 @@ describe('a validator with both databases on one server in RDS', () => {
     ['rds', 'plan.json', ['--at', 'latest', '--out', 'plan.json']],
     ['rds', 'lost/validator-1.json', ['--lost', 'validator', '--out', 'lost']],
     ['rdsCluster', 'lost/validator-1-log.json', ['--lost', 'validator', '--at', 'latest', '--out', 'lost']],
-  ])('two databases on one RDS server (%s) are restored to one new server (%s, %j)', async (source, file, choice) => {
-    await using network = await startValidator(source);
-    expect(countCalls(network, /^CreateDB(Cluster)?Snapshot$/)).toBe(1);
-    expect(await network.cli('verify', '--deep')).toMatchObject({ exit: 0 });
-    expect(await network.cli('restore', 'plan', ...choice)).toMatchObject({ exit: 0 });
-    const { copies } = (await network.cli('restore', 'apply', file, '--fenced', '--json')).json();
-    expect(countCalls(network, /^RestoreDB/)).toBe(1);
-    const [first] = copies as { readonly identifier: string }[];
-    expect(copies).toMatchObject([
-      { component: 'participant', old: 'ledger' },
-      { component: 'validator-app', identifier: first?.identifier },
-    ]);
-  });
+  ])(
+    'two databases that shared one RDS server (%s) are restored to one new server (%s, %j)',
+    async (source, file, choice) => {
+      await using network = await startValidator(source);
+      expect(countCalls(network, /^CreateDB(Cluster)?Snapshot$/)).toBe(1);
+      expect(await network.cli('verify', '--deep')).toMatchObject({ exit: 0 });
+      expect(await network.cli('restore', 'plan', ...choice)).toMatchObject({ exit: 0 });
+      const { copies } = (await network.cli('restore', 'apply', file, '--fenced', '--json')).json();
+      expect(countCalls(network, /^RestoreDB/)).toBe(1);
+      const [first] = copies as { readonly identifier: string }[];
+      expect(copies).toMatchObject([
+        { component: 'participant', old: 'ledger' },
+        { component: 'validator-app', identifier: first?.identifier },
+      ]);
+    },
+  );
 
   test('a server with two databases counts once in the snapshot quota and in the cost', async () => {
     await using network = await startValidator();

@@ -29,7 +29,7 @@ describe('restore plan --at', () => {
 
   const plan = (args: readonly string[], off = 0) => planned(network, args, off);
 
-  test('`restore plan --at latest` restores an app to one minute before the database it reads from', async () => {
+  test('a point-in-time restore takes an app back one minute further than the Canton node it reads from', async () => {
     const { exit, stdout } = await network.cli(['restore', 'plan', '--node', 'bank', '--at', 'latest']);
     expect(exit).toBe(0);
     expect(stdout).toContain(`Plan to restore bank to ${formatIsoSeconds(latest - 60_000)}`);
@@ -99,7 +99,7 @@ describe('restore plan --at', () => {
     expect({ exit, json: json() }).toMatchObject({ exit: 3, json: { open: expect.arrayContaining(open) } });
   });
 
-  test('restore check rejects a tolerance that is not a duration', async () => {
+  test('`restore check` rejects a --tolerance value that has no time unit', async () => {
     const { exit, stderr } = await network.cli(['restore', 'check', 'plan.json', '--tolerance', '90']);
     expect({ exit, stderr }).toMatchObject({ exit: 2, stderr: expect.stringContaining('--tolerance 90 is not') });
   });

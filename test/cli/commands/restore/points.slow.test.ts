@@ -40,7 +40,7 @@ describeWithPostgres('a network in RDS is restored to points in time', () => {
   };
   const restores = () => network.rds.log.filter(({ action }) => /^RestoreDB\w+ToPointInTime$/.test(action));
 
-  test('a point-in-time restore creates RDS instances, and checks their consistency before nodes start', async () => {
+  test('a point-in-time restore creates RDS instances, and checks that their ledger data fits together', async () => {
     const planned = await cli('plan', '--lost', 'sync/sequencer', '--at', 'latest', '--out', 'plans');
     expect(planned).toMatchObject({ exit: 0 });
     const missing = expect.stringContaining('sync/sequencer is not restored yet');
@@ -74,7 +74,7 @@ describeWithPostgres('a network in RDS is restored to points in time', () => {
     await toy.stop();
   });
 
-  test('failover checks a standby against Canton participants in RDS, or asks how to connect to them', async () => {
+  test('failover checks that a standby has all the events that the Canton nodes in RDS have seen', async () => {
     standby = await startStandby(toy.server('sequencer'), 'site_b');
     const file = join(network.folder, 'ledgerhold.yaml');
     const before = await readFile(file, 'utf8');

@@ -109,7 +109,7 @@ async function runInShell(script: string, env?: Environment) {
 }
 
 describe('the kinds of GoQuorum networks', () => {
-  test('a restored Raft chain is checked without starting Raft, and the node rejoins under a new id', async () => {
+  test('restoring a GoQuorum Raft chain prints the steps to rejoin the cluster as a new peer', async () => {
     await backUp({});
     await plan();
     const { exit, json } = await apply();
@@ -119,7 +119,7 @@ describe('the kinds of GoQuorum networks', () => {
     expect(steps.map(({ run }) => run).join()).toMatch(/raft\.removePeer.*raft\.addPeer.*--raftjoinexisting/);
   });
 
-  test('a restored legacy IBFT chain keeps the network’s consensus rules, however it is restored', async () => {
+  test('a chain with old-style consensus settings keeps them, whether restored by command or by hand', async () => {
     await backUp({ istanbul: { epoch: 50 } });
     const { steps, start: _, networkGenesis: __, ...older } = await plan('--datadir', 'by-hand');
     expect(await apply()).toMatchObject({ exit: 0 });
@@ -132,7 +132,7 @@ describe('the kinds of GoQuorum networks', () => {
       expect(await read(`${datadir}/genesis.json`)).toBe(await read('genesis.json'));
   });
 
-  test('restoring a chain with a validator contract imports into a running node, retrying failed blocks', async () => {
+  test('restoring a chain whose validators are set by a smart contract retries a rejected block', async () => {
     await backUp(CONTRACT);
     const { steps, start } = await plan();
     expect(steps.map(({ run }) => run)).toEqual(['ledgerhold restore apply plan.json --to DATADIR']);
@@ -148,7 +148,7 @@ describe('the kinds of GoQuorum networks', () => {
     expect(await read('commands')).not.toContain(' import ');
   });
 
-  test('a chain that migrated from IBFT to QBFT is restored with its original genesis', async () => {
+  test('a chain that switched its consensus algorithm is restored with its original genesis file', async () => {
     await backUp({ istanbul: { testQBFTBlock: 5 } });
     await plan();
     expect(await apply()).toMatchObject({ exit: 0 });
@@ -157,7 +157,7 @@ describe('the kinds of GoQuorum networks', () => {
     expect(await read('commands')).toContain('--istanbul.blockperiod 1');
   });
 
-  test('doctor and restore report a genesis file that lacks a hard fork that the running nodes have', async () => {
+  test('`doctor` and restore report a genesis file that lacks a protocol upgrade the running nodes have', async () => {
     await backUp(QBFT);
     const config = { ...QBFT, transitions: [{ block: 500, blockperiodseconds: 2 }] };
     await configure(await startNode(chain, config));
@@ -209,7 +209,7 @@ describe('other nodes and copies', () => {
     expect(await read('plan.json')).not.toContain('secret');
   });
 
-  test('a chain restore prints the steps for a halted network unless a node has grown since the plan', async () => {
+  test('a chain restore prints the steps to restart the network, unless it is producing blocks again', async () => {
     const print = (to: string) => runCli(['restore', 'apply', 'plan.json', '--to', to], { cwd, env: getEnvironment() });
     await plan();
     const halted = await print('halted');
@@ -245,7 +245,7 @@ describe('other nodes and copies', () => {
     expect(existsSync(`${file}.unfinished`)).toBe(false);
   });
 
-  test('a chain restore plan recovers blocks newer than the backup from an RLP export', async () => {
+  test('a chain’s restore plan recovers blocks newer than the backup from a node’s exported block file', async () => {
     const { blocks } = await extendChain(chain, 10, buildBranch(4, 1));
     await writeFile(join(cwd, 'sent.rlp.gz'), gzipSync(Buffer.concat(blocks)));
     const { saved } = await plan('--survivor', 'sent.rlp.gz');
@@ -279,21 +279,24 @@ describe('other nodes and copies', () => {
     ['a longer branch', 4, 9, 'other-branch'],
     ['a shorter branch', 4, 2, 'other-branch'],
     ['another chain', 0, 12, 'other-chain'],
-  ])('a surviving node on %s blocks the restore, even after it stops answering', async (_, keep, more, state) => {
-    const { survivors } = await plan(
-      '--survivor',
-      await startNode(await extendChain(chain, keep, buildBranch(more, 2))),
-    );
-    expect(survivors?.[0]?.state).toBe(state);
-    await loseNodes();
-    const { exit, json } = await apply();
-    expect([exit, json(), existsSync(join(cwd, 'data'))]).toMatchObject([
-      5,
-      { error: { name: 'RestoreConflict' } },
-      false,
-    ]);
-    expect(await apply(['--dry-run', '--accept', 'other-branch'])).toMatchObject({ exit: 0 });
-  });
+  ])(
+    'a chain restore is refused if a surviving node was seen on %s, even if it is now offline',
+    async (_, keep, more, state) => {
+      const { survivors } = await plan(
+        '--survivor',
+        await startNode(await extendChain(chain, keep, buildBranch(more, 2))),
+      );
+      expect(survivors?.[0]?.state).toBe(state);
+      await loseNodes();
+      const { exit, json } = await apply();
+      expect([exit, json(), existsSync(join(cwd, 'data'))]).toMatchObject([
+        5,
+        { error: { name: 'RestoreConflict' } },
+        false,
+      ]);
+      expect(await apply(['--dry-run', '--accept', 'other-branch'])).toMatchObject({ exit: 0 });
+    },
+  );
 
   test('two surviving nodes that forked after the backup are reported as a conflict', async () => {
     const longer = await startNode(await extendChain(chain, 10, buildBranch(6, 2)));
@@ -304,7 +307,7 @@ describe('other nodes and copies', () => {
     ]);
   });
 
-  test('a chain restore is refused if a configured node and a longer surviving node have forked', async () => {
+  test('a chain restore is refused if two nodes that are still running disagree about a block', async () => {
     await configure(await startNode(await extendChain(chain, 10, buildBranch(3, 3))));
     await plan('--survivor', await startNode(await extendChain(chain, 10, buildBranch(6, 2))));
     expect(await apply()).toMatchObject({ exit: 5, stdout: expect.stringContaining('their block 12 differs') });
@@ -325,7 +328,7 @@ describe('other nodes and copies', () => {
     });
   });
 
-  test('an outdated chain restore plan is refused if newer backed-up blocks exist on no running node', async () => {
+  test('a chain’s restore plan is refused if a later backup has blocks that would otherwise be lost', async () => {
     await plan();
     await backUp(QBFT, await extendChain(chain, 10, buildBranch(3, 1)));
     expect(await apply(['--dry-run'])).toMatchObject({ exit: 0 });
@@ -363,7 +366,7 @@ describe('other nodes and copies', () => {
 describe('private transactions', () => {
   const missing = { error: { name: 'PrivateStateMissing' } };
 
-  test('restoring a chain with Tessera, by command or by hand, requires PRIVATE_CONFIG', async () => {
+  test('restoring a chain with private transactions is refused until PRIVATE_CONFIG is set', async () => {
     await backUp({});
     await configure(
       await startNode(chain),
@@ -380,7 +383,7 @@ describe('private transactions', () => {
     expect(JSON.stringify(restored['start'])).toMatch(/PRIVATE_CONFIG:\?[^#]* import \S*blocks-10-11/);
   });
 
-  test('restoring a chain with private transactions needs a Tessera that has their payloads', async () => {
+  test('a chain with private transactions is restored only if their private data is available', async () => {
     const transaction = [0, 0, 21_000, new Uint8Array(0), 0, new Uint8Array(64).fill(7), 37, 1, 1];
     chain = await extendChain(chain, 10, [{ transactions: [transaction] }]);
     await backUp(QBFT);

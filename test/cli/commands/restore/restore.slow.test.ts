@@ -56,7 +56,7 @@ describeHere('restore and restore test from the command line', () => {
     [['restore', 'apply', 'identity.txt'], 2, 'PLAN_UNREADABLE'],
     [['restore', 'apply', 'absent.json'], 2, 'USAGE_ERROR'],
     [['drill'], 2, 'IDENTITY_NEEDED'],
-  ])('the restore command %j exits with %i', async (args, status, code) => {
+  ])('the restore command %j is refused with exit code %i, and writes nothing', async (args, status, code) => {
     const result = await cli(args);
     expect([result.status, result.json.code]).toEqual([status, code]);
     expect(existsSync(join(fixture.folder, 'x'))).toBe(false);
@@ -88,7 +88,7 @@ describeHere('restore and restore test from the command line', () => {
     });
   });
 
-  test('a restore test runs the --start command as the owner of the restored databases', async () => {
+  test('a restore test runs the user’s --start command with owner rights on the restored databases', async () => {
     const command = `sh -c 'psql -c "ALTER TABLE names ADD more int" "$DRILL_PARTICIPANT_URL" && test -z "$VALIDATOR_SECRET"'`;
     const result = await cli(['drill', '--identity', 'identity.txt', '--start', command]);
     expect(result).toMatchObject({ status: 0, json: { code: 'DRILL_PASSED' } });
@@ -213,7 +213,7 @@ describeHere('restore and restore test from the command line', () => {
     expect(await two('apply', 'changed.json', '--fenced')).toMatchObject(missing);
   });
 
-  test('a participant can be restored on its own once its app was restored from the same backup', async () => {
+  test('restoring only a Canton node’s database is refused until its app’s database is restored too', async () => {
     const restore = async (only: string) => {
       const planned = await cli(['restore', 'plan', '--only', only, '--out', `${only}.json`]);
       if (planned.status !== 0) return planned;

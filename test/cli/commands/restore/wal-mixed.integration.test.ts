@@ -105,11 +105,22 @@ describe('databases in RDS and on self-hosted servers', () => {
       { sync: [inRds('mediator'), own('sequencer')], bank: [logged('app'), logged('participant')] },
       { app: 'set', participant: 'set', mediator: 'set', sequencer: 'set' },
     ],
-  ])('in a point-in-time restore with RDS and self-hosted, databases %s', async (_, { sync, bank }, expected) => {
-    await configure(sync, bank);
-    const { exit, json } = await plan('--lost', 'sync/sequencer', 'bank/app', '--at', 'latest', '--out', randomUUID());
-    expect({ exit, parts: partsIn(json) }).toEqual({ exit: 0, parts: expected });
-  });
+  ])(
+    'a point-in-time restore can mix RDS and self-hosted servers: databases %s',
+    async (_, { sync, bank }, expected) => {
+      await configure(sync, bank);
+      const { exit, json } = await plan(
+        '--lost',
+        'sync/sequencer',
+        'bank/app',
+        '--at',
+        'latest',
+        '--out',
+        randomUUID(),
+      );
+      expect({ exit, parts: partsIn(json) }).toEqual({ exit: 0, parts: expected });
+    },
+  );
 
   test('a point-in-time restore plan also rolls back surviving databases, even unreachable ones', async () => {
     await configure([inRds('mediator'), 'sequencer: { rdsCluster: db-sequencer }'], [own('app'), own('participant')]);
@@ -125,7 +136,7 @@ describe('databases in RDS and on self-hosted servers', () => {
     expect(stays).toMatchObject({ exit: 3, json: { error: { name: 'PositionUnread' } } });
   });
 
-  test('a point-in-time restore plan needs WAL for each of a node’s databases, covering a common time', async () => {
+  test('a point-in-time restore is refused unless all of a node’s databases have WAL for that time', async () => {
     await configure([inRds('mediator'), logged('sequencer')], [logged('participant'), own('app')]);
     const alone = await plan('--node', 'bank', '--at', 'latest');
     expect(alone).toMatchObject({ exit: 2, json: { error: { message: expect.stringMatching(/^bank\/app must go/) } } });

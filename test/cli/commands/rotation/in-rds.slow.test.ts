@@ -207,7 +207,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     expect(await json('rotation', 'status')).toMatchObject({ exit: 0, code: 'SAFE_TO_REVOKE' });
   });
 
-  test('a key rotation warns if the supposedly new key already existed at an earlier rotation', async () => {
+  test('starting a key rotation warns if the new key was already used in an earlier rotation', async () => {
     await configure();
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({ exit: 0 });
     ahead += 5_000;

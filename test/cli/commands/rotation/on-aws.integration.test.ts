@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { runCli } from '../../../support/cli/cli.ts';
 import { createExecutionSteps, startAwsFixture } from '../../../support/cli/on-aws.ts';
 
-test('key rotation reports the old key unsafe to revoke if the RDS backup’s keys cannot be checked', async () => {
+test('key rotation says not to revoke the old key if it cannot tell that the backup has the new one', async () => {
   await using on = await startAwsFixture();
   on.fake.onStart = async (execution) => {
     const steps = createExecutionSteps(on.fixture, execution);

@@ -81,7 +81,7 @@ describe('backup of a node that is deployed', () => {
     ['VaultUnavailable', 4],
     ['StaleFence', 5],
     ['Lambda.Unknown', 4],
-  ])('a run that failed on AWS as %s exits with %i, its message and its remedy', async (name, exit) => {
+  ])('if a backup on AWS fails with the error %s, `backup` exits with %i and prints a remedy', async (name, exit) => {
     on.fake.onStart = (execution) => execution.fail(name, '{"errorType":"x","errorMessage":"what went wrong"}');
     const failed = await cli(['backup']);
     expect(failed.exit).toBe(exit);
@@ -89,7 +89,7 @@ describe('backup of a node that is deployed', () => {
     expect((failed.json()['error'] as { remedy: string }).remedy).not.toBe('');
   });
 
-  test('backup on AWS fails if the stack backed up another instance than the config names', async () => {
+  test('`backup` fails if the AWS deployment backed up a different RDS instance than the config names', async () => {
     const playOn = (instance: string) => async (execution: FakeExecution) => {
       const steps = createExecutionSteps(on.fixture, execution);
       steps.ports.captures.source = () => ({ kind: 'rds', at: `rds:instance:${instance}` });
@@ -146,13 +146,13 @@ describe('backup of a node that is deployed', () => {
     expect(on.fake.log).not.toContain('StopExecution');
   });
 
-  test('backup on AWS rejects an invalid --slot before any AWS call', async () => {
+  test('`backup` rejects an invalid scheduled time before making any AWS call', async () => {
     expect((await cli(['backup', '--slot', 'no slot'])).exit).toBe(2);
     expect(on.fake.log).toEqual([]);
   });
 });
 
-test('each group of nodes has its own state machine, and all are checked for running backups', async () => {
+test('nodes in different VPCs use separate state machines, and all are checked for running backups', async () => {
   const place = (id: string) => ({ id: `vpc-${id}`, subnets: [`subnet-${id}`], securityGroups: [`sg-${id}`] });
   const node = (name: string, id: string) => ({
     name,

@@ -40,7 +40,7 @@ describeHere('backup of a running validator', () => {
     expect(doctor.json).toMatchObject({ ok: true, code: 'HEALTHY' });
   });
 
-  test('backup warns, on stderr and in JSON, if Splice’s Scan service is unreachable', async () => {
+  test('`backup` warns if the Splice network’s public information API (Scan) is unreachable', async () => {
     const yaml = fixture.yaml.replace('    identities:', '    scan: http://127.0.0.1:9\n    identities:');
     const outcome = await cli(['backup', '--slot', 'scan-away', '--config', await fixture.config('scan.yaml', yaml)]);
     expect(outcome.json).toMatchObject({ ok: true, code: 'SEALED' });
@@ -74,7 +74,7 @@ describeHere('backup of a running validator', () => {
     ['withheld', 'KeysNotGivenOut'],
     ['not-found', 'IdentitiesNotServed'],
     ['unauthorized', 'NotAnAdministrator'],
-  ])('if the validator answers with %s, the backup has the databases but no identities: %s', async (fault, name) => {
+  ])('if fetching a validator’s identity keys fails (%s), its databases are still backed up', async (fault, name) => {
     const before = await setsNow();
     fixture.validator.fail(fault);
     const result = await cli(['backup', '--slot', `fault-${fault}`]).finally(() => fixture.validator.fail(undefined));

@@ -63,7 +63,7 @@ ${ROLES.map(component).join('\n')}
     expect(late.json()).toMatchObject({ code: 'PLANNED', plan: { accepted: [{ hazard: 'old' }] } });
   });
 
-  test('import accepts a Splice validator’s dumps of any age, and newer ones after them', async () => {
+  test('`import` accepts a Splice validator’s existing dumps however old, and newer ones afterwards', async () => {
     const [own = ''] = JSON.parse(readFileSync(join(cwd, 'positions.json'), 'utf8')).a.participant.common_node_id;
     await using validator = await serve((_request, response) =>
       response.end(JSON.stringify({ ...buildIdentitiesDump(), id: `PAR::${own}` })),

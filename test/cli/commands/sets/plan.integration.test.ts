@@ -28,7 +28,7 @@ test('`plan` works before the first `cdk deploy` has created the vault', async (
   expect(stdout).toMatch(/^This is a preview.* After `cdk deploy`, its schedule takes this backup\.\n/);
 });
 
-test('on AWS, commands that need the vault say how to add it to the config', async () => {
+test('`backup` says how to add the vault to the config after `cdk deploy` if it is still missing', async () => {
   const { exit, stderr } = await run('backup', AWS);
   expect(exit).toBe(2);
   for (const part of ['vault', 'signing', 'encryption']) {

@@ -77,7 +77,7 @@ nodes:
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('Tessera’s private payloads are backed up after the chain, and never sent to consortium members', async () => {
+  test('private transaction data is backed up after the chain, and never sent to consortium members', async () => {
     for (let n = 0; n < 20; n++) await oneBlock();
     const first = await cli('backup', '--slot', 'one');
     expect(first.json()).toMatchObject({
@@ -101,7 +101,7 @@ nodes:
     });
   });
 
-  test('`plan`, `backup` and `restore plan` cover both a chain and its Tessera private transactions', async () => {
+  test('`plan`, `backup` and `restore plan` cover both a chain and its private transaction store', async () => {
     for (let n = 0; n < 3; n++) await oneBlock();
     const plan = (await cli('plan')).json();
     expect(plan).toMatchObject({
@@ -125,7 +125,7 @@ nodes:
     });
   });
 
-  test('if the Tessera dump fails, the chain’s backup stays, and a retry adds the payloads', async () => {
+  test('if dumping a chain’s private transactions fails, its blocks are kept, and a retry adds the rest', async () => {
     for (let n = 0; n < 3; n++) await oneBlock();
     await client.query('ALTER TABLE encrypted_transaction RENAME TO away');
     await client.query('ALTER TABLE encrypted_raw_transaction RENAME TO away_too');
@@ -141,20 +141,20 @@ nodes:
     });
   });
 
-  test('a backup is marked unverified if Tessera has no payloads at all', async () => {
+  test('a chain backup is marked unverified if its private transaction store is empty', async () => {
     const unproven = await cli('backup');
     expect(unproven.exit).toBe(3);
     expect(unproven.json()).toMatchObject({ code: 'SEALED_UNPROVEN', payloads: { verdict: 'unknown' } });
   });
 
-  test('Tessera’s private payloads are backed up only after their chain’s blocks, never on their own', async () => {
+  test('a chain’s private transaction data is backed up only after its blocks, never on its own', async () => {
     await oneBlock();
     const refused = await cli('backup', '--node', 'consortium-tessera');
     expect(refused.exit).toBe(5);
     expect(refused.json()).toMatchObject({ error: { name: 'ChainNotSealed' } });
   });
 
-  test('serve counts a chain’s backup as done only when blocks and Tessera payloads are both stored', async () => {
+  test('`serve` counts a chain’s backup as done only once its private transaction data is stored too', async () => {
     await oneBlock();
     const served = await cli('serve', '--once');
     expect(served.exit).toBe(0);
@@ -169,7 +169,7 @@ nodes:
     expect((await cli('sets')).json()).toMatchObject({ sets: [{ set: 'consortium-tessera/1' }] });
   });
 
-  test('five backups during writes each have the Tessera payloads of all their blocks', async () => {
+  test('five backups of a busy chain each contain the private transaction data for all their blocks', async () => {
     let writing = true;
     const writer = (async () => {
       while (writing && head + 1 < HIGHEST) {

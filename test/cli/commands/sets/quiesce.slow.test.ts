@@ -261,17 +261,20 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
         },
         /1 row was changed/,
       ],
-    ])('a cold RDS backup fails if a writer connects during the snapshot and %s', async (_what, write, why) => {
-      const before = await setsOf(inRds);
-      isFinished = false;
-      const written = duringSnapshot(write);
-      const result = (await inRds('backup', '--json')).json();
-      await written;
-      isFinished = true;
-      expect(result).toMatchObject({ code: 'NOT_QUIET', error: { message: expect.stringMatching(why) } });
-      expect(await setsOf(inRds)).toEqual(before);
-      expect(await writes()).toBe(true);
-    });
+    ])(
+      'an RDS backup of a stopped node fails if a client connects during the snapshot and %s',
+      async (_what, write, why) => {
+        const before = await setsOf(inRds);
+        isFinished = false;
+        const written = duringSnapshot(write);
+        const result = (await inRds('backup', '--json')).json();
+        await written;
+        isFinished = true;
+        expect(result).toMatchObject({ code: 'NOT_QUIET', error: { message: expect.stringMatching(why) } });
+        expect(await setsOf(inRds)).toEqual(before);
+        expect(await writes()).toBe(true);
+      },
+    );
 
     test('after a killed backup, the node’s services are restarted and a new snapshot is taken', async () => {
       const child = spawn(process.execPath, [PROGRAM, '--config', 'in-rds.yaml', 'backup'], { cwd, env: env() });

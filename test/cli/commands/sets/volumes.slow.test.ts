@@ -124,7 +124,7 @@ nodes:
     expect(json()).toMatchObject({ code: 'VOLUME_NOT_WHOLE', error: { message: expect.stringContaining('pg_wal') } });
   });
 
-  test('a volume backup is refused if the pod has two volumes and it is unknown which one holds pg_wal', async () => {
+  test('a volume backup is refused if it cannot tell which of a pod’s two volumes holds the WAL', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query(`CREATE ROLE reader LOGIN PASSWORD '${server.password}' IN ROLE pg_read_all_data`);
     await admin.end();
@@ -168,7 +168,7 @@ nodes:
     expect([exit === 0, JSON.stringify(json)]).toEqual([false, expect.stringContaining('is gone')]);
   });
 
-  test('a volume’s snapshot is deleted, or reported as left over, if another volume’s times out', async () => {
+  test('if one volume’s snapshot times out, the backup deletes the other snapshot or reports it as left', async () => {
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     const second = 'volume: { namespace: canton, claim: seq-data, readyWithin: 1 second }';
     const both = config.replace('env: SEQUENCER }', `env: SEQUENCER }, ${second}`);

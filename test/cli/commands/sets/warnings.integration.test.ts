@@ -48,7 +48,7 @@ describe('doctor’s check of Scan', () => {
     return ledgerChecks.find(({ id }) => id === 'scan')?.run(context) ?? [];
   };
 
-  test('doctor prints the network id and migration id that Splice’s Scan API reports', async () => {
+  test('`doctor` prints which Splice network a validator is on, as reported by the network’s API', async () => {
     const sequencers = [{ migrationId: 4, synchronizerSerial: 1 }];
     const answers: Record<string, unknown> = {
       '/api/scan/v0/active-synchronizer-serial': { serial: 1 },
@@ -61,7 +61,7 @@ describe('doctor’s check of Scan', () => {
     expect(await findings(server.origin)).toEqual([{ level: 'ok', text }]);
   });
 
-  test('doctor warns if Splice’s Scan API is unreachable, and skips that check if none is configured', async () => {
+  test('`doctor` warns if a configured Splice network API (Scan) is unreachable', async () => {
     await using server = await serve((_, response) => void response.writeHead(503).end());
     const found = await findings(server.origin);
     expect(found.map(({ level }) => level)).toEqual(['warn', 'warn', 'warn']);

@@ -46,7 +46,7 @@ test('a routine restore test that passed is reported in two lines', () => {
 test.each([
   [false, []],
   [true, ['restore participant: passed in 30.0 s']],
-])('with --verbose set to %s, the progress output for a slow restore test step is %j', (verbose, expected) => {
+])('with --verbose set to %s, a restore test step that took 30 s prints the progress lines %j', (verbose, expected) => {
   const lines: string[] = [];
   const flags = { config: 'ledgerhold.yaml', json: false, quiet: false, verbose };
   const { onStep } = createDrillProgress({ flags, note: (line) => void lines.push(line) });

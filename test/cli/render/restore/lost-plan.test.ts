@@ -33,7 +33,7 @@ const plan = NetworkPlan.parse({
 test.each([
   ['a restore plan', formatNetworkPlan(plan, 'plans', new Date(at))],
   ['a restore runbook', formatNetworkRunbook(plan)],
-])('%s lists each approval command before its restore command', (_, lines) => {
+])('in %s, the command that approves a restore comes before the command that runs it', (_, lines) => {
   for (const { approve = '', apply } of plan.restores) {
     const [first, then] = [approve, apply].map((run) => lines.findIndex((line) => line.trim() === run));
     expect(first).toBeGreaterThan(0);

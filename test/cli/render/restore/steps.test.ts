@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { formatForeseenFixCommands } from '../../../../src/cli/render/restore/steps.ts';
 
-test('a restore plan lists an unreachable database server apart from the SQL to run', () => {
+test('a restore plan does not mix advice about an unreachable database server into its SQL commands', () => {
   const item = { component: 'app', when: 'before' } as const;
   const foreseen = [
     { ...item, what: 'a connection to the server', why: 'refused', make: '-- Start it.\n-- Or make a new one.' },

@@ -78,7 +78,7 @@ describe('which blocks a backup of payloads covers', () => {
     ['a block with the wrong hash', { 'covers-to-hash': `0x${'0'.repeat(64)}` }],
     ['another manifest', { 'after-manifest': '0'.repeat(64) }],
     ['no number', { 'covers-to-block': 'many' }],
-  ])('a private-transaction backup fails verification if it names %s', async (_, change) => {
+  ])('a private-transaction backup fails verification if its link to the chain’s backup has %s', async (_, change) => {
     const { vault, notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(vault, receipts({ ...notes, ...change }))).toMatchObject([
       { level: 'violation', code: 'CHAIN_NOT_FOLLOWED' },

@@ -114,7 +114,7 @@ async function retain(vault: MemoryVault, keepLast: number, now: Date) {
 }
 
 describe('a file stored in chunks', () => {
-  test('an incremental backup stores only a file’s changed chunks, and reads the file back whole', async () => {
+  test('an incremental backup stores only the changed parts of a file, and still returns the complete file', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await backup(vault, 1, { a: 'aaa', b: 'bb', log: 'y' });
@@ -142,7 +142,7 @@ describe('a file stored in chunks', () => {
     expect(await proof(vault)).toMatchObject({ status: 'violated', codes: ['ARTIFACT_CUT'] });
   });
 
-  test('a chunked file is reported as damaged if one chunk is', async () => {
+  test('a file in an incremental backup is reported as damaged if one of its chunks is', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     const [key = ''] = stored(vault);
@@ -152,7 +152,7 @@ describe('a file stored in chunks', () => {
     expect(await proof(vault)).toEqual({ status: 'violated', codes: ['ARTIFACT_MISSING'] });
   });
 
-  test('one failed chunk upload aborts the others, and none is stored', async () => {
+  test('if one chunk of an incremental backup fails to upload, the other uploads are aborted', async () => {
     const vault = new MemoryVault();
     const opened = Promise.withResolvers<void>();
     const closed = Promise.withResolvers<void>();

@@ -135,7 +135,7 @@ describe('the chain backup workflow', () => {
     expect(entries.map(({ canonical }) => canonical)).toEqual([true, false, false, true, true]);
   });
 
-  test('a chain reorganization while blocks are exported leaves no file', async () => {
+  test('if the chain reorganizes while its blocks are being exported, no block file is stored', async () => {
     const it = await createHistoryFixture(4);
     const other = await extendChain(it.node.chain, 2, buildBranch(2, 2));
     it.node.onBlock = (number) => {
@@ -146,7 +146,7 @@ describe('the chain backup workflow', () => {
     expect(await it.records()).toEqual([]);
   });
 
-  test('a chain reorganization between confirming the head and exporting blocks leaves no block file', async () => {
+  test('if the chain reorganizes just before the export of its blocks starts, no block file is stored', async () => {
     const it = await createHistoryFixture(4);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 4, buildBranch(4, 1));
@@ -158,7 +158,7 @@ describe('the chain backup workflow', () => {
     expect([...it.vault.objects.keys()].filter((key) => key.includes('two-block'))).toEqual([]);
   });
 
-  test('a chain reorganization after the last file was read stores no backup', async () => {
+  test('if the chain reorganizes just after its blocks were exported, no backup is recorded', async () => {
     const it = await createHistoryFixture(10);
     const other = await extendChain(it.node.chain, 9, buildBranch(1, 2));
     it.node.onHashes = () => {
@@ -201,7 +201,7 @@ describe('the chain backup workflow', () => {
     expect(agreement?.value.orphaned.map(({ now }) => now)).toEqual([hashes[7], hashes[9]]);
   });
 
-  test('a chain backup from a node that is behind the saved blocks changes nothing', async () => {
+  test('backing up a chain from a node that has fewer blocks than the vault changes nothing', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = { blocks: it.node.chain.blocks.slice(0, 7), hashes: it.node.chain.hashes.slice(0, 7) };
@@ -231,7 +231,7 @@ describe('the chain backup workflow', () => {
   });
 
   test.each(['gzip', 'zstd'] as const)(
-    'a chain backup stores files compressed with %s, and reuses them',
+    'a chain backup compresses its files with %s, and reuses them when it resumes after a crash',
     async (compression) => {
       const it = await createHistoryFixture(6, { compression });
       it.node.onBlock = (number) => {

@@ -102,7 +102,7 @@ describe('a local workflow run', () => {
     await expect(run.run({}, options)).rejects.toBe(error);
   });
 
-  test('a Wait state waits for its duration', async () => {
+  test('in the local workflow engine, a Step Functions Wait state pauses for the given time', async () => {
     const States = { W: { Type: 'Wait', SecondsPath: '$.s', Next: 'A' }, A: task('a', { End: true }) };
     const run = createLocalWorkflowRuntime({ definition: machine('W', States), steps: steps({ a: () => Date.now() }) });
     const before = Date.now();
@@ -194,7 +194,7 @@ describe('a task that takes too long', () => {
 });
 
 describe('a Map state', () => {
-  test('a Map state with concurrency 1 ends each item before the next begins', async () => {
+  test('a workflow loop (Map state) with concurrency 1 finishes each item before it starts the next', async () => {
     const log: string[] = [];
     const work = async ({ item }: Given) => {
       log.push(`> ${String(item.value)}`);
@@ -208,7 +208,7 @@ describe('a Map state', () => {
     expect(log).toEqual(['> a', '< a', '> b', '< b']);
   });
 
-  test('a Map state never exceeds its concurrency, and gives each item its own input', async () => {
+  test('a workflow loop (Map state) keeps to its concurrency limit, and gives each item its own input', async () => {
     let running = 0;
     let most = 0;
     const seen: unknown[] = [];
@@ -227,7 +227,7 @@ describe('a Map state', () => {
     expect(seen).toEqual(items.map((value, index) => ({ value, index })));
   });
 
-  test('after a Map item fails, no other starts, and none is running when the failure is reported', async () => {
+  test('if one item of a workflow loop fails, no more start, and running ones end before the error is thrown', async () => {
     const log: string[] = [];
     const error = broken();
     const work = async ({ item }: Given, signal: AbortSignal) => {

@@ -31,7 +31,7 @@ nodes:
 test.each([
   ['in the first Region', CONFIG],
   ['in a further Region', CONFIG.replace('region: eu-central-1 }', 'region: eu-central-1, regionInNames: true }')],
-])('doctor’s name clash check covers every dashboard, IAM role and secret deployed %s', (_where, text) => {
+])('`doctor` checks for name clashes with every dashboard, IAM role and secret that is deployed %s', (_where, text) => {
   const config = parseConfigForCdkDeploy('ledgerhold.yaml', text);
   const app = new App({ context: { [UNBUNDLED]: true } });
   const templates = createBackupStacks(app, config).map((stack) => Template.fromStack(stack));

@@ -134,7 +134,7 @@ test('a deleted stack’s secrets can be reused without its vault', async () => 
   expect(found).toEqual(['ok the keys and secrets of the earlier deployment can be used ']);
 });
 
-test('doctor fails a config that reuses a deleted stack’s secrets but ignores its vault', async () => {
+test('`doctor` fails a new deployment that reuses a deleted stack’s secrets but not its existing vault', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const found = await runCheck(s3, context(`, retained: { secrets: ['${SECRET}'] }`, NAMED));

@@ -31,13 +31,16 @@ async function runCheck(account: string): Promise<string[]> {
 test.each([
   [404, 'ok the name acme-second is free'],
   [403, expect.stringMatching(/^warn acme-second exists, and these credentials may not look at it/)],
-])('doctor says if the off-site bucket’s name is free when S3 answers HTTP %i', async (status, expected) => {
-  s3.plan('HeadBucket', { status, code: '' }, 5);
-  s3.plan('GetBucketVersioning', { status, code: status === 404 ? 'NoSuchBucket' : 'AccessDenied' }, 5);
-  expect(await runCheck('222222222222')).toEqual([expected]);
-});
+])(
+  '`doctor` tells whether the off-site bucket’s name is still available from S3’s HTTP status %i',
+  async (status, expected) => {
+    s3.plan('HeadBucket', { status, code: '' }, 5);
+    s3.plan('GetBucketVersioning', { status, code: status === 404 ? 'NoSuchBucket' : 'AccessDenied' }, 5);
+    expect(await runCheck('222222222222')).toEqual([expected]);
+  },
+);
 
-test('doctor fails if another account owns the off-site bucket, and only warns if the expected one does', async () => {
+test('`doctor` fails if a stranger’s account owns the off-site bucket, and warns if the configured one does', async () => {
   expect(await runCheck('222222222222')).toEqual(['fail acme-second belongs to somebody else']);
   expect(await runCheck('111111111111')).toEqual([expect.stringMatching(/^warn acme-second exists in account 1{12}/)]);
 });

@@ -20,7 +20,7 @@ describe('how the replica’s log classifies a write', () => {
     );
   });
 
-  test('a Lightning write with only SQLite PRAGMAs neither replaces a stored write nor advances the version', () => {
+  test('a Lightning replica does not count a write of only SQLite settings (PRAGMAs) as a data change', () => {
     fc.assert(
       fc.property(version, version, (newest, offered) => {
         const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: true });
@@ -30,13 +30,13 @@ describe('how the replica’s log classifies a write', () => {
     );
   });
 
-  test('resending a write to the Lightning replica changes nothing, even after PRAGMAs', () => {
+  test('a Lightning replica recognizes a write that is sent twice, and does not store it again', () => {
     const newest = { version: 7, write: 'written', record: 'pragmas' };
     expect(classifyWrite(newest, { version: 7, digest: 'written', isPragmaOnly: false })).toBe('repeat');
     expect(classifyWrite(newest, { version: 7, digest: 'pragmas', isPragmaOnly: true })).toBe('repeat');
   });
 
-  test('the Lightning replica does not append a write that its snapshot already contains', () => {
+  test('a Lightning replica does not store a write that its full copy of the database already contains', () => {
     const snapshot = { version: 7, write: undefined, record: undefined };
     expect(classifyWrite(snapshot, { version: 7, digest: 'new', isPragmaOnly: false })).toBe('older');
     expect(classifyWrite(snapshot, { version: 8, digest: 'new', isPragmaOnly: false })).toBe('append');

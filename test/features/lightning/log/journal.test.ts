@@ -47,7 +47,7 @@ describe('the replica’s journal', () => {
     expect(await here.newest()).toBe(7);
   });
 
-  test('a Lightning replica with a damaged write-ahead journal keeps refusing to read its stored writes', async () => {
+  test('a Lightning replica with a corrupt journal file reports the damage every time it is opened', async () => {
     using here = new LogFixture();
     await here.write(toyWrites(4));
     const file = join(here.root, 'journal-1');

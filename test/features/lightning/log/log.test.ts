@@ -8,7 +8,7 @@ import { addsChannel, toyWrites } from './toy-writes.ts';
 const damaged = expect.objectContaining({ name: 'LogDamaged' });
 
 describe('the replica’s write log', () => {
-  test('a Lightning replica loses only a truncated write, and accepts it when it is sent again', async () => {
+  test('a Lightning replica drops only a half-written last change, and accepts it when it is sent again', async () => {
     using here = new LogFixture();
     const [, second = 0] = await here.write(toyWrites(3));
     here.loseJournal();

@@ -6,7 +6,7 @@ import { LogFixture } from './fixture.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
 
-test('if an older release stored several Lightning writes under one version, a restore uses the last', async () => {
+test('if an older release stored two Lightning writes with one sequence number, a restore uses the last', async () => {
   using here = new LogFixture();
   const to = join(here.root, 'rebuilt.sqlite');
   here.writeUnchecked([...toyWrites(2), addsChannel(2, 'instead')]);

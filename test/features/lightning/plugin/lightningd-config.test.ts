@@ -42,7 +42,7 @@ describe('the config of lightningd', () => {
     [[], '.lightning/bitcoin'],
     [['--signet'], '.lightning/signet'],
     [['--lightning-dir=node', '--network=testnet4'], 'node/testnet4'],
-  ])('with %j, lightningd’s folder is %s', async (args, folder) => {
+  ])('with the arguments %j, the Lightning node’s data folder is found at %s', async (args, folder) => {
     expect((await read(...args)).folder).toBe(join(home, folder));
   });
 
@@ -50,7 +50,7 @@ describe('the config of lightningd', () => {
     [[], 'lightningd.sqlite3'],
     [['--wallet=sqlite3://mine.sqlite3:/mnt/backup.sqlite3'], 'mine.sqlite3'],
     [['--wallet=sqlite3:///srv/mine.sqlite3'], '/srv/mine.sqlite3'],
-  ])('with %j, lightningd’s database is %s, relative to its own folder', async (args, file) => {
+  ])('with the arguments %j, the Lightning node’s database file is found at %s', async (args, file) => {
     const config = await read(...args);
     expect(getDatabasePath(config)).toBe(resolve(config.folder, file));
   });

@@ -8,7 +8,7 @@ const TEXT = fc.string({
 });
 
 describe('messages from lightningd', () => {
-  test('lightningd’s messages are parsed wherever the stream is split, with any content, with or without blank lines', () => {
+  test('the Lightning plugin parses lightningd’s JSON messages however they are split into chunks', () => {
     const objects = fc.array(fc.dictionary(TEXT, fc.array(TEXT, { maxLength: 3 }), { maxKeys: 3 }), { maxLength: 4 });
     const gaps = fc.constantFrom('', '\n\n', ' \n');
     fc.assert(

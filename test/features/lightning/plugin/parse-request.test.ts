@@ -57,7 +57,7 @@ describe('parsing a large request from lightningd', () => {
     ['a list among the statements', `"writes":[${LONG},["a"]]`],
     ['another `writes` field before the statements', `"other":{"writes":[${LONG}]},"writes":["a"]`],
     ['`writes` twice', `"writes":[${LONG}],"writes":["a"]`],
-  ])('a large lightningd request with %s is parsed the same as by the plain JSON parser', (_what, params) => {
+  ])('the Lightning plugin parses a large request with %s just as JSON.parse does', (_what, params) => {
     expect(parsePackedRequest(buildRequest(params))).toEqual(parseMessage(buildRequest(params)));
   });
 });

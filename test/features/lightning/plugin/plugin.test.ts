@@ -40,7 +40,7 @@ describe('the Lightning plugin', () => {
   });
   afterEach(() => node.close());
 
-  test('the Lightning plugin replicates every write before the database commits it, even before `init`', async () => {
+  test('the Lightning plugin replicates every write before the database commits it, even during startup', async () => {
     await node.start();
     await node.change(SCHEMA);
     await node.pragma('PRAGMA foreign_keys = OFF;');

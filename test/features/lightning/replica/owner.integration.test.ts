@@ -26,7 +26,7 @@ function writeDatabase(folder: string, nodeId: string, version: number): string 
 
 describe('a replica’s copy belongs to one node_id', () => {
   test.each(['a change', 'a snapshot'])(
-    'a Lightning replica reads the node_id from %s, and keeps it across a restart',
+    'a Lightning replica learns its node’s id from %s, and remembers it after a restart',
     async (source) => {
       await using replica = await ReplicaFixture.start();
       const first = await replica.connect();

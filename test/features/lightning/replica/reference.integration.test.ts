@@ -63,7 +63,7 @@ describe('a node with the reference plugin', () => {
     await plugin.end();
   });
 
-  test('after a failed database upload, the Lightning replica refuses to restore the older state', async () => {
+  test('a Lightning replica refuses a restore if a failed upload showed that the node had newer data', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     for (const write of toyWrites(3)) await plugin.change(write);
@@ -79,7 +79,7 @@ describe('a node with the reference plugin', () => {
     await Promise.all([plugin.end(), again.end()]);
   });
 
-  test('the replica refuses Core Lightning’s own backup plugin on a duplicate or replaced node', async () => {
+  test('a Lightning replica refuses a duplicate or replaced node that uses Core Lightning’s own backup plugin', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     await plugin.change(toyWrites(1)[0] ?? addsChannel(1));
@@ -90,7 +90,7 @@ describe('a node with the reference plugin', () => {
     await plugin.end();
   });
 
-  test('a restore via Core Lightning’s backup plugin is refused if writes may still be buffered', async () => {
+  test('Core Lightning’s own backup plugin cannot restore from a replica that may lack the newest writes', async () => {
     await using here = await withReference();
     const before = await here.replica.connect();
     for (const write of toyWrites(3)) await before.append(write);

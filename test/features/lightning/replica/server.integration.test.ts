@@ -80,7 +80,7 @@ describe('a Lightning replica', () => {
     await (await replica.connect({ lease: 2 })).append(write(2));
   });
 
-  test('a failed restore from a damaged Lightning replica does not lock the old node out', async () => {
+  test('after a failed restore from a damaged Lightning replica, the original node can still write to it', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     for (const version of [1, 2]) await alice.append(write(version));

@@ -110,7 +110,7 @@ describe('an interrupted restore', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  test('a Lightning restore does not lock the old node out if the replica cannot rebuild the database', async () => {
+  test('if a Lightning restore cannot rebuild the database, the original node can still write to the replica', async () => {
     const takeOver = async () => {
       throw new Error('the old node cannot go on now');
     };

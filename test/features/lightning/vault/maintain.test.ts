@@ -107,7 +107,7 @@ async function versionIn(vault: MemoryVault, base: number): Promise<number> {
 }
 
 describe('the entries in a vault', () => {
-  test('Lightning backup files are verified: new ones at once, all others within 30 scheduled checks', async () => {
+  test('scheduled checks verify new Lightning backup files at once, and all older ones within 30 runs', async () => {
     using shipped = new Shipped();
     await shipped.write(1, 40);
     const key = (n: number) => getLightningKey('alice', n);

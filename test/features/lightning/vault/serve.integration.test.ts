@@ -86,7 +86,7 @@ describe('a vault that the node writes to synchronously', () => {
   });
 
   test.each(['before', 'after'] as const)(
-    'if the vault fails %s storing a Lightning write, the write is neither acknowledged nor lost',
+    'if the vault fails %s it stores a Lightning write, the node gets an error and the write is not lost',
     async (when) => {
       const old = await machines.start('old');
       for (const write of toyWrites(3)) await old.append(write);

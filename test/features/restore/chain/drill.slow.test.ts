@@ -86,7 +86,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     expect(Buffer.concat(ours).equals(await readFile(file))).toBe(true);
   });
 
-  test('a restore test of a geth chain reaches the original head and state root', async () => {
+  test('a restore test of a Geth chain ends with the same last block and state as the original', async () => {
     const dir = join(folder.path, 'drills');
     await mkdir(dir);
     const result = await drillOf(chain, binary, [], dir);
@@ -125,7 +125,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     await node.stop();
   });
 
-  test('restore apply creates a data directory that the client can open', async () => {
+  test('restoring a chain creates a data directory that Geth can open', async () => {
     const cwd = folder.path;
     const flags = ['--to', 'applied', '--public-key', 'public-key.pem', '--genesis', 'genesis.json'];
     const { exit, json } = await runCli(['restore', 'apply', 'plan.json', ...flags, '--json'], { cwd });
@@ -161,7 +161,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
 });
 
 describeWithGeth('1.13.15', 'a real Clique network of three signers', (binary) => {
-  test('a multi-node Clique chain is exported and restored to the same head and state root', async () => {
+  test('a multi-node proof-of-authority (Clique) chain is restored to the same last block and state', async () => {
     await using folder = await createTempFolder();
     const vault = createFolderVault(join(folder.path, 'vault'));
     const network = await startClique(binary, folder.path);

@@ -48,7 +48,7 @@ test.each([
   [10, true],
   [11, false],
 ])(
-  'restoring chain backup %i uses the block files as they were when it was taken (since reorganized: %s)',
+  'restoring chain backup %i gives the blocks it had when taken (replaced since by a reorganization: %s)',
   async (seq, isEarlierBranch) => {
     const expected = await readHistory(original, node, seq);
     expect(await read(original, seq)).toEqual({
@@ -67,7 +67,7 @@ test('restoring a chain backup is refused if a later backup’s manifest is dama
   await expect(read(vault, 5)).rejects.toThrow(HistoryDamaged);
 });
 
-test('a chain manifest in a newer format makes earlier backups unverified, not damaged', async () => {
+test('if a chain’s newest manifest has an unknown format, earlier backups are unverified, not damaged', async () => {
   const vault = original.copy();
   vault.overwrite(getChainManifestKey(node, 12), toCanonicalBytes({ format: 'ledgerhold/chain-manifest/2' }));
   await expect(read(vault)).rejects.toThrow(UnknownFormat);

@@ -8,9 +8,12 @@ test.each<[Encoding[], string | undefined]>([
   [['zstd', 'age'], 'identity.txt'],
   [['zstd', 'kms-envelope-v1'], 'kms'],
   [['zstd'], undefined],
-])('the printed command to extract a file with encodings %j names the decryption key %s', (encodings, expected) => {
-  const formatCommand: VaultContext['formatCommand'] = (_, options) => String(options?.identity);
-  const ctx = { access: {}, formatCommand } as VaultContext;
-  const file = { vault: new MemoryVault(), set: 'one/1', component: 'identities', file: 'out', encodings };
-  expect(formatExtractComponentCommand(ctx, { ...file, identity: 'identity.txt' })).toBe(String(expected));
-});
+])(
+  'the printed command to extract a backup file stored as %j has the decryption key it needs: %s',
+  (encodings, expected) => {
+    const formatCommand: VaultContext['formatCommand'] = (_, options) => String(options?.identity);
+    const ctx = { access: {}, formatCommand } as VaultContext;
+    const file = { vault: new MemoryVault(), set: 'one/1', component: 'identities', file: 'out', encodings };
+    expect(formatExtractComponentCommand(ctx, { ...file, identity: 'identity.txt' })).toBe(String(expected));
+  },
+);

@@ -44,44 +44,47 @@ test.each([
     `{ secretsManager: '${SECRET}:lost-AbCdEf' }`,
     `an address that is a secret: ${SECRET}:lost-AbCdEf`,
   ],
-])('after a restore to %s, a Fargate backup of the old database is refused', async (_, url, captured) => {
-  await using network = await deployToFakeRds(inFargate(url));
-  const { vault, keys, now } = network;
-  const components = [{ component: BANK.component, role: 'participant' }];
-  const steps = createToySteps(
-    { vault, keys, now, protocol: getProtocol('canton') },
-    buildToyRun('first', {
-      network: 'acme' as RestorePlan['network'],
-      node: BANK.node,
-      protocol: 'canton',
-      components,
-    }),
-  );
-  steps.ports.captures.source = () => ({ kind: 'postgres', at: captured });
-  await steps.claim();
-  await steps.capture();
-  await steps.seal();
-  const planned = { component: BANK.component, target: { kind: 'database' } };
-  const plan = { network: 'acme', node: 'bank', components: [planned] } as unknown as RestorePlan;
-  const record = async () => {
-    const context = await openContext(network);
-    const prepared = { node: requireNamedOrOnlyNode(context.ctx.config, 'bank'), databases: new Map() };
-    await recordAddressesReplacedByRestore(context, plan, prepared as unknown as PreparedNode);
-    return context;
-  };
+])(
+  'after a restore moves a database to %s, a backup on AWS of the old database is refused',
+  async (_, url, captured) => {
+    await using network = await deployToFakeRds(inFargate(url));
+    const { vault, keys, now } = network;
+    const components = [{ component: BANK.component, role: 'participant' }];
+    const steps = createToySteps(
+      { vault, keys, now, protocol: getProtocol('canton') },
+      buildToyRun('first', {
+        network: 'acme' as RestorePlan['network'],
+        node: BANK.node,
+        protocol: 'canton',
+        components,
+      }),
+    );
+    steps.ports.captures.source = () => ({ kind: 'postgres', at: captured });
+    await steps.claim();
+    await steps.capture();
+    await steps.seal();
+    const planned = { component: BANK.component, target: { kind: 'database' } };
+    const plan = { network: 'acme', node: 'bank', components: [planned] } as unknown as RestorePlan;
+    const record = async () => {
+      const context = await openContext(network);
+      const prepared = { node: requireNamedOrOnlyNode(context.ctx.config, 'bank'), databases: new Map() };
+      await recordAddressesReplacedByRestore(context, plan, prepared as unknown as PreparedNode);
+      return context;
+    };
 
-  await record();
-  expect(await endOfRun(network)).toBe(NOT_REFUSED);
-  await network.editConfig('lost', 'new');
-  const { ctx } = await record();
-  expect(await endOfRun(network)).toBe('SourceReplaced');
-  await tryRecordRestore(ctx, vault, plan, { act: 'undone', databases: [] });
-  expect(await endOfRun(network)).toBe(NOT_REFUSED);
-  network.deploy();
-  expect(await endOfRun(network)).toBe('SourceReplaced');
-});
+    await record();
+    expect(await endOfRun(network)).toBe(NOT_REFUSED);
+    await network.editConfig('lost', 'new');
+    const { ctx } = await record();
+    expect(await endOfRun(network)).toBe('SourceReplaced');
+    await tryRecordRestore(ctx, vault, plan, { act: 'undone', databases: [] });
+    expect(await endOfRun(network)).toBe(NOT_REFUSED);
+    network.deploy();
+    expect(await endOfRun(network)).toBe('SourceReplaced');
+  },
+);
 
-test('after a failover, backups of the old primary are refused until failback', async () => {
+test('after a failover, backups of the old primary database are refused until it is the primary again', async () => {
   await using network = await deployToFakeRds(inFargate('postgresql://node@Primary.internal/ledger?sslmode=require'));
   const { ctx } = await openContext(network);
   const failOver = (from: string, to: string) => {

@@ -57,7 +57,7 @@ const planned = {
 };
 const titles = (lines: readonly string[]) => lines.filter((line) => line.startsWith('## '));
 
-test('a node’s runbook lists its commands in order, with the times of the last passed restore test', () => {
+test('a node’s restore runbook lists its commands in order, and how long the last restore test took', () => {
   const drill = DrillRecord.parse({
     format: 'ledgerhold/drill/1',
     network: 'acme',

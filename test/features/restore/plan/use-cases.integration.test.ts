@@ -67,7 +67,7 @@ nodes:
 afterEach(() => rm(cwd, { recursive: true }));
 
 describe('planRestore', () => {
-  test('planRestore plans the newest backup of the only node, and writes its runbook', async () => {
+  test('planning a restore defaults to the only node and its newest backup, and can write a runbook', async () => {
     expect(await plan(await loadContext(), { runbook: true })).toMatchObject({
       kind: 'node',
       plan: { set: 'bank/2' },
@@ -78,7 +78,7 @@ describe('planRestore', () => {
     expect(await readFile(join(cwd, 'restore-bank-2.md'), 'utf8')).toContain('restore-bank-2.json --fenced --undo');
   });
 
-  test('planRestore writes a network’s restore plans and runbook into a new folder', async () => {
+  test('planning the restore of a network writes the plans and a runbook into a new folder', async () => {
     const request = { lost: ['bank'], out: 'plans' };
     expect(await plan(await loadContext(), request)).toMatchObject({
       kind: 'network',
@@ -90,7 +90,7 @@ describe('planRestore', () => {
     await expect(plan(await loadContext(), request)).rejects.toThrow('the folder plans exists');
   });
 
-  test('planRestore writes nothing if no backup is usable', async () => {
+  test('planning a restore writes no file if no backup is usable', async () => {
     const ctx = await loadTestContext({ ...createOptions(), clock: { now: () => new Date('2030-01-01T00:00:00Z') } });
     expect(await plan(ctx, { lost: ['bank'], out: 'plans' })).toMatchObject({ status: 'repair-needed', folder: null });
     expect(await readdir(cwd)).not.toContain('plans');
@@ -110,7 +110,7 @@ describe('planRestore', () => {
     [{ lost: ['bank'], set: '1' }, '--set cannot be used with --lost'],
     [{ at: 'latest', to: NOW }, '--to cannot be used with --at'],
     [{ node: 'bank', set: 'shop/1' }, 'shop/1 is a backup of shop, not of bank'],
-  ])('planRestore rejects the invalid options %j', async (request, message) => {
+  ])('planning a restore is refused with the invalid options %j', async (request, message) => {
     await expect(plan(await loadContext(), request)).rejects.toThrow(message);
   });
 
@@ -137,7 +137,7 @@ describe('checkRestore', () => {
     assertMatchesSchema(RestoreCheckJson, toRestoreCheckJson(result));
   });
 
-  test('`restore check` is inconclusive after a failover if the config lacks the new primary', async () => {
+  test('the check after a failover is inconclusive if the config does not name the new primary database', async () => {
     const to = 'postgres://standby.invalid:5432/app';
     const failover: FailoverPlan = {
       format: 'ledgerhold/failover-plan/1',
@@ -163,7 +163,7 @@ describe('checkRestore', () => {
   });
 });
 
-test('planFailover refuses a config without standbys', async () => {
+test('planning a failover is refused if the config has no standby databases', async () => {
   const ctx = await loadContext();
   await expect(planFailover(ctx, {})).rejects.toThrow('the config names no standby');
   await expect(planFailover(ctx, { lost: ['bank/app'] })).rejects.toThrow('the config has no standby for bank/app');

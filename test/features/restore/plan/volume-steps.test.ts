@@ -41,7 +41,7 @@ const detached = (volume?: object) =>
   commands(['participant'], volume).flatMap((run) => /detach-volume --volume-id (\S+)/.exec(run)?.[1] ?? [])[0];
 
 test.each([[['participant', 'sequencer']], [['sequencer', 'participant']]])(
-  'no volume is replaced during a restore before all snapshots were checked: %j',
+  'a restore of the disk volumes %j checks all their snapshots before it replaces any volume',
   (components) => {
     const runs = commands(components).filter((run) => !run.startsWith('#'));
     const isLook = (run: string) => /^get |get volumesnapshot |wait snapshot-completed/.test(run);
@@ -58,6 +58,6 @@ test.each([
   ['no config is there', undefined],
   ['the node has moved to another Region', { ebs: 'vol-0000000b', region: 'eu-west-1' }],
   ['the node has moved to Kubernetes', { claim: 'data', namespace: 'canton' }],
-])('a restore detaches the EBS volume that was backed up if %s', (_, volume) => {
+])('the restore commands fall back to detaching the originally backed-up EBS volume if %s', (_, volume) => {
   expect(detached(volume)).toBe(captured.id);
 });

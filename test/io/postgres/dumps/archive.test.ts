@@ -145,7 +145,7 @@ describe('a custom-format dump', () => {
     await expect(read(writeArchive(archive))).rejects.toThrow(UnsupportedDump);
   });
 
-  test('an lz4-compressed dump is still scanned to its end', async () => {
+  test('an lz4-compressed database dump is checked for completeness to its last byte', async () => {
     const bytes = writeArchive({ ...shelf, minor: 15, compression: 'lz4' });
     expect((await read(bytes, [])).summary.bytes).toBe(bytes.length);
     await expect(read(bytes.subarray(0, -1), [])).rejects.toThrow(DumpDamaged);

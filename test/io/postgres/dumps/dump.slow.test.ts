@@ -118,7 +118,7 @@ describeWithPostgres('dumping a database', () => {
       () => ({ url: asReader(), via: `env "PATH=${server.tools}:/usr/bin:/bin" WHO='it is me'` }),
     ],
   ])('%s', (_, source) => {
-    test('a dump matches the ledger offsets recorded for it, despite concurrent writes', async () => {
+    test('the ledger position recorded for a dump matches its contents, even with writes during the dump', async () => {
       const vault = newVault();
       const { identity, recipient } = await generateAgeIdentity();
       const asked: unknown[] = [];
@@ -251,7 +251,7 @@ describeWithPostgres('dumping a database', () => {
     expect((await commandLines()).filter(isOurDump)).toEqual([]);
   });
 
-  test('a dump fails with the original error if storing it or reading its ledger offsets fails', async () => {
+  test('a dump fails with the original error if storing it or reading its ledger position fails', async () => {
     const full = new Error('disk full');
     const store: DumpOptions['store'] = async (dump) => {
       for await (const bytes of dump) if (bytes.length > 0) throw full;

@@ -18,7 +18,7 @@ describe('a dump of an in-process PostgreSQL', () => {
   });
   afterAll(() => database.close());
 
-  test('a dump of an in-process PostgreSQL is complete, and its ledger offsets can be read', async () => {
+  test('a dump of an embedded PostgreSQL is complete, and its ledger position can be read', async () => {
     await database.exec('SET search_path TO own, public');
     let stored: Buffer = Buffer.alloc(0);
     let facts: Facts = {};

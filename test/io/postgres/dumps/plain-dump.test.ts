@@ -84,15 +84,18 @@ describe('a plain SQL dump', () => {
     ['COPY', COPY],
     ['INSERT', INSERTS],
     ['INSERT without names', NAMELESS],
-  ])('the plain SQL reader returns rows written as %s, and ignores text that only looks like rows', async (_, data) => {
-    for (const size of [1, 7, 10_000]) {
-      const { summary, facts } = await read(HEAD + data + TAIL, questions, size);
-      expect(facts).toEqual(answers);
-      expect(summary).toMatchObject({ database: null, createdAt: null, serverVersion: '18.3', dumpVersion: '18.4' });
-    }
-  });
+  ])(
+    'reading a plain SQL dump finds rows written as %s, and ignores text that only resembles rows',
+    async (_, data) => {
+      for (const size of [1, 7, 10_000]) {
+        const { summary, facts } = await read(HEAD + data + TAIL, questions, size);
+        expect(facts).toEqual(answers);
+        expect(summary).toMatchObject({ database: null, createdAt: null, serverVersion: '18.3', dumpVersion: '18.4' });
+      }
+    },
+  );
 
-  test('the plain SQL reader skips unneeded rows up to their last line, in chunks of any size', async () => {
+  test('reading a plain SQL dump skips the rows of unneeded tables, however the input is chunked', async () => {
     const tricky = COPY.replace('one', '\\\\.').replace('\\.\n', 'x\\.\n\\.x\n\\.\n');
     const all = HEAD + tricky + TAIL;
     for (let size = 1; size < 12; size += 1) {
@@ -100,7 +103,7 @@ describe('a plain SQL dump', () => {
     }
   });
 
-  test('the plain SQL reader finds the largest value of a column', async () => {
+  test('the largest value of a column can be read from a plain SQL dump without restoring it', async () => {
     const largest = [{ table: 'Box "1', columns: [], max: 'size' }];
     for (const data of [COPY, INSERTS]) {
       const { facts } = await read(HEAD + data + TAIL, largest);
@@ -108,7 +111,7 @@ describe('a plain SQL dump', () => {
     }
   });
 
-  test('the plain SQL reader reads an INSERT with a value as large as Canton’s largest message', async () => {
+  test('a plain SQL dump can be read even if one INSERT holds a 10 MB value', async () => {
     const data = INSERTS.replace('one', `\\x${'ab'.repeat(10_000_000)}`);
     const { facts } = await read(HEAD + data + TAIL, [{ table: 'Box "1', columns: ['id'] }], 1_000_000);
     expect(facts['Box "1']).toMatchObject([{ rows: [{ id: '1' }, { id: '2' }, { id: '3' }] }]);
@@ -117,8 +120,10 @@ describe('a plain SQL dump', () => {
   test.each([
     ['COPY', 'COPY app.block (number) FROM stdin;\n7\n\\.\n'],
     ['INSERT', 'INSERT INTO app.block VALUES (7);\n'],
-  ])('the plain SQL reader returns the rows of a partition that %s loads through its parent table', async (_, data) => {
-    const tables = `CREATE TABLE app.block (
+  ])(
+    'reading a plain SQL dump finds a partition’s rows when %s loads them through the parent table',
+    async (_, data) => {
+      const tables = `CREATE TABLE app.block (
     number bigint
 )
 PARTITION BY RANGE (number);
@@ -131,9 +136,10 @@ ALTER TABLE ONLY app.block ATTACH PARTITION app.block_1 FOR VALUES FROM ('0') TO
 
 -- Data for Name: block_1; Type: TABLE DATA; Schema: app; Owner: me
 `;
-    const { facts } = await read(tables + data + TAIL, [{ table: 'block', columns: ['number'] }]);
-    expect(facts).toEqual({ block: [{ schema: 'app', status: 'rows', rows: [{ number: '7' }] }] });
-  });
+      const { facts } = await read(tables + data + TAIL, [{ table: 'block', columns: ['number'] }]);
+      expect(facts).toEqual({ block: [{ schema: 'app', status: 'rows', rows: [{ number: '7' }] }] });
+    },
+  );
 
   test('querying a dump for a generated column reports that the dump has no such column', async () => {
     const { facts } = await read(HEAD + COPY + TAIL, [{ table: 'Box "1', columns: ['twice'] }]);

@@ -25,7 +25,7 @@ async function read(url: string): Promise<Primary> {
 }
 
 describeWithPostgres('the replication of a server', () => {
-  test('the replication check counts standbys, but not pg_receivewal clients', async () => {
+  test('the replication check counts standby servers, but not clients that only archive the WAL', async () => {
     const server = await startThrowawayPostgres({ settings: REPLICATION_SETTINGS });
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-archive-'));
     const url = server.url('postgres');

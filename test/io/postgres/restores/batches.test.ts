@@ -18,7 +18,7 @@ async function split(text: string, chunkBytes: number, batchBytes: number, findE
 const sizes = [fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 200 })] as const;
 
 describe('splitting table data into batches', () => {
-  test('a restore splits COPY data into batches of whole rows, without an end marker', async () => {
+  test('a restore splits a table’s COPY data into batches only between rows, and drops the end marker', async () => {
     const row = fc.array(fc.constantFrom('a', '\t', '\\\\', '\\\\.', '.', 'ä'), { maxLength: 80 });
     await fc.assert(
       fc.asyncProperty(fc.array(row), ...sizes, async (rows, chunkBytes, batchBytes) => {

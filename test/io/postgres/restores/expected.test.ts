@@ -84,7 +84,7 @@ describe('what a restore will leave out', () => {
     expect(predictOmissions(all, none, facts(false)).missing).toEqual([]);
   });
 
-  test('a restore never advises joining pg_database_owner, which cannot have members', () => {
+  test('a restore never suggests granting the built-in role pg_database_owner, which cannot be granted', () => {
     const grant = { owner: 'pg_database_owner', sql: 'GRANT USAGE ON SCHEMA public TO postgres;\n' };
     const roles = ['node', 'postgres', 'pg_database_owner'];
     const lines = predictOmissions([entry(1, 'ACL', 'SCHEMA public', grant)], none, facts(false, roles));

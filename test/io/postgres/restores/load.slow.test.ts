@@ -163,7 +163,7 @@ describeWithPostgres('a restore with several jobs', () => {
   });
 
   test.each([false, true])(
-    'a restore keeps non-UTF-8 bytes in the objects of a SQL_ASCII database (via: %s)',
+    'a restore keeps non-UTF-8 names in a SQL_ASCII database (through a wrapper command: %s)',
     async (isBehind) => {
       const name = `raw_${isBehind}`;
       const create = "ENCODING SQL_ASCII LOCALE 'C'";
@@ -209,13 +209,16 @@ describeWithPostgres('a restore with several jobs', () => {
   test.each([
     ['rows', 'RAISE disk_full', 'DatabaseUnavailable', /Free some space on the server's disk/],
     ['rows', 'PERFORM pg_terminate_backend(pg_backend_pid())', 'DatabaseUnavailable', /run again/],
-  ])('a parallel restore stops all jobs if one fails: %s, %s', async (at, sql, name, text) => {
-    const database = `failed_${at}_${hash('md5', sql)}`;
-    const error = await restore(database, dump, { hook: [at, sql] }).catch((thrown: unknown) => thrown);
-    expect(error).toMatchObject({ name });
-    expect(`${(error as Error).message} ${(error as { remedy: string }).remedy}`).toMatch(text);
-    expect(await waitUntilUnused(database)).toBe(true);
-  });
+  ])(
+    'a parallel restore stops all its jobs if one fails while loading %s (simulated by %s)',
+    async (at, sql, name, text) => {
+      const database = `failed_${at}_${hash('md5', sql)}`;
+      const error = await restore(database, dump, { hook: [at, sql] }).catch((thrown: unknown) => thrown);
+      expect(error).toMatchObject({ name });
+      expect(`${(error as Error).message} ${(error as { remedy: string }).remedy}`).toMatch(text);
+      expect(await waitUntilUnused(database)).toBe(true);
+    },
+  );
 
   test.each(['directly', 'behind_a_command'])(
     'a parallel restore does not wait for an index when it is aborted, and the server stops building it (%s)',

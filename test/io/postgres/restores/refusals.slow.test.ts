@@ -132,7 +132,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     });
   });
 
-  test('a restore keeps the rows of a table whose access method is missing', async () => {
+  test('a restore keeps a table’s rows even if the target server lacks the table’s storage engine', async () => {
     const dump = await dumpNewDatabase('columns', 'CREATE TABLE box AS SELECT 7 id');
     const leftOut = await restore('columns_copy', dump, { 'TABLE box': { accessMethod: 'columnar' } });
     expect(leftOut).toMatchObject([{ make: 'ALTER TABLE "public"."box" SET ACCESS METHOD "columnar";' }]);
@@ -172,7 +172,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await query('zoned_copy', 'TABLE days')).toEqual(['2026-01-02,true']);
   });
 
-  test('a restore identifies its own database sessions without opening another connection', async () => {
+  test('when listing who uses a database, a restore recognizes its own sessions without reconnecting', async () => {
     await query('postgres', 'CREATE DATABASE watched');
     const open = (database: string) => openSession(parseConnection({ url: server.url(database) }), options);
     const [own, session] = await Promise.all([open('watched'), open('postgres')]);

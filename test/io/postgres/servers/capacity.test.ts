@@ -10,9 +10,12 @@ test.each([
   ['what was asked for', 24, 2, 90, 1, 2, 24],
   ['limited by the free connections', 24, 2, 13, 3, 2, 3],
   ['one on a full server', 24, 2, 0, 1, 2, 1],
-])('the number of parallel restore jobs is %s', (_, requested, cores, freeConnections, databases, localCores, jobs) => {
-  expect(chooseJobs(requested, { cores, freeConnections }, databases, localCores)).toBe(jobs);
-});
+])(
+  'the number of parallel jobs that a restore chooses is %s',
+  (_, requested, cores, freeConnections, databases, localCores, jobs) => {
+    expect(chooseJobs(requested, { cores, freeConnections }, databases, localCores)).toBe(jobs);
+  },
+);
 
 test.each([
   ['0-7', '', 8],

@@ -105,7 +105,7 @@ describeWithPostgres('queries for a database’s facts', () => {
     amount: fc.option(fc.constantFrom('1.50', '1.500', 'NaN', '-0.001')),
   });
   type Row = typeof row extends fc.Arbitrary<infer T> ? T : never;
-  test('a query gives the same answers on a live database as on any dump of the same state', async () => {
+  test('a query gives the same answers on a live database as on its dump, in every dump format', async () => {
     const queries = [
       { table: 'whole', columns: ['name', 'count', 'bytes', 'yes', 'amount'] },
       { table: 'by_name', columns: ['name'], max: 'count' },

@@ -23,7 +23,7 @@ describe('an archive of pgBackRest', () => {
     );
   }
 
-  test('the point-in-time recovery window spans the first good backup to the last commit', async () => {
+  test('a database can be recovered to any time between its first good backup and its last commit', async () => {
     const archive = await read({
       backups: [{ ...backup('1:4093', 5), error: true }, backup('1:4094', 10)],
       segments: { '1:4093': [], '1:4094': [], '1:4095': [at(20)], '1:4096': [at(30), at(40.5)], '1:4097': [] },
@@ -38,7 +38,7 @@ describe('an archive of pgBackRest', () => {
     expect(archive).toMatchObject({ to: at(20), unusable: ['repo2 (missing stanza path)'] });
   });
 
-  test('a point-in-time recovery window ends at a WAL gap, and resumes with the next base backup', async () => {
+  test('a database cannot be recovered to a time between a gap in its WAL and the next full backup', async () => {
     const segments = { '1:1': [], '1:2': [at(20)], '1:4': [at(40)], '1:5': [at(45)] };
     const first = { from: at(11), to: at(20), missing: formatSegmentName('1:3') };
     expect(await read({ backups: [backup('1:1', 10)], segments })).toMatchObject({ to: at(20), spans: [first] });
@@ -53,24 +53,24 @@ describe('an archive of pgBackRest', () => {
     const abandoned = { '1:1': [], '1:2': [at(20)], '1:3': [at(30)], '1:4': [], '1:5': [at(50)] };
     const files = { '00000002.history': '1\t0/300100\tbefore 2026-01-01\n' };
 
-    test('point-in-time recovery ignores base backups on an abandoned timeline', async () => {
+    test('point-in-time recovery ignores backups from a history branch that the database has abandoned', async () => {
       const archive = await read({ backups, files, segments: { ...abandoned, '2:3': [at(60)], '2:4': [at(70)] } });
       expect(archive.spans).toEqual([{ from: at(11), to: at(70) }]);
       expect(await archive.planRecovery(at(65))).toEqual({ repo: 1, backup: 'backup-1:1', timeline: 2, stop: 'time' });
     });
 
-    test('recovery does not fill a gap in the new timeline with a WAL file from the old one', async () => {
+    test('after a database failover, recovery never fills a WAL gap with a file from the old primary', async () => {
       const archive = await read({ backups, files, segments: { ...abandoned, '2:3': [at(60)], '2:5': [at(80)] } });
       expect(archive.spans).toEqual([{ from: at(11), to: at(60), missing: formatSegmentName('2:4') }]);
     });
 
-    test('point-in-time recovery uses the old timeline if it has the newest base backup', async () => {
+    test('point-in-time recovery follows the database’s older history branch if it has the newest backup', async () => {
       const segments = { ...abandoned, '1:6': [], '2:3': [at(60)] };
       const archive = await read({ backups: [...backups, backup('1:6', 90)], files, segments, storedAt: at(61) });
       expect(archive).toMatchObject({ timeline: 1, newest: formatSegmentName('1:6'), to: at(91) });
     });
 
-    test('if a WAL timeline has no history file, recovery needs a base backup taken on that timeline', async () => {
+    test('if the origin of a WAL history branch is unknown, recovery needs a backup taken on that branch', async () => {
       const segments = { ...abandoned, '2:3': [at(60)], '2:4': [] };
       await expect(read({ backups, segments })).rejects.toThrow('no base backup that leads to timeline 2');
       const archive = await read({ backups: [...backups, backup('2:4', 70)], segments });

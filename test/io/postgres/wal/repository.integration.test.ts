@@ -87,7 +87,7 @@ test('an unmounted pgBackRest repository gives an error, not an empty list of ba
   await expect(janitor.list('bank')).rejects.toThrow(/missing stanza path/);
 });
 
-test('a pgBackRest backup is refused if its stop LSN shows that it was taken from a copy of the server', () => {
+test('a pgBackRest backup is refused if its WAL position shows that it came from a copy of the server', () => {
   const check = (stop: string) => () => assertBackupWithinLog('db', { lsn: { start: null, stop } }, '0/1F00000', '1/0');
   expect(check('0/2000100')).not.toThrow();
   expect(check('0/1000100')).toThrow(/a copy of the server/);

@@ -70,15 +70,15 @@ describe('the hash of a legacy IBFT header', () => {
     );
   const EXPECTED = '0xcefefd3ade63a5955bca4562ed840b67f39e74df217f7e5f7241a6e9552cca70';
 
-  test('a legacy IBFT header’s hash matches GoQuorum’s test vector', () => {
+  test('a block hash of the older IBFT consensus protocol matches GoQuorum’s published example', () => {
     expect(hashBy(header({ extra: extra('c0') }), 'ibft')).toBe(EXPECTED);
   });
 
-  test('validator signatures (committed seals) do not change a legacy IBFT block’s hash', () => {
+  test('validator signatures do not change a block’s hash in the older IBFT consensus protocol', () => {
     expect(hashBy(header({ extra: extra(`f843b841${'07'.repeat(65)}`) }), 'ibft')).toBe(EXPECTED);
   });
 
-  test('a legacy IBFT header with trailing bytes in extraData is hashed with plain Keccak, as in GoQuorum', () => {
+  test('an IBFT block header with stray bytes after its consensus data is hashed unchanged, as in GoQuorum', () => {
     const trailing = header({ extra: Buffer.concat([extra('c0'), Uint8Array.of(1, 2, 3)]) });
     expect(rules(trailing)).toEqual(['keccak']);
     expect(() => hashBy(trailing, 'ibft')).toThrow(BlockDamaged);
@@ -95,19 +95,19 @@ describe('the hash of a BFT header', () => {
   const seals: Input[] = [zeros(65), zeros(65)];
   const plain = (extra: Input[]) => hashBy(header({ number: 1, extra: RLP.encode(extra) }), 'keccak');
 
-  test('an IBFT 2 block hash leaves out the round and the validator signatures', () => {
+  test('a block’s hash under IBFT 2 consensus leaves out the voting round and the validator signatures', () => {
     const encoded = header({ number: 1, extra: RLP.encode([...kept, bytes('00fedcba'), seals]) });
     expect(rules(encoded)).toEqual(['ibft2', 'qbft', 'keccak']);
     expect(hashBy(encoded)).toBe(plain(kept));
   });
 
-  test('a QBFT block hash uses round 0 and no validator signatures', () => {
+  test('a block’s hash under QBFT consensus ignores the voting round and the validator signatures', () => {
     const encoded = header({ number: 1, extra: RLP.encode([...kept, bytes('fedcba'), seals]) });
     expect(rules(encoded)).toEqual(['qbft', 'ibft2', 'keccak']);
     expect(hashBy(encoded)).toBe(plain([...kept, Uint8Array.of(), []]));
   });
 
-  test('plain Keccak is tried before the BFT hashing schemes for a genesis header', () => {
+  test('a chain’s first block is hashed the standard Ethereum way before consensus-specific ways are tried', () => {
     expect(rules(header({ extra: RLP.encode([...kept, zeros(4), []]) }))).toEqual(['keccak', 'ibft2', 'qbft']);
   });
 
@@ -117,13 +117,13 @@ describe('the hash of a BFT header', () => {
     ['a list of six', RLP.encode([...kept, 1, seals, 1])],
     ['a list of five with a string for the seals', RLP.encode([...kept, 1, zeros(3)])],
     ['a list that overruns the field', bytes('c501')],
-  ])('a BFT block header is hashed with plain Keccak if its extraData is %s', (_what, extra) => {
+  ])('a block header is hashed the standard Ethereum way if its consensus data is %s', (_what, extra) => {
     const encoded = header({ number: 1, extra });
     expect(rules(encoded)).toEqual(['keccak']);
     expect(hashBy(encoded)).toBe(toHex(keccak(encoded)));
   });
 
-  test('BFT hash rules are not tried on a header without the Istanbul mix hash', () => {
+  test('a block header without the marker of BFT consensus is hashed only the standard Ethereum way', () => {
     expect(rules(header({ number: 1, mix: zeros(32), extra: RLP.encode([...kept, 1, seals]) }))).toEqual(['keccak']);
   });
 });

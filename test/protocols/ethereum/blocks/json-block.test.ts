@@ -67,13 +67,13 @@ describe('a block rebuilt from its JSON', () => {
     ['of legacy IBFT', { seal: buildIbftSeal() }],
     ['of QBFT', { seal: buildQbftSeal() }],
     ['of IBFT 2', { seal: buildIbft2Seal() }],
-  ])('a block %s is rebuilt from JSON to its original RLP bytes', async (_, block) => {
+  ])('an Ethereum block %s is rebuilt from JSON to its original bytes', async (_, block) => {
     // Not the first block of a chain: a genesis is hashed in a way of its own.
     const [, shown] = await shownOf((await buildToyChain([{}, block])).blocks);
     expect(rebuild(shown?.json, shown?.ommers ?? [])).toEqual(Uint8Array.from(shown?.bytes ?? []));
   });
 
-  test('a block rebuilt from JSON-RPC includes its uncle headers, and fails if one is missing or wrong', async () => {
+  test('rebuilding an Ethereum block from JSON needs the right headers of the side blocks (uncles) it lists', async () => {
     const [header] = RLP.decode((await buildToyChain([{}])).blocks[0] ?? zeros(0)) as Uint8Array[][];
     const { bytes, json, ommers } = await oneOf({ ommers: [header ?? [], header ?? []] });
     expect(rebuild(json, ommers)).toEqual(Uint8Array.from(bytes));
@@ -81,7 +81,7 @@ describe('a block rebuilt from its JSON', () => {
     expect(() => rebuild(json, [ommers[0], { ...ommers[1], timestamp: '0x5' }])).toThrow('its ommers hash is');
   });
 
-  test('a JSON-RPC transaction without `yParity` is encoded to RLP using its `v`', async () => {
+  test('an Ethereum transaction is rebuilt from JSON even if its signature lacks the optional `yParity`', async () => {
     const { bytes, json } = await oneOf({ transactions: [typed(2, [...FEES, ...SIGNED])] });
     const [{ yParity: _, ...shown } = {}] = json['transactions'] as Record<string, unknown>[];
     expect(rebuild({ ...json, transactions: [shown] }, [])).toEqual(Uint8Array.from(bytes));
@@ -131,7 +131,7 @@ describe('a block rebuilt from its JSON', () => {
 });
 
 describe('RLP encoding', () => {
-  test('RLP encoding matches EthereumJS at every length where the format changes', () => {
+  test('Ethereum’s binary encoding (RLP) matches the EthereumJS library at every length boundary', () => {
     for (const length of [0, 1, 2, 55, 56, 57, 255, 256, 65_535, 65_536]) {
       for (const fill of [0, 0x7f, 0x80]) {
         const item: RlpItem = [zeros(length, fill), [], [[zeros(1, fill)]]];
@@ -143,7 +143,7 @@ describe('RLP encoding', () => {
 
 describeWithRecordings('recorded chains', () => {
   test.each(RECORDED_CHAINS)(
-    'every block of $file survives a round trip from RLP to JSON and back',
+    'every block of $file is unchanged after conversion from binary to JSON and back',
     async ({ file, first, last }) => {
       const blocks: Uint8Array[] = [];
       const cutter = createBlockSplitter((bytes, at, end) => blocks.push(bytes.slice(at, end)));

@@ -34,7 +34,7 @@ const one = fc.oneof(
 );
 
 describe('the root of a list', () => {
-  test('the Merkle Patricia trie root matches EthereumJS’s for items of any size', async () => {
+  test('the root hash of a block’s transaction list matches the EthereumJS library for items of any size', async () => {
     const items = fc.array(one, { maxLength: 40, size: 'max' });
     await fc.assert(
       fc.asyncProperty(items, async (list) => expect(ourRoot(list)).toEqual(await computeReferenceListRoot(list))),
@@ -43,14 +43,14 @@ describe('the root of a list', () => {
   });
 
   test.each([0, 1, 2, 16, 17, 127, 128, 129, 255, 256, 257, 300, 4200])(
-    'the Merkle Patricia trie root of %i items matches EthereumJS’s',
+    'the Merkle root hash of a list of %i items matches that of the EthereumJS library',
     async (count) => {
       const list = Array.from({ length: count }, (_, n) => Uint8Array.of(2, n & 255, n >> 8, 1, 2, 3, 4));
       expect(Buffer.from(ourRoot(list))).toEqual(Buffer.from(await computeReferenceListRoot(list)));
     },
   );
 
-  test('computing a Merkle Patricia trie root fails on an empty item', () => {
+  test('computing the Merkle root hash of a list fails if an item is empty', () => {
     expect(() => ourRoot([Uint8Array.of()])).toThrow(BlockDamaged);
   });
 });
@@ -65,13 +65,13 @@ describe('the keys of a list', () => {
     );
 
   test.each([0, 1, 127, 128, 255, 256, 65_535, 65_536, 16_777_215, 16_777_216])(
-    'the Merkle Patricia trie key of list item %i is its RLP-encoded index',
+    'in Ethereum’s Merkle tree of a list, the key of item %i is its encoded index',
     (index) => {
       expect(key(index)).toEqual(Buffer.from(RLP.encode(index)));
     },
   );
 
-  test('transaction indexes are enumerated in the order of their trie keys', () => {
+  test('a block’s transactions are visited once each, sorted by their keys in Ethereum’s Merkle tree', () => {
     for (const count of [1, 2, 127, 128, 129, 300]) {
       const order = Array.from({ length: count }, (_, position) => toItemIndexFromKeyOrder(position, count));
       expect(order.toSorted((a, b) => a - b)).toEqual(Array.from({ length: count }, (_, n) => n));

@@ -17,7 +17,7 @@ const { item } = fc.letrec<{ item: Input }>((tie) => ({
 }));
 
 describe('an item of RLP', () => {
-  test('the RLP parser finds the length of any item encoded by EthereumJS', () => {
+  test('the length of any item in Ethereum’s binary encoding (RLP) is read correctly', () => {
     fc.assert(
       fc.property(item, fc.uint8Array({ maxLength: 3 }), (value, after) => {
         const encoded = RLP.encode(value);
@@ -29,7 +29,7 @@ describe('an item of RLP', () => {
     );
   });
 
-  test('truncated RLP input is refused, and has no length until its header is complete', () => {
+  test('truncated data in Ethereum’s binary encoding (RLP) is refused, and never yields a wrong length', () => {
     fc.assert(
       fc.property(item, fc.nat(), (value, at) => {
         const encoded = RLP.encode(value);
@@ -47,13 +47,13 @@ describe('an item of RLP', () => {
     ['a short list in the long form', `f803${'010203'}`],
     ['a length of eight bytes', `bf${'ff'.repeat(8)}00`],
     ['nothing', ''],
-  ])('an RLP item is refused if it is %s', (_what, hex) => {
+  ])('an item in Ethereum’s binary encoding (RLP) is refused if it is %s', (_what, hex) => {
     expect(() => findItemEnd(bytes(hex), 0, hex.length / 2)).toThrow(RlpInvalid);
   });
 });
 
 describe('an RLP list', () => {
-  test('the RLP reader reports the offsets of a list’s items', () => {
+  test('parsing a list in Ethereum’s binary encoding (RLP) gives the byte offset of each item', () => {
     const into: number[] = [];
     const list = RLP.encode([Uint8Array.of(1), new Uint8Array(60), [Uint8Array.of(2)]]);
     expect(readItemOffsets(list, 0, list.length, into)).toBe(3);
@@ -63,12 +63,12 @@ describe('an RLP list', () => {
   test.each([
     ['a string', '83010203'],
     ['a list whose last item is longer than itself', 'c28301'],
-  ])('%s is rejected as an RLP list', (_what, hex) => {
+  ])('%s is rejected as a list in Ethereum’s binary encoding (RLP)', (_what, hex) => {
     expect(() => readItemOffsets(bytes(hex), 0, hex.length / 2, [])).toThrow(RlpInvalid);
   });
 
   // What recurses would end in a stack overflow.
-  test('the RLP parser can skip an item nested a million levels deep', () => {
+  test('parsing Ethereum’s binary encoding (RLP) copes with lists nested a million levels deep', () => {
     let depth = 0;
     let length = 0;
     const deep = Buffer.alloc(5_000_000, 0xc0);
@@ -95,7 +95,7 @@ describe('an RLP number', () => {
     ['7f', 127],
     ['820400', 1024],
     ['871fffffffffffff', Number.MAX_SAFE_INTEGER],
-  ])('the RLP number %s decodes to %s', (hex, value) => {
+  ])('the bytes %s in Ethereum’s binary encoding (RLP) decode to the number %s', (hex, value) => {
     const read = () => readRlpInteger(bytes(hex), 0, hex.length / 2);
     if (value === undefined) expect(read).toThrow(RlpInvalid);
     else expect(read()).toBe(value);

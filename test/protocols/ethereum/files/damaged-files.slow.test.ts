@@ -59,7 +59,7 @@ async function findsEachBit(name: string, bytes: Buffer, numRuns: number): Promi
 
 describe('one flipped bit in an archive of blocks', () => {
   test.each(readdirSync(ARCHIVES).filter((name) => name.includes('.er')))(
-    'a flipped bit in era archive %s never corrupts blocks silently',
+    'a flipped bit in Geth history archive %s never corrupts blocks silently',
     async (name) => {
       await findsEachBit(name, readFileSync(join(ARCHIVES, name)), 250);
     },

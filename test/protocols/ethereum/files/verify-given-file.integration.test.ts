@@ -47,7 +47,7 @@ describe('an era archive', () => {
     ['.era1', 7, 11, '0xda78100d'],
     ['1a7580dc', 34, 38, '0x1a7580dc'],
     ['d226371d', 40, 54, '0xd226371d'],
-  ])('an era archive from geth, %s, verifies', async (part, first, last, hash) => {
+  ])('the history archive %s, written by Geth, passes verification', async (part, first, last, hash) => {
     const { name, bytes } = archive(part);
     const [report, ...others] = await verify(name, bytes);
     expect(others).toEqual([]);
@@ -59,12 +59,12 @@ describe('an era archive', () => {
     ['that is truncated', (bytes: Buffer) => bytes.subarray(0, -9), 'the archive ends after'],
     ['with trailing bytes', (bytes: Buffer) => Buffer.concat([bytes, bytes]), 'bytes follow the index'],
     ['with an empty record of receipts', (bytes: Buffer) => withRecord(bytes, 8, 5), 'receipts without a header'],
-  ])('an era archive %s is reported as damaged', async (_what, change, text) => {
+  ])('a Geth history archive %s is reported as damaged', async (_what, change, text) => {
     const { name, bytes } = archive('.era1');
     expect(problems(await verify(name, change(bytes)))).toContain(text);
   });
 
-  test('an era archive under another archive’s name is reported as damaged', async () => {
+  test('a Geth history archive that has another archive’s file name is reported as damaged', async () => {
     expect(problems(await verify('mainnet-00000-00000000.era1', archive('.era1').bytes))).toContain('by its name');
   });
 });
@@ -85,13 +85,16 @@ describe('an archive with a record that era1 and ere do not have', () => {
       'type 0x5c5c with 0x5c5c in its',
     ],
     ['headers in another format', () => ofOtherHeaders(archive('.era1').bytes), 'a record of type 0x0301'],
-  ])('an era archive with unknown records is reported as an unsupported format (%s)', async (_where, make, text) => {
-    const verified = verify('a.era1', make());
-    await expect(verified).rejects.toThrow(OtherForm);
-    await expect(verified).rejects.toThrow(text);
-  });
+  ])(
+    'a Geth history archive with unknown records is reported as an unsupported format (%s)',
+    async (_where, make, text) => {
+      const verified = verify('a.era1', make());
+      await expect(verified).rejects.toThrow(OtherForm);
+      await expect(verified).rejects.toThrow(text);
+    },
+  );
 
-  test('an unknown record type in place of a known one in an era archive is reported as damage', async () => {
+  test('a Geth history archive is reported as damaged if one record’s type is corrupted', async () => {
     for (const part of ['.era1', '1a7580dc']) {
       const { name, bytes } = archive(part);
       for (const at of heads(bytes).slice(1)) {

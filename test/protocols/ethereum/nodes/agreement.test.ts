@@ -40,7 +40,7 @@ const asked = (monitor: ChainNode, validators: readonly ChainNode[], more: Parti
 });
 
 describe('agreeing with the validators on the last block to export', () => {
-  test('a block export ends at the source node’s height if all validators agree', async () => {
+  test('a block export goes up to the node’s newest block if all validators have the same blocks', async () => {
     const evidence = await findHighestAgreedBlock(0, 1e9, asked(node('m', 100), [node('a', 100), node('b', 120)]));
     expect(evidence).toMatchObject({ end: { number: 100, hash: hash(0, 100) }, rule: 'all', monitor: 'm' });
     expect(evidence.answers).toMatchObject([
@@ -55,7 +55,7 @@ describe('agreeing with the validators on the last block to export', () => {
     expect((await findHighestAgreedBlock(0, 10, asked(final, [node('a', 100)]))).end.number).toBe(10);
   });
 
-  test('a block export ends at the highest block that all nodes share, naming those that differ', async () => {
+  test('a block export ends at the highest block on which all nodes agree', async () => {
     const validators = [node('a', 10_000), node('b', 10_000, 5_001, 7), node('c', 9_990)];
     const evidence = await findHighestAgreedBlock(0, 1e9, asked(node('m', 10_000), validators));
     expect(evidence.end.number).toBe(5_000);

@@ -52,11 +52,14 @@ describe('reading blocks from a node', () => {
   test.each<[string, Dialect, string, Client]>([
     ['an unknown client', 'quorum', 'something/v1', 'besu'],
     ['an old geth, which has the older method alone', 'quorum', 'Geth/v1.10.26-stable/linux-amd64/go1.18', 'geth'],
-  ])('a block export falls back to debug_getBlockRlp for %s', async (_, dialect, version, client) => {
-    await using watched = await fixture({ dialect, version }, { client });
-    expect(await read(watched)).toBe(COUNT);
-    expect(batches(watched)[0]?.method).toBe('debug_getBlockRlp');
-  });
+  ])(
+    'a block export falls back to the older RPC method for reading blocks from %s',
+    async (_, dialect, version, client) => {
+      await using watched = await fixture({ dialect, version }, { client });
+      expect(await read(watched)).toBe(COUNT);
+      expect(batches(watched)[0]?.method).toBe('debug_getBlockRlp');
+    },
+  );
 
   test('a block export warns, but continues, if the node runs another client than configured', async () => {
     await using watched = await fixture({ dialect: 'quorum' }, { client: 'besu' });
@@ -102,7 +105,7 @@ describe('reading blocks from a node', () => {
     expect(Math.max(...sizes)).toBe(100);
   });
 
-  test('large blocks are requested in small batches, close to the byte budget', async () => {
+  test('large blocks are requested in smaller batches, to limit the size of each response', async () => {
     const large = { more: [new Uint8Array(1 << 20)] };
     const long = await buildToyChain([
       ...Array.from({ length: 8 }, () => ({})),
@@ -297,12 +300,12 @@ describe('querying a node’s chain', () => {
     expect(await watched.node.fetchFinalized()).toBe(64);
   });
 
-  test('a node that does not know the `finalized` tag has no finalized block', async () => {
+  test('a node that does not support asking for the finalized block is treated as having none', async () => {
     await using watched = await fixture({ dialect: 'quorum' });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
   });
 
-  test('a node that answers only the `finalized` tag with error -32603 has no finalized block', async () => {
+  test('a node that returns an internal error only when asked for its finalized block is taken to have none', async () => {
     await using watched = await fixture();
     const crashed = { error: { code: -32603, message: 'method handler crashed' } };
     watched.fake.plan(crashed);
@@ -318,7 +321,7 @@ describe('querying a node’s chain', () => {
     ]);
   });
 
-  test('a node that calls the `finalized` tag invalid has no finalized block', async () => {
+  test('a node that rejects the query for its finalized block as invalid is treated as having none', async () => {
     await using watched = await fixture();
     watched.fake.plan({ error: { code: -32000, message: 'invalid block number' } });
     expect(await watched.node.fetchFinalized()).toBeUndefined();

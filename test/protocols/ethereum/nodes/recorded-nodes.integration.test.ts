@@ -19,7 +19,7 @@ describeWithRecordings('recorded chains', () => {
       (['geth', 'quorum', 'besu', 'json-only'] satisfies Dialect[]).map((dialect) => ({ ...chain, dialect })),
     ),
   )(
-    '$file is exported byte for byte from a node with the RPC dialect $dialect',
+    'the blocks of $file are exported byte for byte from a node with a $dialect RPC API',
     async ({ file, first, last, head, dialect }) => {
       await using watched = await startObservedNode({ blocks: blocksOf(file), dialect });
       const got: Uint8Array[] = [];

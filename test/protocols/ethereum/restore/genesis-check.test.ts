@@ -36,7 +36,7 @@ describe('a genesis file', () => {
     expect(findGenesisDifferences({ ...genesis, parentHash: '0x0', mixHash: '0x00' }, block, keccak)).toEqual([]);
   });
 
-  test('comparing a genesis file with block 0 tolerates null or malformed `alloc` fields', () => {
+  test('comparing a genesis file with block 0 tolerates null or malformed fields in its initial accounts', () => {
     const withAccount = (account: object) => ({ ...genesis, alloc: { ['22'.repeat(20)]: account } });
     expect(findGenesisDifferences(withAccount({ balance: '1', code: null, storage: null }), block, keccak)).toEqual([
       'alloc',

@@ -18,7 +18,7 @@ test.each([
   ['besu', 'v 37, which is chain 1', CONTRACT, 37, false],
   ['geth', 'v 37, which is chain 1', CONTRACT, 37, false],
 ] as const)(
-  'for %s, a transaction with %s is correctly classified as private or not',
+  'a %s transaction with %s counts as private only if that client marks private ones so',
   async (client, _, to, v, isPrivate) => {
     const transactions = [...buildToyTransactions(2), [0, 0, 21_000, to, 0, HASH, v, 1, 1]];
     const { blocks } = await buildToyChain([{}, { transactions: buildToyTransactions(3) }, { transactions }]);
@@ -40,7 +40,7 @@ test.each([
   ['besu', ['--privacy-enabled=false'], { PRIVATE_CONFIG: 'tm.ipc' }, 'unset'],
   ['besu', ['--privacy-enabled'], {}, 'connected'],
 ] as const)(
-  'the Tessera connection of %s with arguments %j and environment %j is detected as %s',
+  'whether %s uses private transactions is read from its arguments %j and environment %j',
   (client, args, environment, link) => {
     expect(detectTesseraLinkSetting(client, args, environment)).toBe(link);
   },

@@ -60,7 +60,7 @@ describe('the commands of a restore by hand', () => {
     ]);
   });
 
-  test('GoQuorum restore commands set PRIVATE_CONFIG to "ignore" unless it is already set', () => {
+  test('GoQuorum restore commands turn off private transactions unless PRIVATE_CONFIG is already set', () => {
     expect(steps('quorum', [planned(0, 9, 'none')]).filter((line) => line.includes('geth'))).toEqual([
       `PRIVATE_CONFIG="\${PRIVATE_CONFIG:-ignore}" geth --datadir '/my data' init genesis.json`,
       `PRIVATE_CONFIG="\${PRIVATE_CONFIG:-ignore}" geth --datadir '/my data' import /vault/chain/c/one-block-0-9.rlp`,
@@ -88,7 +88,7 @@ test('small block files are merged for import up to a size limit; larger ones st
 describe('the genesis to import with', () => {
   const config = { chainId: 1, istanbulBlock: 0, isQuorum: true };
 
-  test('a legacy IBFT genesis is converted from `istanbul` to `ibft` settings for import into GoQuorum', () => {
+  test('outdated consensus settings in a genesis file are converted to those that GoQuorum’s import reads', () => {
     const genesis = { nonce: '0x0', extraData: '0x00', config: { ...config, istanbul: { epoch: 50, policy: 1 } } };
     expect(convertLegacyIstanbulGenesisForImport(genesis, 2)).toEqual({
       changed: true,
@@ -114,7 +114,7 @@ describe('the genesis to import with', () => {
     });
   });
 
-  test('converting a genesis for import keeps its transitions, sorted by block number', () => {
+  test('converting an old genesis file keeps its scheduled config changes, sorted by block number', () => {
     const early = { block: 3, contractsizelimit: 64 };
     const late = { block: 20, blockperiodseconds: 2 };
     const { genesis } = convertLegacyIstanbulGenesisForImport({
@@ -132,7 +132,7 @@ describe('the genesis to import with', () => {
       { config: { ...config, istanbul: { epoch: 1 }, ibft: { blockperiodseconds: 2 } } },
     ],
     ['an unknown format', ['nothing']],
-  ])('a chain import does not convert the genesis of %s', (_name, genesis) => {
+  ])('a chain import leaves the genesis file unchanged for %s', (_name, genesis) => {
     expect(convertLegacyIstanbulGenesisForImport(genesis)).toEqual({ genesis, changed: false });
   });
 });
@@ -140,7 +140,7 @@ describe('the genesis to import with', () => {
 describeWithRecordings('the recorded legacy IBFT network', () => {
   const json = (name: string) => JSON.parse(readFileSync(getRecordingPath(`private-chains/ibft/${name}`), 'utf8'));
 
-  test('converting a legacy IBFT genesis gives the settings that restored a real GoQuorum network', () => {
+  test('converting an old-format genesis file gives the settings that restored a real GoQuorum network', () => {
     const { genesis, changed } = convertLegacyIstanbulGenesisForImport(json('genesis.json'));
     const {
       requesttimeoutseconds: _,
@@ -152,7 +152,7 @@ describeWithRecordings('the recorded legacy IBFT network', () => {
     expect(genesis).not.toHaveProperty('config.istanbul');
   });
 
-  test('a chain restore reads the expected state root from the last block of the block file', () => {
+  test('a chain restore reads the expected hash of the ledger’s state from the last backed-up block', () => {
     const bytes = readFileSync(getRecordingPath('private-chains/ibft/chain-node0.rlp'));
     const last = createLastBlockTracker();
     expect(last.getStateRoot()).toBeUndefined();

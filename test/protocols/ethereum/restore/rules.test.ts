@@ -68,7 +68,7 @@ describe('the import method for GoQuorum', () => {
     [{ transitions: [{ block: 0, algorithm: 'qbft' }] }, 'only a transition names the consensus'],
     [{ istanbul: { testQBFTBlock: 9 } }, 'no block period'],
     [{ istanbul: {}, transitions: [{ block: 9, '2FPlus1Enabled': true }] }, 'no block period'],
-  ])('a GoQuorum chain with the genesis %j is imported into a running node', (config, why) => {
+  ])('restoring a GoQuorum chain needs a running node if its genesis config is %j', (config, why) => {
     expect(chooseImportMethod('quorum', { config })).toEqual({ kind: 'running', why: expect.stringContaining(why) });
     expect(chooseImportMethod('besu', { config })).toEqual({ kind: 'offline' });
     expect(isQuorumWithoutConsensusEngine('quorum', { config })).toBe(false);
@@ -78,7 +78,7 @@ describe('the import method for GoQuorum', () => {
     [{ qbft: { ...qbft, validatorcontractaddress: NOBODY }, transitions: [{ block: 9, validators: [] }] }, false],
     [{ clique: { period: 1 } }, false],
     [{ transitions: [{ block: 9, contractsizelimit: 64 }] }, true],
-  ])('a GoQuorum chain with the genesis %j is imported offline (Raft: %s)', (config, raft) => {
+  ])('a GoQuorum chain is restored without a running node if its genesis config is %j', (config, raft) => {
     expect(chooseImportMethod('quorum', { config })).toEqual({ kind: 'offline' });
     expect([
       isQuorumWithoutConsensusEngine('quorum', { config }),
@@ -86,7 +86,7 @@ describe('the import method for GoQuorum', () => {
     ]).toEqual([raft, false]);
   });
 
-  test('a chain whose genesis has no block period is imported with the shortest period', () => {
+  test('a chain whose genesis file sets no time between blocks is imported with the minimum, one second', () => {
     expect(chooseImportMethod('quorum', { nonce: '0x0', config: { qbft: { epochlength: 50 } } })).toEqual({
       kind: 'offline',
       genesis: { nonce: '0x0', config: { qbft: { epochlength: 50, blockperiodseconds: 1 } } },

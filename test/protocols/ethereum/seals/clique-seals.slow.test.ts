@@ -6,7 +6,7 @@ import { verifySealedChain } from '../../../support/chain/sealed-chain.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 
 describeWithGeth('1.13.15', 'the block signatures of a real Clique network', (binary) => {
-  test('Clique block signatures verify while the signers vote one of them out', async () => {
+  test('block signatures on a Clique (proof-of-authority) chain verify while one signer is voted out', async () => {
     await using folder = await createTempFolder();
     const network = await startClique(binary, folder.path);
     try {

@@ -37,19 +37,22 @@ describeWithRecordings('validator signatures of recorded chains', () => {
     ]);
   });
 
-  test.each(['qbft', 'ibft'])('%s blocks from 1 on verify against the genesis file’s validators', async (chain) => {
-    const blocks: Uint8Array[] = [];
-    const bytes = readFileSync(getRecordingPath(`private-chains/${chain}/chain-node0.rlp`));
-    for await (const block of splitBlocks(
-      (async function* () {
-        yield bytes;
-      })(),
-    ))
-      blocks.push(block);
-    // Clients take the validators from the extra data alone.
-    const genesis = { ...json(`${chain}/genesis.json`), mixHash: undefined };
-    const { problems, ranges } = await verifySealedChain(Buffer.concat(blocks.slice(1)), genesis);
-    expect(problems).toEqual([]);
-    expect(ranges).toMatchObject([{ from: 1, least: 3 }]);
-  });
+  test.each(['qbft', 'ibft'])(
+    'a %s chain exported without block 0 verifies against the validators in its genesis file',
+    async (chain) => {
+      const blocks: Uint8Array[] = [];
+      const bytes = readFileSync(getRecordingPath(`private-chains/${chain}/chain-node0.rlp`));
+      for await (const block of splitBlocks(
+        (async function* () {
+          yield bytes;
+        })(),
+      ))
+        blocks.push(block);
+      // Clients take the validators from the extra data alone.
+      const genesis = { ...json(`${chain}/genesis.json`), mixHash: undefined };
+      const { problems, ranges } = await verifySealedChain(Buffer.concat(blocks.slice(1)), genesis);
+      expect(problems).toEqual([]);
+      expect(ranges).toMatchObject([{ from: 1, least: 3 }]);
+    },
+  );
 });

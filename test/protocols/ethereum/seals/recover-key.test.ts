@@ -43,7 +43,7 @@ describeWithNative(() => {
 
 describeWithRecordings('validator signatures of recorded chains', () => {
   test.each(['qbft', 'ibft'])(
-    'WebAssembly and JavaScript recover the same signers from %s, for either recovery id',
+    'WebAssembly and JavaScript code derive the same signers from the signatures of a real %s chain',
     async (name) => {
       const strangers: string[] = [];
       const keys: (string | undefined)[][] = [];

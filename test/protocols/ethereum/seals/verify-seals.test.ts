@@ -45,7 +45,7 @@ describe('a chain’s validator signatures', () => {
   });
 
   test.each(['qbft', 'ibft', 'ibft2'] as const)(
-    'in %s, a quorum of signatures is enough, and one fewer is not',
+    'a block under %s consensus verifies with 3 of 4 validators’ signatures, but not with 2',
     async (protocol) => {
       expect((await prove(protocol, [{ signers: four.slice(1) }])).problems).toEqual([]);
       expect((await prove(protocol, [{}, { signers: four.slice(2) }])).problems).toMatchObject([
@@ -71,7 +71,7 @@ describe('a chain’s validator signatures', () => {
   );
 
   test.each(['qbft', 'ibft2'] as const)(
-    '%s commit signatures from another consensus round are rejected',
+    'a %s block is rejected if its validators’ signatures are from another voting round',
     async (protocol) => {
       expect((await prove(protocol, [{ round: 3 }])).problems).toEqual([]);
       expect((await prove(protocol, [{ round: 1, sealedRound: 0 }])).problems).toMatchObject([
@@ -80,7 +80,7 @@ describe('a chain’s validator signatures', () => {
     },
   );
 
-  test('a Clique block is rejected if its signer is unknown or signed too recently', async () => {
+  test('a proof-of-authority block is rejected if its signer is unknown or signs again too soon', async () => {
     const one = { proposer: a as Member };
     const other = { proposer: b as Member };
     expect((await prove('clique', [one, other, one])).problems).toMatchObject([
@@ -135,7 +135,7 @@ describe('votes on validators', () => {
     ]);
   });
 
-  test('repeated Clique votes without a majority use no extra memory, and still count', async () => {
+  test('repeated votes to change a chain’s signers use no extra memory, and still count', async () => {
     const vote = { on: e as Member, add: true };
     const standing = Array.from({ length: 10 }, () => [{ vote }, { vote }, {}, {}]).flat();
     const { problems, ranges, spans } = await prove('clique', [
@@ -150,7 +150,7 @@ describe('votes on validators', () => {
     expect(spans.length).toBeLessThan(8);
   });
 
-  test('a Clique signer can be voted out right after being voted in', async () => {
+  test('a signer of a proof-of-authority chain can be voted out right after being voted in', async () => {
     const [add, drop] = [true, false].map((isAdd) => (on?: Member) => ({ on, add: isAdd }));
     const blocks = [
       ...[a, b].map((proposer) => ({ proposer, vote: add?.(e) })),
@@ -167,7 +167,7 @@ describe('votes on validators', () => {
     expect(ranges.map(({ validators }) => validators?.length)).toEqual([4, 3, 4, 3]);
   });
 
-  test('validator votes are reset at each epoch', async () => {
+  test('signature checks discard pending votes for a new validator at the end of each voting period', async () => {
     const vote = { on: e as Member, add: true };
     const blocks = [a, b, c].map((proposer) => ({ proposer: proposer as Member, vote }));
     const listing = { validators: [...four, e] as Member[] };
@@ -178,13 +178,13 @@ describe('votes on validators', () => {
     ]);
   });
 
-  test('on a Besu chain, a validator vote cleared at an epoch boundary counts again when repeated', async () => {
+  test('on a Besu chain, a vote for a new validator counts again if repeated in the next voting period', async () => {
     const voting = [a, a, b, c].map((proposer) => ({ proposer, vote: { on: e, add: true } }));
     const blocks = [{}, {}, {}, {}, ...voting, { validators: [...four, e] }] as Partial<SealedBlock>[];
     expect((await prove('qbft', blocks, { qbft: { epochlength: 5 } })).problems).toEqual([]);
   });
 
-  test('validator votes count even in a block where the genesis file’s `transitions` set the validators', async () => {
+  test('votes for a new validator count even in a block where the genesis file replaces the validators', async () => {
     const validators = [a, b] as Member[];
     const transitions = { qbft: [{ block: 1, validators: validators.map(({ name }) => name) }] };
     const voting = [a, b].map((proposer) => ({ validators, proposer, vote: { on: e, add: true } }));
@@ -194,7 +194,7 @@ describe('votes on validators', () => {
 });
 
 describe('consensus settings in the genesis', () => {
-  test('the genesis file’s `transitions` can change the validators without any votes', async () => {
+  test('signature checks accept a change of validators that the genesis file schedules, without votes', async () => {
     const validators = [a, e] as Member[];
     const listed = validators.map(({ name }) => name);
     const besu = { qbft: {}, transitions: { qbft: [{ block: 2, validators: listed }] } };
@@ -206,7 +206,7 @@ describe('consensus settings in the genesis', () => {
     }
   });
 
-  test('signature checks accept GoQuorum’s older, smaller quorum for blocks before ceil2Nby3Block', async () => {
+  test('3 of 6 signatures suffice for a GoQuorum block until the chain switches to a two-thirds majority', async () => {
     const six = await createMembers(6);
     const prove3 = async (istanbul: object) => {
       const block = { protocol: 'ibft', validators: six, signers: six.slice(0, 3) } as const;
@@ -226,7 +226,7 @@ describe('consensus settings in the genesis', () => {
         { block: 3, '2FPlus1Enabled': false },
       ],
     },
-  ])('signature checks require GoQuorum’s larger quorum from its activation block on: %j', async (config) => {
+  ])('a GoQuorum block needs 4 of 6 signatures once the genesis config %j requires two thirds', async (config) => {
     const six = await createMembers(6);
     const block = {
       protocol: 'ibft',
@@ -254,7 +254,7 @@ describe('consensus settings in the genesis', () => {
     }
   });
 
-  test('validator signatures verify on a chain that moves from IBFT to QBFT', async () => {
+  test('validator signatures verify on a chain that switches its consensus protocol from IBFT to QBFT', async () => {
     const blocks = [{}, {}, { protocol: 'qbft' }, { protocol: 'qbft' }] as const;
     const { problems, ranges } = await prove('ibft', blocks, { istanbul: { testQBFTBlock: 3 } });
     expect(problems).toEqual([]);
@@ -288,13 +288,16 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
     ['around a multiple of the old epoch', [9, 10, 11], true],
     ['around a multiple of the new epoch', [7, 8, 9], true],
     ['around block 14, which begins the second epoch of QBFT', [12, 13, 15], false],
-  ])('in Besu’s switch to QBFT, validator votes %s are tallied correctly: %j %j', async (_, votes, passes) => {
-    const next = Math.max(...votes) + 1;
-    expect(await proveMove(votes, passes ? next : 99)).toEqual([]);
-    expect(await proveMove(votes, passes ? 99 : next)).toMatchObject([{ error: 'ValidatorsWrong', block: next }]);
-  });
+  ])(
+    'when a Besu chain changes consensus protocol, validator votes %s are counted as Besu does',
+    async (_, votes, passes) => {
+      const next = Math.max(...votes) + 1;
+      expect(await proveMove(votes, passes ? next : 99)).toEqual([]);
+      expect(await proveMove(votes, passes ? 99 : next)).toMatchObject([{ error: 'ValidatorsWrong', block: next }]);
+    },
+  );
 
-  test('signature checks ignore genesis `transitions` of epoch length or of an unused consensus engine', async () => {
+  test('signature checks ignore scheduled changes to the voting period or to an unused consensus protocol', async () => {
     const validators = [a?.name];
     const transitions = {
       ibft2: [{ block: 9, validators }],
@@ -306,14 +309,14 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
     expect(await proveMove([9, 10, 11], 12, { transitions })).toEqual([]);
   });
 
-  test('a validator list in the genesis file’s `transitions` clears pending votes, even if unchanged', async () => {
+  test('a validator list scheduled in the genesis file cancels pending votes, even if the list is the same', async () => {
     const transitions = { qbft: [{ block: 11, validators: four.map(({ name }) => name) }] };
     expect(await proveMove([9, 10, 11], 99, { transitions })).toEqual([]);
   });
 });
 
 describe('memory for signature checks', () => {
-  test('memory for signature checks does not grow with the number of blocks, whatever the signers and epochs', async () => {
+  test('memory use of signature checks does not grow with the number of blocks, whoever signs them', async () => {
     const validators = await createMembers(9);
     const blocks = Array.from({ length: 82 }, (_, n): SealedBlock => {
       const absent = [n % 9, Math.floor(n / 9) % 9];
@@ -333,7 +336,7 @@ describe('memory for signature checks', () => {
     expect(problems).toMatchObject([{ block: 3, text: `it has a seal by ${e?.name}, which is not a validator` }]);
   });
 
-  test('the signature check reports a Clique signer that signed again too soon', async () => {
+  test('the signature check reports a signer of a proof-of-authority chain that signed again too soon', async () => {
     const blocks = [a, b, c, d, a, b, a, c, d, b, a].map((proposer) => ({ proposer: proposer as Member }));
     expect((await prove('clique', blocks)).problems).toMatchObject([
       { block: 7, text: `${a?.name} sealed block 5 and may seal again 3 blocks later` },
@@ -355,25 +358,28 @@ describe('validators that are not listed in headers', () => {
     ['Besu', { qbft: {}, transitions: { qbft: [toContract(2), toHeaders(4)] } }],
     ['Besu, by time', { qbft: {}, transitions: { qbft: [toContract(1_700_000_002), toHeaders(1_700_000_004)] } }],
     ['GoQuorum', { qbft: {}, isQuorum: true, transitions: [toContract(1), toHeaders(3)] }],
-  ])('block signers need not be listed in headers while a validator contract is active: %s', async (_, config) => {
-    const { problems, ranges } = await prove('qbft', [{}, nobody(), nobody(), {}], config);
-    expect(problems).toEqual([]);
-    expect(ranges).toMatchObject([
-      { to: 1, quorum: 3 },
-      { from: 2, to: 3, validators: null, quorum: null, most: 4, byContract: true },
-      { from: 4, quorum: 3 },
-    ]);
-    const overdue = await prove('qbft', [{}, nobody(), nobody(), nobody(), nobody()], config);
-    expect(overdue.problems).toMatchObject([{ error: 'ValidatorsUnknown' }]);
-  });
+  ])(
+    'blocks that list no validators verify while a smart contract manages the validator list: %s',
+    async (_, config) => {
+      const { problems, ranges } = await prove('qbft', [{}, nobody(), nobody(), {}], config);
+      expect(problems).toEqual([]);
+      expect(ranges).toMatchObject([
+        { to: 1, quorum: 3 },
+        { from: 2, to: 3, validators: null, quorum: null, most: 4, byContract: true },
+        { from: 4, quorum: 3 },
+      ]);
+      const overdue = await prove('qbft', [{}, nobody(), nobody(), nobody(), nobody()], config);
+      expect(overdue.problems).toMatchObject([{ error: 'ValidatorsUnknown' }]);
+    },
+  );
 
-  test('validators are unknown if block headers list none and the genesis names no validator contract', async () => {
+  test('signature checks report unknown validators if neither the blocks nor a smart contract list them', async () => {
     expect((await prove('qbft', [{}, nobody()])).problems).toMatchObject([
       { error: 'ValidatorsUnknown', block: 2, text: expect.stringContaining('names no contract') },
     ]);
   });
 
-  test('blocks still need valid, distinct signatures when a contract manages the validators', async () => {
+  test('missing or duplicate block signatures are detected even if a smart contract manages the validators', async () => {
     const config = { qbft: { validatorcontractaddress: address } };
     const { problems } = await prove('qbft', [nobody(), nobody([]), nobody([a, a] as Member[])], config);
     expect(problems).toMatchObject([

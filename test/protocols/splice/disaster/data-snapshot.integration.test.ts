@@ -139,7 +139,7 @@ describe('splice data-snapshot', () => {
     expect(lines).toContain(`(cd /opt/splice && ./start.sh -s S -p acme -m 3 -o '' -m 4 -M)`);
   });
 
-  test('the instructions for loading a Splice data snapshot set the new migration id in both Helm charts', async () => {
+  test('the instructions for loading a Splice state export set the network’s new generation in Helm values', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator, {
       deployment: { kubernetes: { namespace: 'v', deployments: ['participant', 'validator-app'] } },
@@ -172,7 +172,7 @@ describe('splice data-snapshot', () => {
     expect(text.join('\n')).toContain(`${version}. Splice ${from} and later cannot start from this state`);
   });
 
-  test('`splice data-snapshot` warns if the exported state is not from the time the network agreed on', async () => {
+  test('exporting a Splice node’s state warns if the data is not from the time that the network agreed on', async () => {
     await using validator = await startSpliceValidator();
     const taken = await verb.run(nodeAt(validator), fixture.ports({ at: '2026-12-23T19:00:00Z' }));
     const placed = await placeSnapshot.run(nodeAt(validator), fixture.ports());
@@ -237,7 +237,7 @@ describe('splice data-snapshot', () => {
     ['gone', 'SnapshotsEnded', '0.10.1'],
     ['gone', 'SnapshotNotServed', '0.6.1'],
   ] as const)(
-    '`splice data-snapshot` does not retry the refusal "%s", and fails with %s on Splice %s',
+    'exporting a Splice validator’s state is not retried after the refusal "%s" (error %s, Splice %s)',
     async (refusal, name, version) => {
       await using validator = await startSpliceValidator({ version, refuses: [refusal] });
       const { result, pauses } = await outcome(validator);
@@ -312,7 +312,7 @@ describe('splice data-snapshot', () => {
 
   const stored = (): string[] => [...fixture.vault.objects.keys()].filter((key) => key.startsWith('ledgers/'));
 
-  test('removing a data snapshot removes no other', async () => {
+  test('deleting one Splice state export from the vault leaves the other exports untouched', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator);
     await verb.run(node, fixture.ports({ at: AT }));
@@ -358,7 +358,7 @@ describe('splice data-snapshot', () => {
     expect(stored()).toEqual(['ledgers/splice/data-snapshots/validator-1/2026-12-23T230000.000Z.dump']);
   });
 
-  test('deploying a Splice data snapshot fails clearly if none is stored', async () => {
+  test('asking to load a Splice state export fails with a specific error if the vault has none', async () => {
     await using validator = await startSpliceValidator();
     expect(await captureRejection(placeSnapshot.run(nodeAt(validator), fixture.ports()))).toMatchObject({
       name: 'NoSnapshot',

@@ -159,7 +159,7 @@ describe('splice derive-identities', () => {
     expect(Buffer.from(authorizedStoreSnapshot, 'base64').toString('latin1')).toBe(`\n\x66\n\x64${item}\x10\x1e`);
   });
 
-  test('`splice derive-identities` skips other nodes’, proposed and rejected key registrations', async () => {
+  test('extracting a node’s identity from a dump skips other nodes’ keys and unapproved key registrations', async () => {
     const snapshot = await snapshotOf([
       transaction(10, OWNER_TO_KEY),
       transaction(9, OWNER_TO_KEY, { valid_until: '2000000' }),
@@ -201,7 +201,7 @@ describe('splice derive-identities', () => {
     ]);
   });
 
-  test('derive-identities leaves out other nodes’ keys, including a CometBFT node’s', async () => {
+  test('extracting a Splice node’s keys from a database dump leaves out the keys of other nodes', async () => {
     const rows: Rows = [
       ...participant(),
       ['common_crypto_public_keys', { key_id: 'b', purpose: '0', name: 'of-bob-signing', data: '\\x00' }],
@@ -233,7 +233,7 @@ describe('splice derive-identities', () => {
       'the config names',
       { participant: PARTICIPANT.replace('ab', 'ac') },
     ],
-  ])('derive-identities refuses a dump of %s, and writes nothing', async (_, databases, why, more) => {
+  ])('extracting a Splice node’s keys refuses a dump of %s, and writes nothing', async (_, databases, why, more) => {
     const error = await captureRejection(derive(databases, nodeWith(more)));
     expect(error).toMatchObject({ name: 'NoIdentitiesInDump', kind: 'usage' });
     expect(error.message).toContain(why);
@@ -241,7 +241,7 @@ describe('splice derive-identities', () => {
     await expect(readFile(join(fixture.folder, 'x.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('derive-identities refuses an RDS snapshot, and advises restoring it to a new instance', async () => {
+  test('extracting a Splice node’s keys refuses an RDS snapshot, and advises restoring it to a new instance', async () => {
     const set = { node: 'validator-1', seq: 12 } as unknown as Manifest;
     const captured = async () => ({
       set,

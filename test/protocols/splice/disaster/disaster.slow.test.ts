@@ -112,7 +112,7 @@ describe('recovering a lost Splice validator', () => {
     expect(await finished).toMatchObject({ status: 0, json: { code: 'SNAPSHOT_KEPT' } });
   });
 
-  test('a Splice data snapshot of a past time is stored and deployed, and the vault still verifies', async () => {
+  test('a Splice validator’s state at a past time is exported and loaded, and the vault still verifies', async () => {
     const { json } = await fixture.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'c.json']);
     const at = `${new Date(Date.now() - 3_600_000).toISOString().slice(0, 19)}Z`;
     const answer = buildDataSnapshot({

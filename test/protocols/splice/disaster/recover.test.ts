@@ -87,13 +87,13 @@ describe('splice recover', () => {
     expect(text.join('\n')).toContain('Put your sponsor’s address in place of SPONSOR_SV_URL');
   });
 
-  test('`splice recover` prints a start command with a MIGRATION_ID placeholder if the id is unknown', async () => {
+  test('`splice recover` leaves a placeholder in the start command if the network’s generation is unknown', async () => {
     const { text } = await recover.run(nodeWith(compose()), fixture.ports({}, holding(buildIdentitiesDump('alice'))));
     expect(text.join('\n')).toContain('-p alice -m MIGRATION_ID -o');
     expect(text.join('\n')).toMatch(/Put your .* and the migration id .* in place of MIGRATION_ID/);
   });
 
-  test('splice recover does not add a migration id to a fully configured start.sh command', async () => {
+  test('`splice recover` adds no network generation (migration id) to a fully configured start command', async () => {
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p alice'));
     const { text } = await recover.run(node, fixture.ports({}, holding(buildIdentitiesDump('alice'), '3')));
     expect(text.join('\n')).toContain("./start.sh -s https://sv.example.com -p alice -o '' -i ");
@@ -122,7 +122,7 @@ describe('splice recover', () => {
     const run = (node: object, hints: string[], options = {}, more: Partial<DumpCommandPorts> = {}) =>
       recover.run(nodeWith(node), fixture.ports(options, { ...holding(dump, '3', hints), ...more }));
 
-    test('`splice recover` reads the validator’s party name from the app’s dump, or else its database', async () => {
+    test('`splice recover` reads the validator’s account name from the app’s dump, or else its database', async () => {
       const { data, text } = await run(kubernetes, ['acme-treasury-7']);
       expect(text).toContain('     validatorPartyHint: acme-treasury-7');
       expect(data['partyHintSource']).toBe('read from validator-app of validator-1/12');
@@ -133,7 +133,7 @@ describe('splice recover', () => {
     test.each([
       [[], 'has no party of these identities'],
       [['acme-1', 'acme-2'], 'has several: acme-1, acme-2'],
-    ])('`splice recover` asks for the validator’s party name if it finds none or several: %j', async (hints, why) => {
+    ])('`splice recover` asks for the validator’s account name if it finds none or several: %j', async (hints, why) => {
       const error = { name: 'PartyHintUnknown', message: expect.stringContaining(why) };
       expect(await captureRejection(run(kubernetes, hints))).toMatchObject(error);
       expect([...fixture.vault.objects.keys()]).toEqual([]);
@@ -144,7 +144,7 @@ describe('splice recover', () => {
       ['-p old', ['old'], { partyHint: 'acme-1' }, 'the party hint is acme-1 as given, but old in'],
       ['-p acme-$N', ['acme-1'], {}, 'reading the party hint'],
     ])(
-      '`splice recover` overrides %s in the start.sh command with the validator’s correct party name',
+      '`splice recover` overrides %s in the start command with the validator’s real account name',
       async (option, hints, options, warning) => {
         const { text } = await run(compose(`./start.sh -s https://sv.example.com ${option}`), hints, options);
         expect(text.join('\n')).toContain(`${option} -p acme-1 -o ''`);
@@ -153,7 +153,7 @@ describe('splice recover', () => {
     );
   });
 
-  test('after `splice recover`, restoring a backup gives a warning only if it is of the replaced node', async () => {
+  test('restoring a backup of a Splice node that `splice recover` has since replaced gives a warning', async () => {
     const dump = buildIdentitiesDump('alice');
     const check = (id: unknown) => {
       const set = { facts: { 'participant.identity': id } } as unknown as Manifest;
@@ -218,7 +218,7 @@ describe('splice recover', () => {
     expect(await captureRejection(run({ newId: 'alice-20261223' }))).toMatchObject({ name: 'ParticipantIdTaken' });
   });
 
-  test('`splice recover` reuses the validator’s party name when a recovered validator is lost again', async () => {
+  test('`splice recover` keeps the validator’s account name when a recovered validator is lost again', async () => {
     const dump = buildIdentitiesDump('alice');
     const first = await recover.run(nodeWith(), fixture.ports({ partyHint: 'acme-1' }, holding(dump)));
     const next = { ...dump, id: first.data['participant'] };
@@ -227,7 +227,7 @@ describe('splice recover', () => {
     expect(data['participant']).not.toBe(next.id);
   });
 
-  test('splice recover uses identities that were derived earlier, and leaves their file in place', async () => {
+  test('`splice recover` can use a file of previously extracted node keys, and leaves that file in place', async () => {
     const { version: _, ...dump } = buildIdentitiesDump('alice');
     await writeFile(join(fixture.folder, 'derived.json'), JSON.stringify(dump), { mode: 0o600 });
     const { data, text } = await recover.run(
@@ -254,7 +254,7 @@ describe('splice recover', () => {
     },
   );
 
-  test('splice recover says where else identities can come from if no backup has any', async () => {
+  test('`splice recover` says where else to get the node’s keys if no backup has them', async () => {
     const facts = { 'identities.absent': 'kept-elsewhere', 'identities.why': 'the safe' };
     const newest = { components: [{ component: 'identities', role: 'identities' }], facts } as unknown as Manifest;
     const error = await captureRejection(
@@ -264,7 +264,7 @@ describe('splice recover', () => {
     expect(error.message).toContain('the safe');
   });
 
-  test('splice recover says where else identities can come from if there is no backup at all', async () => {
+  test('`splice recover` says where else to get the node’s keys if there is no backup at all', async () => {
     const error = await captureRejection(recover.run(nodeWith(), fixture.ports()));
     expect(error).toMatchObject({ name: 'NoIdentities', remedy: expect.stringContaining('--from FILE') });
   });
