@@ -139,7 +139,7 @@ nodes:
     },
   );
 
-  test('with a valid config, `backup` does connect to the database server', async () => {
+  test('`backup` contacts the database server if the config is valid', async () => {
     expect(await cli(good, ['backup'])).toMatchObject({ status: 4 });
     expect(there.calls).toBeGreaterThan(0);
   });

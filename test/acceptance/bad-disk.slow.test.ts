@@ -133,7 +133,7 @@ describeWithPostgres('a wrong vault path', () => {
     expect(await readText(fixture, 'a-file')).toBe('precious');
   });
 
-  test('another network’s vault is refused with exit 2 before the node is contacted', async () => {
+  test('a backup exits with 2, without contacting the node, if the vault belongs to another network', async () => {
     expect(await fixture.run(['backup', '--slot', 'first'])).toMatchObject({ status: 0 });
     const asked = fixture.validator.requestCount;
     const config = await fixture.config('other.yaml', fixture.yaml.replace('network: acme', 'network: other'));

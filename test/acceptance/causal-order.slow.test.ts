@@ -115,7 +115,7 @@ nodes:
     }
   });
 
-  test(`deep verification detects the wrong dump order in ${ROUNDS} backups with forged metadata`, async () => {
+  test(`deep verification catches all ${ROUNDS} backups whose metadata hides a wrong dump order`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await forge(vault, slot);
     const believed = await verifyVault({

@@ -173,7 +173,7 @@ describeWithPostgres('the program of the dump task', () => {
   /** A dump that would take hours. */
   const slow = { source: { urlSecretArn: `${SECRETS}participant`, bytesPerSecond: 2_000 } };
 
-  test('a Fargate task stores an encrypted database dump in the vault, with how far its ledger data goes', async () => {
+  test('a Fargate task stores an encrypted database dump in the vault, and reports its ledger position', async () => {
     const order = await claimed(orderAt('whole'));
     const { code, log } = await start(order).ended;
     expect({ code, log }).toMatchObject({ code: 0 });
@@ -226,7 +226,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect((await keysOf(order)).filter((key) => !key.startsWith('tasks/participant/0'))).toEqual([]);
   });
 
-  test('a Fargate dump task writes nothing unless it was started for the backup that is now running', async () => {
+  test('a Fargate dump task fails and writes nothing if the backup that it belongs to is not running', async () => {
     const order = orderAt('nobody');
     expect(await start(order).ended).toMatchObject({ code: 5 });
     expect(await keysOf(order)).toEqual([]);

@@ -68,7 +68,7 @@ nodes:
     promisify(exec)(command, { env: { ...process.env, PGPASSWORD: network.server('sequencer').password } });
 
   test(
-    'after a failover that lost events, restore plans skip the backups that contain them',
+    'after a failover loses events, a restore plan skips the backups that contain the lost events',
     async () => {
       network.start();
       for (const node of ['sync', 'bank']) await backup(node);

@@ -48,7 +48,7 @@ describeWithPostgres('a node has two participants, and an app that reads from th
   });
 
   test.each([[['busy', 'quiet']], [['shop', 'busy', 'quiet']]])(
-    'failing over the Canton databases %j compares each app only with the node it reads from',
+    'a failover of the Canton databases %j checks an app only against the participant that it uses',
     async (lost) => {
       const place = (name: string) => {
         const url = `{ url: { env: ${name.toUpperCase()} } }`;

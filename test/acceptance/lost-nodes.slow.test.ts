@@ -128,7 +128,7 @@ nodes:
     });
   });
 
-  test('restoring a single node is refused until the nodes that have newer events are rolled back', async () => {
+  test('restoring one Canton node is refused until the nodes that would be ahead of it are restored too', async () => {
     for (const node of ['bank', 'sync']) await backup(node);
     await network.oneEvent();
     await network.stop();
@@ -166,7 +166,7 @@ nodes:
     });
   });
 
-  test('the whole network is restored after losing everything', async () => {
+  test('after losing all four databases, a Canton network is restored from each node’s newest backup', async () => {
     await backup('bank');
     await backup('sync');
     await backup('bank');
@@ -229,7 +229,7 @@ nodes:
     expect(await network.forks()).not.toEqual([]);
   });
 
-  test('`restore plan` fails if it cannot find out how far a surviving database’s ledger data goes', async () => {
+  test('`restore plan` fails if it cannot read the latest ledger event of a database that was not lost', async () => {
     await network.lose('participant');
     expect(await cli('restore', 'plan', '--lost', 'sync')).toMatchObject({
       exit: 3,

@@ -136,7 +136,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     rmSync(join(folder, 'lib/wrong.ts'));
   });
 
-  test('`cdk synth --strict` succeeds, with every Lambda’s code and the app’s own resources', () => {
+  test('a user’s own CDK app with the Ledgerhold construct passes `cdk synth --strict`, Lambda code included', () => {
     run(process.execPath, [cdk, 'synth', '--quiet', '--strict', '--app', 'npx tsx bin/my.ts']);
     const ofType = (type: string) => template().filter(({ Type }) => Type === type);
     expect(ofType('AWS::Scheduler::Schedule').map(({ Properties }) => Properties.ScheduleExpression)).toContain(

@@ -130,7 +130,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
     }
   });
 
-  test('dumping the private transaction store before a chain’s blocks misses some private data', async () => {
+  test('private transactions are missing from a backup that saves them before the chain’s blocks', async () => {
     for (const slot of rounds) {
       const { missing } = await lost(slot, payloadsFirst);
       expect({ slot, some: missing > 0 }).toEqual({ slot, some: true });

@@ -113,7 +113,7 @@ describeWithPostgres('secrets', () => {
     return outcome;
   }
 
-  test('no secret is printed, as text or as JSON', async () => {
+  test('no command prints a secret in its text or JSON output', async () => {
     const inJson = everything.flatMap(({ stdout, stderr }) => find(Buffer.from(stdout + stderr)));
     expect(inJson).toEqual([]);
     const options = { cwd: fixture.folder, env: { ...fixture.env, ...env } };
@@ -135,7 +135,7 @@ describeWithPostgres('secrets', () => {
     expect([...seen]).toEqual([]);
   });
 
-  test('no secret is in the vault or in any other file that a run leaves', async () => {
+  test('no secret is readable in the vault, or in any other file that Ledgerhold leaves on disk', async () => {
     // One vault of these tests lies in clear on purpose.
     const files = (await readAllFiles(fixture.folder)).filter(
       ({ name }) => !name.startsWith(join(fixture.folder, 'clear')),

@@ -62,7 +62,7 @@ nodes:
     expect(deep).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
   });
 
-  test('a super validator passes a restore test, and is restored from a plan', async () => {
+  test('a Splice super validator’s backup passes a restore test, and its restore can be planned', async () => {
     expect(await cli('drill', '--identity', 'identity.txt')).toMatchObject({ exit: 0 });
     const planned = await cli('restore', 'plan', '--out', 'plan.json');
     expect(planned).toMatchObject({ exit: 0, json: { code: 'PLANNED' } });

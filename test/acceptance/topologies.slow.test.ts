@@ -79,7 +79,7 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     expect(await cli('drill', '--identity', 'identity.txt')).toMatchObject({ exit: 0 });
   });
 
-  test('an app with no Canton participant named in the config is checked against every participant', async () => {
+  test('if the config does not say which Canton participant an app reads, backups compare it with all', async () => {
     const planned = await cli('plan', '--config', 'unclear.yaml');
     expect(JSON.stringify(planned.json)).toContain('shop, ledger-view: compared with every participant');
     const refused = await cli('backup', '--config', 'unclear.yaml');

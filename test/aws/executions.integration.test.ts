@@ -134,7 +134,7 @@ describe('Step Functions executions', () => {
 });
 
 describe('redriving a Step Functions execution', () => {
-  test('a failed Step Functions backup cannot be resumed once a newer run has replaced it', async () => {
+  test('resuming an aborted backup on AWS fails and changes nothing if another run has since made that backup', async () => {
     await using fake = await opened();
     const fixture = { vault: new MemoryVault(), keys: generateKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
     const slot = '2026-11-01T00:00:00Z';

@@ -38,7 +38,7 @@ describe('a key that only old backups use', () => {
     ['1f2e3d4c-0000-0000-0000-000000000000', 'NotFoundException', { unseen: 'NotFoundException' }],
     ['projects/p/locations/l/keyRings/r/cryptoKeys/k', 'never asked', { unseen: 'it is not in AWS KMS' }],
   ])(
-    'the KMS key %s, for which KMS returns %s, is reported as missing or as not checkable',
+    'checking the KMS key %s (KMS answer: %s) reports it as missing only if that is certain',
     async (key, error, sight) => {
       const kms = mockClient(KMSClient);
       kms.on(DescribeKeyCommand).rejects(refused(error));

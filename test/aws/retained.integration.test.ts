@@ -89,7 +89,7 @@ describe('retained resources in a deployed network', () => {
     expect(await findRetainedSecrets(clients, 'acme')).toEqual({ keys: {}, secrets: ['arn:secret'] });
   });
 
-  test('a CloudFormation stack counts as deployed if its Step Functions state machine exists', async () => {
+  test('Ledgerhold counts as deployed on AWS if its backup state machine exists in Step Functions', async () => {
     const ListStateMachinesCommand: Answers[string] = ({ nextToken }) =>
       nextToken === undefined
         ? { stateMachines: [], nextToken: 'more' }
@@ -101,7 +101,7 @@ describe('retained resources in a deployed network', () => {
     expect(await findRetainedSecrets(clientsWith({}), 'acme')).toMatchObject({ keys: { identities: keyNumber(4) } });
   });
 
-  test('reusing a deleted stack’s secret is refused if its KMS key differs from the new stack’s', async () => {
+  test('a secret left by a deleted AWS stack is not reused if the new stack has a different KMS key', async () => {
     const remedy = expect.stringContaining(`update-secret --secret-id ${SECRET.Name} --kms-key-id ${keyNumber(5)}`);
     const refused = { name: 'RetainedUnusable', remedy };
     await expect(findRetainedSecrets(clientsWith(deployed(keyNumber(5))), 'acme')).rejects.toMatchObject(refused);

@@ -32,7 +32,7 @@ describe('exit codes', () => {
     expect(getExitCode(new Interrupted('SIGTERM'))).toBe(143);
   });
 
-  test('with mixed results, the exit code is that of the worst: failed, then unknown, then outage', () => {
+  test('with several results, the worst exit code wins: 1 (failed), then 3 (unknown), then 4 (unavailable)', () => {
     expect(pickWorstExitCode([0, 4, 3, 1])).toBe(1);
     expect(pickWorstExitCode([0, 4, 3])).toBe(3);
     expect(pickWorstExitCode([0, 4])).toBe(4);

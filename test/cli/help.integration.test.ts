@@ -72,7 +72,7 @@ test('`restore test` rejects --only as a usage error', async () => {
   expect(stderr).toContain('neither --only nor --to');
 });
 
-test('every example in the help belongs to a command', () => {
+test('the CLI’s help has examples only for commands that exist', () => {
   expect(paths).toEqual(expect.arrayContaining(Object.keys(EXAMPLES)));
 });
 
@@ -105,23 +105,26 @@ const COMPLETE = {
   fish: (script: string, line: string) => `${script}\ncomplete -C '${line}' | cut -f1`,
 };
 
-describe.each(['bash', 'zsh', 'fish'] as const)('shell completion in %s', (shell) => {
-  const testIfInstalled = spawnSync(shell, ['-c', 'true']).status === 0 ? test : test.skip;
+describe.each(['bash', 'zsh', 'fish'] as const)(
+  'pressing Tab in %s completes commands, options and their values',
+  (shell) => {
+    const testIfInstalled = spawnSync(shell, ['-c', 'true']).status === 0 ? test : test.skip;
 
-  testIfInstalled.each([
-    ['ledgerhold bac', ['backup']],
-    ['ledgerhold -c my.yaml restore app', ['apply', 'approve']],
-    ['ledgerhold restore apply plan.json --ide', ['--identity']],
-    ['ledgerhold backup --js', ['--json']],
-    ['ledgerhold init --protocol be', ['besu']],
-    ['ledgerhold completion ', ['bash', 'fish', 'zsh']],
-  ])('shell completion offers the right words for "%s"', async (line, expected) => {
-    const { stdout: script } = await runCli(['completion', shell], { cwd });
-    // Through `cat`, because fish cannot read a script from the socket that Node gives a child as its input.
-    const found = execFileSync('sh', ['-c', `cat | ${shell}`], {
-      input: COMPLETE[shell](script, line),
-      encoding: 'utf8',
+    testIfInstalled.each([
+      ['ledgerhold bac', ['backup']],
+      ['ledgerhold -c my.yaml restore app', ['apply', 'approve']],
+      ['ledgerhold restore apply plan.json --ide', ['--identity']],
+      ['ledgerhold backup --js', ['--json']],
+      ['ledgerhold init --protocol be', ['besu']],
+      ['ledgerhold completion ', ['bash', 'fish', 'zsh']],
+    ])('shell completion offers the right words for "%s"', async (line, expected) => {
+      const { stdout: script } = await runCli(['completion', shell], { cwd });
+      // Through `cat`, because fish cannot read a script from the socket that Node gives a child as its input.
+      const found = execFileSync('sh', ['-c', `cat | ${shell}`], {
+        input: COMPLETE[shell](script, line),
+        encoding: 'utf8',
+      });
+      expect(found.trim().split('\n').sort()).toEqual(expected);
     });
-    expect(found.trim().split('\n').sort()).toEqual(expected);
-  });
-});
+  },
+);

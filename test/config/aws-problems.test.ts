@@ -62,9 +62,12 @@ test.each([
   ['a private chain with vpc', chain('http://172.20.0.5:8545', { vpc }), []],
   ['a chain at a public address', chain('http://172.32.0.5:8545'), []],
   ['a chain that `serve` backs up', chain({ env: 'RPC' }), []],
-])('checking a config before an AWS deployment reports only what AWS cannot back up, given %s', (_, node, expected) => {
-  expect(summarize(parse([node]))).toEqual(expected);
-});
+])(
+  'the config check before an AWS deployment reports what cannot run there, if anything, for %s',
+  (_, node, expected) => {
+    expect(summarize(parse([node]))).toEqual(expected);
+  },
+);
 
 test('without an `aws` section, nodes unreachable from AWS are reported only when deploying', () => {
   const config = parse([validator('https://10.0.0.5/api/validator'), chain({ env: 'RPC' })], {});
@@ -114,7 +117,7 @@ describe('copies in the second vault', () => {
     ]);
   });
 
-  test('snapshot copies share the quota with the originals in the same account and Region', () => {
+  test('the config check counts snapshots and their copies against one RDS quota if in one account and Region', () => {
     expect(computeCopyBudgets(withSecond(aws, keep))).toMatchObject([{ most: 54, limit: 46 }]);
     expect(summarize(withSecond(aws, keep))).toEqual(['warn instance-copy-quota acme']);
   });

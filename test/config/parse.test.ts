@@ -103,7 +103,7 @@ describe('a config that is not valid', () => {
     test.each([
       ['an account', '{ bucket: second, region: eu-west-1 }'],
       ['a Region', "{ bucket: second, account: '222222222222' }"],
-    ])('the config must give %s for an off-site S3 vault that is deployed on AWS', (what, s3) => {
+    ])('a config for AWS is refused if its off-site S3 vault lacks %s', (what, s3) => {
       const problems = problemsOf(withSecond(s3));
       expect(problems).toMatchObject([{ path: 'secondVault.s3' }]);
       expect(problems[0]?.message).toContain(
@@ -111,11 +111,11 @@ describe('a config that is not valid', () => {
       );
     });
 
-    test('both missing settings of an off-site vault in S3 are reported at once', () => {
+    test('an off-site S3 vault configured without account and Region gets an error for each', () => {
       expect(problemsOf(withSecond('{ bucket: second }'))).toHaveLength(2);
     });
 
-    test('an off-site S3 vault needs no AWS deployment settings unless the CDK stack creates it', () => {
+    test('an off-site S3 bucket is accepted in the config with or without an AWS account and Region', () => {
       for (const text of [
         withSecond("{ bucket: second, region: eu-west-1, account: '222222222222' }"),
         withSecond('{ bucket: second, endpoint: https://s3.example.com }'),

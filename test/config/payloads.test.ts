@@ -32,7 +32,7 @@ describe('a chain’s private payloads in the config', () => {
     expect(payloads && getIntervalSeconds(payloads)).toBe(12 * 3600);
   });
 
-  test('selecting a chain also selects its private-transaction database, which can be selected alone too', () => {
+  test('a chain’s Tessera database is selected with the chain by default, and alone if it is named', () => {
     expect(selectNamedOrEnabledNodes(config(), undefined).map(({ name }) => name)).toEqual([
       'consortium',
       'consortium-tessera',

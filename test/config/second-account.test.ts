@@ -33,7 +33,7 @@ test('IAM role names include the Region when recovering to another Region of the
   expect(moveToSecondAccount(createConfig('111111111111', 'eu-west-1'))?.aws.regionInNames).toBe(true);
 });
 
-test('no recovery config is made if the off-site vault is in the same account and Region', () => {
+test('config recovery changes no AWS settings if the off-site vault is in the same account and Region', () => {
   expect(moveToSecondAccount(createConfig('111111111111', 'eu-central-1'))).toBeUndefined();
 });
 

@@ -78,7 +78,7 @@ function testPuts(subject: () => DestinationUnderTest): void {
     expect((await subject().held(`put/${size}`))?.equals(bytes)).toBe(true);
   });
 
-  test('a document held in memory is uploaded to a consortium member unchanged', async () => {
+  test('a small document is uploaded from memory to a consortium member’s storage, byte for byte', async () => {
     const bytes = toBytes('a document');
     const item: Deliverable = { ...buildItem('put/document', bytes), kind: 'document', bytes };
     // A folder destination still requests the body, so the caller must supply it.
@@ -201,7 +201,7 @@ function testReadBack(subject: () => DestinationUnderTest): void {
 }
 
 function testReadDenied(subject: () => DestinationUnderTest): void {
-  test('reading from a consortium member’s storage treats access denied as not found', async () => {
+  test('a file in a consortium member’s storage that we may not read is treated as missing', async () => {
     await put(subject(), 'read/closed', toBytes('closed'));
     expect(await subject().destination.read?.('read/closed', never)).toBeUndefined();
     expect(await subject().destination.read?.('read/absent', never)).toBeUndefined();

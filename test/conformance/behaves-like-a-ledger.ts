@@ -13,7 +13,7 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       expect(parseSampleNode().protocol).toBe(name);
     });
 
-    test('each ledger type can fetch the data outside its databases, such as keys, that its backups need', () => {
+    test('a ledger type has a way to fetch each required non-database part of its backups, such as keys', () => {
       const roles = Object.entries(protocol.roles).filter(([, { kind }]) => kind !== 'database');
       const fetched = (ledger.fetched?.(parseSampleNode()) ?? []).map(({ component }) => component);
       expect(roles.map(([role]) => role)).toEqual(expect.arrayContaining(fetched));
@@ -28,7 +28,7 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       }
     });
 
-    test('data outside a node’s databases, such as keys, has a Lambda to back it up for every ledger type', () => {
+    test('each ledger type has Lambda code to back up the data, such as keys, that it fetches from a node', () => {
       const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
       for (const { component, onAws } of ledger.fetched?.({ ...parseSampleNode(), vpc }) ?? []) {
         if (!('fetched' in onAws)) continue;

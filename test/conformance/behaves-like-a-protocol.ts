@@ -13,7 +13,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     const declared = Object.keys(protocol.roles);
     const sampled = Object.entries(samples);
 
-    test('a ledger type’s backup and restore rules refer only to node components that it defines', () => {
+    test('a ledger type’s backup and restore rules mention only kinds of database that it declares', () => {
       const named = [
         ...protocol.order.flat(),
         ...protocol.laws.flatMap(({ lower, upper }) => [lower.role, upper.role]),
@@ -26,7 +26,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       for (const role of named) expect(declared).toContain(role);
     });
 
-    test('each ledger type backs up a database before the one it gets its events from, with no cycle', () => {
+    test('for each ledger type, a database is backed up before the one that feeds it events', () => {
       const plan = sortIntoWaves(
         declared.map((role) => ({ component: role, role })),
         protocol,
@@ -70,7 +70,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     if (sampled.length === 0) return;
 
     test.each(sampled)(
-      'a valid %s database reveals its position in the ledger, so that the backup order can be checked',
+      'the ledger position that the backup order check needs can be read from a valid %s database',
       (role, facts) => {
         const reading = protocol.positions.read(role, facts);
         expect(reading).toMatchObject({ status: 'known', role });

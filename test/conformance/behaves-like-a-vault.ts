@@ -57,7 +57,7 @@ export function behavesLikeAVault(name: string, make: () => Promise<VaultUnderTe
 }
 
 function testWriteOnce(vault: () => Vault): void {
-  test('the vault stores a small object under a new key', async () => {
+  test('a small file written to the vault under an unused name can be read back', async () => {
     expect(await vault().putOnce('put/free', toBytes('one'))).toBe(true);
     expect(await vault().get('put/free')).toEqual(Buffer.from('one'));
   });
@@ -201,7 +201,7 @@ function testReads(vault: () => Vault): void {
     }
   });
 
-  test('a failing vault read rejects when iteration starts, not when the iterator is created', async () => {
+  test('reading a missing vault file fails when its first bytes are requested, not when it is opened', async () => {
     const iterator = vault().read('absent/later')[Symbol.asyncIterator]();
     await expect(iterator.next()).rejects.toBeInstanceOf(NoSuchKey);
   });

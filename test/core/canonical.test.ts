@@ -28,7 +28,7 @@ describe('canonicalText', () => {
     ['{"a":"\\u0061"}', false],
     ['{"a":"\\ud800"}', false],
     ['{"\\ud800":1}', false],
-  ])('the text %s is canonical JSON (sorted keys, no white space): %s', (text, expected) => {
+  ])('whether %s is already canonical JSON (sorted keys, no white space) is %s', (text, expected) => {
     expect(serializeCanonicalJson(JSON.parse(text)) === text).toBe(expected);
   });
 });

@@ -40,7 +40,7 @@ describe('after the clock was a year ahead', () => {
     expect(findNextReadBackPosition(newest, NOW)?.day).toBe(toEpochDay(NOW));
   });
 
-  test('`verify` rejects an integrity check dated before the previous one, unless the clock had been ahead', () => {
+  test('`verify` rejects a daily check dated before the previous one, unless that one is dated in the future', () => {
     const upTo = [0, 0, 0, 0, 0, 0, 0];
     const on = (date: Date) =>
       ({ day: toEpochDay(date), at: NOW.toISOString(), receipts: 0, proven: 0, upTo }) as ReadBack;

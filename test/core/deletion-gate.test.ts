@@ -48,7 +48,7 @@ test('after an encryption key change, the last backup with the old key is kept u
   expect(listRefused(backups, [tryKey('a', true), tryKey('b', true)])).toEqual([6]);
 });
 
-test('retention deletes a damaged backup only if a newer one is intact and no good copy may exist off-site', () => {
+test('retention deletes a damaged backup only if a newer one is intact and it surely has no intact copy', () => {
   const elsewhere = [
     { ...damaged, isWholeElsewhere: true },
     { ...damaged, isWholeElsewhere: 'unknown' },

@@ -86,7 +86,7 @@ describe('deployed names never collide', () => {
     );
   });
 
-  test('role names stay distinct although IAM ignores case', () => {
+  test('generated IAM role names do not collide, even when compared case-insensitively', () => {
     haveNamesOfTheirOwn(
       called('filler', placed, (parts) => getSecondVaultRoleName(...parts).toLowerCase()),
       called('teller', placed, (parts) => getSnapshotSharingRoleName(...parts).toLowerCase()),
@@ -112,7 +112,7 @@ describe('deployed names never collide', () => {
     );
   });
 
-  test('cluster snapshot names are distinct within 63 characters', () => {
+  test('RDS cluster snapshots get unique, valid names of at most 63 characters', () => {
     const slot = fc.constantFrom('2026-11-24T16:00:00Z', '1').map((text) => Slot.parse(text));
     const long = (most: number) => fc.integer({ min: 1, max: most }).map((length) => 'n'.repeat(length));
     const attempt = fc.record({

@@ -33,7 +33,7 @@ describe('a schedule', () => {
     ]);
   });
 
-  test('a 23-hour schedule runs only at midnight, not also at 23:00', () => {
+  test('a schedule of “every 23 hours” runs once a day at midnight, and not again at 23:00', () => {
     const day = instants(23 * HOUR, 'UTC', '2026-06-01T00:00Z', '2026-06-03T00:00Z');
     expect(day.map((at) => at.slice(8))).toEqual(['01T00:00', '02T00:00']);
   });

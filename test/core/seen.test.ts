@@ -62,7 +62,7 @@ describe('a member’s repeated verification', () => {
     expect(codes(verifyNoRollbackOrFork(before, 'acme', otherKind))).toEqual(['HISTORY_ROLLED_BACK']);
   });
 
-  test('concurrent `verify` runs may see more or fewer backups, but fail if they see different manifests', () => {
+  test('two `verify --remember` runs conflict if they saw different manifests, but not if one saw fewer', () => {
     expect(verifyNoFork(before, 'acme', [trail(seals(3))])).toEqual([]);
     expect(codes(verifyNoFork(before, 'acme', [trail(seals(3, { turn: 3 }))]))).toEqual(['HISTORY_FORKED']);
   });
@@ -79,7 +79,7 @@ describe('the state that a verification saves', () => {
     expect(mergeSeenRecords(late, other).chains.map(({ node }) => node)).toEqual(['alpha', 'consortium']);
   });
 
-  test('the state file of `verify --remember` holds only a chain’s most recent backups, without gaps', () => {
+  test('`verify --remember` saves only the most recent manifests, and rejects a saved list with gaps', () => {
     const much = seen(trail(seals(1000)));
     expect(much.chains[0]?.seals).toEqual(seals(1000, { from: 1001 - SEALS_REMEMBERED }));
     const [chain] = much.chains;
@@ -113,7 +113,7 @@ describe('comparing two members’ saved states', () => {
     }
   });
 
-  test('comparing two consortium members’ copies of a chain is inconclusive if one lacks too many backups', () => {
+  test('comparing two consortium members’ backup histories is inconclusive if they have no backup in common', () => {
     const far = trail(seals(300, { from: 201 }));
     const doubt = [{ level: 'unknown', code: 'COMPARISON_OUT_OF_REACH' }];
     expect(compare([far], [trail(seals(200))])).toMatchObject(doubt);

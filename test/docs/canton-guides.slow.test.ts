@@ -32,7 +32,7 @@ describeWithPostgres('the commands of the manual, on Canton', () => {
   });
   afterAll(() => canton.end());
 
-  test('the quick start ends with a participant that can be restored', async () => {
+  test('following the quick start guide for a Canton participant gives a backup that passes verification', async () => {
     const places = { 'postgres://canton@localhost/participant': canton.url('participant') };
     await using guide = await startGuide('quick-start.md', { places });
     await guide.run(...guide.remaining);

@@ -97,7 +97,7 @@ describe('reading Markdown', () => {
     expect([...listAnchors(page)]).toEqual(['use-walletdat-or-not', '1-a--b_c', 'again', 'again-1']);
   });
 
-  test('the site’s sidebar is built from the index, in its order', () => {
+  test('the docs site’s sidebar lists the pages of the docs index in the same order', () => {
     expect(buildSidebar('# Manual\n[x](x.md)\n## Ledgers\n\n- [A](a.md): [b](./p/b.md)\n- Members: [c](c.md)')).toEqual(
       [
         {

@@ -25,7 +25,7 @@ describe('spec/consortium.md', () => {
     expect(adds).toEqual(allowed);
   });
 
-  test('spec/consortium.md documents the KMS key’s policy statement with its actions', () => {
+  test('spec/consortium.md lists the KMS permissions that a consortium member must grant', () => {
     const { Sid, Action } = buildMemberKeyStatement(access, 'eu-central-1');
     expect(page.replaceAll('\n', ' ')).toContain(
       `\`${Sid}\`, with ${[Action]

@@ -274,7 +274,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     await continueInSecondVault('account');
   }, 1_800_000);
 
-  test.concurrent('after a signing key theft, restores use pre-theft backups, and a new vault is set up', async () => {
+  test.concurrent('after a signing key is stolen, nodes are restored from before the theft, and back up to a new vault', async () => {
     const { site, address } = seconds.key;
     const steps = await fetchConfig(site, `${address}&asOf=${theft}`);
     expect(await site.readConfig()).not.toContain(THIEFS_ZONE);

@@ -66,7 +66,7 @@ describeWithEmulator('ministack', 'a node with keys in a secret', (python) => {
     await node?.[Symbol.asyncDispose]();
   });
 
-  test('a node keeps its secret and backups when it is moved to another stack, removed and added again', async () => {
+  test('a node keeps its Secrets Manager secret and backups when moved to another stack, or removed and re-added', async () => {
     expect(await backUp(1, '2026-11-24T16:00:00Z')).toEqual({ status: 'SUCCEEDED' });
     const before = await secret();
 

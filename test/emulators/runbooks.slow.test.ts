@@ -112,7 +112,7 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
     expect((await executions('SUCCEEDED')).length).toBe(await head());
   });
 
-  test('the SNAPSHOT_QUOTA runbook finds the database with the most snapshots', async () => {
+  test('the commands documented for the SNAPSHOT_QUOTA alarm show which database has the most snapshots', async () => {
     expect(await raisedNow()).toEqual([]);
     await createDatabase(network.rds, 'acme-reports');
     const theirs = Array.from({ length: 70 }, (_, n) => `reports-${n}`);
@@ -132,7 +132,7 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
     expect(await raisedNow()).toEqual([]);
   });
 
-  test('the KEY_ENDANGERED runbook finds the key, its deletion date and who requested it', async () => {
+  test('the commands documented for the KEY_ENDANGERED alarm show the KMS key and its scheduled deletion', async () => {
     const KeyId = watched.watched['ENVELOPE_KEY'] ?? '';
     await network.kms.send(new ScheduleKeyDeletionCommand({ KeyId, PendingWindowInDays: 7 }));
     expect(await raisedNow()).toEqual(['KEY_ENDANGERED']);
@@ -147,7 +147,7 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
     expect(await raisedNow()).toEqual([]);
   });
 
-  test('the IDENTITY_UNREADABLE runbook finds the secret, and when and by whom it was deleted', async () => {
+  test('the commands documented for the IDENTITY_UNREADABLE alarm show which secret was deleted, and when', async () => {
     await watched.aws('secretsmanager', 'delete-secret', '--secret-id', secret, '--recovery-window-in-days', '7');
     expect(await raisedNow()).toEqual(['validator-1_IDENTITY_UNREADABLE']);
     const seen = await follow('IDENTITY_UNREADABLE', { SECRET: /the secret (\S+): / }, 'validator-1');
@@ -159,7 +159,7 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
     expect(await raisedNow()).toEqual([]);
   });
 
-  test('the RPO_EXCEEDED runbook finds the paused schedule', async () => {
+  test('the commands documented for the RPO_EXCEEDED alarm show that the backup schedule is disabled', async () => {
     while ((await raised()).length < 2) await sleep(5_000);
     expect(await raised()).toEqual(['synchronizer-1_mediator_RPO_EXCEEDED', 'synchronizer-1_participant_RPO_EXCEEDED']);
     const seen = await follow('RPO_EXCEEDED', { BACKUP_ARN: /^(arn:aws:states:\S+:stateMachine:\S+)$/m });
@@ -173,7 +173,7 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
     expect(await raised()).toEqual([]);
   });
 
-  test('the SET_DAMAGED runbook finds the missing snapshot and who deleted it', async () => {
+  test('the commands documented for the SET_DAMAGED alarm show the missing RDS snapshot and its deletion', async () => {
     const { DBSnapshots = [] } = await network.rds.send(
       new DescribeDBSnapshotsCommand({ DBInstanceIdentifier: 'acme-mediator' }),
     );

@@ -61,7 +61,7 @@ describeWithEmulator('ministack', 'the script that tests our assumptions about A
     expect(await left()).toEqual([]);
   });
 
-  test('the AWS trial script creates nothing without an account, or in the wrong one', async () => {
+  test('try-on-aws.ts creates nothing if --account is missing or does not match the credentials', async () => {
     expect(await run([])).toMatchObject({ code: 2, stderr: expect.stringContaining('--account') });
     const other = await run(['--account', '222222222222', '--region', REGION]);
     expect(other).toMatchObject({ code: 2, stderr: expect.stringContaining(`for account ${ACCOUNT}`) });

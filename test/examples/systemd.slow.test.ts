@@ -14,7 +14,7 @@ const unit = (name = 'systemd/ledgerhold') =>
 
 describeWithSystemd('a systemd unit, where systemd-analyze is installed', () => {
   test.each(['systemd/ledgerhold', 'lightning/ledgerhold-replica', 'lightning/ledgerhold-ship'])(
-    'systemd accepts %s',
+    'the example unit %s.service passes `systemd-analyze verify`',
     async (name) => {
       const dir = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
       try {

@@ -26,13 +26,13 @@ describe('a hashed stream', () => {
     },
   );
 
-  test('hashed streams do not get mixed up, even if there are more streams than threads', async () => {
+  test('five streams hashed at once on two threads each get the right hash and keep their bytes', async () => {
     const posted = jest.spyOn(Worker.prototype, 'postMessage');
     await Promise.all([0, 1, 2, 3, 4].map((start) => expectDigestAndSameBytes(LARGE.subarray(start))));
     expect(new Set(posted.mock.contexts).size).toBe(2);
   });
 
-  test('abandoning a stream midway does not affect the next stream’s hash', async () => {
+  test('hashing still gives correct results after an earlier stream was left half read', async () => {
     const hashed = hashStream(splitIntoChunks(LARGE, 3 * MIB));
     for await (const _ of hashed.bytes) break;
     expect(hashed.getDigest).toThrow('has not ended');

@@ -132,7 +132,7 @@ describe('scopeOf', () => {
     ['ff02::1', 'forbidden'],
     ['2001:db8::1', 'forbidden'],
     ['not an address', 'forbidden'],
-  ])('the address %s is classified as %s', (address, scope) => {
+  ])('the check of outgoing requests classifies the IP address %s as %s', (address, scope) => {
     expect(classifyAddress(address)).toBe(scope);
   });
 });
@@ -145,7 +145,7 @@ describe('createGuardedLookup', () => {
       createGuardedLookup(opened, resolved)('host.example', { all: true }, done);
     });
 
-  test('an HTTP call’s DNS lookup returns all addresses of a public host', async () => {
+  test('the DNS check before an HTTP call accepts a public host, and keeps its IPv4 and IPv6 addresses', async () => {
     await expect(lookup(false, '8.8.8.8', '2606:4700::1111')).resolves.toHaveLength(2);
   });
 

@@ -178,7 +178,7 @@ describe('a host that does not answer as it should', () => {
   test.each([
     ['before the headers', () => undefined],
     ['in the body', (_: unknown, response: { write(text: string): void }) => response.write(SENTINEL)],
-  ])('an HTTP call hits the deadline if the host stalls %s', async (_, handler) => {
+  ])('an HTTP call times out if the server stalls %s', async (_, handler) => {
     await using server = await serve(handler);
     const error = await failure(`${server.origin}/slow`, { totalMs: 150 });
     expect(error).toEqual({ name: 'RequestTimedOut', message: `${server.origin}/slow did not answer within 0.15 s` });
@@ -192,7 +192,7 @@ describe('a host that does not answer as it should', () => {
     });
   });
 
-  test('aborting an HTTP call ends it at once, with the caller’s reason', async () => {
+  test('cancelling an HTTP call ends it at once, and throws the error that it was cancelled with', async () => {
     await using server = await serve(() => undefined);
     const abort = new AbortController();
     const call = createGuardedHttp(createOriginAllowlist([server.origin]))(server.origin, { signal: abort.signal });

@@ -76,11 +76,14 @@ describe('calls over JSON-RPC', () => {
     ['one error object in an array', () => [{ id: null, error: { code: -32600, message: 'batch too large' } }], 200],
     ['one bare error object', () => ({ id: null, error: { code: -32005, message: 'too many' } }), 200],
     ['more bytes than are read', () => 'x'.repeat(200_000), 200],
-  ])('a JSON-RPC batch counts as too large if the server answers %s', async (_, reply, status) => {
-    expect(await asked(2, reply, { status })).toMatchObject({ kind: 'too much', why: expect.any(String) });
-  });
+  ])(
+    'a batch of JSON-RPC calls is treated as too large for the server if the reply is %s',
+    async (_, reply, status) => {
+      expect(await asked(2, reply, { status })).toMatchObject({ kind: 'too much', why: expect.any(String) });
+    },
+  );
 
-  test('a lone JSON-RPC call that fails reports the server’s error, never "batch too large"', async () => {
+  test('an error or oversized response to a single JSON-RPC call is not reported as "batch too large"', async () => {
     const batch = await asked(1, () => ({ id: null, error: { code: -32600, message: 'no' } }));
     expect(outcomesOf(batch)).toEqual([{ error: { code: -32600, message: 'no' } }]);
     await expect(asked(1, () => 'x'.repeat(200_000))).rejects.toMatchObject({ name: 'BodyTooLarge' });

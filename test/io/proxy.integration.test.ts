@@ -37,7 +37,7 @@ describe('proxy environment variables', () => {
     expect(readProxySettings({ HTTPS_PROXY: '', NO_PROXY: 'x' })).toBeUndefined();
   });
 
-  test('a Node version without proxy support is reported', () => {
+  test('with HTTPS_PROXY in use, the user is informed if this Node.js version does not support proxies', () => {
     const url = new URL('https://example.com');
     expect(readProxySettings({ HTTPS_PROXY: 'http://p:1' }, '22.15.0')?.describeRoute(url)).toContain(
       'Node 22.15.0 does not support proxies',

@@ -11,7 +11,7 @@ const sleeps = (seconds: string) => async () =>
   (await listProcesses()).some(({ line }) => line.startsWith(`sleep ${seconds} `)) ? true : undefined;
 const gone = (seconds: string) => async () => ((await sleeps(seconds)()) === undefined ? true : undefined);
 
-test('a program’s exit status and stderr are passed on', async () => {
+test('when a supervised child process ends, its exit status and stderr are returned', async () => {
   const { ended } = startSupervisedProgram(['sh', '-c', 'echo chatter; echo complaint >&2; exit 7'], {
     PATH: '/usr/bin:/bin',
   });

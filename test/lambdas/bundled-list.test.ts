@@ -14,7 +14,7 @@ describe('the member list bundled with a Lambda', () => {
   afterEach(() => rmSync(folder, { recursive: true }));
   const write = (text: string) => writeFileSync(join(folder, 'list.json'), text);
 
-  test('the list of consortium members shipped with a Lambda is read back with each one’s AWS account', () => {
+  test('a Lambda reads the consortium members and their AWS accounts from a file packaged with its code', () => {
     const list = { members: { 'bank-a': '333333333333' }, chains: { consortium: { enabled: true, timesADay: 4 } } };
     write(JSON.stringify(list));
     expect(readBundledListFile(folder, ApiList)).toEqual(list);

@@ -47,7 +47,7 @@ describe('a step’s Lambda handler', () => {
     expect(made).toBe(1);
   });
 
-  test('a Lambda handler passes only the declared environment variables, and accepts empty values', () => {
+  test('a Lambda’s code gets only the environment variables that it declares, including empty ones', () => {
     const given: unknown[] = [];
     serve(
       double,

@@ -38,7 +38,7 @@ const warnings = (stack: Stack) =>
     .findWarning('*', Match.stringLikeRegexp('the stack is in'))
     .map(({ entry }) => JSON.stringify(entry.data));
 
-test('a user’s own CDK stack gets the configured tags and an output listing VPC endpoints', () => {
+test('a user’s own CDK stack gets the configured tags, and a stack output that lists VPC endpoints', () => {
   const template = Template.fromStack(stackIn());
   template.hasResourceProperties('AWS::S3::Bucket', {
     Tags: Match.arrayWith([{ Key: 'team', Value: 'ledger' }]),
@@ -46,7 +46,7 @@ test('a user’s own CDK stack gets the configured tags and an output listing VP
   expect(Object.keys(template.findOutputs('Endpoints'))).toHaveLength(1);
 });
 
-test('a stack in another account or Region than configured gets a warning, if both are known', () => {
+test('CDK warns if a stack is explicitly given another AWS account or Region than the config names', () => {
   expect(warnings(stackIn())).toEqual([]);
   expect(warnings(stackIn({ account: '111111111111', region: 'eu-central-1' }))).toEqual([]);
   const elsewhere = new Set(warnings(stackIn({ account: '222222222222', region: 'eu-west-1' })));

@@ -128,7 +128,7 @@ describe('a node’s backup schedule on AWS', () => {
 describe('a node in a private network', () => {
   const [main, own] = templatesOf([canton('public'), canton('private', { vpc: place })]);
 
-  test('a node in a private network gets its own stack and state machine, and shares the vault', () => {
+  test('a node in a private network gets its own CloudFormation stack and backup workflow, but no new bucket', () => {
     own?.hasResourceProperties('AWS::StepFunctions::StateMachine', {
       StateMachineName: 'ledgerhold-acme_Group2_Backup',
     });
@@ -150,7 +150,7 @@ describe('a node in a private network', () => {
     }
   });
 
-  test('node keys are encrypted with the deployment’s KMS key, which the monitoring Lambda checks', () => {
+  test('on AWS, a second stack adds no KMS key, and only the first monitors the key that encrypts node keys', () => {
     const auth = { tokenUrl: 'https://a.example.com', clientId: 'c', audience: 'b' };
     const clientSecret = { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:c-AbCdEf' };
     const identities = { url: 'https://v.example.com', auth: { ...auth, clientSecret } };

@@ -123,7 +123,7 @@ function explainProblems(config: object): string {
   }
 }
 
-test.each(Object.entries(UNSUPPORTED))('synthesis says that a config with %s cannot work on AWS', (_, config) => {
+test.each(Object.entries(UNSUPPORTED))('`cdk synth` reports that a config with %s cannot work on AWS', (_, config) => {
   expect(explainProblems(config)).toMatch(/no Lambda can back up|(remove|without) `aws`|Remove .*`fargate`/);
 });
 
@@ -133,7 +133,7 @@ test('CDK synthesis reports config settings that have no effect on AWS', () => {
   expect(named).not.toContain('encryption.recipients');
 });
 
-test('synthesis does not report config defaults as unused settings', () => {
+test('`cdk synth` does not warn that vault, signing or encryption is unused if the config omits them', () => {
   const { network, aws, nodes } = example;
   expect(synthesize({ network, aws, nodes: [nodes[1]] }).printed).not.toMatch(
     /does not use .*(vault|signing|encryption)/,

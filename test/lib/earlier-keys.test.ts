@@ -9,7 +9,7 @@ import { generateKeys } from '../support/sets/toy-sets.ts';
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-earlier-keys-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('a deployment that reads a vault as it was at a past time trusts no previous signing keys', () => {
+test('old signing keys in the config are not trusted when an S3 vault is read as of a past time', () => {
   const vault = { s3: { bucket: 'acme-second', asOf: '2026-11-21T08:00:00Z' } };
   const signing = { kms: 'new', earlier: ['a'.repeat(64)] };
   expect(loadEarlierKeyFingerprints({ signing, vault }).fingerprints).toEqual([]);

@@ -81,7 +81,7 @@ test('creating the CDK stacks is refused if the config still has placeholders to
   expect(() => createStacks(createApp(), unedited)).toThrow(/put-your-database-here is a placeholder/);
 });
 
-test('the off-site account deletes expired backup copies itself, and only those', () => {
+test('the off-site account runs its own hourly retention, and may delete no RDS snapshots but its copies', () => {
   const app = createApp();
   createSecondStack(app, file);
   const { template } = app.synth().getStackByName('Ledgerhold-acme-Second');

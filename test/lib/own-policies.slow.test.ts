@@ -248,7 +248,7 @@ test('the IAM policy tests cover every ledger type and data source supported on 
   expect(kinds.filter((kind) => !used.includes(kind))).toEqual(['keptIdentities', 'elsewhere']);
 });
 
-test('the IAM policy test scenario covers uploads to members, restores, off-site copies and deletions', () => {
+test('the simulated AWS run that tests IAM policies includes uploads, restores, copies and deletions', () => {
   const { resources, aws } = deployment;
   const getRole = (name: string) =>
     resources

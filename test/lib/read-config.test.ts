@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { expect, test } from '@jest/globals';
 import { withConfigFile } from '../../lib/read-config.ts';
 
-test('a missing config is printed with a remedy, and without a stack trace', () => {
+test('the error for a missing config file suggests `ledgerhold init`, and has no stack trace', () => {
   let thrown: unknown;
   try {
     withConfigFile('no-such-config.yaml', (config) => config);

@@ -19,7 +19,7 @@ test('a config with member accounts but no `aws` section gets a warning instead 
   expect(warned('')).toEqual([]);
 });
 
-test('synthesis warns of a database or keys that no Lambda can back up, and suggests a fix', () => {
+test('`cdk synth` warns about a database or node keys that Lambda cannot back up, and suggests a fix', () => {
   const database =
     "{ name: p-1, protocol: canton, components: { participant: { postgres: { url: 'postgres://u@db/p' } } } }";
   expect(warned(AWS, database)).toEqual([
@@ -35,7 +35,7 @@ test('synthesis warns of a database or keys that no Lambda can back up, and sugg
   ]);
 });
 
-test('an unreadable earlier signing key gives a warning, and the other earlier keys are still deployed', () => {
+test('an unreadable key file in `signing.earlier` gives a warning, and the other keys listed are still deployed', () => {
   const fingerprint = 'a'.repeat(64);
   const signing = `signing: { kms: key, earlier: [missing.pem, ${fingerprint}] }\n`;
   expect(warned(signing)).toEqual([expect.stringMatching(/`signing.earlier` is ignored.*missing.pem/)]);

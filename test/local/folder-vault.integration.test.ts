@@ -16,7 +16,7 @@ behavesLikeAVault('a folder', async () => {
   };
 });
 
-test('vault cleanup keeps the file that this process is writing, even if the clock runs ahead', async () => {
+test('cleanup of unfinished vault files spares one that is still being written, however old it seems', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
   async function* sweepBetweenChunks() {
     yield Buffer.from('a');

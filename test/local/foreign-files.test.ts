@@ -29,7 +29,7 @@ describe('a new vault may be created in a folder', () => {
     await assertOnlyVaultFiles(folder);
   });
 
-  test('a new vault may be created in a folder that has only vault files, even a partial copy', async () => {
+  test('a folder that holds only Ledgerhold’s own kinds of files is accepted as the place for a new vault', async () => {
     await put(
       layout.FORMAT_KEY,
       layout.getPublicKeyObjectKey(hex),

@@ -39,14 +39,14 @@ describe('the owner of a backup lock', () => {
     ['another machine', (parts: string[]) => ['elsewhere', ...parts.slice(1)]],
     ['another boot', (parts: string[]) => [parts[0] ?? '', 'other-boot', ...parts.slice(2)]],
     ['another container', (parts: string[]) => [...parts.slice(0, 2), 'pid:[1]', ...parts.slice(3)]],
-  ])('a backup lock is never treated as abandoned by a dead process if it was taken from %s', (_where, change) => {
+  ])('the process that holds a backup lock is never assumed dead if it ran in %s', (_where, change) => {
     const parts = createLeaseHolderId().split('/');
     parts[3] = '999999999';
     expect(isHolderProcessCertainlyDead(change(parts).join('/'))).toBe(false);
   });
 
   test.each(['', 'arn:aws:states:eu-central-1:1:execution:x:y', 'a/b/c'])(
-    'a backup lock’s owner is not assumed dead if its id cannot be parsed (%j)',
+    'the process that holds a backup lock is not assumed dead if its recorded id is unparsable (%j)',
     (holder) => {
       expect(isHolderProcessCertainlyDead(holder)).toBe(false);
     },

@@ -18,7 +18,7 @@ const fill = (disk: string) =>
   });
 
 describeWithMount('a vault’s reserved disk space', () => {
-  test('a vault frees reserved space to write metadata on a full disk, and reserves it again later', () => {
+  test('on a full disk, a vault gives up its emergency space for small writes, and reserves it again later', () => {
     const disk = join(folder, 'disk');
     return withSmallDisk(disk, '8m', async () => {
       const path = join(disk, 'vault');
@@ -44,7 +44,7 @@ describeWithMount('a vault’s reserved disk space', () => {
     });
   });
 
-  test('once a vault’s reserved space is used up, writes fail as on any full disk', () => {
+  test('a write to a vault on a full disk fails with ENOSPC if no emergency space was reserved', () => {
     const disk = join(folder, 'none');
     return withSmallDisk(disk, '8m', async () => {
       const path = join(disk, 'vault');

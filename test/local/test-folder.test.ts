@@ -51,7 +51,7 @@ test('cleanup deletes restore test folders from before a reboot, but not those i
   expect(await withTestFolder({ parent, vaultUrl, neededBytes: 0, signal }, sweep, async () => 1e9)).toEqual([old]);
 });
 
-test('another container’s restore test folder is deleted only after that container stops updating it', async () => {
+test('another container’s restore test folder is deleted only once its heartbeat file is stale', async () => {
   const other = join(parent, 'ledgerhold-test-other');
   await mkdir(other);
   await writeFile(join(other, 'vault-url'), vaultUrl);
@@ -64,7 +64,7 @@ test('another container’s restore test folder is deleted only after that conta
   ]);
 });
 
-test('a restore test running in another process is detected only for the same vault', async () => {
+test('another process’s restore test counts as running only for the vault that it is testing', async () => {
   const ask = async (folder: string) => {
     await writeFile(join(folder, 'holder'), 'another-host/boot/pid/1/1/nonce');
     return Promise.all([vaultUrl, 'file:///other'].map((url) => isOtherProcessTesting(parent, url)));

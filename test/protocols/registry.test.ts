@@ -29,7 +29,7 @@ describe.each(ledgers.filter(({ example }) => example !== undefined))(
     const text = readFileSync(new URL(`../../examples/${ledger.example}/ledgerhold.yaml`, import.meta.url), 'utf8');
     const { nodes } = parse(text) as { nodes: { protocol: string }[] };
 
-    test('a ledger type’s example config starts with a node of that type', () =>
+    test('in each ledger type’s example config, the first node is of that ledger type', () =>
       expect(nodes[0]?.protocol).toBe(ledger.name));
     if (ledger.keeps === 'sets') behavesLikeALedger(ledger, nodes[0] ?? {});
   },

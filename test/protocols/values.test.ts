@@ -28,6 +28,6 @@ test.each([
   ['20 MiB/s', 20 * 2 ** 20],
   ['1 GIB/s', 2 ** 30],
   ['50 Mb/s', undefined],
-])('the speed %s is %s bytes a second', (text, bytes) => {
+])('the rate "%s" in a config is parsed as %s bytes per second', (text, bytes) => {
   expect(BytesPerSecond.safeParse(text).data).toBe(bytes);
 });

@@ -44,7 +44,7 @@ describe('the permissions of a deployed network', () => {
     ).toEqual([]);
   });
 
-  test('an IAM permission added without a reason is detected', () => {
+  test('the permissions docs check finds an IAM permission or policy that has no documented reason', () => {
     const spoilt = createExampleApp();
     const role = spoilt.node
       .findAll()

@@ -21,7 +21,7 @@ test('an object store that ignores conditional writes is refused', async () => {
   await expect(openFullBucket({}).probe(true)).rejects.toMatchObject({ name: 'VaultUnfit' });
 });
 
-test('read-only credentials fail the bucket’s write check, even if the test objects already exist', async () => {
+test('the check that a bucket is writable fails with read-only credentials, even if its test files exist', async () => {
   await expect(openFullBucket({ create: () => refuse(403) }).probe(true)).rejects.toMatchObject({
     name: 'VaultUnavailable',
   });

@@ -55,7 +55,7 @@ describe('a backed-up file', () => {
     },
   );
 
-  test('chunks read from a backup file stay valid unless the caller opts in to buffer reuse', async () => {
+  test('reading a backup file never overwrites data that it has returned, unless `reuseBuffer` is on', async () => {
     const { identity, recipient } = await generateAgeIdentity();
     const bytes = randomBytes(3_000_001);
     const artifact = await stored(bytes, { compress: 'zstd', encryption: createAgeEncryption([recipient]) });

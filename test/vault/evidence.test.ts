@@ -39,7 +39,7 @@ describe('records of reads and restore tests', () => {
     expect([...vault.objects.keys()].filter((key) => !isVaultKey(key))).toEqual([]);
   });
 
-  test('a chain backup’s last-verified date is the oldest verification date of any of its blocks', async () => {
+  test('a range of backed-up blocks is reported as last verified when its least recently verified block was', async () => {
     const { record, load } = await createRecords();
     await record(1, [{ kind: 'read', blocks: [0, 99], files: [] }]);
     await record(2, [{ kind: 'read', blocks: [200, 299], files: [] }]);
@@ -61,7 +61,7 @@ describe('records of reads and restore tests', () => {
     expect(await record(2, [damaged(1), { kind: 'task', task: 'retention' }])).toBeUndefined();
   });
 
-  test('a successful decryption test counts for all backups encrypted to the same keys', async () => {
+  test('one successful decryption test is credited to every backup encrypted to the same keys', async () => {
     const { record, load } = await createRecords();
     await record(1, [
       { kind: 'key', seq: 1, opened: true },
@@ -72,7 +72,7 @@ describe('records of reads and restore tests', () => {
     expect(backups.map((each) => findKeyTest(evidence, each)?.opened)).toEqual([true, undefined, true, undefined]);
   });
 
-  test('future-dated verification results are ignored, unless they are failures', async () => {
+  test('verification results dated in the future are ignored if they passed, but count if they found damage', async () => {
     const { record, load } = await createRecords();
     await record(20, [read(1), damaged(2), { kind: 'key', seq: 1, opened: true }, { kind: 'restore', seq: 1 }]);
     const evidence = await load(10);
@@ -97,7 +97,7 @@ describe('records of reads and restore tests', () => {
     },
   );
 
-  test('failed restore tests are all remembered, even for 100 backups', async () => {
+  test('the vault keeps the failed restore test results of all 100 backups, not just the latest', async () => {
     const { record, load } = await createRecords();
     await record(
       1,
@@ -112,7 +112,7 @@ describe('records of reads and restore tests', () => {
     await expect(record(1, [read(1)])).rejects.toMatchObject({ name: 'EvidenceBlocked' });
   });
 
-  test('a damaged chunk shared by several backups is reported until the chunk itself is deleted', async () => {
+  test('damage to a file that backups share is still reported after one of them expires, until it is deleted', async () => {
     const { record, load, vault } = await createRecords();
     const chunk = 'sets/node/pieces/a/1/x';
     await record(1, [damaged(1), damaged(1, chunk)]);

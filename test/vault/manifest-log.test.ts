@@ -49,7 +49,7 @@ describe('a damaged newest manifest', () => {
   );
 
   test.each(damages)(
-    'a manifest that is damaged during a run (%s) keeps the new backup from being stored',
+    'a backup fails if the previous backup’s manifest is damaged while it runs (%s)',
     async (_, damaged) => {
       const { vault, sealed } = await twoSets();
       const steps = createToySteps({ vault, keys }, buildToyRun('three'));
@@ -61,7 +61,7 @@ describe('a damaged newest manifest', () => {
     },
   );
 
-  test('a backup is not run again because of a flipped bit in its manifest', async () => {
+  test('repeating a finished backup whose manifest is damaged reports the damage, and does not back up again', async () => {
     const { vault, sealed } = await twoSets();
     vault.objects.set(HEAD, sealed.subarray(1));
     await expect(runToyBackup({ vault, keys }, 'two')).rejects.toThrow(ChainDamaged);
@@ -79,7 +79,7 @@ describe('the identity of a node', () => {
     ledger: buildReading('ledger', 'end', 7),
   };
 
-  test('a backup fails if the node’s id changed since the last one, unless the config changed', async () => {
+  test('a backup fails if the node’s id differs from the last backup’s, unless marked as a config change', async () => {
     const vault = new MemoryVault();
     const fixture = { vault, keys };
     await runToyBackup(fixture, 'a', {}, as('PAR::a'));

@@ -62,7 +62,7 @@ describe('a ledger position that goes backwards', () => {
     [3, 2, [1]],
     [2, 50, [1]],
   ])(
-    'a Splice rollback protects the previous backup, but an upgrade does not (generation %i, position %i)',
+    'a backup is protected if the Splice node is rolled back, not upgraded (migration %i, position %i)',
     async (migration, end, kept) => {
       const node = createNode();
       const inMigration = (id: number, offset: number) => {
@@ -97,7 +97,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await listKept()).toEqual([1]);
   });
 
-  test('a ledger position lower than in the last backup counts as a rollback unless a restore explains it', async () => {
+  test('if a node’s ledger position drops without a recorded restore, its previous backup is protected', async () => {
     const { backUp, listKept, recordRestore } = createNode();
     await backUp(1, at(207));
     await recordRestore(2);
@@ -111,7 +111,7 @@ describe('a ledger position that goes backwards', () => {
     [100, []],
     [99, [2]],
   ])(
-    'after a restore to ledger position 100, a backup at %i counts as a rollback only if that is lower',
+    'after a restore to ledger position 100, only a backup below 100 is reported as a rollback (%i)',
     async (end, kept) => {
       const { vault, backUp, listKept, recordRestore } = createNode();
       await backUp(1, at(100));
@@ -124,7 +124,7 @@ describe('a ledger position that goes backwards', () => {
     },
   );
 
-  test('a future-dated restore log entry does not suppress ledger rollback detection', async () => {
+  test('a ledger that went back in time is detected even if the restore log has an entry dated in the future', async () => {
     const { backUp, listKept, recordRestore } = createNode();
     await recordRestore(19);
     await backUp(1, at(207));

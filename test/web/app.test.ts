@@ -47,7 +47,7 @@ describe('sign-in', () => {
     expect((await signIn(codes[1])).status).toBe(200);
   });
 
-  test('a console session ends after 12 hours, or by signing out', async () => {
+  test('a web console session ends after 12 hours, or when the user signs out', async () => {
     const old = await startApp();
     expect((await old.send('GET', '/api/state', old.session)).status).toBe(200);
     old.wait(12 * 3600);

@@ -118,7 +118,7 @@ describe('sign-in is refused', () => {
     ['another issuer’s token', () => ({ claims: { iss: 'https://evil.example' } }), /"iss"/],
     ['another sign-in’s token', () => ({ claims: { nonce: 'another' } }), /"nonce"/],
     ['a token that another key has signed', () => ({ key: createTokenKey() }), /signature/],
-  ])('sign-in is refused with %s', async (_name, forge, reason) => {
+  ])('the web console refuses single sign-on with %s', async (_name, forge, reason) => {
     const { signIn, getStatus, log } = await startConsole();
     provider.forge = forge();
     expect([(await signIn('operator')).status, await getStatus('api/state')]).toEqual([403, 401]);
@@ -175,7 +175,7 @@ describe('sign-in is refused', () => {
 });
 
 test.each(['https://evil.example', '//evil.example', '/\\evil.example', '../other', 'a\r\nb'])(
-  'sign-in does not redirect to %j',
+  'web console sign-in rejects the unsafe return address %j',
   async (view) => {
     const response = await (await startConsole()).send(`auth/login?${new URLSearchParams({ view }).toString()}`);
     expect([response.status, response.headers.get('location')]).toEqual([400, null]);

@@ -11,7 +11,7 @@ const TagList = toRdsTags(buildDrillTags({ network: 'acme', node: 'one', began: 
 test.each([
   ['an Aurora cluster is deleted after its instance', 'aurora-postgresql', ['DeleteDBInstance', 'DeleteDBCluster']],
   ['a Multi-AZ cluster is deleted as a whole', 'postgres', ['DeleteDBCluster']],
-])('when a restore test’s temporary database is cleaned up, %s', async (_, Engine, calls) => {
+])('cleanup after a restore test on RDS leaves no database behind: %s', async (_, Engine, calls) => {
   let time = Date.parse(BEGAN);
   const now = () => new Date(time);
   const rds = createFakeRds({ now, calls: createDeletionHandlers(new Map()) });

@@ -63,7 +63,7 @@ describe('the check of a member’s bucket', () => {
     expect([...fixture.fake.memory.objects.keys()].filter((key) => !key.startsWith(PREFIX))).toEqual([]);
   });
 
-  test('checking a consortium member’s bucket tries a server-side copy, and reports a refusal', async () => {
+  test('the check of a member’s bucket reports access denied if S3 refuses to copy a file into it', async () => {
     const copying = { source: fixture.source };
     expect(await check(copying)).toEqual([]);
     expect(fixture.seen('CompleteMultipartUpload')).toEqual([]);
@@ -85,7 +85,7 @@ describe('the check of a member’s bucket', () => {
   });
 
   test.each(['PutObject', 'DeleteObject', 'CreateMultipartUpload'] as const)(
-    'checking a consortium member’s bucket stops without a retry when aborted at %s',
+    'Ctrl-C stops the check of a consortium member’s bucket while it waits to retry %s',
     async (operation) => {
       const end = new AbortController();
       const reason = new Error('Ctrl-C');
@@ -132,7 +132,7 @@ describe('the check of a member’s bucket', () => {
     expect(fixture.fake.log).toEqual([]);
   });
 
-  test('a consortium member’s non-AWS bucket may be unencrypted, but not use an unknown KMS key', async () => {
+  test('a member’s non-AWS bucket passes its check unencrypted, but fails it with an unknown KMS key', async () => {
     fixture.fake.memory.encrypts = () => ({});
     expect(await names({ otherServer: true })).toEqual([]);
     fixture.fake.memory.encrypts = () => ({ 'x-amz-server-side-encryption': 'aws:kms' });
@@ -187,7 +187,7 @@ describe('a host name that does not resolve, as for a wrong Region', () => {
     ]);
   });
 
-  test('an unresolvable bucket host is a temporary error if it resolved before, or DNS is down', async () => {
+  test('a failed DNS lookup of a member’s bucket counts as temporary if the bucket worked, or DNS is down', async () => {
     const away = { name: 'MemberUnavailable' };
     await expect(check({ ...unresolved('ENOTFOUND'), wasSound: true })).rejects.toMatchObject(away);
     await expect(check(unresolved('EAI_AGAIN'))).rejects.toMatchObject(away);

@@ -100,7 +100,7 @@ describe('the AWS session for uploads to a member', () => {
     );
   });
 
-  test('the AWS session for uploads to a consortium member may list the operator’s vault', async () => {
+  test('AWS credentials for uploads to a member may list our vault, but those for reading its bucket may not', async () => {
     expect(await allows(session, 's3:ListBucket', 'arn:aws:s3:::vault', {}, US)).toBe(true);
     expect(
       await allows(
@@ -123,7 +123,7 @@ describe('the AWS session for uploads to a member', () => {
     expect(await allows(session, 'kms:Sign', KEY, through('eu-central-1'))).toBe(false);
   });
 
-  test('the AWS session for uploads to a consortium member can use KMS keys under AWS China’s domain', async () => {
+  test('uploads to a consortium member in an AWS China Region are allowed to use KMS keys through S3', async () => {
     const china = { ...session, region: 'cn-north-1' };
     for (const domain of ['amazonaws.com', 'amazonaws.com.cn']) {
       const through = { 'kms:ViaService': `s3.cn-north-1.${domain}` };

@@ -55,13 +55,13 @@ describe('a response that is lost after the object was created', () => {
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('an S3 multipart upload reports that the object already exists, even if its cleanup fails', async () => {
+  test('a multipart upload to an existing S3 key reports "already there", even if aborting the upload fails', async () => {
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     fixture.fake.plan('AbortMultipartUpload', { status: 404, code: 'NoSuchUpload' });
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });
 
-  test('an S3 multipart upload reports that the object exists, even if two responses are lost', async () => {
+  test('an S3 multipart upload whose responses get lost ends with “already stored”, not with an error', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     fixture.fake.plan('AbortMultipartUpload', 'drop after');

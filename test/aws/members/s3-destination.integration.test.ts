@@ -143,13 +143,16 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     ['HTTP 503', { status: 503, code: 'SlowDown' }],
     ['errors inside HTTP 200 responses', { status: 200, code: 'InternalError' }],
     ['dropped connections', 'drop'],
-  ])('a write to a member’s bucket that only gets %s fails as unavailable, and leaves nothing', async (__, fault) => {
-    fixture.fake.plan(commit, fault, 6);
-    await expect(send()).rejects.toBeInstanceOf(MemberUnavailable);
-    expect(fixture.seen(commit)).toHaveLength(6);
-    expect(fixture.held(key)).toBeUndefined();
-    expect(fixture.fake.memory.uploads.size).toBe(0);
-  });
+  ])(
+    'if every attempt to upload gets %s, the member is reported as unavailable and no file is left',
+    async (__, fault) => {
+      fixture.fake.plan(commit, fault, 6);
+      await expect(send()).rejects.toBeInstanceOf(MemberUnavailable);
+      expect(fixture.seen(commit)).toHaveLength(6);
+      expect(fixture.held(key)).toBeUndefined();
+      expect(fixture.fake.memory.uploads.size).toBe(0);
+    },
+  );
 
   test.each([
     [403, 'AccessDenied', 'ACCESS_DENIED', `account ${OWNER} owns the bucket`],
@@ -180,7 +183,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
   });
 
   test.each(['ExpiredToken', 'InvalidAccessKeyId', 'RequestTimeTooSkewed'])(
-    'the S3 error %s is reported as a fault of the upload role, not of the consortium member’s bucket',
+    'the S3 error %s is blamed on the uploader’s IAM role, not on the consortium member’s bucket',
     async (code) => {
       fixture.fake.plan(commit, { status: 403, code });
       await expect(send()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
@@ -328,7 +331,7 @@ describe('copying a file to a member’s bucket', () => {
     expect(String(fixture.held(large.key))).toMatch(/^\[bytes=0-536870911\].*\[bytes=4831838208-5368709119\]$/);
   });
 
-  test('a server-side copy starts again after a write conflict, as S3 requires', async () => {
+  test('a multipart copy between S3 buckets is aborted and started again after a write conflict', async () => {
     fixture.fake.plan('CompleteMultipartUpload', race);
     expect(await put(fixture.copying)).toMatchObject({ outcome: 'written' });
     const made = ['CreateMultipartUpload', 'UploadPartCopy', 'CompleteMultipartUpload'];
@@ -407,7 +410,7 @@ test('an upload to a consortium member fails without a retry if we have no AWS c
   client.destroy();
 });
 
-test('an unreadable success response from S3 is treated as a lost response', async () => {
+test('an upload to a consortium member succeeds even if S3’s final HTTP 200 response is garbled', async () => {
   fixture.fake.plan('CompleteMultipartUpload', { status: 200, code: '<<<&' });
   expect(await put(fixture.copying)).toMatchObject({ outcome: 'written' });
 });

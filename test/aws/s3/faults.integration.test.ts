@@ -234,7 +234,7 @@ describe('uploading a large object to S3', () => {
     expect(most).toBe(2);
   });
 
-  test('an abort stops the upload at once, even during a part', async () => {
+  test('aborting an S3 multipart upload interrupts a stalled part, and leaves no unfinished upload', async () => {
     fake.plan('UploadPart', 'stall', 2);
     const controller = new AbortController();
     fake.onRequest = ({ operation }) => {

@@ -72,7 +72,7 @@ describe('a server-side copy of a large S3 object', () => {
     expect(seen('CompleteMultipartUpload').map(({ headers }) => headers['if-none-match'])).toEqual(['*']);
   });
 
-  test('a server-side copy with a single part sends no byte range', async () => {
+  test('copying an object within S3 sends no byte-range header if the object fits in one part', async () => {
     await createS3MultipartCopier(from, to, body.length).copy('a/b+c', digest, never);
     expect(seen('UploadPartCopy').map(({ headers }) => headers['x-amz-copy-source-range'])).toEqual([undefined]);
     expect(stored()).toEqual(body);
@@ -84,7 +84,7 @@ describe('a server-side copy of a large S3 object', () => {
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('a server-side copy reports a missing source', async () => {
+  test('a multipart copy between S3 buckets fails with NoSuchKey if the source object is missing', async () => {
     await expect(large().copy('none', undefined, never)).rejects.toBeInstanceOf(NoSuchKey);
   });
 
@@ -96,7 +96,7 @@ describe('a server-side copy of a large S3 object', () => {
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('a server-side copy is refused if the source is replaced during the copy', async () => {
+  test('a copy within S3 fails and stores nothing if the source object is replaced meanwhile', async () => {
     const other = Buffer.from(body);
     other[0] = 255;
     fake.onRequest = ({ operation }) => {
@@ -138,7 +138,7 @@ describe('a server-side copy of a large S3 object', () => {
     expect(await large().copy('a/b+c', digest, never)).toBe(body.length);
   });
 
-  test('an aborted server-side copy fails with the abort reason, and leaves nothing', async () => {
+  test('aborting a copy within S3 makes it fail, and leaves no unfinished upload', async () => {
     const ending = new AbortController();
     fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPartCopy') ending.abort(new Error('interrupted'));
@@ -184,7 +184,7 @@ describe('a copy of an object that is too large to be read', () => {
     expect(stored()).toEqual(body);
   });
 
-  test('a huge object is copied even if the bucket does not allow listing uploads', async () => {
+  test('a multipart copy succeeds even if the bucket denies ListMultipartUploads', async () => {
     fake.memory.allows = ({ operation }) => operation !== 'ListMultipartUploads';
     expect(await huge().copy('a/b+c', digest, never)).toBe(body.length);
   });

@@ -144,7 +144,7 @@ describe('starting a dump task', () => {
     expect(pauses).toEqual([]);
   });
 
-  test('after a redeployment, a second ECS dump task for the same backup attempt is refused', async () => {
+  test('starting the same dump twice runs only one ECS task, even if the task definition changed in between', async () => {
     await captures().start(order);
     const started = captures(`${place.taskDefinition}1`).start(order);
     await expect(started).rejects.toMatchObject({ message: expect.stringContaining('ConflictException') });
@@ -257,7 +257,7 @@ describe('finishing a dump task', () => {
     await expect(finish()).rejects.toThrow('not its own');
   });
 
-  test('a dump task’s result is refused if it was moved from another backup attempt', async () => {
+  test('a dump task’s result file is refused if it is a copy of the one from another backup attempt', async () => {
     const other = { ...of, fence: 2 } as typeof of;
     await writeDumpResult(vault, other, { status: 'captured', captured: captured() });
     const moved = await vault.get(getTaskResultKey(other, 'participant'));

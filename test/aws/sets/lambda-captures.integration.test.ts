@@ -83,7 +83,7 @@ describe('backing up a component in a Lambda', () => {
     expect(await vault.stat(artifacts[0]?.key ?? '')).toMatchObject({ size: artifacts[0]?.size });
   });
 
-  test('a Lambda ties the KMS encryption of a node’s identity keys to that node and backup time', async () => {
+  test('a Lambda encrypts a node’s identity keys with the node and backup time as the KMS encryption context', async () => {
     const handle = await captures().start(order('identities'));
     expect(handle).not.toContain(SENTINEL);
     expect(bound.at(-1)).toEqual({
@@ -116,7 +116,7 @@ describe('backing up a component in a Lambda', () => {
     await expect(source.start?.(order('identities'))).rejects.toMatchObject({ name: 'KmsUnavailable' });
   });
 
-  test('a Lambda refuses to dump a database, and says what to do instead', async () => {
+  test('a Lambda refuses to dump a database, and suggests running `ledgerhold backup`', async () => {
     await expect(captures().start(order('participant'))).rejects.toMatchObject({
       name: 'NotInLambda',
       message: expect.stringContaining('postgres://db/participant'),
@@ -128,7 +128,7 @@ describe('backing up a component in a Lambda', () => {
     await expect(combineCaptureTrackers(trackers).finish('{}')).rejects.toMatchObject({ name: 'CaptureFailed' });
   });
 
-  test('a Lambda refuses to back up data that is not listed in its deployed settings', async () => {
+  test('a Lambda refuses to back up a part of a node that it was not configured for', async () => {
     await expect(captures().start(order('wallet'))).rejects.toMatchObject({ name: 'NotInLambda' });
   });
 });
@@ -158,7 +158,7 @@ describe('a component’s source on AWS', () => {
     });
   });
 
-  test('a Lambda knows only the type and address of a database that it does not back up itself', () => {
+  test('a Lambda’s settings give only the type and address of a database that is backed up elsewhere', () => {
     const elsewhere = { kind: 'postgres', at: 'postgres://db/participant' };
     expect(createCaptureSourceByKind({ elsewhere }, reach())).toEqual(elsewhere);
     expect(createCaptureSourceByKind(undefined, reach())).toBeUndefined();

@@ -34,7 +34,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(gunzipSync(Buffer.from(gzip, 'base64'))).toEqual(body);
   });
 
-  test('an empty secret first gets a placeholder, so that new node identities do not become current yet', async () => {
+  test('node keys stored in an empty Secrets Manager secret do not become AWSCURRENT: a placeholder does', async () => {
     const fake = createFakeSecretsManager();
     fake.addEmpty(secretId);
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
@@ -148,7 +148,7 @@ describe('promoting a secret’s candidate version', () => {
     expect(fake.stagesOf(secretId, stored.replaces)).toEqual(['AWSPREVIOUS']);
   });
 
-  test('a secret version is not made AWSCURRENT if another became current meanwhile', async () => {
+  test('a Secrets Manager version is not marked as current if another backup has since marked its own', async () => {
     const fake = fakeWith();
     const one = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     const two = await storeCandidateSecretVersion(fake.client, secretId, { ...run, fence: 2 }, body, artifact);

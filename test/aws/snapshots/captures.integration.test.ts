@@ -138,7 +138,7 @@ describe('an RDS snapshot', () => {
     expect(created()).toHaveLength(1);
   });
 
-  test('an RDS snapshot with the same name is reused only if its database and tags match', async () => {
+  test('a backup fails if an RDS snapshot of the same name exists for another database or with other tags', async () => {
     const foreign = async (source: string, tags: typeof TAGS) => {
       rds.state.snapshots.clear();
       rds.addInstance('other');
@@ -298,7 +298,7 @@ describe('evidence that an earlier snapshot came first', () => {
     ['gone', () => void rds.state.snapshots.delete(ID)],
     ['being deleted', () => turned('deleting')],
     ['in an unknown status', () => turned('napping')],
-  ])('the next database’s backup may not start if the previous RDS snapshot is %s', async (_, damage) => {
+  ])('a database’s backup is refused if the RDS snapshot that must be taken before it is %s', async (_, damage) => {
     const receipt = await predecessor();
     damage();
     await expect(ends().attest(receipt)).rejects.toBeInstanceOf(PredecessorNotEnded);

@@ -37,7 +37,7 @@ function remove(kind: 'instance' | 'cluster', id: string, resource: string): voi
   rds.state.retained.set(resource, { ...gone, name: id, deletedAt: time });
 }
 
-describe.each(SOURCES)('point-in-time recovery of an RDS %s', (kind, id) => {
+describe.each(SOURCES)('an RDS %s can be recovered to a point in time only within its recovery window', (kind, id) => {
   test('the RDS point-in-time recovery window is limited by database age and retention', async () => {
     const born = time;
     time += 3 * DAY;

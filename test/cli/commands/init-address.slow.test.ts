@@ -86,7 +86,7 @@ describeWithPostgres('init with an address', () => {
     expect(stderr).toContain('ledgerhold.service was left as it is');
   });
 
-  test('init names what would make the first backup fail, and asks again for a mistyped password', async () => {
+  test('`init` reports missing database grants, and asks again for a mistyped password', async () => {
     await using stack = new AsyncDisposableStack();
     const server = stack.adopt(await startThrowawayPostgres({}), (each) => each.stop());
     const connect = async (name: string) => stack.adopt(await connectPostgres(server.url(name)), (each) => each.end());
@@ -147,7 +147,7 @@ describeWithPostgres('init with an address', () => {
 });
 
 describeWithGeth('1.17.8', 'init with an address', (binary) => {
-  test('init sets up backups for a chain', async () => {
+  test('`init` refuses a bad genesis file, and with a good one writes a working backup config for Geth', async () => {
     await using data = await createTempFolder();
     await using folder = await createTempFolder();
     await using stack = new AsyncDisposableStack();

@@ -65,7 +65,7 @@ test.each([
   ['another network', `network: acme-2\n${NODES}`, 'outputs.json', 'the outputs have no vault of acme-2'],
   ['a file without outputs', `network: acme\n${NODES}`, 'ledgerhold.yaml', 'the outputs have no vault of acme'],
   ['a missing file', `network: acme\n${NODES}`, 'missing.json', 'the outputs missing.json cannot be read'],
-])('adding stack outputs is refused for %s, and the config stays unchanged', async (_, text, outputs, why) => {
+])('`init --outputs` fails for %s, and leaves the config unchanged', async (_, text, outputs, why) => {
   const result = await connect(text, outputs);
   expect(result).toMatchObject({ exit: 2 });
   expect(result.json()).toMatchObject({ code: 'OUTPUTS_MISSING' });

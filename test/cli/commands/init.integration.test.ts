@@ -72,7 +72,7 @@ describe('init', () => {
     expect(await readdir(cwd)).not.toContain('ledgerhold.yaml');
   });
 
-  test('init makes no keys if the config exists', async () => {
+  test('`init` fails and generates no keys if a config file already exists', async () => {
     await writeFile(join(cwd, 'ledgerhold.yaml'), 'mine');
     expect((await init('--json')).json()).toMatchObject({ code: 'FILE_EXISTS' });
     expect(await readdir(cwd)).toEqual(['ledgerhold.yaml']);

@@ -95,7 +95,7 @@ describe('keys rotate', () => {
     expect(stdout).toContain('Verified OK');
   });
 
-  test('keys rotate into a missing folder says to create the folder, and works after that', async () => {
+  test('`keys rotate` fails if the new key file’s folder is missing, and works once it is created', async () => {
     const { exit, json } = await cli('keys', 'rotate', '--key-file', 'keys/next.pem');
     expect([exit, json()['error']]).toMatchObject([2, { remedy: expect.stringMatching(/^Create its folder/) }]);
     await mkdir(join(cwd, 'keys'));

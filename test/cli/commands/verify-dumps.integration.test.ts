@@ -70,7 +70,7 @@ describe('verify --dumps', () => {
     ['app-223', 0, 'ORDERED'],
     ['app-225', 1, 'VIOLATED'],
   ])(
-    '`verify --dumps` passes an app’s dump (%s) only if it is not ahead of its Canton node’s dump',
+    '`verify --dumps` passes an app’s dump (%s) only if its Canton node’s dump has all its events',
     async (app, exit, code) => {
       const result = await verify(app, 'validator');
       expect([result.exit, result.json()['code']]).toEqual([exit, code]);

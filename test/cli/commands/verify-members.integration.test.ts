@@ -46,7 +46,7 @@ describe('verify of a vault with members', () => {
     },
   );
 
-  test('verify reports a consortium member’s problem in its line and the summary, and exits with 1', async () => {
+  test('verify exits with 1 and names the consortium member whose upload log is damaged', async () => {
     const whole = await readFile(join(cwd, receipt));
     await writeFile(join(cwd, receipt), '{}');
     const { exit, stdout } = await prove();

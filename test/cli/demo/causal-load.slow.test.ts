@@ -40,7 +40,7 @@ describeWithPostgres('the demo’s simulated ledger traffic', () => {
     }
   });
 
-  test('in the demo, databases dumped in reverse order are inconsistent if written to in between', async () => {
+  test('in the demo, the app’s database soon gets ahead of a ledger position read earlier from its node', async () => {
     for (let pair = 0; pair < 5; pair += 1) {
       const end = await ledgerEnd();
       await network.load.waitForOffset(network.load.ingested + 1n);

@@ -17,7 +17,7 @@ function terminal() {
   return { sink: Object.assign(stream, { isTTY: true, columns: 80, rows: 24 }), seen };
 }
 
-test('no spinner shows before a step begins, and a step that never began is not marked done', async () => {
+test('the CLI shows neither a spinner nor a “done” mark for a step that has not begun', async () => {
   const { sink, seen } = terminal();
   const bars = createBarProgress(sink, ['first', 'second', 'third'], true);
   bars.begin('first');

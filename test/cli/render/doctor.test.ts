@@ -18,7 +18,7 @@ function format(findings: object, isVerbose: boolean): string[] {
 const listShownChecks = (findings: object, isVerbose: boolean): string[] =>
   format(findings, isVerbose).flatMap((line) => /^(?:fail|unknown|warn) +(\w+)/.exec(line)?.[1] ?? []);
 
-test('the warning count in `doctor`’s summary leaves out warnings that are hidden', () => {
+test('`doctor`’s summary does not count a warning that only results from a failed database login', () => {
   expect(format({ databases: DATABASES, ...OTHERS }, false)[0]).toContain(': 1 problem, 1 warning (');
 });
 
@@ -27,6 +27,6 @@ test('doctor reports a wrong database password once, unless --verbose is given',
   expect(listShownChecks({ databases: DATABASES, ...OTHERS }, true)).toHaveLength(4);
 });
 
-test('`doctor` hides none of its warnings when all databases are reachable', () => {
+test('`doctor` shows every warning if there is no database connection failure that could explain it', () => {
   expect(listShownChecks(OTHERS, false)).toEqual(['replication', 'positions', 'disk']);
 });

@@ -76,7 +76,7 @@ describe('progress output', () => {
     expect(formatProgress({ bytes: 20e6, of: 15e6 }, 1e6)).toBe('20.0 MB of about 15.0 MB, 1.0 MB/s');
   });
 
-  test('verbose progress prints a line at the start, at the end, and periodically in between', () => {
+  test('verbose output has a line when a dump starts, one every 10 seconds, and one when it ends', () => {
     const lines: string[] = [];
     let now = 0;
     const view = createLineBasedProgressView(
@@ -143,7 +143,7 @@ describe('error output', () => {
     });
   });
 
-  test('an error’s code is derived from the words of its name', () => {
+  test('an error name such as NotADocument becomes the code NOT_A_DOCUMENT in JSON output', () => {
     const codeOf = (name: string) => toFailureJson(Object.assign(new Error(), { name })).code;
     expect(['NotADocument', 'S3Refused', 'TypeError'].map(codeOf)).toEqual([
       'NOT_A_DOCUMENT',

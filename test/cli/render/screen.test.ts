@@ -34,7 +34,7 @@ function written(json: boolean, print: (to: ReturnType<typeof createScreen>) => 
   return { ...printed, lines: `${printed.stdout}${printed.stderr}`.split('\n').length - 1 };
 }
 
-describe.each(FOREIGN)('printing untrusted text, such as %j, to the terminal', (words) => {
+describe.each(FOREIGN)('untrusted text, such as %j, is printed without harming the terminal’s output', (words) => {
   const outcome = {
     exit: 0,
     code: 'DONE',

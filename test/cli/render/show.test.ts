@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { formatSetDetails } from '../../../src/cli/render/sets/show.ts';
 import type { SetDetails } from '../../../src/features/status/sets/details.ts';
 
-test('`show` prints a database’s pg_dump version once, even if the backup stores it twice', () => {
+test('`show` does not print a database’s pg_dump version twice', () => {
   const at = '2026-11-21T04:00:00Z';
   const value = {
     sealedAt: at,

@@ -27,7 +27,7 @@ describe('runbooks', () => {
     expect(files.map((file) => `docs/runbooks/${file}`).sort()).toEqual(names.map(getRunbookPath).sort());
   });
 
-  test.each(names)('the runbook of %s says what it means, where to look, and what to do and avoid', async (name) => {
+  test.each(names)('the runbook for the alarm %s has the four standard sections and no broken links', async (name) => {
     const text = await readFile(join(root, getRunbookPath(name)), 'utf8');
     expect(text.match(/^#+ .*$/gm)).toEqual([`# ${name}`, '## Means', '## Look', '## Do', '## Do not']);
     const links = [...text.matchAll(/\]\(([^)#]+)[^)]*\)/g)].map(([, target = '']) => target);
@@ -93,7 +93,7 @@ describe('an alarm on AWS', () => {
     }
   });
 
-  test('a Splice validator gets only nine CloudWatch alarms', () => {
+  test('a Splice validator gets nine CloudWatch alarms', () => {
     expect(countNodeAlarms({ components: ['identities', 'validator-app', 'participant'] })).toBe(9);
   });
 });

@@ -137,7 +137,7 @@ describe('the monthly cost estimate', () => {
     expect(lines[0]).toMatchObject({ what: 'Step Functions', dollars: (transitions / 1000) * 0.025 });
   });
 
-  test('the estimated total is the sum of its lines, and doubling the backups doubles the workflow cost', () => {
+  test('the monthly AWS cost is the sum of its items, and twice the backups double the Step Functions cost', () => {
     const once = estimateMonthlyCost({ backup: definition }, load(validator), prices);
     const twice = estimateMonthlyCost({ backup: definition }, load({ ...validator, everySeconds: 2 * 3600 }), prices);
     expect(once.total).toBeCloseTo(once.lines.reduce((total, { dollars }) => total + dollars, 0));

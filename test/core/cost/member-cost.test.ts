@@ -131,14 +131,14 @@ describe('the cost of a member', () => {
     );
   });
 
-  test('the operator pays the transfer to a consortium member in another Region, initially and monthly', () => {
+  test('the cost estimate charges the operator for data transfer to a consortium member in another Region', () => {
     expect(lineOf('Transfer')).toBeUndefined();
     const line = lineOf('Transfer', { elsewhere: true });
     expect(line).toMatchObject({ payer: 'network', backfill: 600 * 0.02 });
     expect(line?.month).toBeCloseTo(7.2 * 0.02);
   });
 
-  test('a consortium member pays for integrity checks of its bucket, their transfer and its KMS key', () => {
+  test('the cost estimate for a consortium member includes re-reading its bucket, data transfer and a KMS key', () => {
     const weeks = 30 / 7;
     expect(lineOf('Reading back', { reads: true })?.month).toBeCloseTo(weeks * 50 * prices.s3Per1000Reads);
     const far = lineOf('Reading back', { reads: true, elsewhere: true })?.month ?? 0;

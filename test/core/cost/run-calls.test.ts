@@ -19,7 +19,7 @@ function eventsOf(definition: AllowedMachine, items: number, course: RunScenario
 }
 
 describe('the transitions of a backup', () => {
-  test('the number of billed Step Functions transitions in a backup follows from its databases and waits', () => {
+  test('the cost estimate counts a backup’s Step Functions transitions from its databases and status polls', () => {
     const outside = transitions([], 1);
     expect(transitions([1], 1) - outside).toBe(1 + 4);
     expect(transitions([1], 5) - transitions([1], 1)).toBe(4 * 3);
@@ -35,7 +35,7 @@ describe('the transitions of a backup', () => {
     ['32 components whose snapshots take an hour', 32, 1, 10_000],
     ['5 components whose snapshots take 4 hours', 5, 4, 10_000],
     ['32 components whose snapshots take 4 hours, the most of both: what Step Functions allows', 32, 4, 25_000],
-  ])('a backup stays below the Step Functions limit for one execution: %s', (_, components, hours, limit) => {
+  ])('a backup stays below the Step Functions limit on history events: %s', (_, components, hours, limit) => {
     const polls = countPolls(hours * 3600);
     const events = eventsOf(backup, 1 + components, {
       countItems: (map) => (map === 'ForEachStage' ? 1 : components),
@@ -53,7 +53,7 @@ describe('the transitions of a backup', () => {
     expect(JSON.stringify({ listNodes: { nodes } }).length).toBeLessThan(64 * 1024);
   });
 
-  test('counting state transitions fails for a workflow with an endless loop', () => {
+  test('the Step Functions cost estimate throws an error instead of hanging if a workflow loops forever', () => {
     const endless: RunScenario = {
       countItems: () => 1,
       matchesRule: ({ Variable }) => Variable !== '$.pollCapture.ended',

@@ -7,7 +7,7 @@ test.each([
   [new RestoreIncomplete('FK CONSTRAINT public.box box_fkey'), 0],
   [new DumpDamaged('it is cut'), 1],
 ])(
-  'a failed restore test marks a backup unusable for lost data, but not a missing constraint: %s',
+  'a restore test marks a backup unusable for a damaged dump, but not for a missing constraint (%s)',
   ({ name, message }, count) => {
     const step = { name: 'restore app', milliseconds: 1, outcome: 'failed', text: `${name}: ${message}` } as const;
     const drill = { set: 'node-1/2', outcome: 'failed', steps: [step] } as DrillRecord;

@@ -71,7 +71,7 @@ describe('a sequencer’s replication', () => {
     expect(listProblems(part('sequencer', given))).toEqual([expect.stringMatching(text)]);
   });
 
-  test('asynchronous replication of a Canton sequencer fails the check, even if the config allows it', () => {
+  test('the replication check fails for an asynchronous standby of a Canton sequencer, even if configured so', () => {
     expect(listProblems(part('sequencer', ASYNCHRONOUS, 'asynchronous'))).toEqual([
       expect.stringMatching(/^fail .*fork/),
     ]);

@@ -21,7 +21,7 @@ test.each([
   ['sequencer', 'asynchronous', REPLICA, /the network forks.*Make db a Multi-AZ instance/],
   ['sequencer', undefined, REPLICA, undefined],
 ] as const)(
-  'a Canton %s configured for %s replication passes only if RDS replicates it safely: %j',
+  'a Canton %s configured for %s replication fails its check if that does not match RDS or is unsafe: %j',
   (role, declared: Mode | undefined, nature, wrong) => {
     const found = detectRdsReplication({ kind: 'instance', id: 'db' }, nature, declared);
     if (found === undefined) throw new Error('it is PostgreSQL');

@@ -18,7 +18,7 @@ test.each([
   },
 );
 
-test('an audit report counts data as at risk from when one backup was taken until the next one finished', () => {
+test('the compliance report measures possible data loss from one backup’s data to the next backup’s end', () => {
   const points = [
     { dataAt: 0, sealedAt: 0 },
     { dataAt: 4, sealedAt: 7 },

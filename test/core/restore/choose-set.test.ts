@@ -77,7 +77,7 @@ describe('choosing a backup by name', () => {
   const named = (more: Partial<Candidate>, wish: Partial<ChooseSetOptions> = {}) =>
     choose([set(1, 50, more), set(2, 1)], { set: 'validator-1/1', ...wish });
 
-  test('a restore refuses a backup with a known risk until the user accepts that risk', () => {
+  test('a restore refuses an unverified or old backup until the user accepts each of these risks', () => {
     expect(named({ verdict: 'unknown' })).toMatchObject({
       ok: false,
       hazards: [{ hazard: 'unproven' }, { hazard: 'old' }],
@@ -93,7 +93,7 @@ describe('choosing a backup by name', () => {
     });
   });
 
-  test('an invalid, incomplete or expired backup is refused even if risks are accepted', () => {
+  test('a restore refuses an inconsistent, incomplete, expired or damaged backup, even if the user accepts risks', () => {
     for (const more of [
       { verdict: 'violated' as const },
       { missing: ['x'] },

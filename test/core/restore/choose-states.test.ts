@@ -165,7 +165,7 @@ describe('a backup taken between the restores of the sequencer and of its partic
     ['newer than the restore', byStandby, 2.5 * HOUR],
     ['one that undoing the restore brought back', { undone: 9_000_000 }, 1.5 * HOUR],
   ])(
-    'after a Canton network rollback, a node’s newest backup stays usable if its last event is %s',
+    'after a Canton sequencer is restored, a participant’s backup stays usable if its last event is %s',
     (_, restore, newest) => {
       expect(chosenWith(restore, newest)).toBe('bank/2');
     },
@@ -178,7 +178,7 @@ describe('the sequencer was restored from its first backup, and that was undone'
   // Captured before the restore, while it was in place, and after it was undone.
   const bank = part('bank/participant', [{ 'sequenced-ts': 9 }, { 'sequenced-ts': 11 }, { 'sequenced-ts': 49 }]);
 
-  test('a restore skips a Canton backup with events that were lost when an earlier restore was undone', () => {
+  test('a restore skips a Canton backup that has events which the network has since discarded', () => {
     const { states, ...rest } = bank;
     const [newest, ...older] = states;
     expect(choices(choose([sequencer, bank]))).toMatchObject({ 'bank/participant': 'bank/3' });
@@ -213,7 +213,7 @@ describe('snapshots have no positions, so their time decides', () => {
     expect(after({ at: 2.5, set: 'sync/1', undone: 2.7 })).toMatchObject({ 'bank/participant': 'bank/2' });
   });
 
-  test('restoring a Canton sequencer from a snapshot also rolls back a participant that is still running', () => {
+  test('restoring a Canton sequencer also restores a running participant if the two cannot be compared', () => {
     const decided = choose([
       unread(part('sync/sequencer', sequencerSets)),
       unread(part('bank/participant', participantSets, { 'sequenced-ts': 1 })),
@@ -236,7 +236,7 @@ test('restoring a Canton sequencer also rolls back a participant whose ledger po
   ]);
 });
 
-test('a restore skips a participant’s backup with events that its sequencer’s lacks (real Canton data)', () => {
+test('a restore skips a Canton participant’s backup that is ahead of its sequencer’s backup (real data)', () => {
   // As recorded: the second set was captured with the sequencer first, and its restored participant stopped after 8 s.
   const at = (name: string, value: string): Counter => ({
     name,
@@ -331,7 +331,7 @@ describe('after an upgrade of the synchronizer', () => {
   });
 });
 
-test('a restore plan reports an unreadable database only if the plan depends on its ledger position', () => {
+test('a restore plan reports an unreachable database only if reading it could change what is restored', () => {
   const unread = (id: string, sets: readonly Record<string, number>[]): Part => {
     const { states, ...rest } = part(id, sets);
     return { ...rest, states: [{ choice: { kind: 'stay' }, at: NOW, against: 'it cannot be read' }, ...states] };

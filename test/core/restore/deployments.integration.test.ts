@@ -32,7 +32,7 @@ describe('restore commands for Docker Compose', () => {
       { environment },
     );
 
-  test('a restore’s Docker Compose commands stop all services, start only PostgreSQL, and finally start all', () => {
+  test('a Docker Compose restore stops all services, runs with only PostgreSQL up, then starts them all', () => {
     const dir = join(bin, "it's - here");
     mkdirSync(dir);
     for (const name of ['start.sh', 'stop.sh']) {

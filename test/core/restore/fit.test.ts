@@ -50,7 +50,7 @@ describe('a participant’s snapshots after its sequencer was rolled back', () =
   });
 
   test.each(['between', 'lost'])(
-    'after a Canton node is restored from an unsafe backup (%s), using new snapshots needs confirmation',
+    'a participant restored to a snapshot that may have rolled-back events (%s) needs later ones confirmed',
     (set) => {
       expect(listTroubles(participant(sets, { restored: [{ at: 500, set }] }), source)).toMatchObject({
         after: 'unconfirmed',
@@ -58,12 +58,12 @@ describe('a participant’s snapshots after its sequencer was rolled back', () =
     },
   );
 
-  test('if a Canton node’s restore is undone, snapshots taken afterwards need the user’s confirmation to use', () => {
+  test('after a Canton node’s restore is undone, restoring from its later snapshots needs confirmation', () => {
     const reader = participant(sets, { restored: [{ at: 450, set: 'before', undone: 500 }] });
     expect(listTroubles(reader, source)).toMatchObject({ after: 'unconfirmed' });
   });
 
-  test('a Canton node’s snapshots stay usable if the node was rolled back before its network was', () => {
+  test('a Canton node’s backups stay restorable if the node was rolled back before the network’s rollback', () => {
     const first = { at: 250, set: 'before' };
     expect(listTroubles(participant(sets, { restored: [first] }), source)).toMatchObject({
       after: 'fits',
@@ -73,7 +73,7 @@ describe('a participant’s snapshots after its sequencer was rolled back', () =
     expect(listTroubles(twice, source)).toMatchObject({ after: 'fits', between: 'undone' });
   });
 
-  test('if a Canton network was rolled back but a node was not, its later snapshots need confirmation to use', () => {
+  test('restoring a Canton node’s snapshot needs confirmation if its network was rolled back without it', () => {
     const list = (more: Partial<Part>) => listTroubles(participant(sets.slice(0, 2), more), source);
     expect(list({})).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });
     expect(list({ fitted: [250] })).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });
@@ -113,7 +113,7 @@ describe('a sequencer that has pruned old events', () => {
     });
   });
 
-  test('a Canton backup stays usable if one sequencer pruned the events it needs but another has them', () => {
+  test('a Canton backup is usable if one sequencer deleted the events needed to catch up but another has them', () => {
     const [link] = buildReaderSourceLinks(
       [participant(dumps), pruned, sequencer([now], { id: 'other/sequencer', node: 'other' })],
       canton.laws,

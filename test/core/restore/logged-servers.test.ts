@@ -11,7 +11,7 @@ const PAIRS = [
 const IDS = ['app', 'participant', 'mediator', 'sequencer'];
 
 describe('point-in-time restores of self-hosted servers', () => {
-  test('a point-in-time restore rolls a database server back further than the server it gets its events from', () => {
+  test('a point-in-time restore takes a database to an earlier time than the one it gets its events from', () => {
     const alone = new Map(IDS.map((id) => [id, id]));
     expect([...computeRestorePointOffsetsByServer(alone, PAIRS, 60)]).toEqual([
       ['app', 0],
@@ -26,7 +26,7 @@ describe('point-in-time restores of self-hosted servers', () => {
     ]);
   });
 
-  test('a point-in-time restore orders servers by dependency, and refuses two that read from each other', () => {
+  test('a point-in-time restore takes a server to an earlier time than the one it reads from; cycles fail', () => {
     const random = createSeededRandom(5);
     let refused = 0;
     for (let round = 0; round < 500; round += 1) {
@@ -51,7 +51,7 @@ describe('point-in-time restores of self-hosted servers', () => {
     expect(refused).toBeGreaterThan(20);
   });
 
-  test('restoring a server rolls back all its databases, and every database that gets its events from them', () => {
+  test('a server’s restore includes all its databases, and every database that reads events from them', () => {
     const readers = (lost: ReadonlySet<string>) =>
       new Set([...lost, ...PAIRS.filter(([, source]) => lost.has(source)).map(([reader]) => reader)]);
     const serverOf = new Map(IDS.map((id) => [id, ['mediator', 'participant'].includes(id) ? 'shared' : id]));

@@ -125,7 +125,7 @@ describe('names of temporary databases', () => {
     expect(name).toHaveLength(length);
   });
 
-  test('a restore does not shorten a temporary database name that fits PostgreSQL’s length limit', () => {
+  test('a restore names the new and the old database after the backup, in full if the names are short enough', () => {
     const names = buildSwapNames('validator', { node: 'validator-1', seq: 42 }, digest);
     expect(names).toEqual({ beside: 'validator_validator-1-42', keptAs: 'validator_before_validator-1-42' });
   });

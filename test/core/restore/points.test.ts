@@ -20,7 +20,7 @@ const logged = (id: string, role: string, from: number, to: number): ComponentLo
 });
 
 describe('choosing points in time to restore to', () => {
-  test('a point-in-time restore rolls a database back 60 s further than the one it gets its events from', () => {
+  test('a point-in-time restore takes each Canton database to 60 s before the one that feeds it events', () => {
     const delayOf = createRestorePointOffsetLookup(canton.laws, 60);
     const roles = ['app', 'participant', 'mediator', 'cantonbft', 'sequencer', 'another'];
     expect(roles.map(delayOf)).toEqual([0, 60_000, 60_000, 60_000, 120_000, 0]);
@@ -40,7 +40,7 @@ describe('choosing points in time to restore to', () => {
     }
   });
 
-  test('a point-in-time restore is impossible if two transaction logs have no time in common', () => {
+  test('a point-in-time restore is refused if two databases’ WAL archives cover no common time', () => {
     const apart = [logged('a', 'app', 0, 100), logged('s', 'sequencer', 500, 1000)];
     const remedy = 'Restore backups, without --at.';
     expect(() => chooseRestorePoints('latest', apart, () => 0)).toThrow(

@@ -133,7 +133,7 @@ test('a temporary database name with a number suffix still fits PostgreSQL’s l
   expect(state.names).toMatchObject({ beside: `${'é'.repeat(30)}.2`, keptAs: `${'x'.repeat(61)}.2` });
 });
 
-test('a malformed database comment is not mistaken for the marker that a restore leaves', () => {
+test('a database whose comment is malformed is not taken for one that Ledgerhold restored', () => {
   for (const comment of ['{', '{}', mark('checked', { at: 'yesterday' }), null])
     expect(parseRestoreMark(comment)).toBeUndefined();
 });

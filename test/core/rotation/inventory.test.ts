@@ -29,7 +29,7 @@ test('no Daml packages are reported as new if the backup has no package list', (
   expect(describeChanges(findChanges(store({}), { packages: ['p'], keySerial: 4 }))).toEqual([]);
 });
 
-test('a Daml package is reported as new if the backup’s package list is empty', () => {
+test('a node’s smart-contract (Daml) package is reported as not backed up if the backup lists zero packages', () => {
   expect(describeChanges(findChanges(store({ packages: [] }), { packages: ['p'] }))).toEqual(['packages p']);
 });
 
@@ -38,7 +38,7 @@ test('comparing a node with its backup ignores keys and Daml packages that only 
   expect(describeChanges(findChanges(saved, { packages: ['p'], keySerial: 1 }))).toEqual([]);
 });
 
-test('a Canton node is reported to have forgotten a key change only if the network has a newer key for it', () => {
+test('a Canton node is reported as missing a key change only if its key version is below the network’s', () => {
   const describe = (keySerial: number) => describeForgottenKeyChanges('bank', { keySerial, confirmedKeySerial: 3 });
   expect(describe(2)?.what).toMatch(/^bank has forgotten 1 key change,/);
   expect([describe(3), describe(4)]).toEqual([undefined, undefined]);

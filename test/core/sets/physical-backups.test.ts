@@ -67,7 +67,7 @@ describe('the order of physical backups', () => {
       'violated',
     ],
   ])(
-    'the start and end positions of two pgBackRest backups decide whether they are consistent, when %s',
+    'two databases are checked for consistency using pgBackRest’s start and end ledger positions: %s',
     (_, reader, source, status) => {
       expect(evaluateInvariants({ laws: [LAW], sameIdentity: [], readings: [reader, source] }).status).toBe(status);
     },
@@ -103,7 +103,7 @@ describe('a database restored from a physical backup', () => {
     [{ a: 7, begun: 3 }, false],
     [{}, false],
   ])(
-    'a pgBackRest restore must reach a ledger position between the backup’s start and end (%j passes: %s)',
+    'a pgBackRest restore passes only at a ledger position reached during the backup (%j passes: %s)',
     (values, matches) => {
       expect(matchesCapturedPositions(before, after, read('source', values))).toBe(matches);
     },

@@ -40,7 +40,7 @@ const judged = (readings: ComponentReading[], laws: Invariant[] = [law, second])
   evaluateInvariants({ laws, sameIdentity: [], readings });
 
 describe('comparing the databases’ ledger positions', () => {
-  test('a backup is consistent if a database has exactly the events of the database that feeds it', () => {
+  test('a backup is consistent if a database and the one it reads events from are at the same position', () => {
     expect(judged([reader(5n), source(5n)])).toMatchObject({ status: 'proven', comparisons: [{ difference: '0' }] });
   });
 
@@ -72,7 +72,7 @@ describe('comparing the databases’ ledger positions', () => {
     expect(verdict).toHaveProperty('violations', [expect.stringContaining('reader-2 (read 4)')]);
   });
 
-  test('the consistency check passes a backup with two pairs of databases that follow different ledgers', () => {
+  test('the consistency check compares databases only with those of the same ledger, so two ledgers pass', () => {
     const readings = [reader(1n, { scope: 'x' }), known('auditor', 'auditor', counter('read', 1n, { scope: 'y' }))];
     const sources = [source(2n, { scope: 'x' }, 's1'), source(2n, { scope: 'y' }, 's2')];
     expect(judged([...readings, ...sources]).status).toBe('proven');
@@ -111,7 +111,7 @@ describe('comparing the databases’ ledger positions', () => {
     });
   });
 
-  test('the consistency check passes a single database, and ignores data that no rule applies to', () => {
+  test('the check of backup order passes a single database, and ignores a disk volume', () => {
     expect(judged([source(1n)]).status).toBe('proven');
     expect(judged([reader(1n), source(1n), { component: 'volume', role: 'volume' }]).status).toBe('proven');
   });
@@ -136,7 +136,7 @@ describe('comparing node identities', () => {
     expect(both(named('keys', 'PAR::a'), named('node', 'PAR::a')).status).toBe('proven');
   });
 
-  test('the consistency check is inconclusive if a database does not say which node it belongs to', () => {
+  test('a backup’s consistency is unknown if one of its databases contains no node id to compare', () => {
     expect(both(named('keys', 'PAR::a'), named('node', null))).toMatchObject({
       status: 'unknown',
       reasons: ['node does not say which node it belongs to'],
@@ -159,7 +159,7 @@ describe('property tests of comparing ledger positions', () => {
     .array(fc.oneof(side('reader', 'read'), side('auditor', 'read'), side('source', 'written')), { maxLength: 6 })
     .map((sides) => sides.map(({ role, counters }, i) => known(`${role}-${i}`, role, ...counters)));
 
-  test('a backup is inconsistent if, and only if, a database has events that the one feeding it lacks', () => {
+  test('a backup is inconsistent exactly when one database is ahead of the database that it reads from', () => {
     fc.assert(
       fc.property(readings, (given) => {
         const at = (role: string) => given.filter((each) => each.role === role).flatMap(countersOf);
@@ -233,16 +233,16 @@ describe('components that name their source', () => {
     });
   };
 
-  test('the consistency check compares a database only with the event source that the config names for it', () => {
+  test('the consistency check compares a database only with its configured upstream database', () => {
     expect(among('source-1')).toMatchObject({ status: 'proven', comparisons: [{ upper: { component: 'source-1' } }] });
     expect(among('source-2')).toMatchObject({ status: 'violated', comparisons: [{ difference: '4' }] });
   });
 
-  test('if the config names no event source for a database, its consistency is checked against all of them', () => {
+  test('a database is checked against every database that could feed it events, unless the config names one', () => {
     expect(among(undefined)).toMatchObject({ status: 'violated', comparisons: [{}, { difference: '4' }] });
   });
 
-  test('the consistency check is inconclusive if it cannot read the position of a database’s event source', () => {
+  test('the consistency check of two databases is inconclusive if one’s ledger position cannot be read', () => {
     const unread: ComponentReading = {
       component: 'source-1',
       role: 'source',

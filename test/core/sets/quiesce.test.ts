@@ -11,7 +11,7 @@ const reading = (value: string): Reading => ({
 const quiet: WriteActivity = { writers: [], rowsChanged: 7, reading: reading('231') };
 
 describe('a database whose writers were stopped', () => {
-  test('a stopped node’s database counts as idle if two samples show the same state and no writer', () => {
+  test('a stopped node’s database passes the no-writes check if it is unchanged between two readings', () => {
     expect(() => assertNoWrites('sequencer', quiet, { ...quiet, reading: reading('231') })).not.toThrow();
   });
 

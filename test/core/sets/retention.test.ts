@@ -163,7 +163,7 @@ describe('property tests of retention', () => {
     });
   });
 
-  test('retention never exceeds the maximum time gap between kept backups', () => {
+  test('retention deletes no backup if that would leave more than the allowed time between two backups', () => {
     law((sets, kept, gap = Infinity) => {
       const at = (seq: number) => Date.parse(sets[seq - 1]?.sealedAt ?? '');
       for (const { seq } of sets.filter((set) => !kept.includes(set.seq))) {

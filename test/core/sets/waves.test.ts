@@ -54,7 +54,7 @@ describe('ordering components into stages', () => {
     expect(() => sortIntoWaves(components('app'), ordering(['app', 'app']))).toThrow('app → app');
   });
 
-  test('a cycle in the backup order is refused even among database types the node does not use', () => {
+  test('a circular backup order is refused even if it only involves databases that the node does not have', () => {
     const order = ordering(['mediator', 'sequencer'], ['sequencer', 'mediator']);
     expect(() => sortIntoWaves(components('app'), order)).toThrow(CyclicOrder);
   });
@@ -88,7 +88,7 @@ describe('components that share a database server', () => {
     }
   });
 
-  test('an app and its participant on one RDS instance share one snapshot', () => {
+  test('a validator app’s and a participant’s databases on one RDS instance are backed up in one snapshot', () => {
     const plan = sortIntoWaves([placed('participant', instance('prod')), placed('app', instance('prod'))], order);
     const instances = new Map(['app', 'participant'].map((name) => [name, 'prod']));
     expect(plan.waves).toEqual([['app'], ['participant']]);
@@ -101,14 +101,14 @@ describe('components that share a database server', () => {
     placed('sequencer', instance('prod')),
   ];
 
-  test('two databases may not share an RDS instance if a third, elsewhere, must be backed up between them', () => {
+  test('two databases on one RDS instance are refused if a third must be backed up between the two', () => {
     expect(() => sortIntoWaves(between, order)).toThrow(SharedSource);
     expect(() => sortIntoWaves(between.toReversed(), order)).toThrow(
       'taken for app, but sequencer must come after participant',
     );
   });
 
-  test('if the node is stopped for backups, its databases may share an RDS instance in any combination', () => {
+  test('databases may share an RDS instance regardless of backup order if the node is stopped for backups', () => {
     expect(sortIntoWaves(between, order, 'yes').waves).toEqual([['app'], ['participant'], ['sequencer']]);
     expect(() => sortIntoWaves(between, order, 'possible')).toThrow(
       expect.objectContaining({ remedy: expect.stringContaining('`quiesce`') }),
@@ -154,7 +154,7 @@ describe('property tests of the backup order', () => {
   const reaches = (order: readonly [string, string][], from: string, to: string): boolean =>
     order.some(([before, after]) => before === from && (after === to || reaches(order, after, to)));
 
-  test('every database is backed up exactly once, after all that must precede it', () => {
+  test('a backup plan lists each database once, in the order that its ledger type requires', () => {
     fc.assert(
       fc.property(dag, playing, (order, given) => {
         const plan = sortIntoWaves(given, { roles, order });

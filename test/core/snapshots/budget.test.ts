@@ -48,7 +48,7 @@ describe('the number of backups that are kept', () => {
   const cases = policies.flatMap((keep) => periods.map((every) => ({ keep, every })));
 
   test.each(cases)(
-    'the estimate of how many backups retention keeps is at most 2 too high ($keep, every $every s)',
+    'the predicted number of kept backups is never too low, and at most 2 too high ($keep, every $every s)',
     ({ keep, every }) => {
       for (const [day, real] of keptInFact(36, every, keep).entries()) {
         if (real === undefined) continue;

@@ -26,7 +26,7 @@ function prune(copies: readonly StoredCopy[], keep: RetentionCounts, hour = 10_0
 }
 const listKept = (...args: Parameters<typeof prune>) => prune(...args).map(({ id }) => id);
 
-test('off-site retention keeps only the last snapshot of a database that was replaced', () => {
+test('after a database is replaced, off-site retention ends up keeping only the old one’s last snapshot', () => {
   const keep = { keepLast: 6, daily: 3, weekly: 2 };
   let copies: StoredCopy[] = [];
   for (let seq = 0; seq < 6 * 40; seq++) {
@@ -68,7 +68,7 @@ test('off-site retention does not delete a pinned backup, or a snapshot that was
   expect(listKept(copies, { keepLast: 1 }, 100)).toEqual(['a1', 'b1', 'a3', 'a4', 'b4']);
 });
 
-test('off-site retention keeps daily snapshots despite tampered tags or a flood of new copies', () => {
+test('off-site retention keeps earlier days’ snapshots even if they are retagged or 50 new ones arrive', () => {
   const days = [0, 24].flatMap((hour) => [copy(hour, 'a', hour), copy(hour, 'b', hour)]);
   const retagged = days.map((each, index) => ({ ...each, node: 'other', seq: index, slot: atHour(-99).toISOString() }));
   const flood = Array.from({ length: 50 }, (_, n) => copy(100 + n, 'a', 48));

@@ -24,7 +24,7 @@ test('a backup is protected from deletion while in use, and released afterwards 
   expect(await held()).toEqual([]);
 });
 
-test('on a read-only vault, a backup is used without protection from deletion, with a warning', async () => {
+test('reading a backup from a read-only vault works, but warns that it cannot be locked against deletion', async () => {
   const vault = new MemoryVault();
   vault.putOnce = async () => Promise.reject(new VaultUnavailable('403', ''));
   const { use, warnings } = fixture(vault);

@@ -51,7 +51,7 @@ test('a node is reported as not restorable if its backup is of a database no lon
   expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason });
 });
 
-test('status treats a future-dated backup as being as old as the previous backup', async () => {
+test('status takes the previous backup’s age, and raises a clock alarm, if the newest is future-dated', async () => {
   const { node } = await site.backUpUsers();
   site.shiftClock(100 * HOUR_MS);
   await site.backUpNodes(node);
@@ -84,7 +84,7 @@ test('health checks skip a node that is stopped for a backup, and raise no alarm
   expect(notChecked).toContainEqual(expect.objectContaining({ id: 'multichain-twin', subject: 'master' }));
 });
 
-test('without the signing key, the status is unknown until a public key is given', async () => {
+test('if the signing key is lost, whether a node can be restored is unknown until a public key is given', async () => {
   await site.backUpUsers();
   await rm(site.resolve('signing-key.pem'));
   expect(await ask()).toMatchObject({ exit: 3, restorable: 'unknown', backup: 'users/1' });
@@ -136,7 +136,7 @@ test('a health check that hangs is stopped at the deadline', async () => {
   );
 });
 
-test('the health checks before a restore do not throw if the config file is missing', async () => {
+test('the health check before a restore reports "needs attention", and does not crash, if the config is gone', async () => {
   await site.backUpUsers();
   const ctx = await site.load();
   await rm(site.resolve('ledgerhold.yaml'));

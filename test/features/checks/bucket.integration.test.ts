@@ -56,7 +56,7 @@ test('a bucket in another account than configured is reported, and never written
   expect(new Set(s3.log.map(({ operation }) => operation))).toEqual(new Set(['HeadBucket']));
 });
 
-test('the expected bucket owner defaults to the deployment’s account', async () => {
+test('the bucket check fails if the bucket belongs to a different AWS account than the deployment', async () => {
   expect(await listMessages(configOf('', deployed('222222222222')))).toEqual([
     'fail backups exists, but does not belong to account 222222222222',
   ]);
@@ -150,7 +150,7 @@ describe('lifecycle rules', () => {
     expect(await checkBeforeDeploy()).toEqual([]);
   });
 
-  test('unreadable S3 lifecycle rules cause only a warning, before deployment', async () => {
+  test('if the bucket’s lifecycle rules may not be read, the pre-deployment check warns and nothing fails', async () => {
     s3.plan('GetBucketLifecycleConfiguration', { status: 403, code: 'AccessDenied' }, 2);
     expect(await listProblems(deployed(OURS))).toEqual([]);
     expect(await checkBeforeDeploy()).toMatchObject([{ level: 'warn', text: expect.stringMatching(/^not checked/) }]);

@@ -75,7 +75,7 @@ describe('an idle or stalled synchronizer', () => {
 });
 
 describe('overdue checks without a config', () => {
-  test('without a config, the RPO alarm uses the schedule in the backup’s manifest', async () => {
+  test('without a config, a backup is judged overdue by the schedule stored with it', async () => {
     await backUp(0);
     expect(await assess(5, { hasConfig: false })).toMatchObject({ needsAttention: false, maxLossSeconds: 6 * 3600 });
     expect(await assess(20 * 24, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
@@ -94,7 +94,7 @@ describe('overdue checks without a config', () => {
     expect(await assess(48, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
   });
 
-  test('a disabled node raises no overdue-backup alarm after `prune`, unless it is backed up again', async () => {
+  test('after `prune` sees that a node is disabled, it gets no overdue alarm until it is backed up again', async () => {
     await backUp(0);
     await pruneBackups(await folder.load([SET_NODE.replace('every', 'enabled: false, every')]), { node: 'toy-1' });
     expect(await assess(48, { hasConfig: false })).toMatchObject({ needsAttention: false });
@@ -139,7 +139,7 @@ describe('the scheduler', () => {
     expect(await assess(5)).toMatchObject({ alarms: [], nextRunAt: atHour(8).toISOString() });
   });
 
-  test('the scheduler is not reported as down between two runs of `serve --once`', async () => {
+  test('no alarm says that the scheduler is down in the hours after `serve --once` has exited', async () => {
     await backUp(0);
     await serveOnce(await folder.load([SET_NODE]));
     expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });

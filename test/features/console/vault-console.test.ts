@@ -65,7 +65,7 @@ describe('the console’s views', () => {
     expect((await read('backups', NODE)).backups[0]).toMatchObject({ id: 'validator-1/31', slot: 'live' });
   });
 
-  test('the console counts each day’s backups without reading most manifests', async () => {
+  test('the web console counts backups per day by reading fewer than 350 of 10,000 manifests', async () => {
     const read = new Set<number>();
     const days = await countBackupsByDay(10_000, NOW, async (seq) => {
       read.add(seq);
@@ -146,7 +146,7 @@ describe('a vault with problems', () => {
     ['damaged', 'format.json', '{'],
     ['newer', 'format.json', '{"format":"ledgerhold/vault/2"}'],
     ['newer', 'format-2.json', '{}'],
-  ])('the console shows the vault as %s if its format version file %s contains %s', async (kind, key, text) => {
+  ])('the console reports the vault’s format as %s if the file %s contains %s', async (kind, key, text) => {
     const { service, vault } = await openCopy();
     vault.overwrite(key, Buffer.from(text));
     expect((await service.readState()).fault?.kind).toBe(kind);
@@ -222,7 +222,7 @@ describe('polling an unchanged bucket', () => {
     expect(await count(20)).toBeLessThanOrEqual(await count(1));
   });
 
-  test('polling the console causes no more S3 requests after many more backups', async () => {
+  test('refreshing the web console needs about as few vault requests after 150 more backups', async () => {
     const small = await countPolls({ ...original, vault: original.vault.copy() });
     const vault = original.vault.copy();
     const later = Array.from({ length: 150 }, (_, n) => new Date(NOW.getTime() + (n + 1) * 1000));

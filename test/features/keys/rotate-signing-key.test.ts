@@ -20,7 +20,7 @@ nodes:
 const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-signing-key-'));
 afterAll(() => rm(cwd, { recursive: true }));
 
-test('after a signing key rotation, either the old or the new public key is enough to trust both', async () => {
+test('after a signing key rotation, a user who trusts either the old or the new key trusts both', async () => {
   const current = generateKeys();
   await writeFile(join(cwd, 'signing-key.pem'), current.privateKey, { mode: 0o600 });
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);

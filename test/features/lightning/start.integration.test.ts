@@ -143,7 +143,7 @@ describe('Lightning startup with an outdated database', () => {
     ]);
   });
 
-  test('Lightning startup replaces a database that lacks locally buffered writes', async () => {
+  test('at startup, a Lightning database is rebuilt if it lacks changes that are still queued for the replica', async () => {
     writeDatabase(STORED + 1);
     writeSpool(STORED + 1, STORED + 2);
     expect(await check()).toMatchObject({ status: 'GUARDED', repair: { version: STORED + 2 } });
@@ -249,17 +249,20 @@ describe('Lightning startup that is unsafe', () => {
       },
       'cannot be rebuilt',
     ],
-  ])('Lightning startup is refused, and changes no file: %s', async (_what, version, arrange, problem) => {
-    writeDatabase(version);
-    await arrange();
-    const before = readDatabaseFiles();
-    expect(await check()).toMatchObject(refusal(problem));
-    expect(readDatabaseFiles()).toEqual(before);
-    expect(existsSync(`${file}.unfinished`)).toBe(false);
-  });
+  ])(
+    'the check before a Lightning node starts refuses %s, and changes no file',
+    async (_what, version, arrange, problem) => {
+      writeDatabase(version);
+      await arrange();
+      const before = readDatabaseFiles();
+      expect(await check()).toMatchObject(refusal(problem));
+      expect(readDatabaseFiles()).toEqual(before);
+      expect(existsSync(`${file}.unfinished`)).toBe(false);
+    },
+  );
 });
 
-test('a Lightning node that lost its write buffer cannot start until its database is reuploaded', async () => {
+test('a Lightning node that lost its unsent writes cannot start until its database is sent to the replica', async () => {
   writeDatabase(STORED);
   const node = await connect();
   await node.allowSpool('lost');

@@ -86,7 +86,7 @@ describe('a plan for RDS', () => {
     expect((await readRestoreLog(await ctx.openVault(), 'bank')).map(({ act }) => act)).toContain('restored');
   });
 
-  test('an RDS restore plan is refused with options that conflict with it', async () => {
+  test('`restore apply` refuses options such as --node or --to if they contradict the RDS restore plan', async () => {
     await using network = await planBank();
     const command = ['restore', 'apply', planFile, '--fenced'];
     for (const option of ['--only', '--set', '--node', '--to']) {

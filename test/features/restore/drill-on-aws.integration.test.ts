@@ -145,7 +145,7 @@ test('aborting a restore test on AWS gives an error that says to run the restore
   });
 });
 
-test('a backup with snapshots is not restore-tested locally', async () => {
+test('a local restore test refuses a backup made of RDS snapshots, and says how to test it on AWS', async () => {
   const fixture = createDrillFixture();
   await fixture.seal('2026-11-01T00:00:00Z');
   const vault = createFolderVault(join(folder, 'vault'));

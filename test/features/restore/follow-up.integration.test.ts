@@ -79,7 +79,7 @@ test('restoring users lists a missing user in a dry run, and creates it in a rea
   expect(participant.state.users.has('alice')).toBe(true);
 });
 
-test('a restored Canton node’s wait until it can detect duplicate commands is timed by the ledger’s clock', async () => {
+test('after a Canton restore, the wait before commands may be resent uses ledger time, not the local clock', async () => {
   const { state } = participant;
   state.times = [{ synchronizerId: state.synchronizers[0]?.synchronizerId ?? '', recordTime: '2020-01-01T08:01:30Z' }];
   const stopped = '2020-01-01T08:00:00Z';

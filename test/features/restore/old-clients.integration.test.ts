@@ -38,7 +38,7 @@ describeWithPostgres('the clients of an old instance in RDS', () => {
   });
   afterAll(() => server.stop());
 
-  test('clients of the old RDS instance block a restore if they can write, but not if they are read-only', async () => {
+  test('a restore is refused while a client that can write, not just read, is on the old RDS instance', async () => {
     const url = server.url('postgres');
     expect(await clientsAt(url)).toMatchObject([{ instance: 'main', clients: [] }]);
     const admin = await connectPostgres(`${url}?application_name=canton`);

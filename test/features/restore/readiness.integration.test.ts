@@ -54,7 +54,7 @@ describe('free space on a server', () => {
     ]);
   });
 
-  test('free space is compared with the live database if the backup recorded no size', async () => {
+  test('if a backup recorded no database size, the restore’s disk space check uses the live database’s size', async () => {
     const [doubt] = await found([wanted('app', 60e6, { dump: 60e6, now: 80e6 })]);
     expect(doubt).toEqual([[], ["the server's disk has 60.0 MB free, and app needs up to 80.0 MB"]]);
   });

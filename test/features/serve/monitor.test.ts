@@ -10,7 +10,7 @@ test.each([
   ['positions', undefined, 'CHECK_FAILED', 'positions', false],
   ['replication', 'bank', 'REPLICATION_UNSAFE', '', true],
 ])(
-  'if the health check "%s" of %s cannot run, only its own alarms stay raised: %s (%s) stays: %s',
+  'if the check "%s" of %s cannot run, only its own alarms stay raised (alarm %s, reason "%s", stays: %s)',
   async (id, subject, alarm, reason, stays) => {
     const answers: boolean[] = [];
     const sync: AlarmBoard['sync'] = async (_, couldNotCheck) =>

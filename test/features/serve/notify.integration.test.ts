@@ -300,7 +300,7 @@ describe('alarm notifications', () => {
     expect(await file.read()).toBeUndefined();
   });
 
-  test('serve warns once that sent notifications cannot be remembered across a restart', async () => {
+  test('if `serve` cannot save its alarm state, it warns once that a restart may repeat notifications', async () => {
     await writeFile(join(dir, 'no-folder'), '');
     const { alarms, sent, warnings } = board(undefined, {
       before: {},

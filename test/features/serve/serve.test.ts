@@ -251,7 +251,7 @@ describe('the serve scheduler', () => {
     expect(slots).toEqual(['06:00:00Z', '07:00:00Z', '08:00:00Z', '09:00:00Z', '10:00:00Z']);
   });
 
-  test('`serve` starts two node backups at once, and another when one ends or has run for five minutes', async () => {
+  test('`serve` backs up two nodes at a time, but a backup running over five minutes does not block the next', async () => {
     const backup = async (name: string): Promise<RunResult> => {
       await time.pause(name < 'c' ? 48 * HOUR : 60);
       return sealed(`${name}/1`);
@@ -305,7 +305,7 @@ describe('the serve scheduler', () => {
     },
   );
 
-  test('serve reruns a due backup that is still missing when the clock is set back', async () => {
+  test('if the clock jumps back, `serve` retries a scheduled backup that is still missing', async () => {
     const { time, ports, runs } = server('2026-11-21T07:30Z', { isSealed: async () => false });
     start([node('a')], ports);
     await time.pass('2026-11-21T07:40Z');

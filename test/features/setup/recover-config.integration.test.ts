@@ -134,7 +134,7 @@ test('a recovered config keeps the server and Region of its bucket', () => {
 test.each([
   ['the main vault keeps its retention', 'disk', { keepLast: 2 }],
   ['the second vault has no retention, which would delete its older backups', 'second', undefined],
-])('config recovery: a config from %s', async (_, vault, retention) => {
+])('a config recovered from %s', async (_, vault, retention) => {
   await store('bank', 'retention: { keepLast: 2 }\nsecondVault: { folder: ../second, retention: { keepLast: 50 } }');
   await cp(at('disk/backups/acme'), at('second'), { recursive: true });
   await recover({ vault: at(vault) });

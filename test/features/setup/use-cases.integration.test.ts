@@ -62,7 +62,7 @@ test('the CloudFormation outputs of a deployed stack fill in the config’s vaul
   assertMatchesSchema(json.StackOutputsJson, toStackOutputsJson(imported));
 });
 
-test('while the AWS stack exists, `init --retained` adds only secrets left by earlier stacks to the config', async () => {
+test('with a stack deployed, `init --retained` adds a deleted stack’s secrets to the config, but no KMS keys', async () => {
   const ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:ledgerhold/acme/participant-1/identities-AbCdEf';
   const secret = { ARN, Name: 'ledgerhold/acme/participant-1/identities', KmsKeyId: KEY };
   mockClient(KMSClient).resolves({ KeyMetadata: { KeyId: KEY, Arn: KEY, KeyState: 'Enabled' } });

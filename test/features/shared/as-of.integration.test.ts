@@ -73,7 +73,7 @@ test('reading a vault as it was before a key was stolen shows only the earlier b
   expect(await verifyVault(options)).toMatchObject({ status: 'proven' });
 });
 
-test('a vault viewed as of a past time is read-only', async () => {
+test('a vault opened to show its contents at a past time refuses writes and deletions', async () => {
   const refused = { name: 'VaultReadOnly' };
   await expect((await openVault(locate(), { path: String })).putOnce('a', new Uint8Array())).rejects.toMatchObject(
     refused,

@@ -141,7 +141,7 @@ describe('the name of a run', () => {
     ['before-upgrade', 'before-upgrade'],
   ])('the backup run name %s is normalized to %s', (text, slot) => expect(parseSlot(text, 'Europe/Zurich')).toBe(slot));
 
-  test.each(['../up', 'a b', '', '2026-11-21T99:00:00Z/'])('the backup run name "%s" is refused', (text) => {
+  test.each(['../up', 'a b', '', '2026-11-21T99:00:00Z/'])('"%s" is refused as the name of a backup run', (text) => {
     expect(() => parseSlot(text, 'UTC')).toThrow('slot');
   });
 });

@@ -54,7 +54,7 @@ test('two configs get separate folders for local state, and nothing is written n
   expect(existsSync(at('etc/.ledgerhold'))).toBe(false);
 });
 
-test('local state saved by an older release is still read, but does not come back once it is cleared', async () => {
+test('a local state file in an older release’s folder is read, but is ignored once the state is cleared', async () => {
   await mkdir(at('etc/.ledgerhold'));
   await writeFile(at('etc/.ledgerhold/x.json'), '1');
   const store = createStateStore(await load(), 'x.json');

@@ -84,7 +84,7 @@ test('status reads each node, chain and consortium member from the vault only on
   expect(requested.filter((key) => once.includes(key)).sort()).toEqual(once.sort());
 });
 
-test('a node backed up every second is still allowed one minute of data loss before it counts as late', async () => {
+test('the default limit on data loss is one minute for a node that is backed up every second', async () => {
   const { assessment } = await readNetworkStatus(await folder.load([SET_NODE.replace('4 hours', '1 second')]));
   expect(assessment.recovery).toMatchObject([{ maxLossSeconds: 60 }]);
 });

@@ -71,7 +71,7 @@ test('Ctrl-C stops the verification of a large file in a bucket midway', async (
   await expect(verify([record])).rejects.toThrow('interrupted');
 });
 
-test('verify checks the genesis file against the chain’s current first block, not a replaced one', async () => {
+test('verify fails if a newer backup of a chain’s first blocks does not match the genesis file', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
   const vault = new MemoryVault();
   const all = await createMembers(5);

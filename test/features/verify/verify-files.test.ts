@@ -38,7 +38,7 @@ test.each([
   [223n, 'proven', []],
   [225n, 'violated', ['POSITIONS_VIOLATED']],
 ])(
-  'verify refuses an app dump that is ahead of its node’s dump (app at %d, node at 224: %s)',
+  'verify fails if an app’s dump has newer events than its node’s (app at event %d, node at 224: %s)',
   async (offset, status, codes) => {
     await writeFile(join(cwd, 'app'), renderPlainDump(buildAppFacts(['0', formatStoreOffset(offset)])));
     await writeFile(join(cwd, 'participant'), renderPlainDump(buildLedgerFacts('224')));

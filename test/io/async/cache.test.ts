@@ -23,7 +23,7 @@ test('concurrent cache reads load the value only once', async () => {
   expect([...(await Promise.all([read(), read()])), await read(), await read('b')]).toEqual([1, 1, 1, 2]);
 });
 
-test('the cache serves a stale result while refreshing it, but not an expired one', async () => {
+test('the in-memory cache returns a just-expired value while reloading it, but not a long-expired one', async () => {
   const { fixture, read } = createFixture();
   await read();
   fixture.now = 1500;
@@ -32,7 +32,7 @@ test('the cache serves a stale result while refreshing it, but not an expired on
   expect(await read()).toBe(3);
 });
 
-test('a failed background refresh drops the cached result', async () => {
+test('the in-memory cache stops returning an old value once reloading it has failed', async () => {
   const { fixture, read } = createFixture();
   await read();
   Object.assign(fixture, { now: 1500, isFailing: true });
@@ -40,26 +40,29 @@ test('a failed background refresh drops the cached result', async () => {
   await expect(read()).rejects.toThrow('unreachable');
 });
 
-test('a cached result is not kept when the clock steps back', async () => {
+test('a cached value is fetched again after the system clock goes backwards', async () => {
   const { fixture, read } = createFixture();
   await read();
   fixture.now = -60_000;
   expect(await read()).toBe(2);
 });
 
-test('a cache entry’s TTL can depend on its value', async () => {
+test('the in-memory cache can keep each value for a different length of time', async () => {
   const { fixture, read } = createFixture({ maxAgeMs: (loads) => 1000 * loads });
   const answers: number[] = [];
   for (fixture.now of [0, 999, 1000, 2999, 3000]) answers.push(await read());
   expect(answers).toEqual([1, 1, 2, 2, 3]);
 });
 
-test.each([0, 500])('the cache remembers a failed load for %i ms', async (failureMs) => {
-  const { fixture, read } = createFixture({ maxAgeMs: 1000, failureMs });
-  fixture.isFailing = true;
-  await expect(read()).rejects.toThrow('unreachable');
-  fixture.isFailing = false;
-  expect(await read().catch(() => 'failed')).toBe(failureMs === 0 ? 1 : 'failed');
-  fixture.now = 500;
-  expect(await read()).toBe(1);
-});
+test.each([0, 500])(
+  'after a failed read, the in-memory cache waits %i ms before it tries the source again',
+  async (failureMs) => {
+    const { fixture, read } = createFixture({ maxAgeMs: 1000, failureMs });
+    fixture.isFailing = true;
+    await expect(read()).rejects.toThrow('unreachable');
+    fixture.isFailing = false;
+    expect(await read().catch(() => 'failed')).toBe(failureMs === 0 ? 1 : 'failed');
+    fixture.now = 500;
+    expect(await read()).toBe(1);
+  },
+);

@@ -12,7 +12,7 @@ import { PostgresUrl } from '../../../src/protocols/values.ts';
 const url = 'postgres://me%40home:p%40ss%3Aword@db.internal:6543/my%20shop';
 
 describe('a database’s address', () => {
-  test('a database address is parsed, and each part is decoded', () => {
+  test('a PostgreSQL URL is split into host, port, user, password and database, and percent-decoded', () => {
     expect(parseConnection({ url })).toEqual({
       host: 'db.internal',
       port: 6543,
@@ -35,7 +35,7 @@ describe('a database’s address', () => {
     expect(parseConnection({ url: 'postgres://me:x@/shop', via: 'docker exec -i db' })).toMatchObject({ host: '' });
   });
 
-  test('a database name is cut to 63 bytes, as the server does', () => {
+  test('a database name in a connection URL is cut to 63 bytes, as PostgreSQL itself does', () => {
     const databaseOf = (name: string) =>
       parseConnection({ url: `postgres://me@db/${encodeURIComponent(name)}` }).database;
     expect(databaseOf('x'.repeat(70))).toBe('x'.repeat(63));
@@ -105,7 +105,7 @@ describe('a database’s address', () => {
     expect(formatSourceWithoutCredentials({ url: 'postgres://me:x@[::1]/shop' })).toBe('postgres://[::1]:5432/shop');
   });
 
-  test('the connection string for other programs has no password, and quotes each value', () => {
+  test('the connection string passed to PostgreSQL’s tools has no password, and quotes each value', () => {
     const connection = parseConnection({ url: "postgres://o'brien:hidden@host/a%5Cb" });
     expect(buildPasswordlessConnectionString(connection)).toBe(
       "host='host' port='5432' user='o\\'brien' dbname='a\\\\b' sslmode='prefer' application_name='ledgerhold' connect_timeout='10' " +
@@ -154,7 +154,7 @@ describe('an unencoded password in the address', () => {
     },
   );
 
-  test('an @ in the address’s parameters is not mistaken for a password', () => {
+  test('an @ in a PostgreSQL URL’s query string is not mistaken for the end of a password', () => {
     const given = 'postgres://node@db/app?sslmode=verify-full&sslrootcert=/home/me@work/ca.pem';
     expect(parseConnection({ url: given })).toMatchObject({ host: 'db', sslRootCert: '/home/me@work/ca.pem' });
   });

@@ -191,7 +191,7 @@ describeWithPostgres('a database with every kind of object', () => {
     expect((await schemaOf('regained')).toSorted()).toEqual(before.toSorted());
   });
 
-  test('a database with every kind of object is also restored through a command that runs psql', async () => {
+  test('a dump with every kind of database object is restored through a configured wrapper command for psql', async () => {
     const left = await restoreAs(ROLES.node, 'behind', dump, `env "PATH=${server.tools}:/usr/bin:/bin"`);
     expect(titles(left)).toEqual([...LEFT_OUT_BY_NODE].toSorted());
     await isOwners('behind');

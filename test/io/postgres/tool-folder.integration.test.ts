@@ -25,7 +25,7 @@ describe('the tools for a dump', () => {
     expect(selectOldestCompatibleToolFolder(found, undefined, server)).toEqual(named(major));
   });
 
-  test('the configured PostgreSQL tools are used if their version fits', () => {
+  test('the configured PostgreSQL tools are used, unless they are older than the server, which is an error', () => {
     expect(selectOldestCompatibleToolFolder([named(17, true), ...found], '/tools/17', '15.1').major).toBe(17);
     expect(() => selectOldestCompatibleToolFolder([named(14, true), ...found], '/tools/14', '15.1')).toThrow(
       expect.objectContaining({ name: 'ToolOlderThanServer', message: expect.stringContaining('/tools/14') }),
@@ -109,7 +109,7 @@ describe('folders of PostgreSQL’s programs', () => {
     expect(await ours(join(root, 'given'))).toEqual(['given 14.9', ...found]);
   });
 
-  test('a broken configured PostgreSQL bin folder is an error, with no PATH fallback', async () => {
+  test('a configured folder of PostgreSQL tools that do not work is an error, and PATH is not tried', async () => {
     expect(await requireToolFolder(['psql'], join(root, 'given'), environment())).toMatchObject({
       major: 14,
       given: true,

@@ -26,7 +26,7 @@ describe('a command of the config', () => {
     });
   });
 
-  test('a configured command finishes even if a daemon that it started keeps its output open', async () => {
+  test('a shell command from the config counts as finished even if a daemon it started keeps stdout open', async () => {
     await runDetachedCommandOrThrow('sh -c "sleep 2 & echo started"', 10, place);
   });
 });

@@ -13,7 +13,7 @@ test('running a missing program gives exit status 127', async () => {
   expect(await runProgram({ argv: ['ledgerhold-no-such-program'], environment })).toMatchObject({ status: 127 });
 });
 
-test('aborting a child program stops it, and rejects with the abort reason', async () => {
+test('cancelling a child program stops it, and throws the error that it was cancelled with', async () => {
   const abort = new AbortController();
   const running = runProgram({ argv: ['sleep', '60'], environment }, { signal: abort.signal });
   abort.abort(new Error('interrupted'));

@@ -53,7 +53,7 @@ describe('a chain that is started every hour', () => {
     expect(await chainFixture({ enabled: true, timesADay }).day('2026-11-24')).toEqual(slots);
   });
 
-  test('a chain is backed up only from the first scheduled time after it is enabled', async () => {
+  test('enabling a chain’s backups starts none until the next scheduled time', async () => {
     const { vault, start, set, day } = chainFixture(OFF);
     expect(await start('2026-11-24T06:00:00Z')).toMatchObject({ outcome: 'not-due', seq: 0 });
     expect(vault.objects.size).toBe(0);

@@ -27,7 +27,7 @@ describe('a scheduled run', () => {
     expect((await readLatestLease(vault, 'toy-1', SLOT))?.value.holder).toBe(`${machine}:${winner}`);
   });
 
-  test('a backup does not start if the scheduler sends a placeholder instead of the scheduled time', async () => {
+  test('a backup does not start if its scheduled time is the unfilled text <aws.scheduler.scheduled-time>', async () => {
     const vault = new MemoryVault();
     const claim = claimSlot({ run: asked('<aws.scheduler.scheduled-time>'), holder: `${machine}:1` }, ports(vault));
     await expect(claim).rejects.toMatchObject({ name: 'NotASlot' });

@@ -10,7 +10,7 @@ const doesNotAnswer = async () => {
 };
 
 describe('a delivery to an unresponsive member', () => {
-  test('a failed check of a consortium member’s new bucket is recorded, and cleared by the next good one', async () => {
+  test('if a member’s new bucket does not answer, an error is recorded until a later check passes', async () => {
     const { act, turn, look, vault, storeOf } = createDeployedDelivery();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/bank-a' } });
@@ -69,7 +69,7 @@ describe('a delivery to an unresponsive member', () => {
     expect(await turn('bank-a')).toMatchObject({ outcome: 'whole' });
   });
 
-  test('a suspended consortium member keeps its suspension reason if its bucket does not answer a check', async () => {
+  test('a failed bucket check does not overwrite the recorded reason why a consortium member was suspended', async () => {
     const { register, act, turn, storeOf, vault } = createDeployedDelivery();
     await register('bank-a');
     await act('bank-a', { what: 'suspend', fault: { name: 'X', message: 'm', remedy: 'r' } });
@@ -117,7 +117,7 @@ describe('a delivery picks up changes made while it runs', () => {
   test.each([
     ['and re-enabled while the upload is being logged', true],
     ['and stays disabled', false],
-  ])('an upload stops, and resumes only if re-enabled, when the member is disabled midway %s', async (_, again) => {
+  ])('an upload to a member resumes only if uploads are enabled: disabled midway %s', async (_, again) => {
     const { vault, history, join, turn, act, storeOf, later, held, shared } = createDeployedDelivery();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');

@@ -54,7 +54,7 @@ describe('listing the members of a deployed network', () => {
     expect(found.pages).toEqual([['passed-over']]);
   });
 
-  test('AWS measures the delay of members whose uploads run outside AWS, but starts no upload for them', async () => {
+  test('a consortium member supplied from outside AWS gets an upload delay metric, but no upload from AWS', async () => {
     const { history, join, look, gauges, busy, elsewhere, later } = createDeployedDelivery();
     await join('folder', 'moved', 'lacking');
     await history.seal(bytes('a'));
@@ -110,7 +110,7 @@ describe('listing the members of a deployed network', () => {
     expect(gauges['MemberBytes part']).toBeGreaterThan(4);
   });
 
-  test('scheduling uploads reads only each consortium member’s latest upload record, in parallel', async () => {
+  test('finding the consortium members that lack files reads only their latest upload logs, in parallel', async () => {
     const { vault, history, join, look, turn } = createDeployedDelivery();
     const members = Array.from({ length: 8 }, (_, n) => `bank-${n}`);
     await join(...members);
@@ -162,7 +162,7 @@ describe('listing the members of a deployed network', () => {
     expect(await look(wait, 1000)).toMatchObject({ pages: [{ length: 5 }], more: false });
   });
 
-  test('if there are too many members for one Step Functions run, the upload list is cut and marked so', () => {
+  test('a list of consortium members too long for one Step Functions run is cut, and flagged as incomplete', () => {
     const count = MEMBERS_PER_PAGE * MAX_MEMBER_PAGES;
     const ids = Array.from({ length: count + 1 }, (_, n) => MemberId.parse(`${n}-`.padEnd(39, 'x') + String(n % 10)));
     const found = paginateMembers(ids);
@@ -170,7 +170,7 @@ describe('listing the members of a deployed network', () => {
     expect(Buffer.byteLength(JSON.stringify({ ...found, members: 10_000 }))).toBeLessThan(256 * 1024);
   });
 
-  test('an upload to a member is named after the member and the minute, so that it cannot start twice', async () => {
+  test('the workflow run that uploads to a consortium member is named after the member and the start minute', async () => {
     const started: [string, object][] = [];
     const start = async (name: string, input: object) => {
       started.push([name, input]);
@@ -368,7 +368,7 @@ describe('destinations of a deployed delivery', () => {
 });
 
 describe('a member’s change during its delivery', () => {
-  test('an upload runs again if the member changes its settings meanwhile, and not otherwise', async () => {
+  test('if a consortium member changes its settings during an upload, another upload follows', async () => {
     const { history, second, join, asked, turn, held, shared, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));
@@ -388,7 +388,7 @@ describe('a member’s change during its delivery', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('an upload does not fail if the member registers another bucket during the bucket check', async () => {
+  test('an upload is put off, not failed, if a member switches buckets while its bucket is being checked', async () => {
     const { history, asked, turn, storeOf, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     const register = (path: string) => asked('bank-a', { what: 'register', destination: { kind: 'folder', path } });

@@ -176,7 +176,7 @@ describe('the schedule of restore tests', () => {
     expect(numbers).toEqual([1, 1, 1, 2, 3, 3]);
   });
 
-  test('no restore test starts without a backup, and a manual request gets the reason', async () => {
+  test('without a backup, a scheduled restore test is skipped, and a manual one fails with an error', async () => {
     const empty = createDrillFixture();
     await empty.drill();
     expect(await empty.newest()).toBeUndefined();

@@ -19,7 +19,7 @@ describe('the operator’s access to a chain’s backups', () => {
     return fixture;
   };
 
-  test('the API lists the same chain backups for the operator as for a consortium member', async () => {
+  test('the members’ API gives the chain’s operator and a member the same list of chain backups', async () => {
     const fixture = await sealed();
     const all = (await fixture.call(OPERATOR, 'GET', listing)).json;
     expect(all).toEqual((await fixture.call(BANK_A, 'GET', '/members/bank-a/history?node=consortium')).json);

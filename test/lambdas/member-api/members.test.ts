@@ -193,7 +193,7 @@ describe('a member that changes its entry', () => {
     }
   });
 
-  test('registering a bucket again resumes uploads stopped by a failed check, but not by the operator', async () => {
+  test('a member can lift an automatic upload suspension by re-registering, but not one made by the operator', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     const suspended = (name: string) => ({ what: 'suspend', fault: { name, message: 'm', remedy: 'r' } }) as const;
@@ -320,7 +320,7 @@ describe('a request to the members’ API', () => {
 });
 
 describe('a member’s change through the API', () => {
-  test('a member’s settings change starts a bucket check and an upload at once, and a read does not', async () => {
+  test('the members’ API starts a background job for a settings change or check request, but not for a read', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
@@ -331,7 +331,7 @@ describe('a member’s change through the API', () => {
     expect(fixture.started).toHaveLength(3);
   });
 
-  test('each settings change by a member starts its own bucket check, and a no-op starts none', async () => {
+  test('each settings change by a member starts a workflow run, but a request that changes nothing does not', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
@@ -345,7 +345,7 @@ describe('a member’s change through the API', () => {
     expect(fixture.started.at(-1)).toBe('bank-a_20261101T0001_3');
   });
 
-  test('a member’s settings change is stored and confirmed even if the upload cannot be started', async () => {
+  test('the API saves a consortium member’s bucket and answers 200 even if it cannot start an upload to it', async () => {
     const fixture = createApiFixture();
     const failing = { start: async () => Promise.reject(new Error('throttled')) };
     Object.assign(fixture.ports, { deliveries: failing });

@@ -81,7 +81,7 @@ describe('the backup of a chain', () => {
     },
   );
 
-  test('the API reports an error if an earlier version of a chain’s backup settings was tampered with', async () => {
+  test('the API answers 500 if an old version of a chain’s backup settings was altered in the vault', async () => {
     const fixture = createApiFixture();
     await fixture.call(OPERATOR, 'PATCH', URL, { enabled: true });
     await fixture.call(OPERATOR, 'PATCH', URL, { timesADay: 1 });

@@ -107,7 +107,7 @@ describe('a member’s read-back results', () => {
     expect(await getReadBack()).toBeNull();
   });
 
-  test('the API pages the signed verification results of all of a member’s buckets, oldest first', async () => {
+  test('the members’ API returns a member’s signed bucket audit results oldest first, 50 per page', async () => {
     const { call, prove, signer, leave } = await readableFixture();
     expect((await call(BANK_A, 'GET', '/members/bank-a/proofs')).json).toEqual({ proofs: [], next: null });
     for (let n = 1; n <= 51; n++) await prove({ bytes: n });

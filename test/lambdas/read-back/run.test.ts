@@ -4,7 +4,7 @@ import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
-test('the integrity scan repairs the main vault from the off-site copy, but only reports off-site damage', async () => {
+test('re-verifying backups repairs the main vault from the off-site one, but only reports off-site damage', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   const { vault, keys } = fixture;
   const second = new MemoryVault();

@@ -33,14 +33,14 @@ async function fixture(...days: number[]) {
   return { vault, left, retain, ports };
 }
 
-test('the retention step applies the retention policy, and reports what it deleted', async () => {
+test('the retention Lambda deletes the backups that its policy does not keep, and reports them', async () => {
   const { vault, retain } = await fixture(1, 2, 3);
   expect(await listNodes({}, { vault })).toEqual({ nodes: ['toy-1'] });
   expect(await retain(2)).toMatchObject({ expired: ['toy-1/1'], damaged: [], busy: [] });
   expect(await retain(2)).toMatchObject({ expired: [], bytes: 0 });
 });
 
-test('the retention step’s result fits into a Step Functions state', async () => {
+test('retention deletes no RDS snapshot whose backup attempt is not recorded in the vault', async () => {
   const { left, retain } = await fixture(1);
   const one = { kind: 'instance', status: 'available', slot: 'gone', fence: 1 } as const;
   left.push(...Array.from({ length: 150 }, (_, n) => ({ ...one, id: `ledgerhold-7-toy-net-5-toy-1-x-${n}` })));
@@ -48,7 +48,7 @@ test('the retention step’s result fits into a Step Functions state', async () 
   expect((await retain(1)).snapshots).toEqual([]);
 });
 
-test('retention keeps extra backups so that none are further apart than a node can catch up', async () => {
+test('retention keeps an extra backup if the gap would exceed the age at which backups become unusable', async () => {
   const short = { ...toyProtocol, restore: { ...toyProtocol.restore, maxAgeDays: 10 } };
   // The policy keeps the last backup of each week, and these are 13 days apart.
   const { ports } = await fixture(2, 9, 14, 15);

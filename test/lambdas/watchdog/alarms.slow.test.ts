@@ -283,7 +283,7 @@ function damage(key: string, member: string): void {
 }
 
 describe('the watchdog, with the alarms as they are deployed', () => {
-  test('the monitoring Lambda raises no alarm while all is well, and publishes each alarm’s metric', async () => {
+  test('the monitoring Lambda publishes a metric for every alarm, and none fires while backups are healthy', async () => {
     await sealAt(4);
     await sealAt(8);
     const { metrics } = await fixture.turn();
@@ -334,7 +334,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     for (const alarm of alarms.values()) expect(evaluateAlarm(alarm, [metrics, [], metrics])).toBe('OK');
   });
 
-  test('the simulated faults cover every alarm that the monitoring Lambda can raise', () => {
+  test('every alarm that the monitoring Lambda can raise has a test that triggers it', () => {
     const driven = new Set(faults.flatMap(([, raised]) => raised.map(parseAlarmKind)));
     const watched = ofSets.filter((name) => getCloudWatchAlarmRule(name).metric.namespace === 'Ledgerhold');
     expect(driven).toEqual(new Set(watched));

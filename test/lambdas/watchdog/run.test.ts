@@ -185,7 +185,7 @@ describe('one watchdog run', () => {
     expect(values.get('RunningFor toy-1')).toBe(0);
   });
 
-  test('the monitoring Lambda logs a volume snapshot that it cannot check as unknown, without an alarm', async () => {
+  test('the monitoring Lambda logs “restorable: unknown” for a volume snapshot, and counts no failed check', async () => {
     const vault = new WatchedVault();
     const steps = createToySteps({ vault, keys, now: () => new Date('2026-11-01T08:01:00Z') }, buildToyRun(SLOT));
     const { finish } = steps.ports.captures;
@@ -200,7 +200,7 @@ describe('one watchdog run', () => {
     expect(['FailedChecks', 'Unproven toy-1', 'RpoAge toy-1 app'].map((name) => values.get(name))).toEqual([0, 0, 540]);
   });
 
-  test('the monitoring Lambda trusts a snapshot backup only if RDS has the complete snapshot', async () => {
+  test('the monitoring Lambda reports a backup as damaged unless RDS lists its snapshots as available', async () => {
     const vault = new WatchedVault();
     const now = () => new Date('2026-11-01T08:01:00Z');
     const steps = createToySteps({ vault, keys, now }, buildToyRun(SLOT));

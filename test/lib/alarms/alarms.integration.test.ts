@@ -156,7 +156,7 @@ describe('the watchdog', () => {
   });
 });
 
-test('the dashboard finds nodes by their metrics, and links every runbook', () => {
+test('the CloudWatch dashboard graphs metrics per node, and has links to the alarms’ runbooks', () => {
   const [{ Properties: dashboard } = { Properties: {} }] = Object.values(
     made.template.findResources('AWS::CloudWatch::Dashboard'),
   );

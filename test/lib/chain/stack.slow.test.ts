@@ -76,7 +76,7 @@ describe('a chain on AWS', () => {
     [1, false],
     [4, true],
   ])(
-    'AWS checks hourly whether a chain’s backup is due, whatever is configured (%i a day, enabled: %s)',
+    'a chain’s EventBridge schedule fires hourly whatever the config says (%i backups a day, enabled: %s)',
     (timesADay, enabled) => {
       const { template: changed } = appOf(chain({ timesADay, enabled }));
       changed.hasResourceProperties('AWS::Scheduler::Schedule', {
@@ -139,7 +139,7 @@ describe('a chain on AWS', () => {
     inside.hasOutput('Endpoints', { Value: endpoints.join(', ') });
   });
 
-  test('a chain backup in a VPC retries its Lambdas while AWS reactivates them after a long idle time', () => {
+  test('only in a VPC does a chain backup retry Lambdas that AWS reports as not ready', () => {
     const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
     const retries = (of: Template) =>
       JSON.stringify(of.findResources('AWS::StepFunctions::StateMachine')).match(/Lambda\.ResourceNotReadyException/g);
@@ -157,13 +157,16 @@ describe('a chain on AWS', () => {
 test.each([
   [{ aws: undefined, members: [BANK] }, 1],
   [{ members: [BANK] }, 0],
-])('a config without `aws` gets a warning that no members’ API is created: %j', (more, warnings) => {
-  const app = new App({ context: { [UNBUNDLED]: true } });
-  const aws = { account: '111111111111', region: 'eu-central-1' };
-  const [stack] = createBackupStacks(app, Config.parse({ ...PARTS, nodes: [chain()], aws, ...more }));
-  const found = Annotations.fromStack(stack).findWarning('*', Match.stringLikeRegexp('no API of members'));
-  expect(found).toHaveLength(warnings);
-});
+])(
+  '`cdk synth` warns that consortium members get no API only if the config has no `aws` section: %j',
+  (more, warnings) => {
+    const app = new App({ context: { [UNBUNDLED]: true } });
+    const aws = { account: '111111111111', region: 'eu-central-1' };
+    const [stack] = createBackupStacks(app, Config.parse({ ...PARTS, nodes: [chain()], aws, ...more }));
+    const found = Annotations.fromStack(stack).findWarning('*', Match.stringLikeRegexp('no API of members'));
+    expect(found).toHaveLength(warnings);
+  },
+);
 
 describe('the roles of a chain', () => {
   // In one stack: what lies in another one is known at deployment only.
@@ -194,9 +197,12 @@ describe('the roles of a chain', () => {
     ['PlanRanges', 's3:PutObject', 'acme/chain/consortium/a-block-0-9.rlp', false],
     ['SealChain', 's3:PutObject', 'acme/chain/consortium/manifests/00000001.json', true],
     ['SealChain', 's3:DeleteObject', 'acme/chain/consortium/manifests/00000001.json', false],
-  ])('whether the chain backup’s %s step may call %s on the file %s is: %s', async (step, action, key, allowed) => {
-    expect(await may({ role: `Chain/Steps/${step}`, action, resource: `${vault}/${key}`, context: once })).toBe(
-      allowed,
-    );
-  });
+  ])(
+    'the IAM role of the chain backup step %s has only the S3 access it needs (%s on %s allowed: %s)',
+    async (step, action, key, allowed) => {
+      expect(await may({ role: `Chain/Steps/${step}`, action, resource: `${vault}/${key}`, context: once })).toBe(
+        allowed,
+      );
+    },
+  );
 });

@@ -191,7 +191,7 @@ describe('with resources that the app defines', () => {
       [Action].flat().includes('kms:Decrypt') ? [Resource].flat() : [],
     );
 
-  test('CDK tokens are resolved in Lambda settings, IAM policies and the config that the CLI reads', () => {
+  test('values known only at deploy time are filled into Lambda settings, IAM policies and the CLI’s config', () => {
     expect(text + JSON.stringify(readResources(backup.secondVaultStack as Stack))).not.toMatch(/token-\d|-f{16}\d/);
     expect(JSON.stringify(listPolicy(/StartCapture/))).toMatch(/:db:<App[0-9A-F]{8}>/);
     expect(readPublishedConfig(template).nodes[0]).toMatchObject({
@@ -288,7 +288,7 @@ describe('with resources that are known only later', () => {
     expect((stack.node.root as App).synth().manifest.missing).toMatchObject([{ provider: 'vpc-provider' }]);
   });
 
-  test('alarm recipients known only at deploy time are left out of the off-site account, with a warning', () => {
+  test('`cdk synth` warns that the off-site account cannot alert recipients given as stack parameters', () => {
     const subscriptions = Object.values(Template.fromStack(stack).findResources('AWS::SNS::Subscription'));
     expect(subscriptions.map(({ Properties }) => Properties.Endpoint)).toEqual([{ Ref: 'Contact' }, { Ref: 'Pager' }]);
     Template.fromStack(second).resourceCountIs('AWS::SNS::Subscription', 0);
@@ -350,7 +350,7 @@ describe('with an imported bucket, and only a pager topic under an imported key'
     .join('\n');
   const readStatement = (id: string) => JSON.parse(new RegExp(`${id} is imported.*?({.*})`).exec(warnings)?.[1] ?? '');
 
-  test('synthesis warns that non-urgent alarms reach nobody', () => {
+  test('`cdk synth` warns that non-urgent alarms reach nobody if only a pager topic is given', () => {
     expect(warnings).toContain('notifies nobody of alarms that are not urgent');
   });
 
@@ -371,14 +371,14 @@ describe('with an imported bucket, and only a pager topic under an imported key'
 });
 
 describe('past the limit of a stack', () => {
-  test('synthesis says how to move a node to another stack', () => {
+  test('cdk synth fails above CloudFormation’s 500 resources, and advises moving nodes to another stack', () => {
     const stack = createStack();
     for (let n = 0; n < 400; n++) new CfnResource(stack, `Other${n}`, { type: 'AWS::SQS::Queue' });
     new Ledgerhold(stack, 'Backup', { network: 'acme', nodes: [createNode(stack)] });
     expect(() => Template.fromStack(stack)).toThrow(/CloudFormation allows 500\. Place nodes/);
   });
 
-  test('a node placed in another stack gets its state machine there, where the CLI expects it', () => {
+  test('a node assigned to a second CDK stack gets its backup workflow there, under the name that the CLI uses', () => {
     const stack = new Stack(createApp(), 'WithoutEnv');
     const more = new Stack(stack.node.root as App, 'More');
     new Ledgerhold(stack, 'Backup', {

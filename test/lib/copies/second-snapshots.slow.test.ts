@@ -33,7 +33,7 @@ describe('the role that starts snapshot copies', () => {
     expect(getSecondAccountCopyRoleName(longest).length).toBeLessThanOrEqual(64);
   });
 
-  test('only one IAM role of the main account may share RDS snapshots, and only this deployment’s', () => {
+  test('only the snapshot-copying IAM role may share RDS snapshots, and only those that this stack took', () => {
     const sharing = Object.entries(ours.findResources('AWS::IAM::Policy')).filter(([, policy]) =>
       /rds:Modify\w*Snapshot|rds:\*|"\*:\*"|rds:Modify\*/.test(JSON.stringify(policy)),
     );
@@ -113,7 +113,7 @@ describe('the role that copies snapshots in the second account', () => {
     ).toEqual(['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptFrom']);
   });
 
-  test('the off-site role and KMS alias have the names that the main account’s Lambda expects', () => {
+  test('the Lambda that copies snapshots is given the off-site account’s IAM role and KMS alias', () => {
     theirs.hasResourceProperties('AWS::KMS::Alias', { AliasName: 'alias/ledgerhold-acme_Second' });
     const [copier] = Object.values(ours.findResources('AWS::Lambda::Function')).filter(
       ({ Properties }) => Properties.Environment?.Variables.SECOND_ROLE !== undefined,
@@ -141,7 +141,7 @@ describe('a run where there is a second vault', () => {
     expect(looking(ours)).toMatchObject([keys, keys]);
   });
 
-  test('without off-site copies, the backup Lambdas do not check for RDS’s default KMS key', () => {
+  test('without off-site copies, the backup Lambdas do not check which KMS key encrypts an RDS database', () => {
     const alone = Template.fromStack(createStacks(null).main);
     expect(environments(alone)).toEqual(['no', 'no']);
     expect(looking(alone)).toEqual([]);

@@ -162,7 +162,7 @@ describe('the stack of the second vault', () => {
     expect(JSON.stringify(same && Template.fromStack(same).toJSON())).not.toContain('FirstAccountDeletesNothing');
   });
 
-  test('the off-site stack uses only the configured prefix of its bucket', () => {
+  test('the off-site bucket’s policy limits the role that copies backups to the configured prefix', () => {
     const { second: other } = createStacks({ ...S3, prefix: 'networks/acme' });
     if (other === undefined) throw new Error('no stack');
     const [adding] = listStatements(Template.fromStack(other), 'AWS::S3::BucketPolicy', /Vault/).filter(
@@ -268,7 +268,7 @@ describe('IAM, with the policies of both accounts', () => {
     expect(await may('s3:PutObject', once, OTHER)).toBe(false);
   });
 
-  test('the IAM role that copies the vault cannot read the off-site bucket without its own IAM policy', async () => {
+  test('the off-site bucket’s policy alone does not let the role that copies backups read the bucket', async () => {
     expect(await may('s3:GetObject', {}, { principal: ROLE, policy: policyOf([]) })).toBe(false);
   });
 });
@@ -299,7 +299,7 @@ describe('SECOND_VAULT_BEHIND', () => {
     .map(({ Properties }) => Properties as AlarmProperties)
     .filter(({ AlarmName }) => AlarmName === 'ledgerhold-acme_SECOND_VAULT_BEHIND');
 
-  test('the alarm for lagging off-site copies counts successful copy executions per hour', () => {
+  test('the CloudWatch alarm for late off-site copies is based on successful copy workflow runs per hour', () => {
     expect(alarm).toMatchObject({ Namespace: 'AWS/States', MetricName: 'ExecutionsSucceeded', Period: 3600 });
     expect(flattenIntrinsics(alarm?.Dimensions)).toEqual([
       { Name: 'StateMachineArn', Value: expect.stringMatching(/SecondVaultWorkflow/) },

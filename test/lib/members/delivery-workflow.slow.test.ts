@@ -35,7 +35,7 @@ describe('the workflow that checks all members', () => {
     return { run, started, looks: () => look };
   }
 
-  test('the upload workflow starts an upload to each consortium member that lacks files, page by page', async () => {
+  test('the upload workflow starts an upload for every consortium member in a list of several pages', async () => {
     const { run, started, looks } = looking([
       { pages: [['a', 'b'], ['c']], more: true },
       { pages: [['d']], more: false },

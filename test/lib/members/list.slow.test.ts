@@ -80,7 +80,7 @@ describe('a Lambda that uses the member list', () => {
       .filter((name) => readdirSync(join(folder, name)).includes('list.json'))
       .map((name) => [name, JSON.parse(readFileSync(join(folder, name, 'list.json'), 'utf8'))] as const);
 
-  test('a Lambda that needs the member list has it in its bundle, and no other Lambda does', () => {
+  test('the list of consortium members is bundled only with the Lambdas that need it', () => {
     const lists = listed().map(([, list]) => list);
     expect(lists.map((list) => Object.keys(list).toSorted()).toSorted()).toEqual([
       ['chains', 'members'],
@@ -122,7 +122,7 @@ describe('a Lambda that uses the member list', () => {
   });
 });
 
-test('changing the list of consortium members changes the Lambda’s package, and reordering it does not', () => {
+test('a Lambda is redeployed if its list of consortium members changes, but not if it is only reordered', () => {
   const codeOf = (list: object | undefined) => {
     const stack = new Stack(new App(), 'One', { env: { account: ACCOUNT, region: REGION } });
     const environment = { VAULT_BUCKET: 'b', VAULT_PREFIX: 'p', VAULT_ACCOUNT: ACCOUNT, DELIVERIES: '' };

@@ -184,7 +184,7 @@ test('no ECS resources are created without `fargate`', () => {
   expect(JSON.stringify(template.toJSON())).not.toMatch(/ecs:|iam:PassRole/);
 });
 
-test('the dump image is built from a Dockerfile and one file, and synthesis needs no Docker', () => {
+test('`cdk synth` needs no Docker, and stages only a Dockerfile and index.mjs for the database dump image', () => {
   const { app } = deployment(PLACE, {});
   const { directory } = app.synth();
   const assets = JSON.parse(readFileSync(join(directory, 'Test.assets.json'), 'utf8')).dockerImages;

@@ -52,7 +52,7 @@ describe('a stack for a component with ledger-specific backup code', () => {
     expect(lambda?.['Properties'].VpcConfig).toEqual({ SubnetIds: vpc.subnets, SecurityGroupIds: vpc.securityGroups });
   });
 
-  test('no Lambda may read the secret with a node’s keys; one may write it, and one may activate a version', () => {
+  test('no Lambda may read the Secrets Manager secret that holds a node’s keys, and only two may update it', () => {
     const secrets = template.findResources('AWS::SecretsManager::Secret');
     expect(Object.values(secrets).map(({ Properties }) => Properties.Name)).toEqual(['ledgerhold/acme/master/keys']);
     expect(rightsTo({ Ref: Object.keys(secrets)[0] }).toSorted()).toEqual([

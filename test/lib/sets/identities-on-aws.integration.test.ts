@@ -139,7 +139,7 @@ describe('identities of a deployed node', () => {
     expect(fixture.secrets.stagesOf(SECRET, placeholder)).toEqual(['AWSPREVIOUS']);
   });
 
-  test('if a node’s keys change from A to B and back, A is current in Secrets Manager again', async () => {
+  test('if a node goes back to its earlier keys, the next backup makes them current in Secrets Manager again', async () => {
     const fixture = deployed();
     const a = buildIdentitiesDump('a');
     const b = { ...a, keys: buildIdentitiesDump('b').keys };
@@ -169,7 +169,7 @@ describe('identities of a deployed node', () => {
     expect([...fixture.vault.objects.keys()].filter((key) => key.endsWith('.sealed'))).toEqual([]);
   });
 
-  test('Secrets Manager keeps a node’s last exported keys while later backups contain none', async () => {
+  test('Secrets Manager keeps a node’s previous keys if a backup cannot export them from the node', async () => {
     const fixture = deployed();
     const identities = fixture.validator.says;
     await fixture.backup('s1');
@@ -244,7 +244,7 @@ describe('making backed-up identities current', () => {
     expect(current(fixture)).toBe(newest);
   });
 
-  test('a backup’s node keys do not become current in Secrets Manager if its metadata was tampered with', async () => {
+  test('Secrets Manager keeps a node’s previous keys as current if the new backup’s metadata was altered', async () => {
     const fixture = deployed();
     const { sealManifest: sealed } = await fixture.backup('s1');
     const { manifest, seq } = sealed as { manifest: never; seq: never };

@@ -192,7 +192,7 @@ describe('the secret of a node', () => {
     );
   });
 
-  test('a node gets a Secrets Manager secret only if this stack backs up its keys', () => {
+  test('a stack that backs up no node keys creates no Secrets Manager secret', () => {
     const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Without');
     new LedgerBackup(stack, 'LedgerBackup', { network: NetworkName.parse('acme'), captures: {} });
     Template.fromStack(stack).resourceCountIs('AWS::SecretsManager::Secret', 0);

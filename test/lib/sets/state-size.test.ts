@@ -7,7 +7,7 @@ import { getProtocolOrdering } from '../../../src/protocols/orderings.ts';
 /** Step Functions allows 256 KiB; a quarter of it leaves room for all that a later step may add. */
 const LIMIT = 64 * 1024;
 
-test('the largest possible backup, with the longest names, has at most 64 KiB of workflow state', async () => {
+test('the largest possible backup keeps its Step Functions data under 64 KiB, even with a long error', async () => {
   const components = Array.from({ length: 32 }, (_, n) => ({
     component: `${n === 0 ? 'participant' : 'a-mediator-at-some-place'}`.slice(0, 21).concat(`-${n}`),
     role: n === 0 ? 'participant' : 'mediator',

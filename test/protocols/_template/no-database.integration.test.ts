@@ -44,7 +44,7 @@ afterAll(async () => {
   await rm(cwd, { recursive: true, force: true });
 });
 
-test('a ledger without databases is backed up, verified and restored', async () => {
+test('a node that has keys but no database is backed up, verified and restored', async () => {
   expect(await cli('plan')).toMatchObject({ code: 'PLANNED' });
   expect(await cli('doctor')).toMatchObject({ code: 'HEALTHY' });
   expect(await cli('backup')).toMatchObject({ code: 'SEALED', verdict: 'proven' });

@@ -168,7 +168,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect([...restored.parties.keys()].toSorted()).toEqual([alice, bob]);
   });
 
-  test('no ledger accounts are restored while a Canton node reports being behind, even with --caught-up', async () => {
+  test('restoring Canton users creates no parties while the node is behind, even with --caught-up', async () => {
     expect(await json(...usersRestore('--caught-up'))).toMatchObject({ code: 'USERS_RESTORED' });
     expect(restored.parties.size).toBe(0);
   });
@@ -226,7 +226,7 @@ describe('the deduplication of a restored participant', () => {
     expect(stderr).toContain(`${old}: the participant is not connected to it`);
   });
 
-  test('`--tolerance` extends the ledger time that a restored Canton node must reach before it is used', async () => {
+  test('with `--tolerance` of 2 minutes, a restored Canton node must catch up 2 minutes further', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     let interrupt = () => {};
     const ended = await runCli([...awaiting, '--tolerance', '2 minutes'], {
@@ -243,7 +243,7 @@ describe('the deduplication of a restored participant', () => {
     expect(ended.stderr).not.toContain('must pass 2026-11-21T08:00:00.000000Z');
   });
 
-  test('waiting for a restored node to catch up is inconclusive before Canton 3.6, which reports no progress', async () => {
+  test('waiting for a restored node to catch up exits with 3 (unknown) on Canton older than 3.6', async () => {
     delete participant.state.times;
     const ended = await cli(...awaiting, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([3, { code: 'TIMES_NOT_SHOWN' }]);

@@ -28,14 +28,14 @@ describe('a restored participant’s progress', () => {
   const reached = (id: string, tables: Readonly<Record<string, FactRow[]>>) =>
     deduplicationWaits.find((each) => each.id === id)?.readProgress(facts(tables));
 
-  test('a restored Canton node’s progress is read from its database as one timestamp per network', () => {
+  test('the time of a restored Canton node’s last processed event is read from its database, per network', () => {
     const rows = [{ synchronizer_id: '3', record_time: '1795245949660855' }];
     expect(reached('events-processed', { lapi_ledger_end_synchronizer_index: rows })).toEqual([
       { source: 'synchronizer 3 of the ledger', value: '1795245949660855' },
     ]);
   });
 
-  test('a restored Canton node’s latest event time is read from the newest version of each network', () => {
+  test('after a Canton network upgrade, a restored node’s last event time comes from the upgraded network', () => {
     const found = reached('later-timestamp', {
       common_static_strings: [old, current, other].map((string, id) => ({ id: String(id), string })),
       common_sequenced_events: ['7', '9', '5'].map((ts, index) => ({ physical_synchronizer_idx: String(index), ts })),

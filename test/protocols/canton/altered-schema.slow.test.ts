@@ -59,7 +59,7 @@ describeWithPostgres('the restored databases of a recorded network', () => {
         'sequencer_synchronizer_configuration is empty',
       ],
     ])(
-      'a Canton %s database cannot be checked for consistency after being altered with %s',
+      'the consistency check gives no verdict, and says why, if a Canton %s database was altered with %s',
       async (altered, command, reason) => {
         await sql('postgres', `CREATE DATABASE altered TEMPLATE ${altered}`);
         await sql('altered', command);

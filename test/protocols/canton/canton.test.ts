@@ -105,7 +105,7 @@ describe('detecting a database’s role', () => {
 });
 
 describe('a Canton node’s ledger position', () => {
-  test('a Canton sequencer without blocks has its progress read from a timestamp in its database instead', () => {
+  test('if a Canton sequencer has no blocks, its ledger position is read from the table sequencer_watermarks', () => {
     const facts = {
       ...sequencer,
       seq_block_height: buildRows(),
@@ -134,13 +134,13 @@ describe('a Canton node’s ledger position', () => {
     ['the lowest watermark of its online instances', instances(['190', 't'], ['180', 't'], ['110', 'f']), '180'],
     ['the highest watermark after a clean stop', instances(['190', 'f'], ['180', 'f']), '190'],
     ['its newest block, where nothing is behind it', instances(['1795245951542327', 't']), '1795245951542327'],
-  ])('the progress timestamp read from a Canton sequencer’s database is %s', (_, facts, value) => {
+  ])('the time up to which a Canton sequencer’s database has events is taken from %s', (_, facts, value) => {
     const blocks = value === '190' ? { seq_block_height: buildRows() } : {};
     const counters = expect.arrayContaining([expect.objectContaining({ name: 'position', value })]);
     expect(read('sequencer', { ...sequencer, ...blocks, ...facts })).toMatchObject({ status: 'known', counters });
   });
 
-  test('a Canton dump’s position in the ledger is unknown if its network’s id is missing or duplicated', () => {
+  test('how far a Canton dump got in the ledger is unknown if its network’s id is missing or listed twice', () => {
     const strings = (...ids: string[]) => buildRows(...ids.map((id) => ({ id, string: 'sync::1220ab::35-0' })));
     const events = buildRows({ physical_synchronizer_idx: '2', ts: '5' }, { physical_synchronizer_idx: '3', ts: '6' });
     const unclear = (facts: Facts, reason: string) =>

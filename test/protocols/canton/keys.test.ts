@@ -4,7 +4,7 @@ import { readPrivateKeyIds } from '../../../src/protocols/canton/keys.ts';
 
 const rows = (...given: FactRow[]) => [{ schema: 'public', status: 'rows', rows: given } as const];
 
-test('a Canton node’s key list covers those in its database, encrypted or not, and those in a KMS', () => {
+test('a Canton node’s key ids are all found, whether the keys are in its database, encrypted or in a KMS', () => {
   const facts = {
     common_crypto_private_keys: rows(
       { key_id: '1220aa', wrapper_key_id: null },

@@ -68,7 +68,7 @@ whenRecorded(
       expect(splice.positions.read('participant', facts)).toMatchObject({ status: 'refused' });
     });
 
-    test('a Splice backup can read a node’s position in the ledger from a plain Canton database dump', async () => {
+    test('Splice support reads a node’s id and ledger position from a dump of a non-Splice Canton node', async () => {
       const facts = await factsOf('a-participant.dump', splice);
       expect(splice.positions.read('participant', facts)).toMatchObject({
         status: 'known',

@@ -70,7 +70,7 @@ describe('a validator app’s dump', () => {
     });
   });
 
-  test('a Canton app’s position in the ledger is compared only with that of the node that it reads from', () => {
+  test('an app’s backup is checked against the Canton node that it reads from, and fails without that node', () => {
     const own = read('app', app(200n, { store_descriptors: descriptor(VALIDATOR_ID) }));
     const behind = { ...read('participant', buildLedgerFacts('100'), splice), identity: OTHER_ID };
     expect(judgeAsDumps(own, participant, behind)).toMatchObject({
@@ -124,13 +124,13 @@ describe('the recorded sequencer', () => {
     });
   });
 
-  test('a Canton participant’s dump verifies only if a sequencer still has the events it needs to catch up', () => {
+  test('a Canton participant’s dump verifies only if a sequencer has not pruned the events that follow it', () => {
     expect(judgeReadings(canton, participant, prunedTo(newest - 1n)).status).toBe('proven');
     expect(judgeReadings(canton, participant, prunedTo(newest)).status).toBe('unknown');
     expect(judgeReadings(canton, participant, prunedTo(newest), prunedTo(1n)).status).toBe('proven');
   });
 
-  test('a Canton sequencer dump’s list of client nodes must match the one in the backup’s metadata, if any', () => {
+  test('a Canton sequencer’s dump fails to match its metadata if the metadata lists different client nodes', () => {
     const now = read('sequencer', facts.sequencer);
     const { members: _members, servesFrom: _servesFrom, ...positions } = now;
     expect(matchesRecordedReading(positions, now)).toBe(true);

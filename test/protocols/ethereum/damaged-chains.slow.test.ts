@@ -69,7 +69,7 @@ describe('a file of blocks', () => {
     }
   });
 
-  test('a gap in a block file is reported at the block after it', () => {
+  test('verifying a block file with a missing block reports the first block after the gap', () => {
     expect(verify(...without(3)).problems).toEqual([
       { error: 'ChainBroken', text: 'block 4 follows block 2', block: 4, offset: startOf(3) },
     ]);
@@ -167,7 +167,7 @@ describe('a chain of the Istanbul family', () => {
     expect({ problems, rules }).toEqual({ problems: [], rules: { keccak: 2, ibft: 2, qbft: 1, ibft2: 1 } });
   });
 
-  test('a genesis block verifies whether or not its hash covers the validator signatures', async () => {
+  test('a QBFT genesis block passes verification whether its hash includes validator signatures or not', async () => {
     const sealed = buildQbftSeal();
     for (const genesis of [sealed, { ...sealed, hashed: sealed.extra }]) {
       const { blocks, hashes } = await buildToyChain([{ seal: genesis }, { seal: buildQbftSeal() }]);
@@ -175,7 +175,7 @@ describe('a chain of the Istanbul family', () => {
     }
   });
 
-  test('a QBFT chain verifies even if a header has a four-byte round number', async () => {
+  test('a QBFT chain verifies even if a block’s consensus round number is four bytes long', async () => {
     const { blocks } = await buildToyChain([
       {},
       { seal: buildQbftSeal(Uint8Array.of(1, 0, 0, 0)) },
@@ -244,7 +244,7 @@ describe('one flipped bit in a chain file', () => {
     expect(verifyBytes(flip(Buffer.concat(blocks), at, 3), keccak).problems).toEqual([]);
   });
 
-  test('a flipped bit in a block file’s last header shows only as a different final block hash', () => {
+  test('a flipped bit in a file’s last block header passes verification, but changes the final block hash', () => {
     const stateRoot = startOf(5) + 100;
     const flipped = verifyBytes(flip(file, stateRoot, 0), keccak);
     expect(flipped.problems).toEqual([]);

@@ -31,7 +31,7 @@ async function* each(blocks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> 
 }
 
 describe('a range of blocks', () => {
-  test('exported blocks verify even if the stream reuses one Buffer for all of them', async () => {
+  test('exported blocks pass verification even if each is read into the same memory buffer', async () => {
     const seal = buildQbftSeal();
     const { blocks, hashes } = await buildToyChain([{}, {}, {}].map(() => ({ seal: { ...seal, hashed: seal.extra } })));
     async function* reuseBuffer(): AsyncGenerator<Uint8Array> {
@@ -59,7 +59,7 @@ describe('a range of blocks', () => {
     ['that ends with another block', { endHash: other }, /block 5 is .*, but the network says 0x9999/],
     ['that begins later', { start: 1 }, /the first block is 2, not 1/],
     ['that ends earlier', { end: 6 }, /the last block is 5, not 6/],
-  ])('a block export fails if the node returns a block range %s than expected', async (_, changes, message) => {
+  ])('a block export fails if it is given an unexpected range of blocks: one %s', async (_, changes, message) => {
     await expect(through(changes)).rejects.toMatchObject({
       name: 'ChainBroken',
       message: expect.stringMatching(message),

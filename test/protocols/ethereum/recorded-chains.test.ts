@@ -64,7 +64,7 @@ describeWithRecordings('recorded chains', () => {
   });
 
   test.each(['ibft', 'qbft'])(
-    'two validators’ exports of one %s chain differ, but have the same block hashes',
+    'two validators export the same %s chain as different bytes, but with the same block hashes',
     (chain) => {
       const [one, other] = [0, 1].map((node) => `private-chains/${chain}/chain-node${node}.rlp`) as [string, string];
       expect(readFileSync(getRecordingPath(one)).equals(readFileSync(getRecordingPath(other)))).toBe(false);

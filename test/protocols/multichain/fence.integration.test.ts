@@ -175,7 +175,7 @@ nodes:
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
   });
 
-  test('a warning appears if the config points to the old node again after a restore', async () => {
+  test('`doctor` and `backup` warn if the config points to a MultiChain node that a restore replaced', async () => {
     await stop(master);
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
     expect((await cli('doctor')).stdout).not.toContain('may be the old node');
@@ -204,7 +204,7 @@ nodes:
     expect((await cli('backup', '--slot', 'later')).stderr).toContain('another running node both have the private key');
   });
 
-  test('a restore continues if a node of another chain has taken the old node’s port', async () => {
+  test('a MultiChain restore goes ahead if the old node’s port is now used by a node of another chain', async () => {
     const { origin } = master ?? { origin: '' };
     await stop(master);
     const other = makeNetwork(1, 'chain-2');
@@ -216,7 +216,7 @@ nodes:
     });
   });
 
-  test('a MultiChain restore is refused while the standby has taken over from the old node', async () => {
+  test('a MultiChain restore is refused until the old node’s standby is paused', async () => {
     await stop(master);
     await config(fresh, `, standby: { rpc: '${replica?.origin}', ${auth} }`);
     expect(await apply('--fenced')).toMatchObject({
@@ -238,7 +238,7 @@ nodes:
     });
   });
 
-  test('a restore does not mistake the new node for the old one if both announce the same address', async () => {
+  test('a MultiChain restore proceeds if the old node is stopped and the new one already has its address', async () => {
     await all();
     await stop(master);
     const [key] = network.keys;

@@ -98,18 +98,21 @@ describe('backing up a wallet', () => {
     ['NotMultiChain', { fixed: { getblockchainparams: { 'chain-name': 'chain-1' } } }, {}],
     ['NotMultiChain', { fixed: { getinfo: 5 } }, {}],
     ['KeyOfOtherAddress', { fixed: { dumpprivkey: 'VEurfDfrJ87N8B8n7bUeLQQnLeJ56wek43afgY6wgrZMR2zL36wqhgAj' } }, {}],
-  ])('a wallet backup fails with %s, and stores nothing', async (name, options, more) => {
-    await using node = await startNodeWithAllKeys(makeNetwork(3), options);
-    const stored: Buffer[] = [];
-    const error = await captureRejection(
-      createKeysComponent(buildNodeConfig(node.origin, more)).capture(createFetchPorts(stored)),
-    );
-    expect(error).toMatchObject({ name });
-    expect(stored).toEqual([]);
-    for (const secret of [password, ...[...node.wallet.values()].flatMap(({ key }) => key?.text ?? [])]) {
-      expect(dumpError(error)).not.toContain(secret);
-    }
-  });
+  ])(
+    'a MultiChain wallet backup that fails with %s stores nothing, and reveals no secret',
+    async (name, options, more) => {
+      await using node = await startNodeWithAllKeys(makeNetwork(3), options);
+      const stored: Buffer[] = [];
+      const error = await captureRejection(
+        createKeysComponent(buildNodeConfig(node.origin, more)).capture(createFetchPorts(stored)),
+      );
+      expect(error).toMatchObject({ name });
+      expect(stored).toEqual([]);
+      for (const secret of [password, ...[...node.wallet.values()].flatMap(({ key }) => key?.text ?? [])]) {
+        expect(dumpError(error)).not.toContain(secret);
+      }
+    },
+  );
 
   test('a wallet backup refuses a node that lost its wallet.dat but still lists its addresses', async () => {
     const network = makeNetwork(2);
@@ -251,7 +254,7 @@ describe('restoring a wallet’s keys', () => {
     expect(total?.qty).toBe(1 + 2 + 3 + 4 + 5);
   });
 
-  test('a key restore leaves the node’s other addresses alone', async () => {
+  test('restoring MultiChain keys leaves a wallet address that is not in the backup unchanged', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     const other = deriveKey(randomBytes(32), network.chain.parameters);
@@ -263,7 +266,7 @@ describe('restoring a wallet’s keys', () => {
     expect(node.wallet.get(other.address)).toMatchObject({ key: other, label: 'mine' });
   });
 
-  test('a MultiChain restore makes a multi-signature address usable on a node that only tracked it', async () => {
+  test('a MultiChain restore lets a node spend from a multi-signature address that it could only watch', async () => {
     const network = makeNetwork(2);
     const members = network.keys.map(({ address }) => address);
     let address = '';
@@ -303,7 +306,7 @@ describe('restoring a wallet’s keys', () => {
     });
   });
 
-  test('a key restore reports the new blocks and changed balances since the backup', async () => {
+  test('restoring a MultiChain wallet’s keys reports new blocks and changed balances since the backup', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     const [{ address } = { address: '' }] = network.keys;
@@ -322,30 +325,33 @@ describe('restoring a wallet’s keys', () => {
   test.each([
     ['is at block 8', { height: 8 }],
     ['is on another branch', { height: 53, hashAt: () => 'ab'.repeat(32) }],
-  ])('a key restore into a node that %s is refused, unless the operator overrides it', async (found, view) => {
-    const network = makeNetwork(1);
-    network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type: 'mine' }));
-    const bytes = await captured(network);
-    const fixed = { getpeerinfo: [{}] };
-    await using node = await startNode({ chain: { ...network.chain, ...view }, password, fixed });
-    const error = await captureRejection(putBack(node, bytes));
-    expect(error).toMatchObject({
-      name: 'SetBlockMissing',
-      message: expect.stringContaining(`master ${found}, and lacks block 40`),
-    });
-    expect(dumpError(error).includes('addnode')).toBe(!('hashAt' in view));
-    const [, lostBlock] = /lostBlock: '(\w+)'/.exec(dumpError(error)) ?? [];
-    await expect(putBack(node, bytes, { lostBlock: 'cd'.repeat(32) })).rejects.toMatchObject({
-      name: 'SetBlockMissing',
-    });
-    expect(node.wallet.size).toBe(0);
-    expect(await putBack(node, bytes, { lostBlock })).toMatchObject({
-      mining: expect.stringContaining('it lacks block 40 of the backup'),
-    });
-    expect(node.answer('getinfo')).toMatchObject({ miningpaused: true });
-  });
+  ])(
+    'restoring MultiChain keys into a node that %s is refused unless the missing block is accepted',
+    async (found, view) => {
+      const network = makeNetwork(1);
+      network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type: 'mine' }));
+      const bytes = await captured(network);
+      const fixed = { getpeerinfo: [{}] };
+      await using node = await startNode({ chain: { ...network.chain, ...view }, password, fixed });
+      const error = await captureRejection(putBack(node, bytes));
+      expect(error).toMatchObject({
+        name: 'SetBlockMissing',
+        message: expect.stringContaining(`master ${found}, and lacks block 40`),
+      });
+      expect(dumpError(error).includes('addnode')).toBe(!('hashAt' in view));
+      const [, lostBlock] = /lostBlock: '(\w+)'/.exec(dumpError(error)) ?? [];
+      await expect(putBack(node, bytes, { lostBlock: 'cd'.repeat(32) })).rejects.toMatchObject({
+        name: 'SetBlockMissing',
+      });
+      expect(node.wallet.size).toBe(0);
+      expect(await putBack(node, bytes, { lostBlock })).toMatchObject({
+        mining: expect.stringContaining('it lacks block 40 of the backup'),
+      });
+      expect(node.answer('getinfo')).toMatchObject({ miningpaused: true });
+    },
+  );
 
-  test('a key restore is refused while a connected or configured peer has a longer chain', async () => {
+  test('restoring a MultiChain node’s keys is refused while another node has more blocks than it', async () => {
     const network = makeNetwork(1);
     const bytes = await captured(network);
     const fixed = { getpeerinfo: [{ startingheight: 3, synced_headers: 45 }] };
@@ -400,7 +406,7 @@ describe('restoring a wallet’s keys', () => {
     ['mine', [{}], false],
     ['send', [], false],
   ])(
-    'a MultiChain restore pauses mining only on a miner without peers (permission %s, peers %j)',
+    'a restored MultiChain node is paused only if it may mine and has no peers (permission %s, peers %j)',
     async (type, getpeerinfo, miningpaused) => {
       const network = makeNetwork(1);
       network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type }));
@@ -411,7 +417,7 @@ describe('restoring a wallet’s keys', () => {
     },
   );
 
-  test('a key restore imports nothing into another chain, or from a damaged backup', async () => {
+  test('restoring MultiChain keys is refused if the node is on another chain or the backup is damaged', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     await using stranger = await startNode({ chain: makeNetwork(0).chain, password });
@@ -426,7 +432,7 @@ describe('restoring a wallet’s keys', () => {
     expect([stranger.wallet.size, node.wallet.size]).toEqual([0, 0]);
   });
 
-  test('a key restore does not succeed until the node has rescanned the chain', async () => {
+  test('restoring MultiChain keys fails as incomplete if the node does not rescan the chain', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     const fixed = { importaddress: null };

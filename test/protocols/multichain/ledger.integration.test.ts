@@ -86,7 +86,7 @@ describe('a running MultiChain node', () => {
     for (const { name, bytes } of await readAllFiles(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
 
-  test('a MultiChain node gets a warning about addresses that no backup has yet', async () => {
+  test('`doctor` reports MultiChain wallet addresses that the newest backup lacks', async () => {
     const [extra] = makeNetwork(1).keys;
     if (extra === undefined) throw new Error('no key');
     master.put({ address: extra.address, label: '' });

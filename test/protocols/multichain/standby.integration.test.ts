@@ -88,7 +88,7 @@ nodes:
     expect(find(Buffer.from(stdout))).toEqual([]);
   });
 
-  test('a MultiChain standby gets a multi-signature script even if it already tracks the address', async () => {
+  test('syncing a MultiChain standby completes a multi-signature address that it was only watching', async () => {
     standby.answer('pause', 'mining');
     const partner = deriveKey(randomBytes(32), network.chain.parameters);
     const shared = master.answer('addmultisigaddress', 2, [network.keys[0]?.address, partner.publicKey]);
@@ -115,7 +115,7 @@ nodes:
   test.each([
     ['is behind, at block 39', { height: 39 }],
     ['is on another branch, at block 45', { height: 45, hashAt: () => 'ab'.repeat(32) }],
-  ])('a MultiChain standby that %s gets no keys, and fails `doctor`', async (how, view) => {
+  ])('if a MultiChain standby node %s, no keys are copied to it, and `doctor` fails', async (how, view) => {
     await using late = await startNode({ chain: { ...network.chain, ...view }, password });
     late.answer('pause', 'mining');
     await config(`, standby: { rpc: '${late.origin}', ${auth} }`);
@@ -131,7 +131,7 @@ nodes:
     expect(late.wallet.size).toBe(0);
   });
 
-  test('a standby gets the primary’s stream subscriptions, and is out of sync while one is missing', async () => {
+  test('a MultiChain standby is subscribed to the primary’s streams, and is out of sync until it has them all', async () => {
     const streams = network.chain.streams.slice(0, 2);
     await using late = await startNode({ chain: { ...network.chain, streams }, password });
     late.answer('pause', 'mining');
@@ -143,7 +143,7 @@ nodes:
     expect(await sync()).toMatchObject({ code: 'IN_SYNC', copied: { subscriptions: 1 } });
   });
 
-  test('copying an encrypted wallet’s keys to a standby gives a warning', async () => {
+  test('copying an encrypted MultiChain wallet’s keys warns that the standby stores them unencrypted', async () => {
     await master[Symbol.asyncDispose]();
     master = await startNodeWithAllKeys(network, { password, passphrase: password });
     standby.answer('pause', 'mining');
@@ -170,14 +170,14 @@ nodes:
     expect((await cli('doctor')).stdout).toMatch(/^fail .* master is the only miner, and its mining is paused/m);
   });
 
-  test('a MultiChain standby that has taken over is not asked to pause mining', async () => {
+  test('`multichain sync-standby` says not to pause the standby yet if the main node’s mining is paused', async () => {
     master.answer('pause', 'mining');
     expect(await sync()).toMatchObject({ error: { remedy: expect.stringMatching(/^Do not pause the standby yet/) } });
     await config(`, standby: { rpc: '${master.origin}', ${auth} }`);
     expect(await sync()).toMatchObject({ code: 'STANDBY_MISSING' });
   });
 
-  test('`doctor` checks a standby, and says which node may send transactions', async () => {
+  test('`doctor` reports whether mining is paused on a MultiChain node, on its standby, on both or on neither', async () => {
     const doctor = async () => (await cli('doctor', '--verbose')).stdout;
     expect(await doctor()).toContain('master and the standby of master are both unpaused');
     standby.answer('pause', 'mining');

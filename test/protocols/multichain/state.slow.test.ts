@@ -73,7 +73,7 @@ describe('a replica that a backup stops', () => {
     ['after the time limit', 'stopWithin: 10 seconds', undefined, 'REPLICA_NOT_STOPPED'],
     ['after an interruption', '', 'SIGINT', 'INTERRUPTED'],
   ] as const)(
-    'a MultiChain replica stopped for a backup is restarted even if it only stops %s',
+    'a backup restarts a MultiChain replica that was slow to shut down, and only stopped %s',
     async (_when, more, signal, code) => {
       const at = (name: string) => join(fixture.cwd, name);
       const late = `sh -c "touch told; (sleep 13; ${fixture.command('stop')}) >/dev/null 2>&1 &"`;
@@ -154,23 +154,26 @@ describe('a backup that is killed', () => {
     ['when the node has ended', async () => !(await fixture.isRunning()), 'doctor'],
     ['while it copies', isCopying, 'serve --once'],
     ['while the node starts', () => existsSync(at('starting')), 'backup'],
-  ])('after a backup is killed %s, the next command restarts the stopped replica', async (_when, isThere, next) => {
-    const gate = 'gate: { close: sh -c "touch closed; sleep 0.5", open: rm closed }\n      stopWithin: 10 seconds';
-    await fixture.configure({ stop: slowly('stopping', 'stop'), start: slowly('starting', 'start'), more: gate });
-    // Without earlier backups there is something to copy.
-    for (const folder of ['sets', 'leases']) await rm(at(`vault/${folder}`), { recursive: true, force: true });
-    const backup = spawn(process.execPath, [PROGRAM, 'backup'], {
-      cwd: fixture.cwd,
-      env: { ...fixture.env },
-      stdio: 'ignore',
-    });
-    await pollUntilDefined(async () => (await isThere()) || undefined, 'the moment to kill it');
-    backup.kill('SIGKILL');
-    await once(backup, 'exit');
-    expect((await fixture.cli(...next.split(' '))).exit).toBe(0);
-    expect(await fixture.isRunning()).toBe(true);
-    expect(existsSync(at('closed'))).toBe(false);
-    expect(await listHaltNotes(fixture.cwd, fixture.env)).toEqual([]);
-    for (const marker of ['stopping', 'starting']) await rm(at(marker), { force: true });
-  });
+  ])(
+    'if a backup is killed %s, the next command leaves the MultiChain replica running',
+    async (_when, isThere, next) => {
+      const gate = 'gate: { close: sh -c "touch closed; sleep 0.5", open: rm closed }\n      stopWithin: 10 seconds';
+      await fixture.configure({ stop: slowly('stopping', 'stop'), start: slowly('starting', 'start'), more: gate });
+      // Without earlier backups there is something to copy.
+      for (const folder of ['sets', 'leases']) await rm(at(`vault/${folder}`), { recursive: true, force: true });
+      const backup = spawn(process.execPath, [PROGRAM, 'backup'], {
+        cwd: fixture.cwd,
+        env: { ...fixture.env },
+        stdio: 'ignore',
+      });
+      await pollUntilDefined(async () => (await isThere()) || undefined, 'the moment to kill it');
+      backup.kill('SIGKILL');
+      await once(backup, 'exit');
+      expect((await fixture.cli(...next.split(' '))).exit).toBe(0);
+      expect(await fixture.isRunning()).toBe(true);
+      expect(existsSync(at('closed'))).toBe(false);
+      expect(await listHaltNotes(fixture.cwd, fixture.env)).toEqual([]);
+      for (const marker of ['stopping', 'starting']) await rm(at(marker), { force: true });
+    },
+  );
 });

@@ -45,7 +45,7 @@ describeWithRecordings('a real node, and a second one that was started with its 
     expect(twin.answer('getinfo')).toMatchObject({ incomingpaused: false, miningpaused: true });
   });
 
-  test('a restore detects that the old MultiChain node still runs by asking its peer', async () => {
+  test('a MultiChain restore detects that the old node still runs if a peer is connected to it', async () => {
     await using fresh = await startNode({ chain, password });
     await using replica = await answering('08-replica', 'replica.getpeerinfo');
     const auth = { password: { env: 'PASSWORD' } };

@@ -100,7 +100,7 @@ describe('backing up the node’s own wallet export', () => {
   });
 });
 
-test('the warning that an export exposes an encrypted wallet’s keys appears even without an export folder', () => {
+test('an encrypted MultiChain wallet gets a warning about unencrypted key exports even if its folder is gone', () => {
   const node = { name: 'main', walletFolder: join(tmpdir(), 'ledgerhold-missing', 'wallet') } as MultiChainNode;
   expect(listSetRisks(node, { 'keys.wallet': 'encrypted' })).toEqual([
     expect.stringContaining('writes its keys unencrypted'),

@@ -34,7 +34,7 @@ describe('fetchScanFacts', () => {
     expect(facts).toEqual({ serial: '1', logicalSynchronizer: global, migrationId: '4' });
   });
 
-  test('a network version of 0 from Splice’s public network API is not treated as missing', async () => {
+  test('a Splice network’s version number is read as 0, not as missing, if its public API returns 0', async () => {
     const domainSequencers = [domain(global, [4, 0]), domain('next::1220ef', [5, 1])];
     expect(await factsFrom({ serial: 0 }, { domainSequencers })).toEqual({
       serial: '0',
@@ -43,7 +43,7 @@ describe('fetchScanFacts', () => {
     });
   });
 
-  test('the current Splice network is identified even if its public API reports no generation number', async () => {
+  test('a Splice network is identified by its serial number if its Scan API gives no migration id', async () => {
     const domainSequencers = [domain(global, [-1, 2], [-1, 2], [-1, 1])];
     expect(await factsFrom({ serial: 2 }, { domainSequencers })).toEqual({
       serial: '2',
@@ -52,7 +52,7 @@ describe('fetchScanFacts', () => {
     });
   });
 
-  test('with an older Splice API, the current network is identified only if the API lists just one', async () => {
+  test('with an older Splice Scan API, the network’s id is known only if the API lists exactly one network', async () => {
     const one = await factsFrom(undefined, { domainSequencers: [domain(global, [4], [4])] });
     expect(one).toEqual({ serial: 'unavailable: Scan answered 404', logicalSynchronizer: global, migrationId: '4' });
     const two = await factsFrom(undefined, { domainSequencers: [domain(global, [4]), domain('b::1', [5])] });

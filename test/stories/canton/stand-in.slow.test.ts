@@ -147,7 +147,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await backUp('bank', 'sync');
   });
 
-  test('the runbook restores a lost Canton sequencer while the network’s other nodes keep running', async () => {
+  test('following the generated restore instructions recovers a lost Canton sequencer without a fork', async () => {
     await wipeServer('sequencer');
     await runOk('ledgerhold restore plan --lost sync/sequencer --identity identity.txt --out night');
     const runbook = await readFile(join(folder, 'night/runbook.md'), 'utf8');
@@ -170,7 +170,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await runOk('ledgerhold verify --all');
   });
 
-  test('a Canton app is not restored if its node has pruned events that it needs, or is a different node', async () => {
+  test('an app’s database is not restored if its Canton node pruned events it needs, or has another identity', async () => {
     await runAndExpectNoForks();
     await runSql(
       'participant',

@@ -104,41 +104,44 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     await operator[Symbol.asyncDispose]();
   });
 
-  (canCutPower ? describe : describe.skip)('Lightning recovers from a power cut (real lightningd needs root)', () => {
-    beforeEach(() => {
-      network.addMachine(operator.dir('old'));
-      return installNode();
-    });
+  (canCutPower ? describe : describe.skip)(
+    'recovering a Lightning node after a power cut (needs root with a real lightningd)',
+    () => {
+      beforeEach(() => {
+        network.addMachine(operator.dir('old'));
+        return installNode();
+      });
 
-    test('after a power cut, a Lightning node refuses a stale database, and `check` repairs it', async () => {
-      expect(await pay(old)).toBe(true);
-      await network.cutPower(old);
-      await expect(start('old')).rejects.toThrow('ledgerhold lightning check');
-      expect(await operator.query('old', 'check')).toMatchObject({ code: 'GUARDED', repair: { warnings: [] } });
-      await expectSafeClose('old', 2);
-    });
+      test('after a power cut, a Lightning node refuses a stale database, and `check` repairs it', async () => {
+        expect(await pay(old)).toBe(true);
+        await network.cutPower(old);
+        await expect(start('old')).rejects.toThrow('ledgerhold lightning check');
+        expect(await operator.query('old', 'check')).toMatchObject({ code: 'GUARDED', repair: { warnings: [] } });
+        await expectSafeClose('old', 2);
+      });
 
-    test('repairing a Lightning node after a power cut is refused until its replica and queue disk are back', async () => {
-      using usb = new OtherDisk();
-      await addSpool(usb);
-      await operator.killReplica();
-      expect(await pay(old)).toBe(true);
-      await network.cutPower(old);
-      expect(await operator.query('old', 'check --wait 0')).toMatchObject(refusal('Start the replica'));
-      await operator.restartReplica();
-      renameSync(usb.path, `${usb.path}-unmounted`);
-      const withoutSpool = await operator.query('old', 'check');
-      renameSync(`${usb.path}-unmounted`, usb.path);
-      expect(withoutSpool).toMatchObject(refusal('Mount its disk'));
-      expect(await operator.query('old', 'check')).toMatchObject({ code: 'GUARDED' });
-      await expectSafeClose('old', 2);
-    });
-  });
+      test('repairing a Lightning node after a power cut is refused until its replica and queue disk are back', async () => {
+        using usb = new OtherDisk();
+        await addSpool(usb);
+        await operator.killReplica();
+        expect(await pay(old)).toBe(true);
+        await network.cutPower(old);
+        expect(await operator.query('old', 'check --wait 0')).toMatchObject(refusal('Start the replica'));
+        await operator.restartReplica();
+        renameSync(usb.path, `${usb.path}-unmounted`);
+        const withoutSpool = await operator.query('old', 'check');
+        renameSync(`${usb.path}-unmounted`, usb.path);
+        expect(withoutSpool).toMatchObject(refusal('Mount its disk'));
+        expect(await operator.query('old', 'check')).toMatchObject({ code: 'GUARDED' });
+        await expectSafeClose('old', 2);
+      });
+    },
+  );
 
   describe('after a loss', () => {
     beforeEach(installNode);
 
-    test('`check` restores an empty or damaged Lightning database, and keeps the damaged file', async () => {
+    test('`lightning check` restores an empty or damaged database, and keeps the damaged file', async () => {
       const file = join(getFolder('old'), 'lightningd.sqlite3');
       for (const damage of DAMAGES) {
         await old.stop();
@@ -154,7 +157,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test.each(['runs on', 'is restarted'])(
-      'a Lightning payment waits until the unmounted backup disk is back, while the replica %s',
+      'a Lightning payment waits until an unmounted backup disk is back (meanwhile the replica %s)',
       async (replica) => {
         const nas = operator.dir('nas');
         const share = operator.dir('share');
@@ -181,7 +184,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       },
     );
 
-    test('a moved Lightning node refuses a replication queue on the same disk as its database', async () => {
+    test('a moved Lightning node refuses to queue unreplicated writes on the same disk as its database', async () => {
       using usb = new OtherDisk();
       await addSpool(usb);
       await old.stop();
@@ -203,7 +206,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await paid;
     });
 
-    test('a Lightning restore refuses an outdated replication queue, and accepts the current one', async () => {
+    test('a Lightning restore refuses an outdated disk of queued changes, and succeeds with the current disk', async () => {
       using first = new OtherDisk();
       using second = new OtherDisk();
       await addSpool(first);
@@ -220,7 +223,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await expectSafeClose('new', 2);
     });
 
-    test('a crashed Lightning node is restored over a reinstall, and the old node is locked out', async () => {
+    test('a crashed Lightning node is restored onto a fresh install, and the old one can no longer start', async () => {
       await old.kill();
       await operator.setUp('new');
       writeFileSync(join(operator.dir('new'), 'regtest/hsm_secret'), randomBytes(32));
@@ -269,7 +272,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test.each(['check', 'lightningd'])(
-      'if %s finds that a Lightning backup missed changes, funds are recovered by closing channels',
+      'if a Lightning backup missed changes, restore is refused and closing channels recovers the funds (%s)',
       async (witness) => {
         await payWhileStopping('killed plugin');
         if (witness === 'check') expect(await operator.query('old', 'check')).toMatchObject({ code: 'UNGUARDED' });

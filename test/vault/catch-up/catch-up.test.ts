@@ -119,7 +119,7 @@ describe('catching up a vault that was rolled back', () => {
   );
 
   test.each([false, true])(
-    'a backup being restored stays protected from deletion after a vault resync (off-site too: %s)',
+    'a backup held for a restore is not pruned after `catch-up` (off-site vault has holds too: %s)',
     async (hasHolds) => {
       const { vault, second } = await createOlderVault();
       await backUp(vault, [4, 5, 6]);
@@ -139,7 +139,7 @@ describe('catching up a vault that was rolled back', () => {
     },
   );
 
-  test('a vault resync prefers the off-site backup if both vaults have one for the same time', async () => {
+  test('if the main and off-site vaults have different backups for one time, a resync prefers the off-site one', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [3.5, 4]);
     const { fork, own } = await catchUp(vault, second);
@@ -151,7 +151,7 @@ describe('catching up a vault that was rolled back', () => {
     await expectBothSound(vault, second);
   });
 
-  test('resyncing from the off-site vault works after backups have expired in both vaults', async () => {
+  test('an outdated main vault is refilled from the off-site vault, even if backups have expired in both', async () => {
     const { vault, second } = await createOlderVault();
     await keepLast(second, 1);
     await backUp(vault, [4, 5, 6]);
@@ -168,7 +168,7 @@ describe('catching up a vault that was rolled back', () => {
     ['has expired', [4, 5], 1, undefined],
     ['is set aside as diverged', [3.5], 2, undefined],
   ])(
-    'a resync from the off-site vault still records a past restore if the restored backup %s',
+    'updating an outdated vault from the off-site one keeps a restore’s record if the backup it used %s',
     async (_, own, kept, set) => {
       const { vault, second } = await createOlderVault();
       await backUp(vault, own);
@@ -210,7 +210,7 @@ describe('catching up a vault that was rolled back', () => {
     }
 
     test.each([false, true])(
-      'off-site copying replaces a half-copied backup that the main vault has lost (expired: %s)',
+      'copying off-site recovers if the main vault lost a backup that was half copied (expired: %s)',
       async (isExpired) => {
         const { vault, second } = await createInterruptedCopy({ isExpired });
         await copyMissingVaultObjects(vault, second, { janitor: second });
@@ -219,13 +219,13 @@ describe('catching up a vault that was rolled back', () => {
       },
     );
 
-    test('off-site copying fails if it cannot delete a partial copy of a lost backup', async () => {
+    test('off-site copying fails if it may not delete a half-copied backup that the main vault no longer has', async () => {
       const { vault, second } = await createInterruptedCopy();
       await expect(copyMissingVaultObjects(vault, second)).rejects.toMatchObject({ name: 'CopyDamaged' });
     });
   });
 
-  test('if vault and node were both rolled back, the newest off-site backup is protected from deletion', async () => {
+  test('resyncing an outdated vault protects an off-site backup that has newer ledger data than the node', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(second, [4], { ...healthy, ledger: buildReading('ledger', 'end', 207) });
     await backUp(vault, [5]);
@@ -233,7 +233,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 4 }]);
   });
 
-  test('after a ledger rollback, a vault resync moves deletion protection to the newest off-site backup', async () => {
+  test('after catching up from its off-site copy, a vault protects the newest backup from before a rollback', async () => {
     const vault = new MemoryVault();
     const ahead = { ...healthy, ledger: buildReading('ledger', 'end', 207) };
     await backUp(vault, [1], ahead);
@@ -273,7 +273,7 @@ describe('catching up a vault that was rolled back', () => {
     await expect(assertCatchUpFinished(vault, 'toy-1')).resolves.toBeUndefined();
   });
 
-  test('a vault refuses to resync from a copy that has the conflicting backups it discarded earlier', async () => {
+  test('a vault refuses to catch up from a copy that still has backups which an earlier catch-up discarded', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [4]);
     const onOldBranch = clone(vault);
@@ -296,7 +296,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(planned?.take.map((each) => each.key)).not.toContain(key);
   });
 
-  test('a resync moves chain backups that conflict with the off-site vault aside, and copies the latter’s', async () => {
+  test('`catch-up` takes the off-site vault’s chain backups, and moves conflicting local ones to a folder', async () => {
     const run = async (vault: MemoryVault, blocks: number, slot: string) =>
       (await createHistoryRunner({ vault, keys, network: 'acme', now: clock.now }, blocks)).run(slot);
     const second = new MemoryVault();

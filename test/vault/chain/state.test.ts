@@ -74,7 +74,7 @@ test.each([
   ['no new block', 40, 0, { files: 40, orphaned: 0 }],
   ['a reorganisation', 38, 3, { files: 39, orphaned: 2 }],
 ])(
-  'after %s, a chain backup’s cached summary matches the one computed from all its metadata',
+  'after %s, a chain backup’s state is the same when read from its summary as from all its metadata',
   async (_, kept, blocks, totals) => {
     const vault = small.copy();
     await backUp(vault, kept, blocks);
@@ -97,7 +97,7 @@ test.each([
   },
 );
 
-test('a chain backup’s cached state is ignored if it is signed by an unknown key', async () => {
+test('a chain’s summary file in the vault is ignored if an unknown key signed it', async () => {
   const vault = small.copy();
   const key = findKey(vault, /summary-\w+\.json$/);
   const summary = JSON.parse(Buffer.from(vault.objects.get(key) ?? []).toString());
@@ -119,9 +119,12 @@ test.each<[string, (vault: CountingVault) => unknown, new (...args: never[]) => 
     },
     HistoryDamaged,
   ],
-])('cached metadata does not hide damage to a chain’s backups: %s', async (_, spoil, error) => {
-  const vault = small.copy();
-  await spoil(vault);
-  await expect(readChainState(vault, node)).rejects.toThrow(error);
-  await expect(backUp(vault, 40)).rejects.toThrow();
-});
+])(
+  'a new chain backup fails if an earlier one is damaged, even when a saved summary is used: %s',
+  async (_, spoil, error) => {
+    const vault = small.copy();
+    await spoil(vault);
+    await expect(readChainState(vault, node)).rejects.toThrow(error);
+    await expect(backUp(vault, 40)).rejects.toThrow();
+  },
+);

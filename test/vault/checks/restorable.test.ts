@@ -41,7 +41,7 @@ function checkParticipant(vault: MemoryVault, now: Date, ports: Partial<VaultChe
   return restorableCheck.run(participant, inspector);
 }
 
-test('a Canton node’s backup fails the status check if its sequencer has no matching recent backup', async () => {
+test('status fails a Canton node if its sequencer has no recent backup to restore along with it', async () => {
   const vault = new MemoryVault();
   await backUp(vault, 'participant', 1);
   await backUp(vault, 'sequencer', 1);

@@ -3,7 +3,7 @@ import { compareLog, getNodeLogs } from '../../../src/vault/members/compare-logs
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
-test('an off-site vault is recognized as newer even if its newest manifest has no signature', async () => {
+test('an off-site vault with one more backup than the main one is newer, even if that backup is unsigned', async () => {
   const keys = generateKeys();
   const vault = new MemoryVault();
   const copy = new MemoryVault();

@@ -37,7 +37,7 @@ test('the off-site copy of a chain backup verifies at every moment during copyin
   }
 });
 
-test('a backup that finishes during off-site copying is left to the next run', async () => {
+test('a backup that finishes while the vault is being copied is copied the next time', async () => {
   const fixture = await createHistoryFixture(10);
   await fixture.run('one');
   const second = new MemoryVault();

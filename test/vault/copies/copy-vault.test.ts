@@ -180,7 +180,7 @@ describe('a copy of a vault', () => {
     expect(ofThese.filter((key) => size(key) < atLeast)).toEqual([]);
   });
 
-  test('aborting a vault copy rejects with the abort reason', async () => {
+  test('an aborted vault copy stops after the current file, and throws the error that it was aborted with', async () => {
     const controller = new AbortController();
     const to = new MemoryVault();
     const copying = copyMissingVaultObjects(await vaultOf(2), to, {
@@ -223,7 +223,7 @@ describe('damage in the first vault', () => {
     }
   });
 
-  test('damage in the first vault after the copy leaves the second vault intact', async () => {
+  test('copying a vault again does not overwrite a good copy with a file that was damaged since', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     await copyMissingVaultObjects(from, to);
@@ -291,7 +291,7 @@ describe('damage in the second vault', () => {
     return { from, to, key, error: { name: 'CopyDamaged', message: expect.stringContaining(key) } };
   }
 
-  test('a damaged file in the second vault is copied again once it is removed', async () => {
+  test('after a damaged file is deleted from the off-site vault, the next copy run replaces it', async () => {
     const { from, to, key, error } = await copyAndFlip();
     to.objects.delete(key);
     expect(await inspectSecondVault(from, to, 'toy-1')).toMatchObject({ state: 'damaged', error });
@@ -355,7 +355,7 @@ describe('the cost of a copy', () => {
     expect(await countRequests(many.from, many.to)).toBe(await countRequests(few.from, few.to));
   });
 
-  test('copying one node’s backups takes no more requests as other nodes’ backups grow', async () => {
+  test('the number of requests to copy one node’s backups does not depend on other nodes’ backups', async () => {
     const { from, to } = await copyWithOneKept(2);
     const alone = await countRequests(from, to, ['toy-1']);
     await runToyBackup({ vault: from, keys }, 'other', { node: NodeName.parse('toy-2') });

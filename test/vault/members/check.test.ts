@@ -66,7 +66,7 @@ describe('destination checks during delivery', () => {
     ]);
   });
 
-  test('a failed check of a member’s bucket right after a failed upload is not counted twice', async () => {
+  test('a failed upload to a consortium member and a failed bucket check right after it count as one failure', async () => {
     const { join, act, check, away, later, vault } = checkFixture();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await join('bank-a');

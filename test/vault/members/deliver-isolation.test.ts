@@ -220,7 +220,7 @@ describe('what is delivered', () => {
     );
   });
 
-  test('a file that is re-read during an upload to a consortium member is verified again', async () => {
+  test('a retried upload to a consortium member is refused if the file has changed in the vault meanwhile', async () => {
     const { vault, history, join, run, storeOf, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');

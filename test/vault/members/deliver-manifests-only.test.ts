@@ -164,7 +164,7 @@ describe('a member that takes no chain files', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 12 - files.length } });
   });
 
-  test('a consortium member still gets the intact manifests that precede a damaged one', async () => {
+  test('a damaged manifest fails the upload to a consortium member, but earlier manifests still arrive', async () => {
     const { history, vault, join, run, take, act, held } = witnessFixture();
     for (const body of ['a', 'b']) await history.seal(bytes(body));
     await join('bank-a');

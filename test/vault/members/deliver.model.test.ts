@@ -281,7 +281,7 @@ describe('delivery to ten members, some of which fail at random', () => {
     console.info(`${seeds.length} runs in ${Math.round(performance.now() - began)} ms: ${JSON.stringify(counts)}`);
   }, 2_400_000);
 
-  test('uploads to consortium members stay correct with 500 files', async () => {
+  test('after random upload faults, consortium members still end up with their files from a 500-file vault', async () => {
     const run = new Run(createSeededRandom(500));
     const { model } = run;
     // One that is slow, and was kept from it before, has hundreds of objects to catch up with.

@@ -275,18 +275,21 @@ describe('delivery to members', () => {
   test.each([
     { what: 'set', environmentBackupTarget: false },
     { what: 'leave', byItself: true },
-  ] as const)('a consortium member that is disabled mid-upload gets no further files: %j', async (off) => {
-    const { history, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
-    for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
-    await join('bank-a');
-    storeOf('bank-a').onPut = ({ key }) => {
-      later(3);
-      if (key.endsWith('00000003.json')) void act('bank-a', off);
-    };
-    expect(await run()).toMatchObject({ 'bank-a': { outcome: 'off' } });
-    expect(held('bank-a')).toContain('chain/consortium/manifests/00000003.json');
-    expect(held('bank-a').length).toBeLessThan(shared().length);
-  });
+  ] as const)(
+    'a consortium member that turns uploads off or leaves mid-upload gets no further files: %j',
+    async (off) => {
+      const { history, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
+      for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
+      await join('bank-a');
+      storeOf('bank-a').onPut = ({ key }) => {
+        later(3);
+        if (key.endsWith('00000003.json')) void act('bank-a', off);
+      };
+      expect(await run()).toMatchObject({ 'bank-a': { outcome: 'off' } });
+      expect(held('bank-a')).toContain('chain/consortium/manifests/00000003.json');
+      expect(held('bank-a').length).toBeLessThan(shared().length);
+    },
+  );
 
   test('a consortium member that unsubscribes from chains mid-upload gets no more of their files', async () => {
     const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();

@@ -79,7 +79,7 @@ describe('listing the manifests that a member lacks', () => {
     }
   });
 
-  test('manifests read ahead for an upload keep their sequence, even if earlier reads are slower', async () => {
+  test('manifests are queued for upload in order, even if later ones are read from the vault sooner', async () => {
     const { units, hooks } = await chainOf(20);
     hooks.before = async (key) => {
       const seq = parseKeyNumber(key);
@@ -88,7 +88,7 @@ describe('listing the manifests that a member lacks', () => {
     expect(await taken(units())).toEqual({ seqs: Array.from({ length: 20 }, (_, n) => n + 1) });
   });
 
-  test('prefetching manifests uses at most sixteen concurrent reads, however many files they list', async () => {
+  test('preparing an upload of 240 files to consortium members makes at most 16 vault requests at once', async () => {
     const { units, atOnce, hooks } = await chainOf(6, 40);
     hooks.before = settle;
     expect((await taken(units())).seqs).toHaveLength(6);
@@ -121,7 +121,7 @@ describe('listing the manifests that a member lacks', () => {
     expect(String(error)).toMatch(/00000006|slot-6/);
   });
 
-  test('reading manifests for upload stops and reports damage at one that came from another vault', async () => {
+  test('an upload to consortium members stops at a manifest taken from another vault, and reports it as damage', async () => {
     const { units, memory } = await chainOf(8);
     const other = await chainOf(0);
     const history = new ToyHistory(other.memory);
@@ -174,7 +174,7 @@ describe('listing the manifests that a member lacks', () => {
     expect(await taken(units(), () => settle().then(settle))).toEqual({ seqs: [1, 2, 3, 4, 5, 6] });
   });
 
-  test('prefetching manifests stops when the caller stops iterating', async () => {
+  test('an upload stops reading backup manifests ahead once it needs no more of them', async () => {
     const { units, hooks, calls } = await chainOf(20, 40);
     for await (const { cursor } of units()) {
       if (cursor.seq === 1) hooks.before = settle;

@@ -212,7 +212,7 @@ describe('two deliveries at once', () => {
     expect((await standing()).totals).toEqual(theirs.totals);
   });
 
-  test('an upload does not log files that a concurrent upload has already logged', async () => {
+  test('a file that two concurrent uploads send to a consortium member is recorded only once', async () => {
     const { state, append, standing } = await both();
     await append(state, item('a', 'there'));
     expect((await append(state, item('a', 'written'))).totals).toMatchObject({ objects: 1, unproven: 1 });

@@ -80,7 +80,7 @@ describe('a delivery to a store that never answers', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('a timed-out upload is not retried while its abandoned request is still pending', async () => {
+  test('a timed-out upload to a member is not retried until the request that hung has ended', async () => {
     const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -124,7 +124,7 @@ describe('a destination with an idle timeout', () => {
     return { time, store, stuck, destination: withIdleTimeout(store, { timer: time, stuck }) };
   };
 
-  test('an upload to a consortium member does not time out because our side is slow', async () => {
+  test('an upload to a consortium member does not time out while it waits for data from our vault', async () => {
     const { time, destination, store } = made();
     async function* slow() {
       for (const part of ['a', 'b']) {
@@ -181,7 +181,7 @@ describe('a destination with an idle timeout', () => {
     ['read', (of) => of.read?.('a', never)],
     ['put', (of) => of.put(item, async function* () {}, never)],
   ] as [string, (of: ReturnType<typeof withIdleTimeout>) => Promise<unknown>][])(
-    'a hung `%s` call to a consortium member’s bucket times out, even if the call fails later',
+    'a hung `%s` call to a consortium member’s storage times out, and is not repeated while it hangs',
     async (_, ask) => {
       const { time, destination, store, stuck } = made();
       store.fault = 'stuck';

@@ -45,7 +45,7 @@ describe('the registry of members', () => {
   test.each([
     ['edited', (version: object) => ({ ...version, by: 'nobody' })],
     ['deleted', () => undefined],
-  ])('an earlier version of a consortium member’s settings is refused if it was %s', async (_, edit) => {
+  ])('reading a consortium member’s settings fails if their previous version was %s', async (_, edit) => {
     const { vault, join } = createDeliveryFixture();
     await join('bank-a');
     const newest = (await readMember(vault, 'bank-a'))?.value.n ?? 0;

@@ -128,7 +128,7 @@ describe('a destination that another vault has filled', () => {
     expect(members).toMatchObject([{ member: 'bank-a', status: 'proven', findings: [note] }]);
   });
 
-  test('uploads succeed to a member’s bucket that is initialized but has no backups yet', async () => {
+  test('uploads succeed to a member’s bucket that holds only the vault’s format.json', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -171,7 +171,7 @@ describe('a copy that is newer than the vault', () => {
     ['the history', 9],
     ['everything', 1],
   ] as const)(
-    'a rolled-back vault uploads nothing to a member with newer backups (%s kept, %i backups since)',
+    'an outdated vault uploads nothing to a member that has newer backups (%s survived, %i backups since)',
     async (keeps, runs) => {
       const { now, written } = await setBack(keeps);
       for (let run = 0; run < runs; run++) await now.history.seal(Buffer.from(`other ${run}`));

@@ -150,7 +150,7 @@ describe('reading back delivered files', () => {
     expect(store.objects.has(key)).toBe(false);
   });
 
-  test('a consortium member’s bucket is audited only with permission, and revoking that is no error', async () => {
+  test('a member’s bucket is audited only if the member allows reads, and withdrawing that causes no error', async () => {
     const { store, readBack, member, join, later, storeOf } = await readable();
     await join('bank-b');
     expect((await readBack('bank-b')).outcome).toBe('idle');

@@ -294,7 +294,7 @@ describe('verifying deliveries to members', () => {
     for (const key of unseen) expect((await prove(await changed((all) => all.delete(key)))).status).toBe('proven');
   });
 
-  test('verify is inconclusive if a member’s audit log mentions an upload that its upload log lacks', async () => {
+  test('verify is inconclusive if an upload is in a member’s audit log but its upload record is missing', async () => {
     const report = await prove(await changed((all) => all.delete(receipt(4))));
     expect([codes(report), report.status]).toEqual([['RECEIPTS_MISSING'], 'unknown']);
     const none = await prove(

@@ -109,7 +109,7 @@ describe('the registry of members', () => {
     expect(getFindings(report)).toContainEqual([code, about]);
   });
 
-  test('verify is inconclusive if the list of consortium members is missing, as it may not be copied yet', async () => {
+  test('verify is inconclusive, not failed, if the vault lacks its list of consortium members', async () => {
     const report = await prove(await changed((all) => [1, 2, 3].map((n) => all.delete(at(n)))));
     expect([report.status, getFindings(report)]).toEqual(['unknown', [['REGISTRY_MISSING', at(1)]]]);
   });

@@ -159,7 +159,7 @@ describe('re-reading a stored chain', () => {
     ['a chain’s first block file', /one-block-0-[^/]*\.rlp(\.gz|\.zst)?$/],
     ['a block file’s metadata', /records\/one-block-0-/],
     ['a manifest without block files', /manifests\/00000002\.json/],
-  ])('bit rot in %s is repaired within a month', async (_, pattern) => {
+  ])('a flipped bit in %s is found and repaired within a month', async (_, pattern) => {
     const { vault, read, load } = await createChain();
     const before = listFiles(vault);
     await read(1);
@@ -171,7 +171,7 @@ describe('re-reading a stored chain', () => {
   });
 
   test.each([/one-block-0-[^/]*\.rlp(\.gz|\.zst)?$/, /manifests\/00000002\.json/])(
-    'without a second vault, bit rot in %s is recorded until the file is repaired',
+    'without an off-site vault, a corrupt file matching %s is listed as damaged until it is repaired',
     async (pattern) => {
       const { vault, read, load } = await createChain();
       const file = findKey(vault, pattern);

@@ -47,7 +47,7 @@ test('any tampering with a signed compliance report is detected', async () => {
   expect(await listCodes((await sealReport(report, generateKeys().signer)).files)).toEqual(['SIGNER_UNTRUSTED']);
 });
 
-test('a compliance report’s signature is not valid for other vault files, and vice versa', async () => {
+test('a compliance report cannot pass as another signed file, nor another signed file as a report', async () => {
   expect(verifySignature(fixture.keys.publicKey, files.json, files.sig)).toBe(false);
   expect(await listCodes({ sig: await fixture.keys.signer.sign(files.json) })).toEqual(['SIGNATURE_WRONG']);
 });

@@ -61,7 +61,7 @@ describe('a backup whose identities could not be fetched', () => {
     expect(report.sets[0]?.findings.map(({ code }) => code)).toContain('COMPONENT_MISSING');
   });
 
-  test('a backup without node identities points to the last backup that has them', async () => {
+  test('a backup without the node’s keys names the last backup that has them, which retention then keeps', async () => {
     await sealAt(1, { ...healthy, ...whole });
     await sealAt(2);
     await sealAt(3);

@@ -174,7 +174,7 @@ describe('retention of backups with volume snapshots', () => {
     expect(sets[1]).toMatchObject({ keep: true, reasons: [expect.stringContaining('a snapshot of a volume')] });
   });
 
-  test('retention keeps a backup whose volume snapshots are outside the configured location', async () => {
+  test('retention keeps a backup whose volume snapshots are somewhere that the config no longer lists', async () => {
     const { plan, places } = await withSets(1, 2);
     places.splice(0, 1, 'elsewhere');
     const { sets, damaged } = await plan(1);

@@ -60,7 +60,7 @@ describe('retention of a node', () => {
     expect(sets.map((set) => set.expired)).toEqual([false, true, false]);
   });
 
-  test('a forward clock jump does not end a backup’s deletion protection early', async () => {
+  test('a backup protected from deletion until a date is still kept right after the clock jumps past it', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until: at(10, 0) }, ports(vault));
     const isKeptOn = async (day: number) => (await planRetention(question(vault, 1, at(day, 0)))).sets.at(-1)?.keep;

@@ -107,7 +107,7 @@ describe('the lock on a scheduled run', () => {
     expect(await status(vault)).toBe('proven');
   });
 
-  test('a backup’s lock file is rejected if it was replayed or copied from another run', async () => {
+  test('a backup’s lock file is rejected if it is a copy of an earlier one, or of another backup’s', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, SLOT);
     await runToyBackup({ vault, keys }, 'other');
@@ -188,7 +188,7 @@ describe('the order check', () => {
     await expect(startCapture(asked, steps.ports)).rejects.toMatchObject({ name: 'PredecessorNotEnded' });
   });
 
-  test('a database’s dump cannot start out of order even if the caller omits its dependencies', async () => {
+  test('a database’s dump refuses to start until the databases that must be dumped first are finished', async () => {
     const { steps, ticket, components } = await claimed();
     const alone = { ticket, components: components.filter(({ component }) => component === 'ledger') };
     await expect(startCapture(alone, steps.ports)).rejects.toMatchObject({ name: 'PredecessorNotEnded' });

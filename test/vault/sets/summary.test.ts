@@ -70,7 +70,7 @@ test.each<[string, (vault: CountingVault) => Promise<unknown>]>([
   expect(await large.count(() => work(large))).toBeLessThanOrEqual(1.5 * (await small.count(() => work(small))));
 });
 
-test('listing the latest backup runs includes manual and future-dated ones', async () => {
+test('the list of a node’s latest backup runs includes manual runs and runs dated in the future', async () => {
   const vault = large.copy();
   const ports = { vault, clock: { now: () => NOW }, isHolderGone: () => false };
   for (const slot of [toSlot(addHours(1000)), 'by-hand']) await claimSlotLease(ports, SETS, 'test', { node, slot });
@@ -79,7 +79,7 @@ test('listing the latest backup runs includes manual and future-dated ones', asy
   expect(await large.count(() => listNewestLeaseKeys(large, node, NOW, 8))).toBe(2);
 });
 
-test('the retention cache file does not make a vault fail verification', async () => {
+test('a vault passes verification when it also holds a cached list of its backups', async () => {
   expect(await requireSummary(small)).toMatchObject({ seq: 40, open: [38, 39, 40], breaks: [9, 10] });
   const { status, findings } = await verifyVault({ vault: small, ...trusted, depth: 'bytes' });
   expect({ status, findings }).toEqual({ status: 'proven', findings: [] });
@@ -100,7 +100,7 @@ describe('the retention cache is ignored', () => {
     ['changed', (summary: RetentionSummary) => toCanonicalBytes({ ...summary, open: [1, 2, 3] })],
     ['not a valid document', () => Buffer.from('{')],
     ['too large', () => Buffer.alloc(5 * 2 ** 20)],
-  ])('retention ignores a corrupt cached backup list (%s)', async (_, spoil) => {
+  ])('retention ignores its cached list of backups if that file is %s', async (_, spoil) => {
     const vault = small.copy();
     const summary = await requireSummary(vault);
     vault.overwrite(getSummaryKey(summary), spoil(summary));
@@ -108,14 +108,14 @@ describe('the retention cache is ignored', () => {
     expect((await retain(vault)).expired).toEqual([]);
   });
 
-  test('the retention cache is invalidated if the newest backup was replaced', async () => {
+  test('the cached list of backups is discarded if the newest backup in it was replaced', async () => {
     const vault = small.copy();
     await vault.remove(getManifestKey(node, 40));
     await writeToyBackups({ vault, keys, node }, [addHours(4)]);
     expect(await readRetentionSummary(vault, node)).toBeUndefined();
   });
 
-  test('retention in a copy of a vault ignores the original’s cache, and deletes leftover expired files', async () => {
+  test('retention in a copied vault deletes a leftover file of a backup that had expired in the original', async () => {
     const vault = Object.assign(small.copy(), { url: 'memory:copy' });
     const [artifact] = (await readManifest(vault, node, 5))?.value.components[0]?.artifacts ?? [];
     vault.overwrite(artifact?.key ?? '', Buffer.alloc(artifact?.size ?? 0));
@@ -124,7 +124,7 @@ describe('the retention cache is ignored', () => {
 });
 
 describe('after retention has written its cache', () => {
-  test('retention sees backups that were made after its cache was written', async () => {
+  test('retention counts backups made since it last cached the list of backups', async () => {
     const vault = small.copy();
     await writeToyBackups({ vault, keys, node }, [addHours(4), addHours(8)]);
     expect((await retain(vault, addHours(8))).expired).toEqual(['node-1/38', 'node-1/39']);
@@ -135,7 +135,7 @@ describe('after retention has written its cache', () => {
     ]);
   });
 
-  test('retention honors deletion protection that was added after its cache was written', async () => {
+  test('a backup that is protected from deletion between two retention runs is kept until the protection ends', async () => {
     const vault = large.copy();
     const clock = { now: () => NOW };
     await placeRetentionHold({ node, seq: 398, by: 'a test', until: addHours(300) }, { vault, clock });
@@ -163,12 +163,15 @@ describe('after retention has written its cache', () => {
   test.each<[string, (vault: CountingVault) => unknown]>([
     ['missing', (vault) => vault.remove(getManifestKey(node, 5))],
     ['changed', (vault) => vault.overwrite(getManifestKey(node, 5), Buffer.from('{}'))],
-  ])('refreshing the retention cache fails if an expired backup’s manifest is %s', async (_, spoil) => {
-    const vault = small.copy();
-    await spoil(vault);
-    await writeToyBackups({ vault, keys, node }, [addHours(180)]);
-    await expect(retain(vault, addHours(180))).rejects.toThrow(RetentionRefused);
-  });
+  ])(
+    'retention refuses to run if its periodic recheck finds that an expired backup’s manifest is %s',
+    async (_, spoil) => {
+      const vault = small.copy();
+      await spoil(vault);
+      await writeToyBackups({ vault, keys, node }, [addHours(180)]);
+      await expect(retain(vault, addHours(180))).rejects.toThrow(RetentionRefused);
+    },
+  );
 
   test('a restore refuses a backup if the previous manifest was altered, even if that backup has expired', async () => {
     const vault = small.copy();
@@ -189,7 +192,7 @@ describe('after retention has written its cache', () => {
     await expect(choose(small, 'node-1/5')).rejects.toThrow('retention has removed its files');
   });
 
-  test('restore planning also reads the expired backups just before and after a ledger rollback', async () => {
+  test('restore planning reads older, expired backups only around the point where the ledger went back', async () => {
     const options = { vault: small, ...trusted, accept: [], now: NOW };
     const sets = (await readStoredSets(new Set([node]), options, undefined)).get(node);
     expect(sets?.map(({ candidate }) => candidate.seq)).toEqual([9, 10, 38, 39, 40]);

@@ -105,7 +105,7 @@ describe('a backup whose components share one snapshot', () => {
     },
   );
 
-  test('databases in one snapshot fail verification if their ledger positions are inconsistent or missing', async () => {
+  test('two databases in the same snapshot are rejected if their ledger positions conflict or are missing', async () => {
     vault = new MemoryVault();
     await expect(sealed(toApp, positions(8, 7))).rejects.toMatchObject({ name: 'OrderViolated' });
     vault = new MemoryVault();

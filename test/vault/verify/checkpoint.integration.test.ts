@@ -147,7 +147,7 @@ describe('verifying from a checkpoint', () => {
   });
 });
 
-test('an incremental verify checks the recorded deletion of a backup that expired since its last run', async () => {
+test('an incremental verify fails if a newly expired backup’s deletion record has the wrong manifest hash', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   for (const slot of ['one', 'two', 'three', 'four']) await runToyBackup(fixture, slot);
   const own = createMemoryCheckpoints();

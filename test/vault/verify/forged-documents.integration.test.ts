@@ -284,10 +284,13 @@ const UNSIGNED: readonly (readonly [what: string, key: string, value: object, co
   ['a history number 0', `chain/${CHAIN_NODE}/manifests/00000000.json`, {}, ['MANIFEST_FOREIGN']],
 ];
 
-test.each(UNSIGNED)('verify checks unsigned files too: %s', async (_, key, value, expected) => {
-  const report = await prove(await changed((objects) => objects.set(key, toCanonicalBytes(value))));
-  expect(codes(report)).toEqual(expected);
-});
+test.each(UNSIGNED)(
+  'verify accepts or reports a vault’s unsigned file, depending on its content: %s',
+  async (_, key, value, expected) => {
+    const report = await prove(await changed((objects) => objects.set(key, toCanonicalBytes(value))));
+    expect(codes(report)).toEqual(expected);
+  },
+);
 
 describe('documents signed by someone who has the signing key', () => {
   test('a vault with correctly signed, unaltered metadata passes verification', async () => {
@@ -317,7 +320,7 @@ describe('documents signed by someone who has the signing key', () => {
     expect([report.status, [...new Set(codes(report))]]).toEqual(['violated', [code]]);
   });
 
-  test('correctly signed backups also verify when stored in chunks', async () => {
+  test('an untampered backup that is stored in chunks passes verification', async () => {
     const report = await prove(await changed(inPieces(0, PIECE)));
     expect(codes(report)).toEqual([]);
   });
@@ -339,7 +342,7 @@ describe('documents signed by someone who has the signing key', () => {
   });
 });
 
-test('verification is inconclusive if a restore test’s record names a backup that has vanished', async () => {
+test('verify is inconclusive if a backup that had a restore test has vanished from the vault', async () => {
   const vault = await changed((objects) => {
     for (const key of objects.keys()) if (/^(leases|sets)\/toy-1\/(slot|manifests)/.test(key)) objects.delete(key);
   });

@@ -75,7 +75,7 @@ describe('the history of a chain', () => {
   test.each([
     ['two files', '.rlp', 'BYTES_CHANGED'],
     ['two records', '.rlp.json', 'RECORD_CHANGED'],
-  ])('verify detects swapping %s of a chain backup', async (_, ending, code) => {
+  ])('verify fails if %s of a chain backup are swapped with each other', async (_, ending, code) => {
     const vault = changed((objects) => {
       const [one = '', other = ''] = [...objects.keys()].filter((key) => key.endsWith(ending));
       const bytes = objects.get(one) ?? new Uint8Array();
@@ -122,7 +122,7 @@ describe('the history of a chain', () => {
     return { key: found, sha256: document?.sha256 ?? sha256(new Uint8Array()) };
   };
 
-  test('if two backups have the same blocks, verify --deep checks block signatures in the later one’s file', async () => {
+  test('if two files have the same blocks, `verify --deep` checks the signatures in the one stored later', async () => {
     const middle = await record('two-block-4-7');
     const last = await record('two-block-8-11');
     const left = await record('one-block-4-7');

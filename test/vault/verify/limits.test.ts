@@ -35,7 +35,7 @@ test.each<[string, Partial<VerifyOptions>, string[]]>([
   ['--quick', { newest: true, depth: 'structure' }, ['SETS', 'BYTES']],
   ['--no-chain-files', { chainFiles: false }, ['CHAIN_FILES']],
   ['one backup', { sets: ['toy-1/1'] }, ['SETS', 'HISTORIES']],
-])('verify lists what it skipped: %s', async (_, more, skipped) => {
+])('verify reports which checks it skipped when run with %s', async (_, more, skipped) => {
   expect((await limits(more)).skipped).toEqual(skipped);
 });
 

@@ -76,7 +76,7 @@ describe('verify', () => {
     }
   });
 
-  test('given the latest manifest’s digest, verify detects any deleted file except the newest lock file', async () => {
+  test('given the newest manifest’s checksum, verify detects any deleted file except a backup’s last lock file', async () => {
     const { vault, keys } = await threeSets();
     const head = (await prove(vault, keys)).heads[0]?.sha256 ?? '';
     for (const [key, body] of [...vault.objects]) {

@@ -80,7 +80,7 @@ test.each([
   ['http://10.0.0.1:8545', DEPLOYMENT],
   [{ secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:rpc-AbCdEf' }, DEPLOYMENT],
   [{ env: 'RPC' }, undefined],
-])('a chain with the RPC address %j is backed up on AWS unless that address is an env variable', (rpc, expected) => {
+])('a chain is backed up on AWS unless its RPC address comes from an environment variable (%j)', (rpc, expected) => {
   const config = Config.parse({
     network: 'acme',
     vault: { folder: 'v' },

@@ -248,7 +248,7 @@ describe('a replica that has seen evidence of a newer state', () => {
         expect(await shipOnce()).toMatchObject({ code: 'NOT_RESTORABLE', newerVersion: NEWER });
       },
     ],
-  ])('a Lightning replica refuses restores once %s shows that its data is outdated', async (_sign, give) => {
+  ])('a Lightning replica refuses a restore after learning from %s that it has missed writes', async (_sign, give) => {
     await give();
     await old.close();
     await server.close();
@@ -289,7 +289,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'restore', '--vault', 'vault')).toMatchObject({ code: 'RESTORED', version: NEWER });
   });
 
-  test('lightning check rejects a restored database if the old node turns out to have a newer one', async () => {
+  test('`lightning check` reports a restored database as outdated if the old machine has a newer one', async () => {
     await old.close();
     await setUp('new');
     await on('new', 'restore');
@@ -345,7 +345,7 @@ describe('lightning records', () => {
     expect(statSync(join(cwd, 'old.sqlite3')).mode & 0o777).toBe(0o600);
   });
 
-  test('`lightning records` and `lightning ship` report invalid arguments', async () => {
+  test('`lightning ship` gives a usage error for invalid arguments', async () => {
     const to = ['--vault', join(cwd, 'vault'), '--recipient', 'age1bad', '--once'];
     expect(await on('old', 'ship', '--node', 'typo', '--folder', 'replica', ...to)).toMatchObject({
       code: 'USAGE_ERROR',

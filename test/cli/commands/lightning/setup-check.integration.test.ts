@@ -172,7 +172,7 @@ describe('lightning setup and check', () => {
     lightningd.close();
   });
 
-  test('lightning check only warns if the replica does not answer', async () => {
+  test('`lightning check` warns, but still exits with 0, if the replica does not answer', async () => {
     await setUp();
     await replica?.close();
     replica = undefined;

@@ -69,7 +69,7 @@ describe('a consortium member that receives only manifests', () => {
     ['a block file’s metadata', 'records', 'RECORD_MISSING'],
     ['the validators’ agreement', 'runs', 'EVIDENCE_CHANGED'],
     ['a signature', 'manifests/.sig', 'SIGNATURE_MISSING'],
-  ])('a consortium member that receives only manifests detects the loss of %s', async (_what, where, code) => {
+  ])('`verify` on a member’s copy without block files fails if %s is deleted', async (_what, where, code) => {
     const [folder = '', ending = ''] = where.split('/');
     const under = join(shareOf('bank-a'), 'chain/consortium', folder);
     const [name = ''] = (await readdir(under)).filter((each) => each.endsWith(ending));

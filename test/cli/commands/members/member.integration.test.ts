@@ -104,7 +104,7 @@ test('the bucket template for a consortium member names the right upload role in
   });
 });
 
-test('a consortium member is told what to do about bucket checks, suspension or an upload backlog', async () => {
+test('`member` commands suggest the next step after a failed bucket check, a suspension or stalled uploads', async () => {
   expect((await run(['register', ...BUCKET], () => api.later(301))).exit).toBe(3);
   const failed = await run(['check'], () => failCheck('OVERWRITABLE'));
   expect([failed.exit, failed.stdout]).toEqual([1, expect.stringMatching(/OVERWRITABLE +it is so[^]*member check/)]);

@@ -389,7 +389,7 @@ describe('members of a network on one machine', () => {
     }
   });
 
-  test('a consortium member whose folder is missing fails its check, and gets nothing until it exists', async () => {
+  test('a consortium member gets no uploads if its folder is missing, and passes its check once it exists', async () => {
     const added = await cli('members', 'add', 'bank-a', '--folder', 'nowhere', '--deliver');
     expect(added.json()).toMatchObject({ code: 'CHECK_FAILED', check: { faults: [{ name: 'NO_SUCH_FOLDER' }] } });
     expect(added.exit).toBe(1);

@@ -181,32 +181,35 @@ const widened = ({ Version, Statement }: PolicyDocument): PolicyDocument => {
   return { Version, Statement: [...Statement, { ...WIDE, Resource }] };
 };
 
-describe.each(TEMPLATES)('a consortium member’s bucket template for %s', (kind, parse, plainly, fully) => {
-  let plain: MemberPolicies;
-  let full: MemberPolicies;
-  beforeAll(async () => {
-    [plain, full] = await Promise.all([
-      reads(parse, ['--for', kind, ...plainly]),
-      reads(parse, ['--for', kind, ...fully]),
-    ]);
-  });
+describe.each(TEMPLATES)(
+  'a consortium member’s bucket template in %s format gives our upload role only the access it needs',
+  (kind, parse, plainly, fully) => {
+    let plain: MemberPolicies;
+    let full: MemberPolicies;
+    beforeAll(async () => {
+      [plain, full] = await Promise.all([
+        reads(parse, ['--for', kind, ...plainly]),
+        reads(parse, ['--for', kind, ...fully]),
+      ]);
+    });
 
-  test('a member’s bucket policy lets the upload role add files, and gives the owner full control', async () => {
-    expect((await evaluateCases(plain.bucketPolicy, [...ALLOWED, S3_KEYS])).denied).toEqual([]);
-    expect((await evaluateCases(full.bucketPolicy, [...ALLOWED, OWN_KEY, READ])).denied).toEqual([]);
-  });
+    test('a member’s bucket policy lets the upload role add files, and gives the owner full control', async () => {
+      expect((await evaluateCases(plain.bucketPolicy, [...ALLOWED, S3_KEYS])).denied).toEqual([]);
+      expect((await evaluateCases(full.bucketPolicy, [...ALLOWED, OWN_KEY, READ])).denied).toEqual([]);
+    });
 
-  test('a consortium member’s bucket template grants nothing beyond what our upload role needs', async () => {
-    expect((await evaluateCases(plain.bucketPolicy, [...DENIED, OWN_KEY, READ])).allowed).toEqual([]);
-    expect((await evaluateCases(full.bucketPolicy, [...DENIED, S3_KEYS])).allowed).toEqual([]);
-  });
+    test('a consortium member’s bucket template grants nothing beyond what our upload role needs', async () => {
+      expect((await evaluateCases(plain.bucketPolicy, [...DENIED, OWN_KEY, READ])).allowed).toEqual([]);
+      expect((await evaluateCases(full.bucketPolicy, [...DENIED, S3_KEYS])).allowed).toEqual([]);
+    });
 
-  test('a member’s bucket policy still restricts our upload role if a broad Allow is added', async () => {
-    const ofTheRole = [...DENIED, READ].filter(([, { by }]) => by === DELIVERY || by === SESSION);
-    expect(ofTheRole.length).toBeGreaterThanOrEqual(20);
-    expect((await evaluateCases(widened(plain.bucketPolicy), ofTheRole)).allowed).toEqual([]);
-  });
-});
+    test('a member’s bucket policy still restricts our upload role if a broad Allow is added', async () => {
+      const ofTheRole = [...DENIED, READ].filter(([, { by }]) => by === DELIVERY || by === SESSION);
+      expect(ofTheRole.length).toBeGreaterThanOrEqual(20);
+      expect((await evaluateCases(widened(plain.bucketPolicy), ofTheRole)).allowed).toEqual([]);
+    });
+  },
+);
 
 describe('the KMS key that a template creates', () => {
   const viaS3 = { 'kms:ViaService': `s3.${REGION}.amazonaws.com` };
@@ -236,7 +239,7 @@ describe('the KMS key that a template creates', () => {
   ];
 
   test.each(TEMPLATES.filter(([kind]) => kind !== 'json'))(
-    'the bucket template for %s lets us use the owner’s KMS key only through S3, for this bucket',
+    'the bucket template for %s allows use of the member’s KMS key only through S3, for that bucket',
     async (kind, parse, _plainly, fully) => {
       const { keyPolicy = { Version: '2012-10-17', Statement: [] } } = await reads(parse, ['--for', kind, ...fully]);
       expect((await evaluateCases(keyPolicy, MAY)).denied).toEqual([]);

@@ -109,7 +109,7 @@ describe('bad input', () => {
     ['an empty path', '', 'UsageError', 2],
     ['a path where a folder has a receipt’s name', 'taken', 'FileExists', 2],
     ['a path where a pipe has a receipt’s name', 'piped', 'FileExists', 2],
-  ])('saving a consortium member’s upload receipts to %s fails with a named error', async (_, out, name, exit) => {
+  ])('`members receipts` fails with a specific error and exit code if --out is %s', async (_, out, name, exit) => {
     await mkdir(join(fixture.cwd, 'taken/00000001.json'), { recursive: true });
     await mkdir(join(fixture.cwd, 'piped'));
     execFileSync('mkfifo', [join(fixture.cwd, 'piped/00000001.json')]);

@@ -81,7 +81,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe(before);
   });
 
-  test('verify writes its state file only with --remember, and only if verification passed', async () => {
+  test('`verify --remember` saves no state file unless verification passes', async () => {
     await member('bank-a');
     const [file = ''] = [...(fixture.vault as MemoryVault).objects.keys()].filter((key) => key.endsWith('.rlp'));
     await verify('--vault', 'bank-a');
@@ -94,7 +94,7 @@ describe('a member that verifies repeatedly', () => {
     expect(existsSync(join(cwd, 'seen.json'))).toBe(false);
   });
 
-  test('a damaged state file of verify makes verification fail, and is not changed', async () => {
+  test('verify exits with 2 if the file that remembers its earlier runs is damaged, and leaves it unchanged', async () => {
     await member('bank-a');
     await writeFile(join(cwd, 'seen.json'), '{"format":"ledgerhold/seen/1"');
     const refused = await visit('bank-a');
@@ -103,7 +103,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe('{"format":"ledgerhold/seen/1"');
   });
 
-  test('when `verify --remember` runs concurrently, the run that saw the most backups is remembered', async () => {
+  test('concurrent `verify --remember` runs leave the longest backup history in the state file', async () => {
     await member('early', 2);
     await member('late');
     const ends = await Promise.all(['late', 'early', 'late', 'early'].map(visit));

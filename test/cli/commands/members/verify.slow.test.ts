@@ -19,7 +19,7 @@ const binary = findVersitygw();
 
 if (binary === undefined) {
   describe.skip('a member’s bucket on versitygw (not in the cache nor on PATH: run scripts/install-versitygw.sh)', () => {
-    test('skipped: verifying a member’s bucket needs versitygw', () => {});
+    test('verifying a member’s bucket is not tested here, since the S3 server versitygw is not installed', () => {});
   });
 } else {
   describe('a member’s bucket on versitygw', () => {

@@ -84,7 +84,7 @@ describe('after a restore in RDS', () => {
     expect(await network.cli('verify', '--all')).toMatchObject({ exit: 0 });
   });
 
-  test('a second RDS restore supersedes the first: backing up the first one’s instance is refused', async () => {
+  test('after a second RDS restore, a backup of the instance that the first restore created is refused', async () => {
     await using network = await startBank();
     await network.backUp('bank');
     await restore(network, 'first.json');
@@ -100,7 +100,7 @@ describe('after a restore in RDS', () => {
     expect(await undo('first.json')).toMatchObject({ stderr: expect.stringContaining('RDS has no ledger to go back') });
   });
 
-  test('after an older restore plan is applied again, backing up the instance it created is refused', async () => {
+  test('a backup of an RDS instance that a later restore replaced is refused, even if its plan is applied again', async () => {
     await using network = await startBank();
     await network.backUp('bank');
     await restore(network, 'first.json');
@@ -114,7 +114,7 @@ describe('after a restore in RDS', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/3' });
   });
 
-  test('a restored RDS instance that reuses the old name is backed up once the operator confirms it', async () => {
+  test('backups of a restored RDS instance with the old one’s name are refused until `--reuse-address` is given', async () => {
     await using network = await startBank();
     expect((await restore(network, 'plan.json')).stderr).toContain('restore resume --node bank --reuse-address');
     expect(await network.cli('restore', 'resume')).toMatchObject({ exit: 5 });
@@ -123,7 +123,7 @@ describe('after a restore in RDS', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/2' });
   });
 
-  test('backing up an RDS instance that a restore replaced is refused, even if a restore record is lost', async () => {
+  test('a backup refuses an RDS instance replaced by a restore, even if the restore log lacks an entry', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
     const log = join(network.folder, 'vault/restores/bank');
@@ -221,7 +221,7 @@ describe('during a restore of several nodes', () => {
     for (const node of ['bank', 'sync']) expect(await network.backUp(node)).toMatchObject({ set: `${node}/2` });
   });
 
-  test('`restore resume` lets one node be backed up again after an abandoned restore', async () => {
+  test('after an unfinished restore, `restore resume --node` allows backups again for that node only', async () => {
     await using network = await planLoss();
     await apply(network, 'sync', '--fenced');
     expect(await network.cli('restore', 'resume', '--node', 'bank')).toMatchObject({ exit: 0 });
@@ -229,7 +229,7 @@ describe('during a restore of several nodes', () => {
     await expect(network.backUp('sync')).rejects.toMatchObject(unfinished);
   });
 
-  test('restoring only one node of a network-wide restore plan blocks only that node’s backups', async () => {
+  test('restoring one node from a copy of its plan file warns that only its own backups will be refused', async () => {
     await using network = await planLoss();
     await copyFile(join(network.folder, 'lost/sync-1.json'), join(network.folder, 'alone.json'));
     const { stderr } = await network.cli('restore', 'apply', 'alone.json', '--fenced');

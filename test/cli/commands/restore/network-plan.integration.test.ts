@@ -203,7 +203,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     },
   );
 
-  test('a restore plan checks against the sequencer’s backup if the live sequencer is unreachable', async () => {
+  test('a restore plan compares a Canton node with its sequencer’s backup if the sequencer is unreachable', async () => {
     await writeConfig({ bank: ['participant'], sync: ['sequencer'] });
     expect((await plan('--node', 'bank', '--json')).json()).toMatchObject({ misfits: [AHEAD] });
   });
@@ -219,7 +219,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
   });
 });
 
-test('a restore plan skips a Canton node’s backup that no longer has events its app needs to catch up', async () => {
+test('a restore plan skips a Canton participant’s backup that lacks old events which its app still needs', async () => {
   await writeConfig({ bank: ['app', 'participant'] });
   await backUp('bank', app(10), participant(10));
   await backUp('bank', participant(50, { servesFrom: [offset('ledger-end', 40)] }));
@@ -242,7 +242,7 @@ describe('backups of 35 days ago', () => {
     clock += 35 * DAY_MS;
   };
 
-  test('backups normally too old to restore are allowed if the entire Canton network is restored', async () => {
+  test('a Canton backup past the age limit can be restored with the entire network, but not in part', async () => {
     await backUpAll(sequencer(20));
     expect((await planFromVault('--json')).json()).toMatchObject({ set: 'all/1', plan: WAIVED });
     expect(await planFromVault('--only', 'app')).toMatchObject({
@@ -268,7 +268,7 @@ describe('backups of 35 days ago', () => {
     expect(await plan('--lost', 'all', '--accept', 'old')).toMatchObject({ exit: 0 });
   });
 
-  test('even without a config, very old backups can be restored if the entire network is lost', async () => {
+  test('without a config, Canton backups past the age limit can be restored only if every node is lost', async () => {
     await backUp('bank', participant(10));
     await backUp('sync', sequencer(20));
     clock += 35 * DAY_MS;

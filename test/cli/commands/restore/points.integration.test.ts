@@ -118,7 +118,7 @@ describe('restore plan --at', () => {
   });
 });
 
-test('a point-in-time restore plan warns when a database without WAL falls back to a backup', async () => {
+test('a point-in-time restore plan warns if a database has no WAL and must be restored from a backup', async () => {
   await using network = await startRdsNetwork();
   const { clock } = network;
   await network.backup('sync', clock.now - 3 * HOUR);

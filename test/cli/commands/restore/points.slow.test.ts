@@ -74,7 +74,7 @@ describeWithPostgres('a network in RDS is restored to points in time', () => {
     await toy.stop();
   });
 
-  test('failover checks that a standby has all the events that the Canton nodes in RDS have seen', async () => {
+  test('`failover` checks that a sequencer’s standby database has every event that nodes on RDS have seen', async () => {
     standby = await startStandby(toy.server('sequencer'), 'site_b');
     const file = join(network.folder, 'ledgerhold.yaml');
     const before = await readFile(file, 'utf8');

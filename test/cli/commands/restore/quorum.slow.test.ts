@@ -132,7 +132,7 @@ describe('the kinds of GoQuorum networks', () => {
       expect(await read(`${datadir}/genesis.json`)).toBe(await read('genesis.json'));
   });
 
-  test('restoring a chain whose validators are set by a smart contract retries a rejected block', async () => {
+  test('restoring a chain with contract-managed validators retries a block that the client rejects once', async () => {
     await backUp(CONTRACT);
     const { steps, start } = await plan();
     expect(steps.map(({ run }) => run)).toEqual(['ledgerhold restore apply plan.json --to DATADIR']);
@@ -220,7 +220,7 @@ describe('other nodes and copies', () => {
     );
   });
 
-  test('a restore plan saves blocks that a crashed node has on disk but no longer serves', async () => {
+  test('planning a chain restore rescues blocks that a crashed node still has beyond its reported height', async () => {
     const { blocks } = await extendChain(chain, 10, buildBranch(12, 1));
     const crashed = await overrideMethod(await startNode({ blocks }), 'eth_blockNumber', '0x3');
     const { survivors, saved, start } = await plan('--survivor', crashed);
@@ -234,7 +234,7 @@ describe('other nodes and copies', () => {
     expect((await plan()).saved).toEqual(saved);
   });
 
-  test('rerunning restore plan replaces a truncated export of a surviving node’s blocks', async () => {
+  test('rerunning `restore plan` saves a surviving node’s blocks again if the saved file was truncated', async () => {
     const { blocks } = await extendChain(chain, 10, buildBranch(4, 1));
     const url = await startNode({ blocks });
     const { file = '' } = (await plan('--survivor', url)).saved ?? {};
@@ -264,7 +264,7 @@ describe('other nodes and copies', () => {
     expect((await plan()).conflicts).toEqual([]);
   });
 
-  test('`restore check` passes only when every node has the blocks rescued from surviving nodes', async () => {
+  test('`restore check` fails until every node has the newer blocks that the plan took from a surviving node', async () => {
     const ahead = await startNode(await extendChain(chain, 10, buildBranch(4, 1)));
     const forked = await startNode(await extendChain(chain, 10, buildBranch(6, 2)));
     await plan('--survivor', ahead);
@@ -280,7 +280,7 @@ describe('other nodes and copies', () => {
     ['a shorter branch', 4, 2, 'other-branch'],
     ['another chain', 0, 12, 'other-chain'],
   ])(
-    'a chain restore is refused if a surviving node was seen on %s, even if it is now offline',
+    'a chain restore is refused if its plan found a surviving node on %s, even if that node is now offline',
     async (_, keep, more, state) => {
       const { survivors } = await plan(
         '--survivor',
@@ -298,7 +298,7 @@ describe('other nodes and copies', () => {
     },
   );
 
-  test('two surviving nodes that forked after the backup are reported as a conflict', async () => {
+  test('a chain restore plan reports a conflict if two surviving nodes have different blocks after the backup', async () => {
     const longer = await startNode(await extendChain(chain, 10, buildBranch(6, 2)));
     const shorter = await startNode(await extendChain(chain, 10, buildBranch(3, 3)));
     const { conflicts } = await plan('--survivor', shorter, longer);
@@ -319,7 +319,7 @@ describe('other nodes and copies', () => {
     expect(lost).toMatchObject({ node: 'consortium', head: { number: 9 } });
   });
 
-  test('`restore apply` stops if a node reappears on another fork after the plan was made', async () => {
+  test('`restore apply` stops if, since planning, a node has come online with a different fork of the chain', async () => {
     expect((await plan()).conflicts).toEqual([]);
     await configure(await startNode(await extendChain(chain, 8, buildBranch(5, 2))));
     expect(await apply()).toMatchObject({
@@ -328,7 +328,7 @@ describe('other nodes and copies', () => {
     });
   });
 
-  test('a chain’s restore plan is refused if a later backup has blocks that would otherwise be lost', async () => {
+  test('`restore apply` refuses a chain’s plan if more blocks were backed up after the plan was made', async () => {
     await plan();
     await backUp(QBFT, await extendChain(chain, 10, buildBranch(3, 1)));
     expect(await apply(['--dry-run'])).toMatchObject({ exit: 0 });
@@ -355,7 +355,7 @@ describe('other nodes and copies', () => {
     expect(await apply()).toMatchObject({ exit: 5 });
   });
 
-  test('restore plan exits with 2 if --survivor or --compare names an unreadable source', async () => {
+  test('`restore plan` exits with 2 if the node (--survivor) or backup copy (--compare) cannot be read', async () => {
     const url = await startNode(chain);
     await loseNodes();
     expect(await cli(['restore', 'plan', '--survivor', url])).toMatchObject({ exit: 2 });

@@ -106,7 +106,7 @@ describe('databases in RDS and on self-hosted servers', () => {
       { app: 'set', participant: 'set', mediator: 'set', sequencer: 'set' },
     ],
   ])(
-    'a point-in-time restore can mix RDS and self-hosted servers: databases %s',
+    'in a point-in-time restore across RDS and self-hosted servers, databases %s',
     async (_, { sync, bank }, expected) => {
       await configure(sync, bank);
       const { exit, json } = await plan(
@@ -122,7 +122,7 @@ describe('databases in RDS and on self-hosted servers', () => {
     },
   );
 
-  test('a point-in-time restore plan also rolls back surviving databases, even unreachable ones', async () => {
+  test('a point-in-time restore plan also restores databases that were not lost, if they cannot be reached', async () => {
     await configure([inRds('mediator'), 'sequencer: { rdsCluster: db-sequencer }'], [own('app'), own('participant')]);
     const back = await plan('--lost', 'sync/sequencer', '--at', 'latest', '--out', 'silent');
     expect(back.exit).toBe(0);

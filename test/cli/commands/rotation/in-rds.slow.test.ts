@@ -130,7 +130,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('key rotation reports the old key safe to revoke only while an RDS snapshot holds the new key', async () => {
+  test('a Canton node’s old key is reported safe to revoke only while an RDS snapshot has its new keys', async () => {
     await configure();
     expect(await json('rotation', 'begin', '--key', SECOND)).toMatchObject({ exit: 2, code: 'KEY_NOT_FOUND' });
     await addKey(SECOND);
@@ -196,7 +196,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     }
   });
 
-  test('revoking a node’s old key is unsafe if the off-site vault cannot hold RDS snapshots', async () => {
+  test('key rotation reports revoking the old key as unsafe while the RDS snapshots have no off-site copy', async () => {
     await withSecond('{ folder: ./second }');
     const uncopied = (component: string) => missing(`the snapshot of ${component} has no copy`, 'remove `secondVault`');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({
@@ -223,7 +223,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     });
   });
 
-  test('revoking a node’s old key is reported as unsafe, with a fix, if its keys are unreadable', async () => {
+  test('`rotation` calls revoking a key unsafe if it cannot read which keys the node’s database has', async () => {
     await configure('');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({
       exit: 3,

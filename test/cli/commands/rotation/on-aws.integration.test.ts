@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { runCli } from '../../../support/cli/cli.ts';
 import { createExecutionSteps, startAwsFixture } from '../../../support/cli/on-aws.ts';
 
-test('key rotation says not to revoke the old key if it cannot tell that the backup has the new one', async () => {
+test('key rotation reports revoking as unsafe if it is unknown whether the backup has the node’s keys', async () => {
   await using on = await startAwsFixture();
   on.fake.onStart = async (execution) => {
     const steps = createExecutionSteps(on.fixture, execution);

@@ -62,7 +62,7 @@ describeWithPostgres('a key rotation of a database on a volume', () => {
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('revoking a node’s old key is unsafe if the volume snapshot is gone, or missing off-site', async () => {
+  test('`rotation status` calls revoking a key unsafe if the backup’s volume snapshot is gone or not off-site', async () => {
     expect(await rotation('begin', '--key', KEY)).toMatchObject({ exit: 0, code: 'SAFE_TO_REVOKE' });
     expect(await rotation('status', '--config', 'second.yaml')).toMatchObject({
       exit: 4,

@@ -122,7 +122,7 @@ ${more}`,
     expect(stdout).toContain(`node-1/1 lacks keys that participant has added since: ${another}.`);
   });
 
-  test('a key rotation without an earlier backup warns that the key may not be new', async () => {
+  test('`rotation begin` warns that it cannot check whether the key is new if there is no earlier backup', async () => {
     await config('first.yaml');
     const text = await readFile(join(cwd, 'first.yaml'), 'utf8');
     await writeFile(join(cwd, 'first.yaml'), text.replace('./vault', './first').replace('./second', './first-copy'));
@@ -150,7 +150,7 @@ ${more}`,
     ]);
   });
 
-  test('a key rotation neither starts during a running backup nor waits for it', async () => {
+  test('starting a key rotation fails at once while a backup is running', async () => {
     const vault = createFolderVault(join(cwd, 'vault'));
     const run = buildToyRun('another', { node: NodeName.parse('node-1'), network: NetworkName.parse('recorded') });
     await createToySteps({ vault, keys: generateKeys(), now: () => new Date() }, run).claim();
@@ -169,7 +169,7 @@ ${more}`,
     expect(await setsNow()).toBe(before);
   });
 
-  test('revoking a node’s old key is unsafe until the off-site vault has the new backup', async () => {
+  test('a key rotation reports the old key as unsafe to revoke until the new backup is copied off-site', async () => {
     await writeFile(join(cwd, 'occupied'), 'a file');
     await config('behind.yaml', './occupied/second');
     const behind = await json('rotation', 'begin', '--key', SIGNING, '--config', 'behind.yaml');

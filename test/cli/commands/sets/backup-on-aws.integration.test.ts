@@ -109,7 +109,7 @@ describe('backup of a node that is deployed', () => {
     expect((await cli(['backup', '--slot', 'b'])).exit).toBe(0);
   });
 
-  test('backup on AWS only warns if the user may not read which databases were backed up', async () => {
+  test('`backup` on AWS succeeds with a warning if the user cannot read the record of what was backed up', async () => {
     on.fake.onStart = async (execution) => {
       const steps = createExecutionSteps(on.fixture, execution);
       const claimSlot = await steps.claim(execution.arn);
@@ -229,7 +229,7 @@ describe('status of a node that is deployed', () => {
     });
   });
 
-  test('status does not treat a backup as dead just because Step Functions does not list it yet', async () => {
+  test('status shows a just-started backup as running even if Step Functions does not list it yet', async () => {
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
     });

@@ -163,7 +163,7 @@ describeHere('backup of a running validator', () => {
     expect(names.filter((name) => name.endsWith('.age'))).toEqual([]);
   });
 
-  test('no secret appears in the output or in unencrypted files', async () => {
+  test('`backup` puts no secret or node key in its output or in the vault’s metadata files', async () => {
     const { stdout, stderr } = await cli(['backup', '--slot', 'sentinel']);
     const keys = fixture.network.who.keys.map(({ keyPair }) => Buffer.from(keyPair).toString('base64'));
     const vault = join(fixture.folder, 'vault');

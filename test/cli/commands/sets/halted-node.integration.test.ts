@@ -51,7 +51,7 @@ nodes:
     await writeFile(join(folder, 'replica-state.json'), JSON.stringify({ ...text, holder }));
   }
 
-  test('while a backup has stopped a node, doctor and other backups leave it alone and say why', async () => {
+  test('while a backup has stopped a node, `doctor` and a second backup report that and do not contact the node', async () => {
     await note(createLeaseHolderId());
     expect((await cli('backup', '--json')).json()).toMatchObject({ code: 'HALTED_ELSEWHERE' });
     const { stdout } = await cli('doctor');

@@ -135,7 +135,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     expect((await cli('verify', '--deep')).exit).toBe(0);
   });
 
-  test('a backup that stops the node fails, and restarts it, if another client can still write', async () => {
+  test('if a database still has a client after its node was stopped, the backup fails and restarts the node', async () => {
     const before = await setsOf(cli);
     const other = await connectPostgres(`${server.url('participant')}?application_name=forgotten`);
     const result = (await cli('backup', '--json')).json();

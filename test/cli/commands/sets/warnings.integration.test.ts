@@ -23,7 +23,7 @@ describe('a vault on the node’s own host', () => {
   const warned = async (host: string, config = folder) =>
     (await listNodeConfigRisks(config, nodeAt(host), own)).length === 1;
 
-  test('doctor warns if the vault and the database are both on this machine, whatever the address', async () => {
+  test('doctor warns if the vault is on the database’s machine, be it named localhost or by its own IP', async () => {
     for (const host of ['localhost', '127.0.0.1', '192.0.2.7', '[2001:db8::7]']) expect(await warned(host)).toBe(true);
     expect(await warned('192.0.2.8')).toBe(false);
     expect(await warned('192.0.2.8', loaded({ vault: { folder: '/tmp' } }))).toBe(false);

@@ -46,7 +46,7 @@ test('a routine restore test that passed is reported in two lines', () => {
 test.each([
   [false, []],
   [true, ['restore participant: passed in 30.0 s']],
-])('with --verbose set to %s, a restore test step that took 30 s prints the progress lines %j', (verbose, expected) => {
+])('when --verbose is %s, a restore test prints %j for a step that took 30 s', (verbose, expected) => {
   const lines: string[] = [];
   const flags = { config: 'ledgerhold.yaml', json: false, quiet: false, verbose };
   const { onStep } = createDrillProgress({ flags, note: (line) => void lines.push(line) });

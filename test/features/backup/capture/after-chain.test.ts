@@ -44,7 +44,7 @@ describe('a payload backup after its chain’s backup', () => {
     expect(parseChainCoverageNotes(later.notes)).toMatchObject({ seq: 2, block: 8 });
   });
 
-  test('a private-transaction backup is refused at once if the chain has no backup yet', async () => {
+  test('a backup of private transactions is refused until their chain has been backed up', async () => {
     const take = async () => {
       throw new Error('it has begun');
     };
@@ -61,7 +61,7 @@ describe('which blocks a backup of payloads covers', () => {
     return { vault: fixture.vault, notes };
   }
 
-  test('verify reports which blocks a private-transaction backup covers', async () => {
+  test('verify reports the range of blocks whose private transaction data is in a backup', async () => {
     const { vault, notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(vault, receipts(notes))).toEqual([
       expect.objectContaining({
@@ -78,14 +78,17 @@ describe('which blocks a backup of payloads covers', () => {
     ['a block with the wrong hash', { 'covers-to-hash': `0x${'0'.repeat(64)}` }],
     ['another manifest', { 'after-manifest': '0'.repeat(64) }],
     ['no number', { 'covers-to-block': 'many' }],
-  ])('a private-transaction backup fails verification if its link to the chain’s backup has %s', async (_, change) => {
-    const { vault, notes } = await noted();
-    expect(await verifyChainManifestsCitedByReceipts(vault, receipts({ ...notes, ...change }))).toMatchObject([
-      { level: 'violation', code: 'CHAIN_NOT_FOLLOWED' },
-    ]);
-  });
+  ])(
+    'a backup of private transactions fails verification if its record of the chain’s backup names %s',
+    async (_, change) => {
+      const { vault, notes } = await noted();
+      expect(await verifyChainManifestsCitedByReceipts(vault, receipts({ ...notes, ...change }))).toMatchObject([
+        { level: 'violation', code: 'CHAIN_NOT_FOLLOWED' },
+      ]);
+    },
+  );
 
-  test('verify cannot tell which blocks a private-transaction backup covers without the chain’s backups', async () => {
+  test('verifying a private-transaction backup is inconclusive if the chain backup it refers to is absent', async () => {
     const { notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(new MemoryVault(), receipts(notes))).toMatchObject([
       { level: 'unknown', code: 'CHAIN_ABSENT' },

@@ -67,7 +67,7 @@ describe('createLocalCaptures', () => {
     expect(await captures.finish(handle)).toBe(captured);
   });
 
-  test('polling a failed dump rethrows its original error', async () => {
+  test('asking for the status or the result of a failed dump throws the error that made it fail', async () => {
     const { captures, job, events } = fixture();
     const handle = await captures.start(order);
     const failure = new Error('it broke');
@@ -86,7 +86,7 @@ describe('createLocalCaptures', () => {
     await expect(captures.finish(handle)).rejects.toBe(reason);
   });
 
-  test('polling a dump that this process did not start fails with an error that names the dump', async () => {
+  test('asking for the status of an unknown dump fails with an error that names the dump', async () => {
     const { captures } = fixture();
     await expect(captures.poll('node/slot/1/gone', 0)).rejects.toThrow('no capture node/slot/1/gone');
   });

@@ -130,7 +130,7 @@ describe('a file stored in chunks', () => {
     expect(await proof(vault)).toEqual({ status: 'proven', codes: [] });
   });
 
-  test('a stored chunk is not reused if it is missing, truncated, or encrypted for other keys', async () => {
+  test('an incremental backup stores unchanged data again if the earlier copy is truncated or has other keys', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     await backup(vault, 1, { a: 'aaa' }, 'two');
@@ -142,7 +142,7 @@ describe('a file stored in chunks', () => {
     expect(await proof(vault)).toMatchObject({ status: 'violated', codes: ['ARTIFACT_CUT'] });
   });
 
-  test('a file in an incremental backup is reported as damaged if one of its chunks is', async () => {
+  test('an incremental backup fails verification if a stored piece of a file is changed or missing', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     const [key = ''] = stored(vault);
@@ -227,7 +227,7 @@ describe('retention of chunks', () => {
     expect(await read(vault, 2)).toBe('aaay');
   });
 
-  test('retention keeps an unfinished backup’s chunks, and all chunks if a chunk list is damaged', async () => {
+  test('retention deletes no unused chunk while its backup is running, or while a list of chunks is damaged', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     const left = 'sets/toy-1/pieces/2026-11-01T01:00:00Z/1/app-000001.tar.zst.age';

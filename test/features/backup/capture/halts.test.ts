@@ -131,7 +131,7 @@ describe('a service that a killed process has left stopped', () => {
     expect(await readdir(folder)).toEqual([]);
   });
 
-  test('a service stopped by another pod’s backup is restarted once that pod’s heartbeat ends', async () => {
+  test('a service that another pod stopped for a backup is restarted after that pod is silent for a minute', async () => {
     await leaveNote('elsewhere/boot/pid:[1]/1/1/nonce');
     expect(await restartAbandonedServices(ports, () => service())).toEqual([]);
     const touched = new Date(Date.now() - 61_000);
@@ -139,7 +139,7 @@ describe('a service that a killed process has left stopped', () => {
     expect(await restartAbandonedServices(ports, () => service())).toMatchObject([{ node: 'replica' }]);
   });
 
-  test('restarting a service that a backup left stopped fails if it is no longer configured', async () => {
+  test('a service that a killed backup left stopped is reported as an error if it is no longer in the config', async () => {
     await leaveNote(null);
     expect(await restartAbandonedServices(ports, () => undefined)).toMatchObject([
       { error: { name: 'HaltForgotten' } },

@@ -13,7 +13,7 @@ function protocol(answer: ReturnType<typeof toyProtocol.positions.read>) {
 const part = { component: 'main', role: 'ledger' };
 
 describe('createPositionReader', () => {
-  test('a backup does not fail just because no node id is configured or the ledger position is unknown', async () => {
+  test('the check that a database belongs to its node passes if the node’s id is not configured or readable', async () => {
     expect(await createValidatingPositionReader(protocol(known), part, undefined)(ask)).toBe(known);
     const doubt = { status: 'unknown', reason: 'no such table' } as const;
     expect(await createValidatingPositionReader(protocol(doubt), part, 'PAR::b::1220')(ask)).toBe(doubt);
@@ -30,7 +30,7 @@ describe('createPositionReader', () => {
     });
   });
 
-  test('reading a ledger offset skips the node id check for databases that store no node id', async () => {
+  test('a Canton app’s ledger position is accepted although its database stores no node id', async () => {
     const app = { component: 'app', role: 'app' };
     expect(await createValidatingPositionReader(protocol(known), app, 'PAR::b::1220')(ask)).toBe(known);
   });

@@ -90,7 +90,7 @@ describe('a backup with the real steps', () => {
     });
   });
 
-  test('an interrupted run stops its dumps at once, records why, and rejects with the reason', async () => {
+  test('Ctrl-C stops a backup’s dumps at once, records the run as failed, and writes no manifest', async () => {
     const stop = new AbortController();
     const reason = new Error('Ctrl-C');
     const { vault, log, runtime } = fixture(async (_, { signal }) => {

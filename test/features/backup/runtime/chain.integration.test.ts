@@ -86,7 +86,7 @@ describe('the chain backup workflow', () => {
     expect(verified.report).toMatchObject({ status: 'proven', files: 3, findings: [{ code: 'OBJECT_UNCITED' }] });
   });
 
-  test('a chain backup re-exports the files of an earlier run that have changed since', async () => {
+  test('a chain backup exports blocks again if the file that an interrupted run left is damaged', async () => {
     const it = await createHistoryFixture(8);
     it.node.onBlock = (number) => {
       if (number === 7) throw new Error('killed');
@@ -115,7 +115,7 @@ describe('the chain backup workflow', () => {
     ]);
   });
 
-  test('a chain backup picks a new file name rather than overwrite different blocks', async () => {
+  test('a chain backup uses another file name if a file with different blocks already has the usual one', async () => {
     const it = await createHistoryFixture(4);
     const foreign = Buffer.concat((await buildToyChain(buildBranch(4, 2))).blocks as Uint8Array[]);
     it.vault.objects.set(`chain/${CHAIN_NODE}/one-block-0-3.rlp`, foreign);

@@ -112,7 +112,7 @@ describe('a local workflow run', () => {
 });
 
 describe('a step’s input and output', () => {
-  test('a workflow step’s input and output are validated against its schema', async () => {
+  test('a workflow step fails if its input or output does not match its schema', async () => {
     const strict = defineStep({
       name: 'a',
       env: [],
@@ -159,7 +159,7 @@ describe('a step’s input and output', () => {
     expect(calls).toEqual(['b']);
   });
 
-  test('a workflow step’s input and output are limited to JSON values, as on AWS', async () => {
+  test('a workflow run locally converts each step’s output to JSON, as Step Functions does', async () => {
     const definition = machine('A', { A: task('a', { End: true }) });
     const run = createLocalWorkflowRuntime({
       definition,
@@ -170,7 +170,7 @@ describe('a step’s input and output', () => {
 });
 
 describe('a task that takes too long', () => {
-  test('a task that times out is aborted, and has ended before its retry or catch handler starts', async () => {
+  test('a workflow step that times out is stopped before it is retried or its failure is handled', async () => {
     let running = 0;
     let most = 0;
     let calls = 0;
@@ -227,7 +227,7 @@ describe('a Map state', () => {
     expect(seen).toEqual(items.map((value, index) => ({ value, index })));
   });
 
-  test('if one item of a workflow loop fails, no more start, and running ones end before the error is thrown', async () => {
+  test('if one parallel workflow task fails, no more are started, and the running ones are aborted and awaited', async () => {
     const log: string[] = [];
     const error = broken();
     const work = async ({ item }: Given, signal: AbortSignal) => {
@@ -278,7 +278,7 @@ describe('aborting a local workflow run', () => {
     await expect(run.run({ s: 300 }, { ...options, signal: stop.signal })).rejects.toThrow('Ctrl-C');
   });
 
-  test('a workflow that exceeds its time limit ends as if it was aborted', async () => {
+  test('a local workflow that exceeds its time limit runs its error handler, and fails with RunTimedOut', async () => {
     const definition = {
       ...machine('A', { A: task('a', { Catch: catchAll, End: true }), ...baseOptions }),
       TimeoutSeconds: 1,
@@ -300,7 +300,7 @@ describe('a definition and its steps', () => {
     expect(() => createLocalWorkflowRuntime({ definition, steps: steps(runs) })).toThrow(message);
   });
 
-  test('a workflow is refused if a step is registered under another step’s name', () => {
+  test('the local workflow engine refuses a step named “b” whose definition is that of step “c”', () => {
     const run = async () => 1;
     expect(() =>
       createLocalWorkflowRuntime({

@@ -71,7 +71,7 @@ test('doctor allows reusing the vault and keys of the same network’s deleted s
   ]);
 });
 
-test('doctor refuses to reuse another network’s vault, or an empty bucket, for a new stack', async () => {
+test('doctor fails if the bucket that a new stack should take over is empty, or holds another network’s vault', async () => {
   const s3 = bucket();
   expect((await runCheck(s3, context(RETAINED)))[0]).toMatch(/^fail memory: is empty Correct `aws.retained.bucket`/);
   await s3.vaultOf('other');
@@ -104,7 +104,7 @@ test('before reusing a deleted stack’s vault, doctor compares its consortium m
   ]);
 });
 
-test('doctor reports a deleted stack’s secret that the config does not reuse, since the name would clash', async () => {
+test('doctor fails if a secret left by a deleted stack is not listed under `aws.retained` in the config', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const found = await runCheck(s3, context(RETAINED), async () => ({ secrets: [SECRET] }));
@@ -129,7 +129,7 @@ test('doctor reports a deleted stack’s vault that the config does not reuse', 
   ]);
 });
 
-test('a deleted stack’s secrets can be reused without its vault', async () => {
+test('`doctor` accepts a config that reuses a deleted stack’s secrets but not its vault', async () => {
   const found = await runCheck(bucket(), context(`, retained: { secrets: ['${SECRET}'] }`));
   expect(found).toEqual(['ok the keys and secrets of the earlier deployment can be used ']);
 });
@@ -144,14 +144,14 @@ test('`doctor` fails a new deployment that reuses a deleted stack’s secrets bu
   ]);
 });
 
-test('a deployed network’s vault is not reported as left over from a deleted stack', async () => {
+test('doctor does not mistake the vault of a running AWS deployment for a deleted stack’s leftover', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const found = await runCheck(s3, context('', NAMED), undefined, true);
   expect(found).toEqual([expect.stringMatching(/^ok acme is deployed already/)]);
 });
 
-test('doctor skips the check for a deleted stack’s leftovers if the user lacks permission', async () => {
+test('`doctor` warns that it could not check a deleted stack’s vault if access is denied', async () => {
   const denied = () =>
     Promise.reject(new VaultUnavailable('s3://old refused: no (AccessDenied, HTTP 403)', 'Allow it.'));
   const found = await runCheck({ ...bucket(), open: denied }, context(RETAINED));

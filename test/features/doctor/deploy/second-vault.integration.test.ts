@@ -40,7 +40,7 @@ test.each([
   },
 );
 
-test('`doctor` fails if a stranger’s account owns the off-site bucket, and warns if the configured one does', async () => {
+test('doctor warns if the off-site bucket already exists, and fails if another AWS account owns it', async () => {
   expect(await runCheck('222222222222')).toEqual(['fail acme-second belongs to somebody else']);
   expect(await runCheck('111111111111')).toEqual([expect.stringMatching(/^warn acme-second exists in account 1{12}/)]);
 });

@@ -24,7 +24,7 @@ test('a file copied with periodic fsyncs has every byte, whatever its size', () 
   }
 });
 
-test('a Lightning replica unlinks an old file before truncating it, so that readers detect the removal', async () => {
+test('a Lightning replica deletes a large file’s name before shrinking it, so readers see it was deleted', async () => {
   const path = join(folder, 'old');
   writeFileSync(path, Buffer.alloc(33 * MEGABYTE));
   await using reader = await open(path);

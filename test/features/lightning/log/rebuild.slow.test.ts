@@ -12,7 +12,7 @@ describeRecorded('what lightningd 26.06.6 has written (LEDGERHOLD_FIXTURES)', ()
     { name: '200 payments', recordings: ['c-A'], database: 'c-A' },
     { name: 'three kills', recordings: ['d-B'], database: 'd-B' },
   ])(
-    '$name: the database rebuilt from replicated writes equals lightningd’s, including rowids',
+    '$name: a Lightning database rebuilt from replicated writes equals the original, row ids included',
     async ({ recordings, database }) => {
       using here = new LogFixture();
       const to = join(here.root, 'rebuilt.sqlite');

@@ -24,6 +24,6 @@ test('under fault injection, the Lightning plugin neither loses nor replays a wr
   expect(restores).toBeGreaterThan(3);
 });
 
-test('the fault injection test catches a plugin that acknowledges writes too early', () => {
+test('the Lightning crash test reports lost writes if the plugin is made to confirm them too early', () => {
   expect(run('--times', '100', '--careless').harm['lost']).toBeGreaterThan(0);
 });

@@ -18,8 +18,11 @@ test.each([
   ['another plugin', [CONNECTD, startChild('peerswap')], false],
   ['the pipe of a plugin that has left a child', [CONNECTD, ORPHAN], false],
   ['no connectd, as a wrapper script has none', [':'], false],
-])('the Lightning plugin detects whether other plugins still run, given %s', (_what, children, isLast) => {
-  const script = `${children.join('; ')}; "$0" --input-type=module -e "$1"; for pid in "\${pids[@]}"; do kill $pid; done`;
-  const { stdout } = spawnSync('bash', ['-c', script, process.execPath, CHECK], { encoding: 'utf8' });
-  expect(stdout.trim()).toBe(String(isLast));
-});
+])(
+  'the Lightning plugin detects whether it is the last one running, when lightningd has %s',
+  (_what, children, isLast) => {
+    const script = `${children.join('; ')}; "$0" --input-type=module -e "$1"; for pid in "\${pids[@]}"; do kill $pid; done`;
+    const { stdout } = spawnSync('bash', ['-c', script, process.execPath, CHECK], { encoding: 'utf8' });
+    expect(stdout.trim()).toBe(String(isLast));
+  },
+);

@@ -47,7 +47,7 @@ describe('parsing a large request from lightningd', () => {
     ['an unterminated string', `"writes":[${LONG},"a]`],
     ['an unterminated list', `"writes":[${LONG}`],
     ['an error after the list', `"writes":[${LONG}],"data_version":`],
-  ])('a large lightningd request with %s is an error', (_what, params) => {
+  ])('the Lightning plugin rejects a large JSON request from lightningd that has %s', (_what, params) => {
     expect(() => parsePackedRequest(buildRequest(params))).toThrow(/JSON/);
     expect(() => parseRequestWithoutStatements(buildRequest(params))).toThrow(/JSON/);
   });

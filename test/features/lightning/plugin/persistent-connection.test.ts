@@ -57,7 +57,7 @@ describe('the connection to a replica', () => {
     expect(ends).toHaveLength(2);
   });
 
-  test('once the replica refuses it, the Lightning plugin does not reconnect until the next write', async () => {
+  test('the Lightning plugin does not reconnect to a replica that refused it until there is a new write', async () => {
     await kept.append(write(1));
     refusal = new WriteRefused('restored elsewhere', 'Stop.');
     ends[0]?.();

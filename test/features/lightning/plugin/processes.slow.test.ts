@@ -125,7 +125,7 @@ describe('the plugin, its worker and a replica', () => {
   });
 });
 
-test('starting the plugin by hand explains that lightningd must start it', () => {
+test('running the Lightning plugin by hand exits with 2, and says that lightningd must start it', () => {
   const { status, stdout, stderr } = spawnSync(process.execPath, [PLUGIN, '--help'], { encoding: 'utf8' });
   expect([status, stdout]).toEqual([2, '']);
   expect(stderr).toMatch(/^lightningd starts this program.*ledgerhold lightning setup/);

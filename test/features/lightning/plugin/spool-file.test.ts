@@ -54,7 +54,7 @@ describe('the plugin’s spool file', () => {
     }
   });
 
-  test('draining a Lightning node’s local write buffer sends every write, even new ones, and empties it', () => {
+  test('a Lightning node sends all its locally queued writes, even those added meanwhile, and empties the queue', () => {
     const spool = Spool.open(folder);
     spool.add(write(0xffff_ffff), MANY);
     const sent: number[] = [];

@@ -130,7 +130,7 @@ describe('a node that may run without its replica', () => {
     await changed;
   });
 
-  test('a Lightning node whose write buffer file is deleted keeps running, but cannot restart', async () => {
+  test('a Lightning node whose local write queue is deleted keeps running, but cannot write after a restart', async () => {
     rmSync(folder, { recursive: true });
     worker.kill();
     await node.change([INVOICE]);
@@ -145,7 +145,7 @@ describe('a node that may run without its replica', () => {
     expect(existsSync(folder)).toBe(false);
   });
 
-  test('a Lightning node stops once it was restored elsewhere, even though it could buffer writes locally', async () => {
+  test('a Lightning node that buffers writes locally still stops once it is restored on another machine', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     await replica.start();
@@ -180,7 +180,7 @@ describe('a node that may run without its replica', () => {
     node.kill();
   });
 
-  test('a Lightning node is stopped at startup if the vault is newer than both it and its replica', async () => {
+  test('a starting Lightning node may not write if the vault has newer data than both it and its replica', async () => {
     node.kill();
     writeVaultVersion(join(replica.folder, 'alice'), 9);
     await node.start();

@@ -27,7 +27,7 @@ function statesIn(bytes: Buffer, folder: string): unknown[] {
 }
 
 describe('a node with the reference plugin', () => {
-  test('the Lightning replica accepts writes from Core Lightning’s own backup plugin, but no rollback', async () => {
+  test('the Lightning replica accepts writes from Core Lightning’s own backup plugin, but refuses to undo one', async () => {
     await using here = await withReference();
     const first = new ReferencePlugin(here.port);
     expect(await first.metadata()).toEqual([0, 0]);
@@ -63,7 +63,7 @@ describe('a node with the reference plugin', () => {
     await plugin.end();
   });
 
-  test('a Lightning replica refuses a restore if a failed upload showed that the node had newer data', async () => {
+  test('a Lightning replica refuses a restore after the node tried and failed to send it newer data', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     for (const write of toyWrites(3)) await plugin.change(write);
@@ -79,7 +79,7 @@ describe('a node with the reference plugin', () => {
     await Promise.all([plugin.end(), again.end()]);
   });
 
-  test('a Lightning replica refuses a duplicate or replaced node that uses Core Lightning’s own backup plugin', async () => {
+  test('with Core Lightning’s own backup plugin, the replica refuses a second client and a replaced node', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     await plugin.change(toyWrites(1)[0] ?? addsChannel(1));

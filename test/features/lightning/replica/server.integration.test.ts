@@ -60,7 +60,7 @@ describe('a Lightning replica', () => {
     expect(await (await replica.connect()).newest()).toBe(1);
   });
 
-  test('the Lightning replica permanently refuses the old node once it was restored elsewhere', async () => {
+  test('once a Lightning node is restored on another machine, its replica refuses the old machine for good', async () => {
     await using replica = await ReplicaFixture.start();
     const old = await replica.connect();
     await old.append(write(1));
@@ -95,7 +95,7 @@ describe('a Lightning replica', () => {
     await (await replica.connect({ node: 'bob' })).append(write(1));
   });
 
-  test('the Lightning replica refuses a restore by an old client that would miss locally buffered writes', async () => {
+  test('a Lightning replica refuses a restore that ignores writes which the node may have buffered locally', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-kept-'));
     const journal = WriteJournal.open(folder, 4096);
     const node = new ReplicatedNode('alice', join(folder, 'alice'), journal, {

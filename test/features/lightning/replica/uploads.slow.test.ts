@@ -84,7 +84,7 @@ describe('a database uploaded to a replica', () => {
   });
 
   (RECORDINGS === undefined ? test.skip : test)(
-    'the replica refuses a killed lightningd’s database that lacks its last write (needs LEDGERHOLD_FIXTURES)',
+    'a Lightning replica refuses a crashed node’s database that is one write behind (needs LEDGERHOLD_FIXTURES)',
     async () => {
       await using replica = await ReplicaFixture.start();
       const alice = await replica.connect();
@@ -122,7 +122,7 @@ describe('a database uploaded to a replica', () => {
     expect(await here.alice.newest()).toBe(NEWEST);
   });
 
-  test('the Lightning replica accepts an uploaded database if it cannot rebuild its own for comparison', async () => {
+  test('a Lightning replica whose own copy of the database is broken accepts a fresh copy from the node', async () => {
     await using here = await withWrites(NEWEST - 1);
     await here.alice.append({ version: NEWEST, statements: ['INSERT INTO nothing VALUES (1)'] });
     expect(await upload(here.alice, fileOf(NEWEST))).toBe(NEWEST);

@@ -46,7 +46,7 @@ describe('the state that may be restored', () => {
     );
   });
 
-  test('a Lightning restore refuses a gap between the replica’s writes and the locally buffered ones', () => {
+  test('a Lightning restore is refused if a write is in neither the replica nor the node’s local buffer', () => {
     const reports = (first: number): SourceReport[] => [
       { place: 'replica', newest: 7 },
       { place: 'spool', first, newest: 12 },

@@ -49,7 +49,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
     return count;
   };
 
-  test('restoring a Lightning node that could buffer writes locally requires its buffer file', async () => {
+  test('a Lightning restore is refused if the node queued unreplicated writes on a disk that is now missing', async () => {
     expect(await restore()).toMatchObject({
       kind: 'unknown',
       places: ['spool'],
@@ -87,7 +87,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED });
   });
 
-  test('a Lightning restore is refused if the node’s write buffer is corrupt or leaves a gap', async () => {
+  test('a Lightning restore is refused if the node’s locally buffered writes are damaged or incomplete', async () => {
     spool(STORED + 2);
     bringSpool();
     const copy = getSpoolFolder(dirname(to()), 'alice');

@@ -160,7 +160,7 @@ describe('the entries in a vault', () => {
     expect(shipped.warnings).toHaveLength(2);
   });
 
-  test('a rolled-back or different Lightning replica cannot resume uploads to the vault', async () => {
+  test('a Lightning replica may not upload to a vault that has newer writes, or another replica’s', async () => {
     using shipped = new Shipped();
     using older = new Shipped();
     await shipped.write(1, 5);

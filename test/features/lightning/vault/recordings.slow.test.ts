@@ -19,7 +19,7 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 (RECORDINGS === undefined ? describe.skip : describe)(
-  'restoring writes recorded from a real Lightning node from the vault (needs LEDGERHOLD_FIXTURES)',
+  'a real Lightning node’s database is rebuilt from its backup in the vault (needs LEDGERHOLD_FIXTURES)',
   () => {
     test.each(['c-A', 'd-B'])(
       '%s: the database rebuilt from the vault equals lightningd’s, including rowids',

@@ -136,7 +136,7 @@ describe('a vault that the node writes to synchronously', () => {
     await expect(fresh.upload(file)).rejects.toMatchObject({ name: 'WriteRefused' });
   });
 
-  test('a Lightning restore is refused if the vault missed writes, until the database is uploaded again', async () => {
+  test('a Lightning node cannot be restored from a vault that missed writes until its database is re-uploaded', async () => {
     const first = await machines.start('old');
     for (const write of toyWrites(3)) await first.append(write);
     await expect(first.append(addsChannel(8))).rejects.toThrow('without the plugin');

@@ -48,7 +48,7 @@ test.each([
   [10, true],
   [11, false],
 ])(
-  'restoring chain backup %i gives the blocks it had when taken (replaced since by a reorganization: %s)',
+  'chain backup %i restores the blocks it was taken with (the chain has since replaced some: %s)',
   async (seq, isEarlierBranch) => {
     const expected = await readHistory(original, node, seq);
     expect(await read(original, seq)).toEqual({

@@ -9,7 +9,7 @@ test.each<[Encoding[], string | undefined]>([
   [['zstd', 'kms-envelope-v1'], 'kms'],
   [['zstd'], undefined],
 ])(
-  'the printed command to extract a backup file stored as %j has the decryption key it needs: %s',
+  'the command printed for extracting a file encoded as %j names the right decryption key: %s',
   (encodings, expected) => {
     const formatCommand: VaultContext['formatCommand'] = (_, options) => String(options?.identity);
     const ctx = { access: {}, formatCommand } as VaultContext;

@@ -58,6 +58,6 @@ test.each([
   ['no config is there', undefined],
   ['the node has moved to another Region', { ebs: 'vol-0000000b', region: 'eu-west-1' }],
   ['the node has moved to Kubernetes', { claim: 'data', namespace: 'canton' }],
-])('the restore commands fall back to detaching the originally backed-up EBS volume if %s', (_, volume) => {
+])('a restore plan detaches the EBS volume that is recorded in the backup if %s', (_, volume) => {
   expect(detached(volume)).toBe(captured.id);
 });

@@ -129,7 +129,7 @@ describe('a custom-format dump', () => {
     await expect(read(bytes)).rejects.toThrow(DumpDamaged);
   });
 
-  test('a custom-format dump counts as damaged if requested rows have no end marker', async () => {
+  test('a pg_dump archive is reported as damaged if the rows of a table being read are cut off', async () => {
     const entries = shelf.entries.map((entry) =>
       entry.tag === 'box' && entry.rows ? { ...entry, rows: ['1\ta\t2\n'] } : entry,
     );

@@ -24,7 +24,7 @@ describe('a dump beyond the limits', () => {
     expect(() => TOO_LONG.map(createInsertRowReader(() => {}).feed)).toThrow('more than 67108864 bytes');
   });
 
-  test('a dump is refused if a statement has too many lines', async () => {
+  test('reading a plain SQL dump fails if one statement has more than 500,000 lines', async () => {
     async function* read() {
       yield Buffer.from(`SELECT '${'\n'.repeat(MAX_DUMP_STATEMENT_LINES + 1)}`);
     }

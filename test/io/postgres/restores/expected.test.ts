@@ -112,7 +112,7 @@ COMMENT ON VIEW map IS 'x';`,
     ]);
   });
 
-  test('a restore lists in advance the settings and default privileges that its user may not apply', () => {
+  test('a restore lists in advance the settings and default privileges that its database user cannot restore', () => {
     const statements = [
       'ALTER DATABASE old SET "DateStyle" TO \'ISO\';',
       "ALTER DATABASE old SET log_statement TO 'ddl';",

@@ -221,7 +221,7 @@ describeWithPostgres('a restore with several jobs', () => {
   );
 
   test.each(['directly', 'behind_a_command'])(
-    'a parallel restore does not wait for an index when it is aborted, and the server stops building it (%s)',
+    'aborting a parallel restore also stops an index build that is running on the server (%s)',
     async (how) => {
       const database = `aborted_${how}`;
       const abort = new AbortController();

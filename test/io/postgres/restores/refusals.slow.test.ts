@@ -86,7 +86,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     isolated.restore(name, CUSTOM_DUMP, () => splitIntoChunks(dump, 9999), options);
 
   test.each(Object.entries(BROKEN))(
-    'a dump with an object that PostgreSQL rejects restores all rows, but fails a restore test: %s',
+    'if PostgreSQL rejects an object in a dump, the rows are restored but a restore test fails: %s',
     async (name, [sql, what]) => {
       const dump = await dumpNewDatabase(name, sql);
       const leftOut = await restore(`${name}_copy`, dump);
@@ -100,7 +100,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     },
   );
 
-  test('a restore test passes if objects are rejected only for roles that the test server lacks', async () => {
+  test('a restore test passes, with a note, if objects fail to restore only for lack of a role or privilege', async () => {
     const dump = await dumpNewDatabase(
       'roles',
       `CREATE ROLE reader; CREATE TABLE box (name text); CREATE POLICY own ON box TO reader USING (true);
@@ -123,7 +123,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     ]);
   });
 
-  test('a restore fails if the server rejects the rows themselves', async () => {
+  test('a restore fails and names the table if PostgreSQL rejects that table’s rows', async () => {
     const dump = await dumpNewDatabase('typed', `CREATE TABLE box AS SELECT 'a'::text id`);
     await expect(
       restore('typed_copy', dump, { 'TABLE box': { sql: 'CREATE TABLE public.box (id int);' } }),
@@ -139,7 +139,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await query('columns_copy', 'TABLE box')).toEqual(['7']);
   });
 
-  test('an extension that needs the database’s final name is restored after the database is renamed', async () => {
+  test('a PostgreSQL extension that fails in a temporarily named database is restored after the rename', async () => {
     const dump = await dumpNewDatabase(
       'named',
       'CREATE EXTENSION citext; CREATE TABLE box AS SELECT 7 id; CREATE TABLE job AS SELECT 8 id',
@@ -160,7 +160,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await query('real', 'TABLE box; TABLE job')).toEqual(['7', '8']);
   });
 
-  test('a restore computes a materialized view under the database’s own settings', async () => {
+  test('a restore refreshes a materialized view with the database’s own settings, such as its time zone', async () => {
     const dump = await dumpNewDatabase(
       'zoned',
       `ALTER DATABASE zoned SET timezone = 'Asia/Tokyo'; ALTER DATABASE zoned SET array_nulls = off;
@@ -172,7 +172,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await query('zoned_copy', 'TABLE days')).toEqual(['2026-01-02,true']);
   });
 
-  test('when listing who uses a database, a restore recognizes its own sessions without reconnecting', async () => {
+  test('a restore recognizes its own connections to a database without opening another one', async () => {
     await query('postgres', 'CREATE DATABASE watched');
     const open = (database: string) => openSession(parseConnection({ url: server.url(database) }), options);
     const [own, session] = await Promise.all([open('watched'), open('postgres')]);
@@ -184,7 +184,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     }
   });
 
-  test('a dump cannot run a psql meta-command when it is restored through a wrapper command', async () => {
+  test('psql backslash commands are blocked, where psql supports that, when it runs through a `via` wrapper', async () => {
     const source = { url: server.url('postgres'), via: `env "PATH=${server.tools}:/usr/bin:/bin"` };
     const session = await openSession(parseConnection(source), options);
     const help = execFileSync(join(server.tools, 'psql'), ['--help=commands']).toString();

@@ -19,7 +19,7 @@ jest.unstable_mockModule('../../../../src/io/postgres/sessions/session.ts', () =
 }));
 const { withDatabaseServer } = await import('../../../../src/io/postgres/servers/database-server.ts');
 
-test('dropping a database leaves no session open if its subscription cannot be removed', async () => {
+test('if dropping a database fails for lack of ownership, no PostgreSQL connection is left open', async () => {
   const source = { url: 'postgres://app@localhost/app' };
   const dropping = withDatabaseServer(source, { environment: {} }, (server) => server.drop('copy'));
   await expect(dropping).rejects.toThrow('must be owner');

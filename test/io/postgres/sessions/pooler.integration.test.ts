@@ -20,7 +20,7 @@ describeWithPgBouncer('behind a connection pooler', () => {
   const behind = () => ({ via: `env PATH=${server.tools}:/usr/bin:/bin` });
 
   test.each(['transaction', 'statement', 'session'] as const)(
-    'a connection pooler in %s mode is refused, and its connection is left unchanged',
+    'connecting through PgBouncer in %s mode is refused, and changes no session settings for others',
     async (mode) => {
       const pooler = await startPgBouncer(server, mode);
       try {
@@ -57,7 +57,7 @@ describeWithPgBouncer('behind a connection pooler', () => {
     }
   });
 
-  test('a blocked query reports who holds the table lock, also through a wrapper command', async () => {
+  test('a query that times out on a table lock names the PostgreSQL session that holds the lock', async () => {
     const holder = await connectPostgres(server.url('postgres'));
     await holder.query("CREATE TABLE other (); CREATE TABLE offsets (); SET application_name = 'migration'");
     const { pid } = (await holder.query('SELECT pg_backend_pid() AS pid')).rows[0];
@@ -107,7 +107,7 @@ describe('an address whose name shows a pooler', () => {
   test.each([
     ['RDS Proxy', 'node.proxy-abcdefghijkl.eu-central-1.rds.amazonaws.com'],
     ['Supavisor', 'aws-0-eu-central-1.pooler.supabase.com'],
-  ])('the pooler address %s is refused without connecting', async (name, host) => {
+  ])('a database address of the connection pooler %s is refused without connecting', async (name, host) => {
     const opened = openSession(parseConnection({ url: `postgres://me@${host}/node` }), options);
     await expect(opened).rejects.toMatchObject({ name: 'PoolerInBetween', message: expect.stringContaining(name) });
   });

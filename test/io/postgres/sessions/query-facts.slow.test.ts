@@ -58,7 +58,7 @@ describeWithPostgres('queries for a database’s facts', () => {
       byDump(queries, 'pg_dump-plain', '-Fp', '--column-inserts'),
     ]);
 
-  test('a WHERE condition matches the same rows in a live database and its dumps', async () => {
+  test('filtering rows by column value gives the same result on a live database and on its dumps', async () => {
     await client.query(`CREATE TABLE filtered (store int, owner text, is_open bool, serial int);
       INSERT INTO filtered VALUES (1, 'zürich''s', false, 2), (1, 'zürich''s', true, 9), (2, 'zürich''s', false, 3),
         (3, 'zürich''s', false, 9), (1, 'other', false, 9), (1, NULL, false, 9)`);
@@ -134,7 +134,7 @@ describeWithPostgres('queries for a database’s facts', () => {
     await fc.assert(fc.asyncProperty(fc.array(row, { maxLength: 12 }), law), { numRuns: 6 });
   });
 
-  test('a query by table name covers all schemas and partitions, but not views', async () => {
+  test('querying a table by name reads it in every schema, with its partitions, and ignores views', async () => {
     await client.query(`
       CREATE SCHEMA one; CREATE SCHEMA two; CREATE SCHEMA views;
       CREATE TABLE one.log (id int, at bigint);
@@ -185,7 +185,7 @@ describeWithPostgres('queries for a database’s facts', () => {
     for (const answer of answers) expect(answer).toEqual(expected);
   });
 
-  test('a MAX query with GROUP BY uses the index instead of a table scan', async () => {
+  test('finding a column’s largest value per group in a 300,000-row table reads fewer than 100 rows', async () => {
     await client.query(`
       CREATE TABLE events (idx int, ts bigint, PRIMARY KEY (idx, ts));
       INSERT INTO events SELECT i % 3, i FROM generate_series(1, 300000) i;

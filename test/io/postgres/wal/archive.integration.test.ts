@@ -64,13 +64,13 @@ describe('an archive of pgBackRest', () => {
       expect(archive.spans).toEqual([{ from: at(11), to: at(60), missing: formatSegmentName('2:4') }]);
     });
 
-    test('point-in-time recovery follows the database’s older history branch if it has the newest backup', async () => {
+    test('point-in-time recovery uses an older PostgreSQL timeline if the newest backup is on it', async () => {
       const segments = { ...abandoned, '1:6': [], '2:3': [at(60)] };
       const archive = await read({ backups: [...backups, backup('1:6', 90)], files, segments, storedAt: at(61) });
       expect(archive).toMatchObject({ timeline: 1, newest: formatSegmentName('1:6'), to: at(91) });
     });
 
-    test('if the origin of a WAL history branch is unknown, recovery needs a backup taken on that branch', async () => {
+    test('point-in-time recovery needs a backup on the current PostgreSQL timeline if its history file is missing', async () => {
       const segments = { ...abandoned, '2:3': [at(60)], '2:4': [] };
       await expect(read({ backups, segments })).rejects.toThrow('no base backup that leads to timeline 2');
       const archive = await read({ backups: [...backups, backup('2:4', 70)], segments });
@@ -97,7 +97,7 @@ describe('an archive of pgBackRest', () => {
     await expect(read({ ...good, ...change })).rejects.toMatchObject(error);
   });
 
-  test('a WAL archive cannot be read without pgBackRest installed', async () => {
+  test('reading a WAL archive fails with ArchiveUnusable if pgBackRest is not installed', async () => {
     const reading = readArchiveRecoverableSpans(
       createPgBackRestClient({ stanza: 'main', via: [] }, { PATH: join(folder, 'none') }),
     );

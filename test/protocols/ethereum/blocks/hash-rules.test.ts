@@ -107,7 +107,7 @@ describe('the hash of a BFT header', () => {
     expect(hashBy(encoded)).toBe(plain([...kept, Uint8Array.of(), []]));
   });
 
-  test('a chain’s first block is hashed the standard Ethereum way before consensus-specific ways are tried', () => {
+  test('Ethereum’s standard block hash is tried before the variants of IBFT 2.0 and QBFT consensus', () => {
     expect(rules(header({ extra: RLP.encode([...kept, zeros(4), []]) }))).toEqual(['keccak', 'ibft2', 'qbft']);
   });
 
@@ -123,7 +123,7 @@ describe('the hash of a BFT header', () => {
     expect(hashBy(encoded)).toBe(toHex(keccak(encoded)));
   });
 
-  test('a block header without the marker of BFT consensus is hashed only the standard Ethereum way', () => {
+  test('a block header not marked as BFT gets only the standard Ethereum hash, even if it has BFT signatures', () => {
     expect(rules(header({ number: 1, mix: zeros(32), extra: RLP.encode([...kept, 1, seals]) }))).toEqual(['keccak']);
   });
 });

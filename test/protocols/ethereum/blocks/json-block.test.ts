@@ -73,7 +73,7 @@ describe('a block rebuilt from its JSON', () => {
     expect(rebuild(shown?.json, shown?.ommers ?? [])).toEqual(Uint8Array.from(shown?.bytes ?? []));
   });
 
-  test('rebuilding an Ethereum block from JSON needs the right headers of the side blocks (uncles) it lists', async () => {
+  test('rebuilding an Ethereum block from JSON fails if one of its uncle headers is missing or altered', async () => {
     const [header] = RLP.decode((await buildToyChain([{}])).blocks[0] ?? zeros(0)) as Uint8Array[][];
     const { bytes, json, ommers } = await oneOf({ ommers: [header ?? [], header ?? []] });
     expect(rebuild(json, ommers)).toEqual(Uint8Array.from(bytes));

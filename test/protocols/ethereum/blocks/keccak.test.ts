@@ -30,7 +30,7 @@ describe('Keccak-256', () => {
     expect(toHex(keccak(Buffer.from(text)))).toBe(digest);
   });
 
-  test('Keccak-256 matches hash-wasm for any input, in one part or two', async () => {
+  test('our Keccak-256 hash equals the hash-wasm library’s, for input given in one piece or two', async () => {
     await fc.assert(
       fc.asyncProperty(message, message, async (first, second) => {
         expect(toHex(keccak(first))).toBe(`0x${await theirs(first, 256)}`);

@@ -65,7 +65,7 @@ describe('the keys of a list', () => {
     );
 
   test.each([0, 1, 127, 128, 255, 256, 65_535, 65_536, 16_777_215, 16_777_216])(
-    'in Ethereum’s Merkle tree of a list, the key of item %i is its encoded index',
+    'item %i of a list is stored in Ethereum’s Merkle tree under its RLP-encoded index',
     (index) => {
       expect(key(index)).toEqual(Buffer.from(RLP.encode(index)));
     },

@@ -223,7 +223,7 @@ describe('a file in bzip2', () => {
     }
   });
 
-  test('a bzip2 file with several streams verifies, unless one is empty', async () => {
+  test('a block file made of concatenated bzip2 parts verifies, unless a part is empty', async () => {
     const one = bzip2(blocks(0, 3));
     const other = bzip2(blocks(3, 6));
     const empty = bzip2(Buffer.of());

@@ -132,7 +132,7 @@ describe('reading blocks from a node', () => {
     ['answers 503', {}, [{ status: 503 }, { status: 429 }]],
     ['is silent once', {}, ['silence']],
     ['stalls in the middle of an answer', {}, ['stall']],
-  ])('blocks arrive complete from a node that %s', async (_, options, faults) => {
+  ])('every block is still downloaded from a node that %s', async (_, options, faults) => {
     const hangs = faults.some((fault) => fault === 'silence' || fault === 'stall');
     await using watched = await fixture({ ...options, silenceMs: 30_000 }, hangs ? { totalMs: 2_000 } : {});
     await read(watched, 0, 0);
@@ -170,7 +170,7 @@ describe('reading blocks from a node', () => {
     expect({ blocks, most: state.most }).toEqual({ blocks: COUNT, most: 2 });
   });
 
-  test('block requests stop when the consumer stops reading', async () => {
+  test('a block export stops requesting blocks from the node once its output is no longer read', async () => {
     await using watched = await fixture({ silenceMs: 5_000 });
     const { node, state } = seen(watched);
     watched.fake.onRequest((before) => (before === 3 ? watched.fake.plan('silence') : undefined));
@@ -179,7 +179,7 @@ describe('reading blocks from a node', () => {
     expect(state.signals.length).toBeLessThan(6);
   });
 
-  test('aborting a block export rejects with the caller’s reason', async () => {
+  test('an aborted block export fails with the error that was passed to abort()', async () => {
     await using watched = await fixture({ silenceMs: 5_000 });
     await read(watched, 0, 0);
     watched.fake.plan('silence', 'silence');
@@ -214,7 +214,7 @@ describe('a faulty node', () => {
     expect(dumpError(error)).not.toContain(SECRET_PATH);
   });
 
-  test('reading blocks fails with OtherBlock, passing on no bytes, if the node returns the wrong block', async () => {
+  test('downloading blocks fails, before the bad block is passed on, if the node returns the wrong block', async () => {
     await using watched = await fixture();
     watched.fake.spoil(70, { bytes: chain.blocks[OTHER] ?? new Uint8Array() });
     let blocks = 0;
@@ -228,7 +228,7 @@ describe('a faulty node', () => {
     expect(blocks).toBeLessThanOrEqual(70);
   });
 
-  test('reading blocks fails with AnswerUnreadable if extra data follows the block', async () => {
+  test('reading a block fails with AnswerUnreadable if the node sends extra bytes after it', async () => {
     await using watched = await fixture();
     watched.fake.spoil(3, { bytes: Buffer.concat([chain.blocks[3] ?? Buffer.alloc(0), Buffer.alloc(1)]) });
     expect(await captureRejection(read(watched))).toMatchObject({ name: 'AnswerUnreadable' });
@@ -260,7 +260,7 @@ describe('a faulty node', () => {
     ['RpcUnavailable', { status: 502 }],
     ['HostUnreachable', 'drop'],
     ['RequestTimedOut', 'silence'],
-  ])('reading blocks fails with %s after three attempts, with pauses between them', async (name, fault) => {
+  ])('a request to a chain node fails with %s after three attempts, with pauses between them', async (name, fault) => {
     await using watched = await fixture({ silenceMs: 30_000 }, { totalMs: fault === 'silence' ? 500 : 20_000 });
     watched.fake.plan(fault, fault, fault);
     const error = await captureRejection(watched.node.fetchHead());
@@ -291,21 +291,24 @@ describe('querying a node’s chain', () => {
     expect(await watched.node.fetchHead()).toBe(0);
   });
 
-  test.each<Dialect>(['geth', 'besu'])('the finalized block is read from %s, if the node has one', async (dialect) => {
-    await using watched = await fixture({ dialect });
-    expect(await watched.node.fetchFinalized()).toBeUndefined();
-    watched.fake.setFinalized(0);
-    expect(await watched.node.fetchFinalized()).toBe(0);
-    watched.fake.setFinalized(64);
-    expect(await watched.node.fetchFinalized()).toBe(64);
-  });
+  test.each<Dialect>(['geth', 'besu'])(
+    'a %s node is asked for its latest finalized block, and may answer that it has none',
+    async (dialect) => {
+      await using watched = await fixture({ dialect });
+      expect(await watched.node.fetchFinalized()).toBeUndefined();
+      watched.fake.setFinalized(0);
+      expect(await watched.node.fetchFinalized()).toBe(0);
+      watched.fake.setFinalized(64);
+      expect(await watched.node.fetchFinalized()).toBe(64);
+    },
+  );
 
   test('a node that does not support asking for the finalized block is treated as having none', async () => {
     await using watched = await fixture({ dialect: 'quorum' });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
   });
 
-  test('a node that returns an internal error only when asked for its finalized block is taken to have none', async () => {
+  test('an Ethereum node counts as having no finalized block if only that query gives an internal error', async () => {
     await using watched = await fixture();
     const crashed = { error: { code: -32603, message: 'method handler crashed' } };
     watched.fake.plan(crashed);
@@ -321,7 +324,7 @@ describe('querying a node’s chain', () => {
     ]);
   });
 
-  test('a node that rejects the query for its finalized block as invalid is treated as having none', async () => {
+  test('if an Ethereum node answers "invalid block number" for its finalized block, it counts as having none', async () => {
     await using watched = await fixture();
     watched.fake.plan({ error: { code: -32000, message: 'invalid block number' } });
     expect(await watched.node.fetchFinalized()).toBeUndefined();

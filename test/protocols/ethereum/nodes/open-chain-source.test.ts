@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { openChainNodes } from '../../../../src/protocols/ethereum/nodes/open-chain-source.ts';
 
-test('a validator listed by hostname and by IP counts once, but two hostnames count twice', async () => {
+test('two validator URLs count as one if one has the other’s IP, but not if two hostnames share an IP', async () => {
   const addresses: Readonly<Record<string, string>> = {
     'node-a': '10.0.0.7',
     'node-b': '10.0.0.8',

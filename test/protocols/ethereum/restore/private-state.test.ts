@@ -18,7 +18,7 @@ test.each([
   ['besu', 'v 37, which is chain 1', CONTRACT, 37, false],
   ['geth', 'v 37, which is chain 1', CONTRACT, 37, false],
 ] as const)(
-  'a %s transaction with %s counts as private only if that client marks private ones so',
+  'a %s transaction with %s is classified as private or public by that client’s rules',
   async (client, _, to, v, isPrivate) => {
     const transactions = [...buildToyTransactions(2), [0, 0, 21_000, to, 0, HASH, v, 1, 1]];
     const { blocks } = await buildToyChain([{}, { transactions: buildToyTransactions(3) }, { transactions }]);

@@ -29,7 +29,7 @@ const steps = (client: Client, files: readonly PlannedChainFile[], vault = '/vau
 const checked = (name: string) => `echo '${digest}  ${name}' | sha256sum --check --strict -`;
 
 describe('the commands of a restore by hand', () => {
-  test('a geth restore runs init, then imports plain and gzip files one at a time', () => {
+  test('a Geth restore runs `geth init`, then imports plain and gzipped block files one at a time', () => {
     expect(steps('geth', [planned(0, 9, 'none'), planned(10, 19, 'gzip')])).toEqual([
       "geth --datadir '/my data' init genesis.json",
       checked('/vault/chain/c/one-block-0-9.rlp'),
@@ -50,7 +50,7 @@ describe('the commands of a restore by hand', () => {
     ]);
   });
 
-  test('a Besu restore skips init, passes the genesis to each import, and decompresses gzip first', () => {
+  test('the Besu restore commands check and unzip a block file, then import it with the genesis file', () => {
     expect(steps('besu', [planned(0, 9, 'gzip')])).toEqual([
       'mkdir -p /scratch',
       checked('/vault/chain/c/one-block-0-9.rlp.gz'),
@@ -68,7 +68,7 @@ describe('the commands of a restore by hand', () => {
     expect(CLIENT_COMMANDS.quorum.notInFiles.join()).toMatch(/Tessera.*raft-wal/s);
   });
 
-  test('the manual restore commands download a file from a bucket, check it on disk, and remove it', () => {
+  test('the manual chain restore commands download a file from S3, check it, import it and delete the copy', () => {
     expect(steps('geth', [planned(0, 9, 'none')], 's3://bucket/prefix').slice(2)).toEqual([
       'aws s3 cp s3://bucket/prefix/chain/c/one-block-0-9.rlp /scratch/one-block-0-9.rlp',
       checked('/scratch/one-block-0-9.rlp'),
@@ -132,7 +132,7 @@ describe('the genesis to import with', () => {
       { config: { ...config, istanbul: { epoch: 1 }, ibft: { blockperiodseconds: 2 } } },
     ],
     ['an unknown format', ['nothing']],
-  ])('a chain import leaves the genesis file unchanged for %s', (_name, genesis) => {
+  ])('a chain restore does not convert the genesis file of %s', (_name, genesis) => {
     expect(convertLegacyIstanbulGenesisForImport(genesis)).toEqual({ genesis, changed: false });
   });
 });
@@ -152,7 +152,7 @@ describeWithRecordings('the recorded legacy IBFT network', () => {
     expect(genesis).not.toHaveProperty('config.istanbul');
   });
 
-  test('a chain restore reads the expected hash of the ledger’s state from the last backed-up block', () => {
+  test('a chain restore finds the last block’s state root hash, whether the file is read at once or in chunks', () => {
     const bytes = readFileSync(getRecordingPath('private-chains/ibft/chain-node0.rlp'));
     const last = createLastBlockTracker();
     expect(last.getStateRoot()).toBeUndefined();

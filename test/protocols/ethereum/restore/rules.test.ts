@@ -78,7 +78,7 @@ describe('the import method for GoQuorum', () => {
     [{ qbft: { ...qbft, validatorcontractaddress: NOBODY }, transitions: [{ block: 9, validators: [] }] }, false],
     [{ clique: { period: 1 } }, false],
     [{ transitions: [{ block: 9, contractsizelimit: 64 }] }, true],
-  ])('a GoQuorum chain is restored without a running node if its genesis config is %j', (config, raft) => {
+  ])('a GoQuorum chain’s blocks are imported while the node is stopped if its genesis config is %j', (config, raft) => {
     expect(chooseImportMethod('quorum', { config })).toEqual({ kind: 'offline' });
     expect([
       isQuorumWithoutConsensusEngine('quorum', { config }),

@@ -15,7 +15,7 @@ const CONFIG: Readonly<Record<Sealing, object>> = {
 
 /** Hashes alone leave out the last header, the round and the seals. */
 test.each(Object.keys(CONFIG) as Sealing[])(
-  '%s: the signature check detects flipped bits throughout the last block',
+  '%s: flipping a bit in any byte of the last block fails the block signature check',
   async (protocol) => {
     const validators = await createMembers(2);
     const blocks = await buildSealedChain(Array.from({ length: 2 }, () => ({ protocol, validators })));

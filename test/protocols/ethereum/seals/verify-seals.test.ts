@@ -124,7 +124,7 @@ describe('votes on validators', () => {
     },
   );
 
-  test('a header that lists the wrong validators is detected, whoever signed it', async () => {
+  test('a block header is reported if its list of validators differs from the ones voted in', async () => {
     const validators = [a, b, e] as Member[];
     expect((await prove('qbft', [{}, { validators }])).problems).toMatchObject([
       {
@@ -135,7 +135,7 @@ describe('votes on validators', () => {
     ]);
   });
 
-  test('repeated votes to change a chain’s signers use no extra memory, and still count', async () => {
+  test('repeating a vote to add a chain’s signer does not grow the verifier’s state, and the vote counts', async () => {
     const vote = { on: e as Member, add: true };
     const standing = Array.from({ length: 10 }, () => [{ vote }, { vote }, {}, {}]).flat();
     const { problems, ranges, spans } = await prove('clique', [
@@ -184,7 +184,7 @@ describe('votes on validators', () => {
     expect((await prove('qbft', blocks, { qbft: { epochlength: 5 } })).problems).toEqual([]);
   });
 
-  test('votes for a new validator count even in a block where the genesis file replaces the validators', async () => {
+  test('votes to add a validator count even in a block at which the genesis file changes the validator list', async () => {
     const validators = [a, b] as Member[];
     const transitions = { qbft: [{ block: 1, validators: validators.map(({ name }) => name) }] };
     const voting = [a, b].map((proposer) => ({ validators, proposer, vote: { on: e, add: true } }));
@@ -289,7 +289,7 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
     ['around a multiple of the new epoch', [7, 8, 9], true],
     ['around block 14, which begins the second epoch of QBFT', [12, 13, 15], false],
   ])(
-    'when a Besu chain changes consensus protocol, validator votes %s are counted as Besu does',
+    'a Besu chain moves from IBFT to QBFT consensus: validator votes %s are counted as in Besu',
     async (_, votes, passes) => {
       const next = Math.max(...votes) + 1;
       expect(await proveMove(votes, passes ? next : 99)).toEqual([]);
@@ -309,7 +309,7 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
     expect(await proveMove([9, 10, 11], 12, { transitions })).toEqual([]);
   });
 
-  test('a validator list scheduled in the genesis file cancels pending votes, even if the list is the same', async () => {
+  test('votes to change validators are discarded at a block for which the genesis file lists the validators', async () => {
     const transitions = { qbft: [{ block: 11, validators: four.map(({ name }) => name) }] };
     expect(await proveMove([9, 10, 11], 99, { transitions })).toEqual([]);
   });
@@ -373,7 +373,7 @@ describe('validators that are not listed in headers', () => {
     },
   );
 
-  test('signature checks report unknown validators if neither the blocks nor a smart contract list them', async () => {
+  test('checking a block’s signatures fails if no validators are listed in the chain or in a smart contract', async () => {
     expect((await prove('qbft', [{}, nobody()])).problems).toMatchObject([
       { error: 'ValidatorsUnknown', block: 2, text: expect.stringContaining('names no contract') },
     ]);
@@ -388,7 +388,7 @@ describe('validators that are not listed in headers', () => {
     ]);
   });
 
-  test('verifying the signatures of a block file that starts mid-chain needs a trusted hash', async () => {
+  test('signatures in a block file that starts mid-chain verify only if a trusted block hash is given', async () => {
     const block = { protocol: 'qbft', validators: four } as const;
     const later = Buffer.concat((await buildSealedChain(Array.from({ length: 6 }, () => block))).slice(3));
     expect((await verifySealedChain(later, { config: { qbft: {} } })).problems).toMatchObject([

@@ -139,7 +139,7 @@ describe('splice data-snapshot', () => {
     expect(lines).toContain(`(cd /opt/splice && ./start.sh -s S -p acme -m 3 -o '' -m 4 -M)`);
   });
 
-  test('the instructions for loading a Splice state export set the network’s new generation in Helm values', async () => {
+  test('the Kubernetes instructions for loading a Splice data snapshot include the new migration id', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator, {
       deployment: { kubernetes: { namespace: 'v', deployments: ['participant', 'validator-app'] } },
@@ -172,7 +172,7 @@ describe('splice data-snapshot', () => {
     expect(text.join('\n')).toContain(`${version}. Splice ${from} and later cannot start from this state`);
   });
 
-  test('exporting a Splice node’s state warns if the data is not from the time that the network agreed on', async () => {
+  test('taking or loading a Splice data snapshot warns if it is not from the time that the network agreed on', async () => {
     await using validator = await startSpliceValidator();
     const taken = await verb.run(nodeAt(validator), fixture.ports({ at: '2026-12-23T19:00:00Z' }));
     const placed = await placeSnapshot.run(nodeAt(validator), fixture.ports());
@@ -220,7 +220,7 @@ describe('splice data-snapshot', () => {
     return { result, pauses };
   }
 
-  test('`splice data-snapshot` waits and retries while the validator is busy or pruning', async () => {
+  test('`splice data-snapshot` waits and retries while the validator is busy or deleting old data', async () => {
     await using validator = await startSpliceValidator({ refuses: ['busy', 'pruning', 'busy'] });
     expect(await outcome(validator)).toEqual({ result: buildParticipantId('alice'), pauses: [5, 10, 20] });
     expect(validator.asked.map((query) => query.get('migration_id'))).toEqual(['7', '7', '7', '7']);
@@ -326,7 +326,7 @@ describe('splice data-snapshot', () => {
     expect(again).toMatchObject({ name: 'NoSnapshot', remedy: expect.stringContaining(AT) });
   });
 
-  test('an interrupted removal of a data snapshot can be repeated', async () => {
+  test('deleting a Splice data snapshot can be completed by a second run if the first is interrupted', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator);
     await verb.run(node, fixture.ports({ at: AT }));
@@ -347,7 +347,7 @@ describe('splice data-snapshot', () => {
     expect(stored()).toEqual([]);
   });
 
-  test('deleting a Splice data snapshot also cleans up old orphaned dumps, but not recent ones', async () => {
+  test('deleting a Splice data snapshot also deletes old dump files that belong to no snapshot', async () => {
     const { records } = fixture.ports();
     for (const day of ['21', '23']) {
       const name = `data-snapshots/validator-1/2026-12-${day}T230000.000Z.dump`;
@@ -358,7 +358,7 @@ describe('splice data-snapshot', () => {
     expect(stored()).toEqual(['ledgers/splice/data-snapshots/validator-1/2026-12-23T230000.000Z.dump']);
   });
 
-  test('asking to load a Splice state export fails with a specific error if the vault has none', async () => {
+  test('restoring a Splice state export fails with NoSnapshot if the vault has none', async () => {
     await using validator = await startSpliceValidator();
     expect(await captureRejection(placeSnapshot.run(nodeAt(validator), fixture.ports()))).toMatchObject({
       name: 'NoSnapshot',

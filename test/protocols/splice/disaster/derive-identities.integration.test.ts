@@ -159,7 +159,7 @@ describe('splice derive-identities', () => {
     expect(Buffer.from(authorizedStoreSnapshot, 'base64').toString('latin1')).toBe(`\n\x66\n\x64${item}\x10\x1e`);
   });
 
-  test('extracting a node’s identity from a dump skips other nodes’ keys and unapproved key registrations', async () => {
+  test('a Splice node’s identity read from a dump has no records of other nodes, and no unapproved ones', async () => {
     const snapshot = await snapshotOf([
       transaction(10, OWNER_TO_KEY),
       transaction(9, OWNER_TO_KEY, { valid_until: '2000000' }),

@@ -78,7 +78,7 @@ describe('splice recover', () => {
       expect(lines + JSON.stringify(data)).not.toContain(keyPair);
   });
 
-  test('splice recover completes the start command, and says what the operator must fill in', async () => {
+  test('`splice recover` prints the validator’s start command, and says which placeholder to fill in', async () => {
     const { text } = await recover.run(
       nodeWith(compose()),
       fixture.ports({}, holding(buildIdentitiesDump('alice'), '3')),
@@ -87,13 +87,13 @@ describe('splice recover', () => {
     expect(text.join('\n')).toContain('Put your sponsor’s address in place of SPONSOR_SV_URL');
   });
 
-  test('`splice recover` leaves a placeholder in the start command if the network’s generation is unknown', async () => {
+  test('`splice recover` prints MIGRATION_ID in the node’s start command if it does not know that id', async () => {
     const { text } = await recover.run(nodeWith(compose()), fixture.ports({}, holding(buildIdentitiesDump('alice'))));
     expect(text.join('\n')).toContain('-p alice -m MIGRATION_ID -o');
     expect(text.join('\n')).toMatch(/Put your .* and the migration id .* in place of MIGRATION_ID/);
   });
 
-  test('`splice recover` adds no network generation (migration id) to a fully configured start command', async () => {
+  test('`splice recover` adds no migration id if the node’s configured start command has none', async () => {
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p alice'));
     const { text } = await recover.run(node, fixture.ports({}, holding(buildIdentitiesDump('alice'), '3')));
     expect(text.join('\n')).toContain("./start.sh -s https://sv.example.com -p alice -o '' -i ");
@@ -122,7 +122,7 @@ describe('splice recover', () => {
     const run = (node: object, hints: string[], options = {}, more: Partial<DumpCommandPorts> = {}) =>
       recover.run(nodeWith(node), fixture.ports(options, { ...holding(dump, '3', hints), ...more }));
 
-    test('`splice recover` reads the validator’s account name from the app’s dump, or else its database', async () => {
+    test('`splice recover` reads validatorPartyHint from the validator app’s dump, or else from its database', async () => {
       const { data, text } = await run(kubernetes, ['acme-treasury-7']);
       expect(text).toContain('     validatorPartyHint: acme-treasury-7');
       expect(data['partyHintSource']).toBe('read from validator-app of validator-1/12');
@@ -144,7 +144,7 @@ describe('splice recover', () => {
       ['-p old', ['old'], { partyHint: 'acme-1' }, 'the party hint is acme-1 as given, but old in'],
       ['-p acme-$N', ['acme-1'], {}, 'reading the party hint'],
     ])(
-      '`splice recover` overrides %s in the start command with the validator’s real account name',
+      '`splice recover` corrects the option %s in the start command to the validator’s real name, and warns',
       async (option, hints, options, warning) => {
         const { text } = await run(compose(`./start.sh -s https://sv.example.com ${option}`), hints, options);
         expect(text.join('\n')).toContain(`${option} -p acme-1 -o ''`);
@@ -218,7 +218,7 @@ describe('splice recover', () => {
     expect(await captureRejection(run({ newId: 'alice-20261223' }))).toMatchObject({ name: 'ParticipantIdTaken' });
   });
 
-  test('`splice recover` keeps the validator’s account name when a recovered validator is lost again', async () => {
+  test('`splice recover` run on an already recovered validator reuses its account name (party hint)', async () => {
     const dump = buildIdentitiesDump('alice');
     const first = await recover.run(nodeWith(), fixture.ports({ partyHint: 'acme-1' }, holding(dump)));
     const next = { ...dump, id: first.data['participant'] };

@@ -88,9 +88,12 @@ describe('splice roll-forward', () => {
       'UNKNOWN',
       'unknown',
     ],
-  ])('`splice roll-forward` reports the network upgrade’s status when %s', async (_, given, more, code, status) => {
-    expect(await run(given, more)).toMatchObject({ code, ...(status && { status }) });
-  });
+  ])(
+    '`splice roll-forward` reports whether a node can move to the replacement network when %s',
+    async (_, given, more, code, status) => {
+      expect(await run(given, more)).toMatchObject({ code, ...(status && { status }) });
+    },
+  );
 
   test('`splice roll-forward` prints no network upgrade command while the node is catching up', async () => {
     const { data, text } = await run({ successor: NEW }, receiving([OLD, T], [OLD, T + 1]));
@@ -98,7 +101,7 @@ describe('splice roll-forward', () => {
     expect(text.join('\n')).not.toContain('perform_manual_lsu');
   });
 
-  test('`splice roll-forward` ignores other networks’ events when checking that the node has caught up', async () => {
+  test('`splice roll-forward` reports a node as ready even while it gets events from an unrelated network', async () => {
     let busy = T;
     const ask: LedgerCommandPorts['queryFacts'] = async () => {
       busy += 1e6;
