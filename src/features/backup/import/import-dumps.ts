@@ -35,7 +35,7 @@ export interface ImportDumpsRequest extends Pick<CaptureOptions, 'observeCapture
 /** The dumps are older than a set in the vault. As the newest set, they would make a restore lose later changes. */
 export const NewerSetThere = defineError('NewerSetThere', 'refused', (node: string, dumped: string, taken: string) => [
   `the vault has a backup of ${node} from ${taken}, and a dump was made before it, ${dumped}`,
-  'Import only newer dumps. Keep the older ones as they are: `ledgerhold verify --dumps` says whether they fit together.',
+  'Import only newer dumps. Keep the older ones as they are: `ledgerhold verify --dumps` checks their order.',
 ]);
 
 /** Makes a set from existing `pg_dump` files. Rejects with `UsageError`, `OrderViolated` or `NewerSetThere`. */

@@ -92,6 +92,6 @@ export const listMissingReplacePermission = (database: string, { owner, user, al
 /** Reports that the user may not create databases, which every restore needs. Empty if the user may. */
 export function listMissingCreateDbPermission({ user, mayCreateDatabases }: ServerFacts): LeftOut[] {
   if (mayCreateDatabases) return [];
-  const why = `${user} may not create databases, but a restore needs a new one next to the old one`;
+  const why = `the user ${user} is not allowed to create databases, but a restore needs a new one next to the old one`;
   return [{ what: 'the permission CREATEDB', why, make: `ALTER ROLE ${quoteIdentifier(user)} CREATEDB;` }];
 }

@@ -77,7 +77,7 @@ const SAVE_STEP = createCommentOnlyStep(
 
 const LATE_NODE_STEP = createCommentOnlyStep(
   'If an old node turns up later, keep it off the network',
-  'start it without peers, run ledgerhold backup, and compare it with ledgerhold restore plan --survivor URL. If it has forked, restore it into a new directory, and keep the old one as the only copy of the fork',
+  'start it without peers, run ledgerhold backup, and compare it with ledgerhold restore plan --survivor URL. If that node has forked, restore the backup into a new data directory for it, and keep its old directory as the only copy of the fork',
 );
 
 function listBftOrCliqueStartSteps(input: StartInput): StartSteps {
