@@ -54,7 +54,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     const { ok: _ok, code: _code, ...history } = (await consortium.validator.run(['history'])).json;
     expect([name, JSON.parse(text)]).toEqual(['settlement-history.json', history]);
 
-    await panel('Coverage').getByText('Not all files read yet').waitFor();
+    await panel('Coverage').getByText('Not all files verified yet').waitFor();
     await page.getByRole('button', { name: 'Verify' }).click();
     await panel('Coverage')
       .getByText(/^Read .* ago/)
