@@ -65,7 +65,7 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
       'proven false',
     ]);
     const shown = await runCli(['show', 'first', '--vault', './vault'], { cwd: fixture.folder });
-    expect(shown.stdout).toMatch(/state +expired: /);
+    expect(shown.stdout).toMatch(/^expired +no rule keeps it/m);
   });
 
   test('`verify` answers UNKNOWN without a public key from the user, even if the vault contains one', async () => {
