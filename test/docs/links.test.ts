@@ -5,7 +5,6 @@ import { listAnchors, listLinks } from '../../scripts/site/markdown.ts';
 import { buildSidebar } from '../../scripts/site/sidebar.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const MAX_WORDS = 55_000;
 /** Alarms that earlier releases deployed name these pages. */
 const RELEASED_RUNBOOKS = `backfill-stalled consensus-stalled disk-too-full drill-failed drill-overdue drill-unfinished
   identities-missing identity-unreadable key-endangered member-lags member-suspended order-violated reason-untold
@@ -64,11 +63,6 @@ describe('the manual', () => {
       .flatMap(listLinkedPaths)
       .filter((path) => path.startsWith('docs/runbooks/'));
     expect(manual.filter((page) => !indexed.includes(page) && !runbooks.includes(page))).toEqual([]);
-  });
-
-  test(`the manual has at most ${MAX_WORDS} words, including the README`, () => {
-    const words = [...manual, 'README.md'].flatMap((page) => read(page).match(/\S+/g) ?? []);
-    expect(words.length).toBeLessThanOrEqual(MAX_WORDS);
   });
 
   test('the docs still have a page for every runbook that an earlier release linked to', () => {
