@@ -61,7 +61,7 @@ describe.each(FOREIGN)('untrusted text, such as %j, is printed without harming t
     expect(shows(stdout + stderr)).toBe(true);
   });
 
-  test('the CLI hides secrets when it prints an unexpected internal error', () => {
+  test('an internal error is printed as one line and its stack, without control characters', () => {
     const { stderr } = written(false, (to) => to.failure(bug, 70));
     const [first, ...others] = stderr.trimEnd().split('\n');
     expect(first).toMatch(/^TypeError: /);

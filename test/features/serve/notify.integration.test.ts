@@ -69,7 +69,7 @@ describe('a notifying command', () => {
     });
   });
 
-  test('a notification command that fails, is missing or ignores its input does not count as notified', async () => {
+  test('a notification fails if its command fails or is missing, but not if it ignores its input', async () => {
     const failing = await program('fails', `console.error('no mail server'); process.exitCode = 3;`);
     await expect(failing.send(notice, signal)).rejects.toThrow('it exited with 3');
     const missing = createCommandChannel({ argv: [join(dir, 'none')], cwd: dir, env: {} });

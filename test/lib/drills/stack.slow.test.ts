@@ -44,7 +44,7 @@ describe('restore tests on AWS', () => {
     expect(appOf({ every: '30 days' }, [rds('off', { enabled: false })]).own).toBeUndefined();
   });
 
-  test('restore tests on AWS change no resource of the other stacks', () => {
+  test('turning on restore tests changes no resource of the main stack', () => {
     const [before, after] = [appOf(undefined).stacks[0], stacks[0]].map((stack) => Template.fromStack(stack).toJSON());
     expect(after?.['Resources']).toEqual(before?.['Resources']);
   });

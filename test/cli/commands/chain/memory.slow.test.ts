@@ -33,7 +33,7 @@ describe('memory, with three files', () => {
     ['plain', (bytes: Uint8Array) => bytes],
     ['gzip', (bytes: Uint8Array) => gzipSync(bytes, { level: 1 })],
     ['zstd', (bytes: Uint8Array) => zstdCompressSync(bytes)],
-  ])('`chain verify` checks block files of 100 MB (%s) in less than 100 MB of memory', async (name, compress) => {
+  ])('`chain verify` checks three block files of 100 MB (%s) in less than 300 MB of memory', async (name, compress) => {
     const { blocks } = await buildToyChain(
       Array.from({ length: 50 }, (_, n) => ({ transactions: buildToyTransactions(n) })),
     );

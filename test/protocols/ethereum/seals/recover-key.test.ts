@@ -29,7 +29,7 @@ const both = (hash: Uint8Array, signature: Uint8Array, recovery: 0 | 1): (string
   });
 
 describeWithNative(() => {
-  test('ECDSA public key recovery rejects the same signatures in JavaScript and WebAssembly', () => {
+  test('native and WebAssembly key recovery agree on random and invalid signatures', () => {
     const hash = randomBytes(32);
     const zero = new Uint8Array(64);
     const most = new Uint8Array(64).fill(255);
@@ -43,7 +43,7 @@ describeWithNative(() => {
 
 describeWithRecordings('validator signatures of recorded chains', () => {
   test.each(['qbft', 'ibft'])(
-    'WebAssembly and JavaScript code derive the same signers from the signatures of a real %s chain',
+    'WebAssembly and native code derive the same signers from the signatures of a real %s chain',
     async (name) => {
       const strangers: string[] = [];
       const keys: (string | undefined)[][] = [];
