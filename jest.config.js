@@ -1,6 +1,5 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { listSkippedRehearsals, REHEARSAL_GROUPS } from './test/runner/rehearsals.js';
 
 // Workers and the programs that tests start inherit these.
 // CDK's own validation of templates takes seconds in each file and fails no test. `npx cdk synth` runs it.
@@ -24,10 +23,9 @@ const shared = {
     ],
   },
   setupFilesAfterEnv: ['<rootDir>/test/runner/setup.js'],
+  moduleNameMapper: { '^fast-check$': '<rootDir>/test/runner/fast-check.js' },
   clearMocks: true,
 };
-
-const skippedRehearsals = listSkippedRehearsals(process.env.LEDGERHOLD_REHEARSAL_GROUP);
 
 export default {
   projects: [
@@ -36,29 +34,30 @@ export default {
       ...shared,
       displayName: 'unit',
       testMatch: ['<rootDir>/test/**/*.test.ts'],
-      testPathIgnorePatterns: ['\\.(integration|slow|model|live)\\.test\\.ts$'],
+      testPathIgnorePatterns: ['\\.(smoke|integration|slow|model|long|live)\\.test\\.ts$'],
     },
-    // With any of those, against mocks. Also a file that computes for more than about four seconds.
+    // The main paths through the whole product, with only what npm installs. `npm test` runs them with the unit tests.
+    { ...shared, displayName: 'smoke', testMatch: ['<rootDir>/test/**/*.smoke.test.ts'] },
+    // With what a unit test may not use, against mocks. Also a file that computes for more than about four seconds.
     { ...shared, displayName: 'integration', testMatch: ['<rootDir>/test/**/*.integration.test.ts'] },
     // Against real PostgreSQL, S3, geth and AWS emulators, or with the built CLI. The tests of a file run in order.
     {
       ...shared,
       displayName: 'slow',
       testMatch: ['<rootDir>/test/**/*.slow.test.ts'],
-      testPathIgnorePatterns: skippedRehearsals,
     },
     // Seeded runs, by the thousand in virtual time and some dozens over real stores: they compute for the most part.
     {
       ...shared,
       displayName: 'model',
       testMatch: ['<rootDir>/test/**/*.model.test.ts'],
-      testPathIgnorePatterns: skippedRehearsals,
     },
-    // The longest files of those two projects.
-    { ...shared, displayName: 'rehearsals', testMatch: REHEARSAL_GROUPS.flat().map((file) => `<rootDir>/${file}`) },
+    // More of what the gate tests: further versions and sizes. `npm run test:long` runs them.
+    { ...shared, displayName: 'long', testMatch: ['<rootDir>/test/**/*.long.test.ts'] },
     // The stories of test/stories on real nodes, which the user names in the environment. Not part of the gate.
     { ...shared, displayName: 'live', testMatch: ['<rootDir>/test/**/*.live.test.ts'] },
   ],
+  showSeed: true,
   testSequencer: '<rootDir>/test/runner/sequencer.js',
   globalSetup: '<rootDir>/test/runner/global-setup.js',
   globalTeardown: '<rootDir>/test/runner/global-teardown.js',

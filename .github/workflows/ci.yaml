@@ -5,12 +5,16 @@ on:
   push:
     branches: [main]
   pull_request:
+  # These two run `test:long` instead of the gate.
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -31,4 +35,7 @@ jobs:
           path: ~/.cache/ledgerhold
           key: tools-${{ runner.arch }}-${{ hashFiles('scripts/install-*.sh') }}
           restore-keys: tools-${{ runner.arch }}-
-      - run: .ci/run
+      - if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: .ci/run
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: .ci/run long

@@ -7,12 +7,10 @@ import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { startToySynchronizer, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { TIMES } from '../support/seeds.ts';
 import { type BackupFixture, runBackupInProcess } from '../support/sets/splice-backups.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';
 
-/** `LEDGERHOLD_TIMES=10` gives 40 ordered runs. A fraction, which shortens the model tests, gives the usual 4. */
-const TIMES = Math.ceil(Number(process.env['LEDGERHOLD_TIMES'] ?? 1));
-const PATIENCE = 120_000 * TIMES;
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
 
 describeWithPostgres('backups of a busy synchronizer with one server per role', () => {
@@ -20,7 +18,7 @@ describeWithPostgres('backups of a busy synchronizer with one server per role', 
   let fixture: Omit<BackupFixture, 'vault'>;
 
   beforeAll(async () => {
-    network = await startToySynchronizer();
+    network = await startToySynchronizer({}, 0);
     const { recipient } = await generateAgeIdentity();
     const components = ROLES.map((role) => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } } }`);
     fixture = {
@@ -38,7 +36,7 @@ nodes:
       before: () => network.oneEvent(),
     };
     network.start();
-  }, PATIENCE);
+  });
   afterAll(async () => {
     await network.stop();
     await network.end();
@@ -60,23 +58,15 @@ nodes:
     return sets.map(({ status, findings }) => [status, ...findings.map(({ code }) => code)]);
   }
 
-  test(
-    `${4 * TIMES} Canton backups that dump the databases in the right order all pass verification`,
-    async () => {
-      expect(await runs(4 * TIMES, canton)).toEqual(Array.from({ length: 4 * TIMES }, () => ['proven']));
-    },
-    PATIENCE,
-  );
+  test(`${4 * TIMES} Canton backups that dump the databases in the right order all pass verification`, async () => {
+    expect(await runs(4 * TIMES, canton)).toEqual(Array.from({ length: 4 * TIMES }, () => ['proven']));
+  });
 
   test.each([
     ['reversed', canton.order.map(([first, then]) => [then, first] as const), ['POSITIONS_VIOLATED']],
     ['simultaneous', [], []],
-  ])(
-    'backups that dump the databases in %s order all fail verification',
-    async (_, order, codes) => {
-      const refused = expect.arrayContaining(['violated', 'ORDER_VIOLATED', ...codes]);
-      expect(await runs(TIMES, { ...canton, order, laws: [] })).toEqual(Array.from({ length: TIMES }, () => refused));
-    },
-    PATIENCE,
-  );
+  ])('backups that dump the databases in %s order all fail verification', async (_, order, codes) => {
+    const refused = expect.arrayContaining(['violated', 'ORDER_VIOLATED', ...codes]);
+    expect(await runs(TIMES, { ...canton, order, laws: [] })).toEqual(Array.from({ length: TIMES }, () => refused));
+  });
 });

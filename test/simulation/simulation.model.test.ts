@@ -3,19 +3,19 @@ import { listSeeds } from '../support/seeds.ts';
 import type { BugName } from '../support/simulation/bugs.ts';
 import { formatFailure, type Simulator, startSimulator } from '../support/simulation/run.ts';
 
-/** The gate runs a fifth of the other models' seeds, but all of these. */
-const MIN_SCENARIOS = 2000;
+/** The search for an injected bug ends at the first of these that shows it. */
+const BUG_SEEDS = Array.from({ length: 2000 }, (_, n) => n + 1);
 
-/** Long enough for a busy machine, and for `LEDGERHOLD_TIMES=10`. */
+/** Long enough for a busy machine, and for `npm run test:long`. */
 const TIMEOUT_MS = 3_600_000;
 
 const isSingleSeed = process.env['SEED'] !== undefined;
-const listFirstSeeds = (count: number) => Array.from({ length: count }, (_, n) => n + 1);
-const seeds = isSingleSeed ? listSeeds(1) : listFirstSeeds(Math.max(MIN_SCENARIOS, listSeeds(MIN_SCENARIOS).length));
+const seeds = listSeeds(400);
 
 let simulator: Simulator;
 beforeAll(async () => {
-  simulator = await startSimulator(isSingleSeed ? 1 : 2);
+  // With more threads, their timing would decide which scenario shows a bug first.
+  simulator = await startSimulator(1);
 });
 afterAll(() => simulator.close());
 
@@ -55,7 +55,7 @@ const CAUGHT_BY: Record<BugName, RegExp> = {
 test.each(Object.entries(CAUGHT_BY))(
   'the randomized backup simulation catches an injected bug: %s',
   async (bug, oracle) => {
-    const { failures } = await simulator.run(listFirstSeeds(MIN_SCENARIOS), { bug: bug as BugName });
+    const { failures } = await simulator.run(BUG_SEEDS, { bug: bug as BugName });
     expect(failures[0]?.oracle).toMatch(oracle);
   },
 );

@@ -1,9 +1,17 @@
+import { jest } from '@jest/globals';
+
+/** How many times as many runs as the gate a seeded test makes. `npm run test:long` raises it. */
+export const TIMES = Number(process.env['LEDGERHOLD_TIMES'] ?? 1);
+
+/** Whether to add further versions and larger sizes to those of the gate. */
+export const IS_LONG_RUN = TIMES > 1;
+
 /**
- * The seeds for a model test: 1 to `usual`, or `LEDGERHOLD_TIMES` times as many (`npm run test:model:long`). `SEED`
- * selects a single one, to repeat a failed run.
+ * The seeds for a model test: `usual` times `TIMES` of them, counting up from the seed that Jest prints. `SEED` selects
+ * a single one, to repeat a failed run.
  */
 export function listSeeds(usual: number): readonly number[] {
-  const { SEED, LEDGERHOLD_TIMES = '1' } = process.env;
+  const { SEED } = process.env;
   if (SEED !== undefined) return [Number(SEED)];
-  return Array.from({ length: usual * Number(LEDGERHOLD_TIMES) }, (_, n) => n + 1);
+  return Array.from({ length: usual * TIMES }, (_, n) => jest.getSeed() + n);
 }

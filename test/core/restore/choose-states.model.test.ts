@@ -7,7 +7,7 @@ import { listSeeds } from '../../support/seeds.ts';
 
 test('in 20,000 simulated disasters, a restore plan is found if one exists, and never forks the ledger', () => {
   const seen = { fits: 0, repair: 0, setBack: 0, undone: 0 };
-  for (const seed of listSeeds(20_000)) {
+  for (const seed of listSeeds(4000)) {
     const network = generateLostNetwork(seed);
     const { fits, decisions } = chooseConsistentRestoreStates(network.parts, canton.laws, ['app']);
     const chosen = decisions.map(({ part, choice }) => part.states.findIndex((state) => state.choice === choice));

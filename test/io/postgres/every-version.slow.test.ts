@@ -17,11 +17,13 @@ import {
 import { dumpAndConvert } from '../../support/postgres/imported.ts';
 import { dumpAsSortedSql } from '../../support/postgres/restore-dump.ts';
 import { describeWithEveryPostgres, getPostgresBin, MAJORS } from '../../support/postgres-versions.ts';
+import { IS_LONG_RUN } from '../../support/seeds.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const NEWEST = 18;
+const VERSIONS: readonly number[] = IS_LONG_RUN ? MAJORS : [14, 15, NEWEST];
 /** Each server with its own tools, and with the newest: those that the product chooses, and those that it may find. */
-const PAIRS = MAJORS.flatMap((server) => [...new Set([server, NEWEST])].map((tools) => [server, tools] as const));
+const PAIRS = VERSIONS.flatMap((server) => [...new Set([server, NEWEST])].map((tools) => [server, tools] as const));
 
 /** What a restore by way of SQL could trip over. */
 const ODD_TEXTS = `
@@ -47,7 +49,7 @@ const UNCHECKED_NOT_NULL = `
 describeWithEveryPostgres('restores across PostgreSQL versions', () => {
   const servers = new Map<number, FeatureServer & { readonly own: ThrowawayPostgres }>();
   beforeAll(async () => {
-    for (const version of MAJORS) {
+    for (const version of VERSIONS) {
       const own = await startThrowawayPostgres({ major: version });
       const admin = await connectPostgres(own.url('postgres'));
       const connect = (database: string, user?: string) => connectPostgres(own.url(database, user));
@@ -102,7 +104,7 @@ describeWithEveryPostgres('restores across PostgreSQL versions', () => {
     },
   );
 
-  test.each(MAJORS)(
+  test.each(VERSIONS)(
     'on PostgreSQL %i, running the suggested GRANT lets a restore replace another role’s database',
     async (version) => {
       const server = servers.get(version);
@@ -146,7 +148,7 @@ describeWithEveryPostgres('restores across PostgreSQL versions', () => {
     }
   });
 
-  test.each(MAJORS)(
+  test.each(VERSIONS)(
     'one job and four jobs restore the same rows, owners and grants on PostgreSQL %i',
     async (version) => {
       const server = servers.get(version);

@@ -14,7 +14,7 @@ import { generateKeys } from '../../support/sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 /** Each seed has at least three executions of the definition: faulty ones, the one that heals, and one more of its slot. */
-const seeds = listSeeds(500);
+const seeds = listSeeds(100);
 
 const definition = loadBuiltWorkflow('backup');
 const keys = generateKeys();

@@ -22,7 +22,7 @@ import { pollUntilDefined } from '../../support/processes.ts';
 import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
 import { listSeeds } from '../../support/seeds.ts';
 
-const seeds = listSeeds(50);
+const seeds = listSeeds(10);
 
 const JOINER = 'bank-e';
 const MEMBERS = ['bank-a', 'bank-b', 'bank-c', 'bank-d'] as const;

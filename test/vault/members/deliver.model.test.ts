@@ -14,7 +14,7 @@ import { sharedToySigner } from '../../support/members/toy-deliveries.ts';
 import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
 import { listSeeds } from '../../support/seeds.ts';
 
-const seeds = listSeeds(500);
+const seeds = listSeeds(100);
 
 const MEMBERS = Array.from({ length: 10 }, (_, n) => `m${n}`);
 const [JOINER = '', HIJACKED = '', SLOW = '', ...REST] = MEMBERS;
