@@ -3,18 +3,10 @@ import { join } from 'node:path';
 import { MessageChannel, Worker } from 'node:worker_threads';
 import type { App } from 'aws-cdk-lib';
 import { AssetStaging } from 'aws-cdk-lib';
-import { StepLambda } from '../../../lib/step-lambda.ts';
-import { type AnyStep, toCamelCase } from '../../../src/core/step.ts';
-import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { type DeployedFunction, listFunctions, loadStateMachine } from './functions.ts';
 import { listDenials } from './policies.ts';
-import { listResources, type Properties, type Resource } from './resources.ts';
+import { listResources, type Properties } from './resources.ts';
 import { type ServiceHooks, serveAws } from './services.ts';
-
-interface DeployedFunction extends Resource {
-  readonly step: AnyStep;
-  /** Its bundle, as it would be uploaded. */
-  readonly file: string;
-}
 
 export interface DeploymentOptions extends ServiceHooks {
   /** The only certificate that the Lambdas trust. */
@@ -35,7 +27,7 @@ export async function deploy(app: App, options: DeploymentOptions) {
   const results = new Map<string, object>();
   const state = { fails: (_step: string) => false, log: '' };
 
-  const startWorker = ({ name, file, region, properties }: DeployedFunction): Worker => {
+  const startWorker = ({ name, construct, region, properties }: DeployedFunction): Worker => {
     const env = {
       ...properties['Environment']?.Variables,
       AWS_REGION: region,
@@ -44,6 +36,9 @@ export async function deploy(app: App, options: DeploymentOptions) {
       AWS_SECRET_ACCESS_KEY: 'dummy',
       AWS_EC2_METADATA_DISABLED: 'true',
     };
+    // Its bundle, as it would be uploaded.
+    const code = construct.node.findAll().find((each) => each instanceof AssetStaging);
+    const file = join(code?.absoluteStagedPath ?? '', 'index.mjs');
     const workerData = { file, certificate: options.certificate };
     const worker = new Worker(join(import.meta.dirname, 'lambda-worker.mjs'), {
       env,
@@ -68,16 +63,9 @@ export async function deploy(app: App, options: DeploymentOptions) {
     return JSON.parse(JSON.stringify(output));
   };
   const start = (arn: string, input: object, name: string): string => {
-    let text: string = resources.find((each) => each.arn === arn)?.properties['DefinitionString'];
-    const steps = functions
-      .filter((each) => text.includes(`"${each.arn}"`))
-      .map((each) => {
-        text = text.replaceAll(`"${each.arn}"`, `"\${${toCamelCase(each.step.name)}}"`);
-        const run = async (stepInput: unknown) => skipWait(await invoke(each, stepInput));
-        return [toCamelCase(each.step.name), { contract: each.step, run }];
-      });
+    const machine = resources.find((each) => each.arn === arn);
     const executionId = `${arn.replace(':stateMachine:', ':execution:')}:${name}`;
-    const runtime = createLocalWorkflowRuntime({ definition: JSON.parse(text), steps: Object.fromEntries(steps) });
+    const runtime = loadStateMachine(machine, functions, invoke);
     // `outcomes` tells of failures.
     const ended = runtime.run(input, { executionId }).then(
       (output) => results.set(executionId, { status: 'SUCCEEDED', output: JSON.stringify(output) }),
@@ -137,6 +125,8 @@ export async function deploy(app: App, options: DeploymentOptions) {
     },
     listDenials: () => listDenials(resources, aws.needs),
     async [Symbol.asyncDispose]() {
+      // An execution that goes on would start new workers.
+      await waitForExecutions();
       await Promise.all([...workers.values()].map((worker) => worker.terminate()));
       await aws[Symbol.asyncDispose]();
     },
@@ -144,15 +134,3 @@ export async function deploy(app: App, options: DeploymentOptions) {
 }
 
 export type Deployment = Awaited<ReturnType<typeof deploy>>;
-
-const skipWait = (output: Properties) => ('waitSeconds' in output ? { ...output, waitSeconds: 0 } : output);
-
-const listFunctions = (app: App, resources: readonly Resource[]): DeployedFunction[] =>
-  resources
-    .filter(({ type }) => type === 'AWS::Lambda::Function')
-    .map((resource) => {
-      const owner = app.node.findAll().find(({ node }) => `${node.path}/Function/Resource` === resource.path);
-      const code = owner?.node.findAll().find((each) => each instanceof AssetStaging);
-      if (!(owner instanceof StepLambda) || code === undefined) throw new Error(`${resource.path} is not a step`);
-      return { ...resource, step: owner.step, file: join(code.absoluteStagedPath, 'index.mjs') };
-    });

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -8,7 +8,6 @@ import { parse } from 'yaml';
 import { grantOperator } from '../../lib/construct/operator-grants.ts';
 import { createAllStacks } from '../../lib/stacks/all-stacks.ts';
 import { Storage } from '../../lib/storage.ts';
-import { createCertificate } from '../../scripts/emulator/ministack.ts';
 import { createS3Client } from '../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { startOAuthServer } from '../../src/cli/demo/network/oauth-server.ts';
@@ -37,6 +36,7 @@ import { makeNetwork } from '../fakes/multichain/network.ts';
 import { createFakeRds } from '../fakes/snapshots/rds.ts';
 import { holdStatus } from '../fakes/snapshots/state.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
+import { createLoopbackCertificate } from '../support/certificate.ts';
 import { buildToyChain } from '../support/chain/toy-chain.ts';
 import { buildBranch } from '../support/chain/toy-network.ts';
 import { runCli } from '../support/cli/cli.ts';
@@ -72,8 +72,7 @@ let vault: Vault;
 let second: Vault;
 
 async function startNodes() {
-  const { MINISTACK_SSL_KEY = '', MINISTACK_SSL_CERT = '' } = createCertificate(folder);
-  const tls = { key: readFileSync(MINISTACK_SSL_KEY), cert: readFileSync(MINISTACK_SSL_CERT) };
+  const tls = await createLoopbackCertificate();
   const oauth = await startOAuthServer({
     clientId: 'backup',
     clientSecret: password,
@@ -208,10 +207,11 @@ nodes: ${nodes.yaml}`;
   await callApi(MEMBER, 'PUT', '/members/bank-a/destination', { bucket: 'bank-a-files', region: 'eu-central-1' });
   await callApi(MEMBER, 'PATCH', '/members/bank-a', { environmentBackupTarget: true });
   // A history of three rounds. In the first, every run fails. Restore tests would hold the backups that are to expire.
+  const lastRound = Math.floor(Date.now() / ROUND_MS);
   for (const roundsAgo of [2, 1, 0]) {
     deployment.state.fails = (step) => roundsAgo === 2 && ['preflight', 'agree-end'].includes(step);
     nodes.chain.setHead(39 - 10 * roundsAgo);
-    const due = new Date((Math.floor(Date.now() / ROUND_MS) - roundsAgo) * ROUND_MS);
+    const due = new Date((lastRound - roundsAgo) * ROUND_MS);
     await deployment.fireSchedules(toSlot(due), (path) => roundsAgo === 0 || !/Drills|Reports/.test(path));
   }
   // The first backup expires once the second has been read back.
