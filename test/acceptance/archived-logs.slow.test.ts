@@ -23,7 +23,6 @@ import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
 
-const PATIENCE = 300_000;
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
 const APART = 2;
 
@@ -58,7 +57,7 @@ nodes:
     await writeFile(join(folder, 'ledgerhold.yaml'), yaml);
     const urls = ROLES.map((role) => [role.toUpperCase(), network.url(role)]);
     env = { ...process.env, ...repository.environment, ...Object.fromEntries(urls) };
-  }, PATIENCE);
+  });
   afterAll(async () => {
     await network.stop();
     for (const server of restored.values()) await server.stop();
@@ -100,50 +99,44 @@ nodes:
   const commandOf = ({ servers }: NetworkPlan, role: ToyRole): string =>
     servers?.restore.find(({ run }) => run.includes(`--stanza=${role} `))?.run ?? '';
 
-  test(
-    'a network that lost its sequencer’s server is restored from archived WAL, and resumes',
-    async () => {
-      network.start();
-      await sleep(3 * APART * 1000 + 3000);
-      await waitForWalArchive(old.values());
-      const doctor = await runCli(['doctor', '--verbose', '--node', 'sync'], { cwd: folder, env });
-      expect(doctor.stdout).toMatch(/sync\/sequencer: its archived log is \d+ s behind/);
-      expect(await runCli(['backup', '--node', 'bank'], { cwd: folder, env })).toMatchObject({ exit: 0 });
-      await network.crash(['sequencer']);
-      const planned = await plan('latest');
-      expect(planned.text).toMatch(
-        /bank\/app +survives, but goes back to .*sync\/sequencer: what was committed after/s,
-      );
-      expect((await check(planned.folder)).exit).not.toBe(0);
-      for (const server of old.values()) await server.stop();
-      await Promise.all(ROLES.map((role) => restore(role, commandOf(planned.plan, role))));
-      const checked = await pollUntilDefined(async () => {
-        const found = await check(planned.folder);
-        return found.exit === 3 ? undefined : found;
-      }, 'all servers have read their logs');
-      expect(checked).toMatchObject({ exit: 0, json: { code: 'FITS', forks: [], open: [] } });
-      expect(await network.forks()).toEqual([]);
-      // Later plans must know which events are undone.
-      const status = await runCli(['status', '--verbose'], { cwd: folder, env });
-      expect(status.stdout).toMatch(/restored +to \S+Z by transaction logs, at \S+, by .*: app, participant/);
-      network.start();
-      await network.oneEvent();
-      await network.stop();
-      // Its clock is late, so the same time gives an earlier state.
-      const command = commandOf(planned.plan, 'sequencer');
-      const earlier = new Date(Date.parse(/restored_to=(\S+)/.exec(command)?.[1] ?? '') - 2 * APART * 1000 - 1000);
-      const target = earlier.toISOString().replace('T', ' ').replace(/\..*/, '+00');
-      const late = command.replace(/--type=.* --target-action/, `--type=time --target='${target}' --target-action`);
-      await restore('sequencer', late.replaceAll(/(\/data-\w+)/g, '$1-late'));
-      const forked = await pollUntilDefined(async () => {
-        const found = await check(planned.folder);
-        return found.exit === 3 ? undefined : found;
-      }, 'the sequencer has read its log');
-      expect(forked).toMatchObject({ exit: 1, json: { code: 'FORKED' } });
-      expect(await network.forks()).not.toEqual([]);
-    },
-    PATIENCE,
-  );
+  test('a network that lost its sequencer’s server is restored from archived WAL, and resumes', async () => {
+    network.start();
+    await sleep(3 * APART * 1000 + 3000);
+    await waitForWalArchive(old.values());
+    const doctor = await runCli(['doctor', '--verbose', '--node', 'sync'], { cwd: folder, env });
+    expect(doctor.stdout).toMatch(/sync\/sequencer: its archived log is \d+ s behind/);
+    expect(await runCli(['backup', '--node', 'bank'], { cwd: folder, env })).toMatchObject({ exit: 0 });
+    await network.crash(['sequencer']);
+    const planned = await plan('latest');
+    expect(planned.text).toMatch(/bank\/app +survives, but goes back to .*sync\/sequencer: what was committed after/s);
+    expect((await check(planned.folder)).exit).not.toBe(0);
+    for (const server of old.values()) await server.stop();
+    await Promise.all(ROLES.map((role) => restore(role, commandOf(planned.plan, role))));
+    const checked = await pollUntilDefined(async () => {
+      const found = await check(planned.folder);
+      return found.exit === 3 ? undefined : found;
+    }, 'all servers have read their logs');
+    expect(checked).toMatchObject({ exit: 0, json: { code: 'FITS', forks: [], open: [] } });
+    expect(await network.forks()).toEqual([]);
+    // Later plans must know which events are undone.
+    const status = await runCli(['status', '--verbose'], { cwd: folder, env });
+    expect(status.stdout).toMatch(/restored +to \S+Z by transaction logs, at \S+, by .*: app, participant/);
+    network.start();
+    await network.oneEvent();
+    await network.stop();
+    // Its clock is late, so the same time gives an earlier state.
+    const command = commandOf(planned.plan, 'sequencer');
+    const earlier = new Date(Date.parse(/restored_to=(\S+)/.exec(command)?.[1] ?? '') - 2 * APART * 1000 - 1000);
+    const target = earlier.toISOString().replace('T', ' ').replace(/\..*/, '+00');
+    const late = command.replace(/--type=.* --target-action/, `--type=time --target='${target}' --target-action`);
+    await restore('sequencer', late.replaceAll(/(\/data-\w+)/g, '$1-late'));
+    const forked = await pollUntilDefined(async () => {
+      const found = await check(planned.folder);
+      return found.exit === 3 ? undefined : found;
+    }, 'the sequencer has read its log');
+    expect(forked).toMatchObject({ exit: 1, json: { code: 'FORKED' } });
+    expect(await network.forks()).not.toEqual([]);
+  });
 };
 
 if (hasBackrest || process.env['CI'] !== undefined) describeWithPostgres('a network with archived logs', suite);

@@ -19,7 +19,7 @@ import { verifySetContents } from '../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { type DemoNetwork, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
+import { type DemoNetwork, FULL_TRAFFIC, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
 import { type BackupFixture, createFixtureCaptures, runBackupInProcess } from '../support/sets/splice-backups.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';
 
@@ -37,7 +37,7 @@ describeWithPostgres(`${ROUNDS} backups of a validator under load`, () => {
   let fixture: Omit<BackupFixture, 'vault'>;
 
   beforeAll(async () => {
-    network = await startPostgresDemoNetwork();
+    network = await startPostgresDemoNetwork(FULL_TRAFFIC);
     const oauth = await startOAuthServer({
       clientId: 'backup',
       clientSecret: SECRET,

@@ -1,19 +1,15 @@
-import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { PROGRAM, waitForResult } from '../support/cli/fixture.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 
-const PATIENCE = 300_000;
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
 
 /** What a component can go back to: sets of `bank`, and the one of `sync` between them. The network works all the time. */
@@ -30,11 +26,7 @@ interface Disaster {
   readonly goesBack: Readonly<Partial<Record<ToyRole, keyof Sets>>>;
 }
 
-const describeHere = existsSync(PROGRAM)
-  ? describeWithPostgres
-  : (name: string, tests: () => void) => describe.skip(`${name} (dist is not built)`, tests);
-
-describeHere('a synchronizer is restored from a plan and keeps working after', () => {
+describeWithPostgres('a synchronizer is restored from a plan and keeps working after', () => {
   let network: ToySynchronizer;
   let folder = '';
   const env: Record<string, string | undefined> = { ...process.env };
@@ -55,7 +47,7 @@ nodes:
 `;
     await writeFile(join(folder, 'ledgerhold.yaml'), yaml);
     for (const role of ROLES) env[role.toUpperCase()] = network.url(role);
-  }, PATIENCE);
+  });
   afterAll(async () => {
     await network.stop();
     await network.end();
@@ -183,12 +175,8 @@ nodes:
       await network.stop();
       await happens();
 
-      const planning = spawn(process.execPath, [PROGRAM, 'restore', 'plan', '--lost', ...lost, '--json'], {
-        cwd: folder,
-        env,
-      });
-      const planned = await waitForResult(planning);
-      expect(planned).toMatchObject({ status: 0, json: { code: 'PLANNED' } });
+      const planned = await cli('restore', 'plan', '--lost', ...lost);
+      expect(planned).toMatchObject({ exit: 0, json: { code: 'PLANNED' } });
       const { folder: plans, plan } = planned.json as { folder?: string; plan?: NetworkPlan };
       const chosen = plan?.parts.map(({ component, choice }) => [
         component,
@@ -212,6 +200,5 @@ nodes:
       await network.stop();
       expect(await network.forks()).toEqual([]);
     },
-    PATIENCE,
   );
 });

@@ -14,7 +14,6 @@ import { describeWithPostgres } from '../support/postgres.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 
-const PATIENCE = 120_000;
 const postgres = (role: ToyRole, more = '') => `${role}: { postgres: { url: { env: ${role.toUpperCase()} }${more} } }`;
 
 describeWithPostgres('a sequencer’s standby has taken over without the last events', () => {
@@ -44,7 +43,7 @@ nodes:
       network.url(role),
     ]);
     env = { ...process.env, ...Object.fromEntries(urls), B: standby.url('sequencer') };
-  }, PATIENCE);
+  });
   afterAll(async () => {
     await network.stop();
     await standby.stop();
@@ -67,63 +66,59 @@ nodes:
   const shell = (command = '') =>
     promisify(exec)(command, { env: { ...process.env, PGPASSWORD: network.server('sequencer').password } });
 
-  test(
-    'after a failover loses events, a restore plan skips the backups that contain the lost events',
-    async () => {
-      network.start();
-      for (const node of ['sync', 'bank']) await backup(node);
-      const onStandby = standby.url('postgres');
-      await ask(onStandby, `ALTER SYSTEM SET primary_conninfo = ''`, 'SELECT pg_reload_conf()');
-      // Until the standby is cut off.
-      while ((await ask(onStandby, 'SELECT count(*)::int FROM pg_stat_wal_receiver')) !== 0) await sleep(100);
-      // These events will be undone, and these sets have them.
-      for (const node of ['sync', 'bank']) await backup(node);
-      await network.crash(['sequencer']);
-      const failover = await cli('restore', 'failover');
-      expect({ exit: failover.exit, ...failover.json() }).toMatchObject({ exit: 5, code: 'WOULD_FORK', file: null });
-      const { partial, plan } = failover.json() as unknown as { partial: string; plan: FailoverPlan };
-      const check = () => cli('restore', 'check', partial);
-      expect(await check()).toMatchObject({ exit: 3, stdout: expect.stringContaining('is not promoted yet') });
-      for (const { run } of plan.promote) await shell(run);
-      network.move('sequencer', standby.url('sequencer'));
-      env = { ...env, SEQUENCER: standby.url('sequencer') };
-      // Others let the sequencer go on, beyond all that the sets have.
-      await ask(
-        network.url('sequencer'),
-        `WITH event AS (INSERT INTO events SELECT (extract(epoch FROM now()) * 1000000)::bigint RETURNING ts),
+  test('after a failover loses events, a restore plan skips the backups that contain the lost events', async () => {
+    network.start();
+    for (const node of ['sync', 'bank']) await backup(node);
+    const onStandby = standby.url('postgres');
+    await ask(onStandby, `ALTER SYSTEM SET primary_conninfo = ''`, 'SELECT pg_reload_conf()');
+    // Until the standby is cut off.
+    while ((await ask(onStandby, 'SELECT count(*)::int FROM pg_stat_wal_receiver')) !== 0) await sleep(100);
+    // These events will be undone, and these sets have them.
+    for (const node of ['sync', 'bank']) await backup(node);
+    await network.crash(['sequencer']);
+    const failover = await cli('restore', 'failover');
+    expect({ exit: failover.exit, ...failover.json() }).toMatchObject({ exit: 5, code: 'WOULD_FORK', file: null });
+    const { partial, plan } = failover.json() as unknown as { partial: string; plan: FailoverPlan };
+    const check = () => cli('restore', 'check', partial);
+    expect(await check()).toMatchObject({ exit: 3, stdout: expect.stringContaining('is not promoted yet') });
+    for (const { run } of plan.promote) await shell(run);
+    network.move('sequencer', standby.url('sequencer'));
+    env = { ...env, SEQUENCER: standby.url('sequencer') };
+    // Others let the sequencer go on, beyond all that the sets have.
+    await ask(
+      network.url('sequencer'),
+      `WITH event AS (INSERT INTO events SELECT (extract(epoch FROM now()) * 1000000)::bigint RETURNING ts),
            block AS (INSERT INTO seq_block_height SELECT (SELECT count(*) FROM events) + 1, ts FROM event)
          UPDATE sequencer_watermarks SET watermark_ts = ts FROM event`,
-      );
-      // The schedule goes on too. This set is from after the promotion, and still has the undone events.
-      expect(await cli('backup', '--node', 'bank')).toMatchObject({ exit: 0 });
-      const planned = async (out: string): Promise<NetworkPlan> => {
-        const lost = await cli('restore', 'plan', '--lost', 'bank', 'sync/mediator', '--out', out);
-        expect(lost).toMatchObject({ exit: 0 });
-        const plan = lost.json()['plan'] as NetworkPlan;
-        const { parts } = plan;
-        expect(parts.map(({ component, choice }) => [component, 'set' in choice ? choice.set : choice.kind])).toEqual([
-          ['mediator', 'sync/1'],
-          ['sequencer', 'stay'],
-          ['app', 'bank/1'],
-          ['participant', 'bank/1'],
-        ]);
-        const why = parts.find(({ component }) => component === 'participant')?.rejected[0]?.why;
-        expect(why).toMatch(/events that an earlier restore has undone in sync\/sequencer/);
-        return plan;
-      };
-      // A superuser sees in the server that it was promoted. Others need the record.
-      await planned('unrecorded');
-      const checked = await check();
-      expect({ exit: checked.exit, ...checked.json() }).toMatchObject({ exit: 0, code: 'FITS' });
-      const { password } = network.server('sequencer');
-      await ask(onStandby, `CREATE ROLE plain LOGIN PASSWORD '${password}' IN ROLE pg_read_all_data`);
-      env = { ...env, SEQUENCER: standby.url('sequencer').replace('//postgres:', '//plain:') };
-      const { restores } = await planned('night');
-      for (const { file } of restores) {
-        expect(await cli('restore', 'apply', join('night', file), '--fenced')).toMatchObject({ exit: 0 });
-      }
-      expect(await network.forks()).toEqual([]);
-    },
-    PATIENCE,
-  );
+    );
+    // The schedule goes on too. This set is from after the promotion, and still has the undone events.
+    expect(await cli('backup', '--node', 'bank')).toMatchObject({ exit: 0 });
+    const planned = async (out: string): Promise<NetworkPlan> => {
+      const lost = await cli('restore', 'plan', '--lost', 'bank', 'sync/mediator', '--out', out);
+      expect(lost).toMatchObject({ exit: 0 });
+      const plan = lost.json()['plan'] as NetworkPlan;
+      const { parts } = plan;
+      expect(parts.map(({ component, choice }) => [component, 'set' in choice ? choice.set : choice.kind])).toEqual([
+        ['mediator', 'sync/1'],
+        ['sequencer', 'stay'],
+        ['app', 'bank/1'],
+        ['participant', 'bank/1'],
+      ]);
+      const why = parts.find(({ component }) => component === 'participant')?.rejected[0]?.why;
+      expect(why).toMatch(/events that an earlier restore has undone in sync\/sequencer/);
+      return plan;
+    };
+    // A superuser sees in the server that it was promoted. Others need the record.
+    await planned('unrecorded');
+    const checked = await check();
+    expect({ exit: checked.exit, ...checked.json() }).toMatchObject({ exit: 0, code: 'FITS' });
+    const { password } = network.server('sequencer');
+    await ask(onStandby, `CREATE ROLE plain LOGIN PASSWORD '${password}' IN ROLE pg_read_all_data`);
+    env = { ...env, SEQUENCER: standby.url('sequencer').replace('//postgres:', '//plain:') };
+    const { restores } = await planned('night');
+    for (const { file } of restores) {
+      expect(await cli('restore', 'apply', join('night', file), '--fenced')).toMatchObject({ exit: 0 });
+    }
+    expect(await network.forks()).toEqual([]);
+  });
 });

@@ -10,8 +10,6 @@ import { describeWithPostgres } from '../support/postgres.ts';
 import { SCHEMA } from '../support/restore/toy-synchronizer.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 
-const PATIENCE = 120_000;
-
 const DATABASES = {
   shop: `${SCHEMA.app} UPDATE store_last_ingested_offsets SET last_ingested_offset = lpad(to_hex(90), 18, '0')`,
   busy: `${SCHEMA.participant} UPDATE lapi_parameters SET ledger_end = 100`,
@@ -41,7 +39,7 @@ describeWithPostgres('a node has two participants, and an app that reads from th
     [gone] = await reserveFreePorts(1);
     const urls = Object.keys(DATABASES).map((database) => [database.toUpperCase(), server.url(database)]);
     env = { ...process.env, ...Object.fromEntries(urls) };
-  }, PATIENCE);
+  });
   afterAll(async () => {
     await server.stop();
     await rm(folder, { recursive: true });
@@ -73,6 +71,5 @@ nodes:
       expect(await cli('restore', 'failover', '--out', file)).toMatchObject({ code: 'PLANNED', compared: 1 });
       expect(await cli('restore', 'check', file)).toMatchObject({ code: 'FITS', compared: 1 });
     },
-    PATIENCE,
   );
 });

@@ -23,7 +23,6 @@ import { pollUntilDefined } from '../support/processes.ts';
 import { type RdsNetwork, startRdsNetwork } from '../support/restore/rds-network.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
 
-const PATIENCE = 300_000;
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
 const APART = 2;
 /** How far the logs of RDS are behind. Its stand-in lives that much later, so that they reach up to now. */
@@ -52,7 +51,7 @@ const suite = (): void => {
     const sync = `{ name: sync, protocol: canton, components: { ${own('mediator')}, ${own('sequencer')} } }`;
     await writeFile(file, (await readFile(file, 'utf8')).replace(/\{ name: sync, .*/, sync));
     Object.assign(process.env, repository.environment);
-  }, PATIENCE);
+  });
   afterAll(async () => {
     await toy?.stop();
     for (const server of restored) await server.stop();
@@ -81,52 +80,43 @@ const suite = (): void => {
     process.env[role.toUpperCase()] = url;
   }
 
-  test(
-    'a point-in-time restore across RDS and self-hosted servers leaves all Canton nodes consistent',
-    async () => {
-      toy.start();
-      await sleep(3 * APART * 1000 + 3000);
-      await waitForWalArchive(old.values());
-      await toy.crash(['sequencer']);
-      const times = ['--at', 'latest', '--apart', String(APART)];
-      const planned = await cli('plan', '--lost', 'sync/sequencer', ...times, '--out', 'plans');
-      expect(planned).toMatchObject({ exit: 0, json: { code: 'PLANNED' } });
-      const { servers, restores } = planned.json['plan'] as NetworkPlan;
-      expect((await cli('check', 'plans/network.json')).exit).toBe(3);
-      for (const server of old.values()) await server.stop();
-      for (const role of ['mediator', 'sequencer'] as const) {
-        await restore(role, servers?.restore.find(({ run }) => run.includes(`--stanza=${role} `))?.run);
-      }
-      // What RDS does, by the same logs.
-      const plan = join('plans', restores[0]?.file ?? '');
-      const { components }: RestorePlan = JSON.parse(await readFile(join(network.folder, plan), 'utf8'));
-      for (const { component, target } of components) {
-        const role = component as string as ToyRole;
-        const at = Date.parse((target.kind === 'rds' && target.log?.to) || '');
-        const data = join(toy.server(role).socketDir, 'data');
-        const archive = await readArchiveRecoverableSpans(
-          createPgBackRestClient({ stanza: role, via: [] }, process.env),
-        );
-        const recovery = await archive.planRecovery(at);
-        await restore(
-          role,
-          buildPgBackRestRestoreSteps({ stanza: role, data, recovery, parts: [], at }).restore[1]?.run,
-        );
-      }
-      const applied = await pollUntilDefined(async () => {
-        const found = await cli('apply', plan, '--fenced');
-        return found.exit === 0 ? found : undefined;
-      }, 'the databases in RDS answer');
-      expect(applied).toMatchObject({ json: { code: 'RESTORED', positionsUnknown: [] } });
-      const checked = await pollUntilDefined(async () => {
-        const found = await cli('check', 'plans/network.json');
-        return found.exit === 3 ? undefined : found;
-      }, 'all servers have read their logs');
-      expect(checked).toMatchObject({ exit: 0, json: { code: 'FITS', forks: [], open: [], compared: 3 } });
-      expect(await toy.forks()).toEqual([]);
-    },
-    PATIENCE,
-  );
+  test('a point-in-time restore across RDS and self-hosted servers leaves all Canton nodes consistent', async () => {
+    toy.start();
+    await sleep(3 * APART * 1000 + 3000);
+    await waitForWalArchive(old.values());
+    await toy.crash(['sequencer']);
+    const times = ['--at', 'latest', '--apart', String(APART)];
+    const planned = await cli('plan', '--lost', 'sync/sequencer', ...times, '--out', 'plans');
+    expect(planned).toMatchObject({ exit: 0, json: { code: 'PLANNED' } });
+    const { servers, restores } = planned.json['plan'] as NetworkPlan;
+    expect((await cli('check', 'plans/network.json')).exit).toBe(3);
+    for (const server of old.values()) await server.stop();
+    for (const role of ['mediator', 'sequencer'] as const) {
+      await restore(role, servers?.restore.find(({ run }) => run.includes(`--stanza=${role} `))?.run);
+    }
+    // What RDS does, by the same logs.
+    const plan = join('plans', restores[0]?.file ?? '');
+    const { components }: RestorePlan = JSON.parse(await readFile(join(network.folder, plan), 'utf8'));
+    for (const { component, target } of components) {
+      const role = component as string as ToyRole;
+      const at = Date.parse((target.kind === 'rds' && target.log?.to) || '');
+      const data = join(toy.server(role).socketDir, 'data');
+      const archive = await readArchiveRecoverableSpans(createPgBackRestClient({ stanza: role, via: [] }, process.env));
+      const recovery = await archive.planRecovery(at);
+      await restore(role, buildPgBackRestRestoreSteps({ stanza: role, data, recovery, parts: [], at }).restore[1]?.run);
+    }
+    const applied = await pollUntilDefined(async () => {
+      const found = await cli('apply', plan, '--fenced');
+      return found.exit === 0 ? found : undefined;
+    }, 'the databases in RDS answer');
+    expect(applied).toMatchObject({ json: { code: 'RESTORED', positionsUnknown: [] } });
+    const checked = await pollUntilDefined(async () => {
+      const found = await cli('check', 'plans/network.json');
+      return found.exit === 3 ? undefined : found;
+    }, 'all servers have read their logs');
+    expect(checked).toMatchObject({ exit: 0, json: { code: 'FITS', forks: [], open: [], compared: 3 } });
+    expect(await toy.forks()).toEqual([]);
+  });
 };
 
 if (hasBackrest || process.env['CI'] !== undefined)

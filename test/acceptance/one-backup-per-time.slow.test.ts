@@ -124,7 +124,7 @@ describeWithPostgres('one scheduled time', () => {
   });
 
   test('three simultaneous `backup` runs make one backup; the other two exit with 0 or 4', async () => {
-    const all = await Promise.all([1, 2, 3].map(() => backup('thrice')));
+    const all = await Promise.all([1, 2, 3].map(() => waitForResult(fixture.start(['backup', '--slot', 'thrice']))));
     const codes = all.map(({ status, json }) => `${status} ${json.code}`).sort();
     expect(codes.filter((code) => code === '0 SEALED')).toHaveLength(1);
     for (const code of codes) expect(['0 SEALED', '0 ALREADY_SEALED', '4 SLOT_RUNNING']).toContain(code);

@@ -5,7 +5,13 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createDemoParticipant } from '../../src/cli/demo/network/participant.ts';
 import { createAgeDecryption } from '../../src/io/age.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { type CliFixture, type ProgramResult, readText, startCliFixture } from '../support/cli/fixture.ts';
+import {
+  type CliFixture,
+  type ProgramResult,
+  readText,
+  startCliFixture,
+  waitForResult,
+} from '../support/cli/fixture.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { listProcesses } from '../support/processes.ts';
 import { createSecretFinder, createSentinel, readAllFiles } from '../support/secret-finder.ts';
@@ -70,7 +76,9 @@ describeWithPostgres('secrets', () => {
       const result = await work();
       // It must look while dumps run, which take a fraction of a second: on a busy machine it is given more of them.
       for (let more = 0; dumps === 0 && more < 20; more++) {
-        const { status } = await fixture.run(['backup', '--slot', `looked-at-${performance.now().toFixed(0)}`], env);
+        const { status } = await waitForResult(
+          fixture.start(['backup', '--slot', `looked-at-${performance.now().toFixed(0)}`], env),
+        );
         expect(status).toBe(0);
       }
       expect(dumps).toBeGreaterThan(0);
@@ -82,7 +90,8 @@ describeWithPostgres('secrets', () => {
   }
 
   async function allVerbs(): Promise<ProgramResult[]> {
-    const run = (args: readonly string[], more: Record<string, string> = {}) => fixture.run(args, { ...env, ...more });
+    const run = (args: readonly string[], more: Record<string, string> = {}) =>
+      waitForResult(fixture.start(args, { ...env, ...more }));
     const outcome = [await run(['backup', '--slot', 'good'])];
     const id = ['--identity', 'identity.txt'];
     for (const verb of [
@@ -164,7 +173,9 @@ describeWithPostgres('secrets', () => {
 
   test('the tests’ secret-leak scanner does find the node’s keys in an unencrypted backup', async () => {
     const yaml = fixture.yaml.replace(/encryption: .*/, 'encryption: none').replace('./vault', './clear');
-    const outcome = await fixture.run(['backup', '--config', await fixture.config('clear.yaml', yaml)], env);
+    const outcome = await waitForResult(
+      fixture.start(['backup', '--config', await fixture.config('clear.yaml', yaml)], env),
+    );
     expect(outcome).toMatchObject({ status: 0, stderr: expect.stringContaining('encryption: none') });
     const found = (await readAllFiles(join(fixture.folder, 'clear'))).flatMap(({ bytes }) => find(bytes));
     expect([...new Set(found)].sort()).toEqual([...KEYS].sort());

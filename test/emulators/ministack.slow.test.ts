@@ -17,23 +17,27 @@ import { listVaultKeys, verifyBucketVault, verifyFolderCopy } from '../support/e
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { withholdGrant } from '../support/emulators/withhold-grant.ts';
 
-describeWithEmulator('ministack', 'the CDK app, deployed to the MiniStack emulator', (python) => {
+describeWithEmulator('ministack', 'the CDK app, on an emulator that enforces IAM', (python) => {
   let network: DeployedNetwork;
   let cloudFormation: CloudFormationClient;
+  let iam: IAMClient;
+  let due: string;
   const StackName = 'Ledgerhold-acme';
 
   beforeAll(async () => {
-    network = await deployNetwork(python);
+    network = await deployNetwork(python, { enforced: true });
+    iam = new IAMClient(network.ministack.connection);
+    due = toSlot(createSchedule(4 * 3600, 'UTC').last(new Date()));
     cloudFormation = new CloudFormationClient(network.ministack.connection);
   });
 
   afterAll(async () => {
-    cloudFormation?.destroy();
+    for (const client of [cloudFormation, iam]) client?.destroy();
     await network?.[Symbol.asyncDispose]();
   });
 
   test('a backup on AWS snapshots the databases in order, and verifies offline', async () => {
-    expect(await network.run({ run: buildRunRequest('2026-11-24T16:00:00Z') })).toMatchObject({ status: 'SUCCEEDED' });
+    expect(await network.run({ run: buildRunRequest(due) })).toMatchObject({ status: 'SUCCEEDED' });
     const { DBSnapshots = [] } = await network.rds.send(new DescribeDBSnapshotsCommand({ SnapshotType: 'manual' }));
     expect(DBSnapshots.map(({ DBInstanceIdentifier }) => DBInstanceIdentifier).toSorted()).toEqual([
       'acme-mediator',
@@ -43,9 +47,20 @@ describeWithEmulator('ministack', 'the CDK app, deployed to the MiniStack emulat
     expect(await verifyFolderCopy(network)).toMatchObject({ status: 0, json: { ok: true } });
   });
 
+  test('the stack’s IAM roles suffice for backups, retention and the monitoring Lambda', async () => {
+    expect(await network.retain()).toEqual({ status: 'SUCCEEDED' });
+    const watched = await createWatchedNetwork(network);
+    // The workflow goes on where the step fails: its own log tells.
+    expect(await watched.outputOf('RetainNode')).toEqual(['started', 'ended']);
+    // What the watchdog may not look at it gives no value, and that is an alarm.
+    expect(await watched.raised()).toEqual([]);
+    expect(await runWatchdog(network.ministack)).toBe(1);
+    assertNothingDenied(network.ministack);
+  });
+
   test('a backup on AWS is idempotent for the same scheduled time', async () => {
     const before = await listVaultKeys(network);
-    expect(await network.run({ run: buildRunRequest('2026-11-24T16:00:00Z') })).toMatchObject({ status: 'SUCCEEDED' });
+    expect(await network.run({ run: buildRunRequest(due) })).toMatchObject({ status: 'SUCCEEDED' });
     expect(await network.retain()).toMatchObject({ status: 'SUCCEEDED' });
     expect(await listVaultKeys(network)).toEqual(before);
   });
@@ -72,6 +87,24 @@ describeWithEmulator('ministack', 'the CDK app, deployed to the MiniStack emulat
     expect(await listVaultKeys(network)).toEqual(before);
   });
 
+  test.each([
+    ['ClaimSlot', 's3:PutObject'],
+    ['StartCapture', 's3:PutObject'],
+    ['StartCapture', 'rds:CreateDBSnapshot'],
+    ['PollCapture', 'rds:DescribeDBSnapshots'],
+    ['SealManifest', 'kms:Sign'],
+  ])('a backup on AWS fails if the Lambda %s lacks the IAM permission %s', async (name, action) => {
+    const grantAgain = await withholdGrant(iam, name, action);
+    try {
+      const ended = await network.run({ run: buildRunRequest('2026-11-24T17:00:00Z') });
+      expect(ended.status).toBe('FAILED');
+      expect(`${ended.error} ${ended.cause}`).toContain('AccessDenied');
+      expect(() => assertNothingDenied(network.ministack)).toThrow(`may not ${action}`);
+    } finally {
+      await grantAgain();
+    }
+  });
+
   test('deploying the unchanged AWS stack a second time reports no changes', async () => {
     expect(await network.app.cdk('deploy', '--require-approval', 'never')).toContain('(no changes)');
   });
@@ -89,51 +122,5 @@ describeWithEmulator('ministack', 'the CDK app, deployed to the MiniStack emulat
     const kept = Keys.map(({ KeyId }) => network.kms.send(new DescribeKeyCommand({ KeyId })));
     const states = (await Promise.all(kept)).map(({ KeyMetadata }) => KeyMetadata?.KeyState);
     expect(states.filter((state) => state === 'Enabled').length).toBeGreaterThanOrEqual(3);
-  });
-});
-
-describeWithEmulator('ministack', 'the CDK app, on an emulator that enforces IAM', (python) => {
-  let network: DeployedNetwork;
-  let iam: IAMClient;
-
-  beforeAll(async () => {
-    network = await deployNetwork(python, { enforced: true });
-    iam = new IAMClient(network.ministack.connection);
-  });
-
-  afterAll(async () => {
-    iam?.destroy();
-    await network?.[Symbol.asyncDispose]();
-  });
-
-  test('the stack’s IAM roles suffice for backups, retention and the monitoring Lambda', async () => {
-    const due = toSlot(createSchedule(4 * 3600, 'UTC').last(new Date()));
-    expect(await network.run({ run: buildRunRequest(due) })).toEqual({ status: 'SUCCEEDED' });
-    expect(await network.retain()).toEqual({ status: 'SUCCEEDED' });
-    const watched = await createWatchedNetwork(network);
-    // The workflow goes on where the step fails: its own log tells.
-    expect(await watched.outputOf('RetainNode')).toEqual(['started', 'ended']);
-    // What the watchdog may not look at it gives no value, and that is an alarm.
-    expect(await watched.raised()).toEqual([]);
-    expect(await runWatchdog(network.ministack)).toBe(1);
-    assertNothingDenied(network.ministack);
-  });
-
-  test.each([
-    ['ClaimSlot', 's3:PutObject'],
-    ['StartCapture', 's3:PutObject'],
-    ['StartCapture', 'rds:CreateDBSnapshot'],
-    ['PollCapture', 'rds:DescribeDBSnapshots'],
-    ['SealManifest', 'kms:Sign'],
-  ])('a backup on AWS fails if the Lambda %s lacks the IAM permission %s', async (name, action) => {
-    const grantAgain = await withholdGrant(iam, name, action);
-    try {
-      const ended = await network.run({ run: buildRunRequest('2026-11-24T17:00:00Z') });
-      expect(ended.status).toBe('FAILED');
-      expect(`${ended.error} ${ended.cause}`).toContain('AccessDenied');
-      expect(() => assertNothingDenied(network.ministack)).toThrow(`may not ${action}`);
-    } finally {
-      await grantAgain();
-    }
   });
 });

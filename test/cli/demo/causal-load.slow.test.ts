@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Client } from 'pg';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { type DemoNetwork, startPostgresDemoNetwork } from '../../support/sets/demo-network.ts';
+import { type DemoNetwork, FULL_TRAFFIC, startPostgresDemoNetwork } from '../../support/sets/demo-network.ts';
 
 const run = promisify(execFile);
 
@@ -14,7 +14,7 @@ describeWithPostgres('the demo’s simulated ledger traffic', () => {
   let network: DemoNetwork;
   let folder: string;
   beforeAll(async () => {
-    network = await startPostgresDemoNetwork();
+    network = await startPostgresDemoNetwork(FULL_TRAFFIC);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
   });
   afterAll(async () => {
@@ -51,7 +51,7 @@ describeWithPostgres('the demo’s simulated ledger traffic', () => {
 
 describeWithPostgres('the demo’s traffic generator without its database', () => {
   test('the demo’s traffic generator fails with an error if its database connection drops', async () => {
-    const network = await startPostgresDemoNetwork();
+    const network = await startPostgresDemoNetwork(FULL_TRAFFIC);
     const admin = new Client({ connectionString: network.server.url('postgres') });
     await admin.connect();
     await admin.query(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'validator'`);

@@ -8,6 +8,7 @@ import type { ValidatorEndpoint } from '../../../src/cli/demo/network/validator-
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { type DemoNetwork, startPostgresDemoNetwork } from '../sets/demo-network.ts';
+import { type CliOptions, runCli } from './cli.ts';
 
 export const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');
 
@@ -23,7 +24,7 @@ export interface ProgramResult {
   };
 }
 
-/** A running toy validator, and a folder from which the built program backs it up. */
+/** A running toy validator, and a folder from which the command line backs it up. */
 export interface CliFixture {
   readonly folder: string;
   readonly network: DemoNetwork;
@@ -33,8 +34,9 @@ export interface CliFixture {
   readonly env: Record<string, string>;
   /** The folder's ledgerhold.yaml. */
   readonly yaml: string;
-  /** Starts `ledgerhold … --json` there. */
+  /** Starts the built `ledgerhold … --json` there, for tests of kills, races and all that a process prints. */
   start(args: readonly string[], env?: Readonly<Record<string, string>>): ChildProcess;
+  /** Runs the same in this process, at a fraction of the cost. */
   run(args: readonly string[], env?: Readonly<Record<string, string>>): Promise<ProgramResult>;
   /** Another config in the same folder; returns its name. */
   config(name: string, yaml: string): Promise<string>;
@@ -104,7 +106,7 @@ nodes:
     yaml,
     start,
     stop,
-    run: (args, more) => waitForResult(start(args, more)),
+    run: (args, more) => runJson(args, { cwd: folder, env: { ...process.env, ...env, ...more } }),
     config: async (name, text) => {
       await writeFile(join(folder, name), text);
       return name;
@@ -124,6 +126,16 @@ export async function waitForResult(child: ChildProcess): Promise<ProgramResult>
   const { promise, resolve, reject } = Promise.withResolvers<number | null>();
   child.on('error', reject).on('close', resolve);
   const status = await promise;
+  return toProgramResult(status, stdout, stderr);
+}
+
+/** Runs `ledgerhold … --json` in this process. */
+export async function runJson(args: readonly string[], options: CliOptions): Promise<ProgramResult> {
+  const { exit, stdout, stderr } = await runCli([...args, '--json'], options);
+  return toProgramResult(exit, stdout, stderr);
+}
+
+function toProgramResult(status: number | null, stdout: string, stderr: string): ProgramResult {
   const line = stdout.trimEnd().split('\n').at(-1) ?? '';
   return { status, stdout, stderr, json: line.startsWith('{') ? JSON.parse(line) : {} };
 }

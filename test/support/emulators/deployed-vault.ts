@@ -30,7 +30,12 @@ export async function verifyFolderCopy(network: DeployedNetwork): Promise<Progra
 
 async function runVerify(network: DeployedNetwork, vault: string, env: NodeJS.ProcessEnv): Promise<ProgramResult> {
   const args = ['verify', '--all', '--vault', vault, '--public-key', await exportPublicKey(network), '--json'];
-  return waitForResult(spawn(process.execPath, [PROGRAM, ...args], { cwd: network.ministack.home, env }));
+  return waitForResult(
+    spawn(process.execPath, [PROGRAM, ...args], {
+      cwd: network.ministack.home,
+      env: { ...env, NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] },
+    }),
+  );
 }
 
 /** Saves the public half of the signing key, and returns the file's path. */

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type pg from 'pg';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { connectPostgres } from '../sets/demo-network.ts';
@@ -66,7 +67,11 @@ export interface ToySynchronizer {
   end(): Promise<void>;
 }
 
-export async function startToySynchronizer(settings: Readonly<Record<string, string>> = {}): Promise<ToySynchronizer> {
+/** `pauseMs`: between two events. Without a pause the network takes a whole core, which only a test of the order needs. */
+export async function startToySynchronizer(
+  settings: Readonly<Record<string, string>> = {},
+  pauseMs = 50,
+): Promise<ToySynchronizer> {
   const servers = new Map<ToyRole, ThrowawayPostgres>();
   const clients = new Map<ToyRole, pg.Client>();
   const moved = new Map<ToyRole, string>();
@@ -99,7 +104,11 @@ export async function startToySynchronizer(settings: Readonly<Record<string, str
   let ingested = 0;
   let work = Promise.resolve();
   const loop = async () => {
-    for (; isOn; ingested += 1) await processEvent(query);
+    while (isOn) {
+      await processEvent(query);
+      ingested += 1;
+      await sleep(pauseMs);
+    }
   };
   try {
     for (const role of ROLES) {
@@ -136,7 +145,7 @@ export async function startToySynchronizer(settings: Readonly<Record<string, str
     },
     oneEvent: async () => {
       const before = ingested;
-      while (ingested < before + 2) await Promise.race([new Promise((resolve) => setTimeout(resolve, 5)), work]);
+      while (ingested < before + 2) await Promise.race([sleep(5), work]);
     },
     lose: (role) => runAdminSql(role, `DROP DATABASE ${role} WITH (FORCE)`),
     forks: async () => {

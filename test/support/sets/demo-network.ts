@@ -13,13 +13,16 @@ export interface DemoNetwork extends Network {
   readonly participantUrl: string;
 }
 
-/** Starts a toy validator under load, on its own PostgreSQL server. */
+/** For tests of the capture order: the databases must move between any two captures. */
+export const FULL_TRAFFIC = { updatesPerSecond: 50 };
+
+/** Starts a toy validator under a light load, on its own PostgreSQL server. */
 export async function startPostgresDemoNetwork(options: Partial<NetworkOptions> = {}): Promise<DemoNetwork> {
   const engine = await startPostgresEngine();
   const { server } = engine;
   const network = await startDemoNetwork({
     megabytes: 1,
-    updatesPerSecond: 50,
+    updatesPerSecond: 5,
     now: () => new Date(),
     ...options,
     engine,

@@ -16,7 +16,6 @@ import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { SCHEMA } from '../../../support/restore/toy-synchronizer.ts';
 
-const TIMEOUT = 300_000;
 const run = promisify(execFile);
 
 const suite = (): void => {
@@ -124,54 +123,50 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
     await start(data);
     await sql(`${SCHEMA.participant}; CREATE TABLE notes (note text)`);
     await sh('pgbackrest --stanza=main stanza-create && pgbackrest --stanza=main --type=full backup');
-  }, TIMEOUT);
+  });
   afterAll(async () => {
     await sh('for pid in */postmaster.pid; do pg_ctl -w -D "${pid%/*}" -m immediate stop; done; true');
     await rm(folder, { recursive: true, force: true });
-  }, TIMEOUT);
+  });
 
-  test(
-    'the runbook’s commands restore a node to the last commit that its WAL archive can reach',
-    async () => {
-      await archiveCommit('a');
-      // Its records cross pages and files.
-      await sql('CREATE TABLE bulk AS SELECT repeat(md5(n::text), 30) FROM generate_series(1, 2000) n');
-      await archiveCommit('b');
-      await sh('pgbackrest --stanza=main check && pgbackrest --stanza=main check');
-      await restoreLatest('first');
-      expect(await listNotes()).toBe('a b');
+  test('the runbook’s commands restore a node to the last commit that its WAL archive can reach', async () => {
+    await archiveCommit('a');
+    // Its records cross pages and files.
+    await sql('CREATE TABLE bulk AS SELECT repeat(md5(n::text), 30) FROM generate_series(1, 2000) n');
+    await archiveCommit('b');
+    await sh('pgbackrest --stanza=main check && pgbackrest --stanza=main check');
+    await restoreLatest('first');
+    expect(await listNotes()).toBe('a b');
 
-      await sh(`pg_basebackup -h ${folder} -p ${port} -D standby -R -N -c fast`);
-      await start(join(folder, 'standby'), standbyPort);
-      await archiveCommit('c');
-      const hasCommit = async () => (await sql("SELECT count(*) FROM notes WHERE note = 'c'", standbyPort)) === '1';
-      await pollUntilDefined(async () => (await hasCommit()) || undefined, 'the standby follows', 50);
-      expect(await sql('SELECT pg_is_in_recovery()', standbyPort)).toBe('t');
-      await sh('pg_ctl -w -D standby -m immediate stop');
-      const healthy = (await cli('doctor', '--verbose')).stdout;
-      expect(healthy).toMatch(/its archived log is .* behind/);
-      expect(healthy).not.toMatch(/gap|recovery_target/);
+    await sh(`pg_basebackup -h ${folder} -p ${port} -D standby -R -N -c fast`);
+    await start(join(folder, 'standby'), standbyPort);
+    await archiveCommit('c');
+    const hasCommit = async () => (await sql("SELECT count(*) FROM notes WHERE note = 'c'", standbyPort)) === '1';
+    await pollUntilDefined(async () => (await hasCommit()) || undefined, 'the standby follows', 50);
+    expect(await sql('SELECT pg_is_in_recovery()', standbyPort)).toBe('t');
+    await sh('pg_ctl -w -D standby -m immediate stop');
+    const healthy = (await cli('doctor', '--verbose')).stdout;
+    expect(healthy).toMatch(/its archived log is .* behind/);
+    expect(healthy).not.toMatch(/gap|recovery_target/);
 
-      await sleep(1100);
-      const lost = await archiveCommit('d');
-      await archiveCommit('e');
-      for await (const file of glob(`${folder}/repo1/archive/main/*/*/${lost}-*`)) await rm(file);
-      expect(await cli('backup')).toMatchObject({ exit: 0 });
-      expect(await cli('doctor')).toMatchObject({ exit: 1, stdout: expect.stringContaining(`a gap at ${lost}`) });
-      const plan = await restoreLatest('second');
-      expect(await listNotes()).toBe('a b c');
-      expect(await readFile(join(folder, 'second/runbook.md'), 'utf8')).toMatch(
-        new RegExp(`its newest backup is newer.*it lacks ${lost}`, 's'),
-      );
+    await sleep(1100);
+    const lost = await archiveCommit('d');
+    await archiveCommit('e');
+    for await (const file of glob(`${folder}/repo1/archive/main/*/*/${lost}-*`)) await rm(file);
+    expect(await cli('backup')).toMatchObject({ exit: 0 });
+    expect(await cli('doctor')).toMatchObject({ exit: 1, stdout: expect.stringContaining(`a gap at ${lost}`) });
+    const plan = await restoreLatest('second');
+    expect(await listNotes()).toBe('a b c');
+    expect(await readFile(join(folder, 'second/runbook.md'), 'utf8')).toMatch(
+      new RegExp(`its newest backup is newer.*it lacks ${lost}`, 's'),
+    );
 
-      await follow(plan.servers?.backup);
-      expect((await cli('doctor', '--verbose')).stdout).not.toMatch(/gap|recovery_target/);
-      const { servers } = await restoreLatest('third');
-      expect(servers?.restore[1]?.run).toContain('--type=immediate');
-      expect(await listNotes()).toBe('a b c');
-    },
-    TIMEOUT,
-  );
+    await follow(plan.servers?.backup);
+    expect((await cli('doctor', '--verbose')).stdout).not.toMatch(/gap|recovery_target/);
+    const { servers } = await restoreLatest('third');
+    expect(servers?.restore[1]?.run).toContain('--type=immediate');
+    expect(await listNotes()).toBe('a b c');
+  });
 };
 
 if (hasBackrest || process.env['CI'] !== undefined) describeWithPostgres('the runbook for a point in time', suite);
