@@ -2,7 +2,7 @@ import { Annotations, Duration, Stack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { storeDeployedConfig } from '../lambdas/store-config/contract.ts';
 import { parseWithSourceMap } from '../src/config/source-map.ts';
-import { removeSecrets } from '../src/config/without-secrets.ts';
+import { removeSecrets, removeSecretsForStack } from '../src/config/without-secrets.ts';
 import { CONFIG_OUTPUT } from '../src/core/deployed-names.ts';
 import { Alarms } from './alarms/alarms.ts';
 import { addStackOutput } from './aws-target.ts';
@@ -26,7 +26,9 @@ const MAX_CHARACTERS = 100_000;
 export class PublishedConfig extends Construct {
   constructor(scope: Construct, id: string, { storage, watch }: LedgerBackup, props: PublishedConfigProps) {
     super(scope, id);
-    const { text, omitted } = removeSecrets(JSON.stringify(addDeployedValues(storage, props)));
+    // A template cannot be encrypted, so what can hold a secret stays with the app's source.
+    const whole = JSON.stringify(addDeployedValues(storage, props));
+    const { text, omitted } = removeSecrets(whole);
     if (text.length > MAX_CHARACTERS) {
       const warning = 'the config is too large to publish, so `--stack` does not work: keep a copy outside the account';
       Annotations.of(this).addWarningV2('ledgerhold:config-too-large', warning);
@@ -34,7 +36,7 @@ export class PublishedConfig extends Construct {
     }
     const stack = Stack.of(this);
     const config = parseWithSourceMap('', text).root;
-    addStackOutput(this, CONFIG_OUTPUT, stack.toJsonString(config));
+    addStackOutput(this, CONFIG_OUTPUT, stack.toJsonString(parseWithSourceMap('', removeSecretsForStack(whole)).root));
     const { lambda } = new StepLambda(this, 'Store', {
       step: storeDeployedConfig,
       timeout: Duration.minutes(1),

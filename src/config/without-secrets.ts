@@ -4,27 +4,23 @@ import { parseWithSourceMap } from './source-map.ts';
 /** A placeholder, so that a config that still has it is refused with its line. */
 const MASK = 'put-your-secret-here';
 
-const NAME = String.raw`[\w.-]*(?:pass|pwd|secret|token|key|credential|auth)[\w.-]*`;
-const VALUE = String.raw`(?!(?:yes|no|true|false|accept-new)(?:\s|$))(?:'[^']*'|"[^"]*"|[^\s'"]+)`;
+/** The settings of a node that are commands. A test makes sure that each new setting with free text is considered. */
+const COMMAND_SETTING = /\.(?:via|command|start|stop|open|close)$/;
+const ADDRESS_SETTING = /\.(?:url|rpc|scan|ledgerApi)$/;
+const CLIENT_OPTION_SETTING = /\.args\[\d+\]$/;
 
-/** Where commands and addresses have secrets. The first group of each pattern stays. */
-const SECRET_PATTERNS = [
-  String.raw`(\b(?:Bearer|Basic) +)${VALUE}`,
-  String.raw`(://[^/\s:@]*:)\S+(?=@)`,
-  String.raw`(https?://[^\s?'"]*\?)[^\s'"]+`,
-  // Providers of nodes and webhooks put long keys with digits into the path.
-  String.raw`((?<=https?://[^\s'"]*)/)(?=[\w-]*\d)[\w-]{20,}`,
-  String.raw`(\b${NAME}(?:=|['"]?: +))${VALUE}`,
-  String.raw`((?:^|\s)--?${NAME} +)(?!-)${VALUE}`,
-  String.raw`((?:^|\s)(?:-u|--user)[ =]?['"]?[^\s:'"]+:)(?!\d+(?:\s|$))[^\s'"]+`,
-  String.raw`(\bsshpass +-p *)${VALUE}`,
-].map((pattern) => new RegExp(pattern, 'gi'));
+/** A program without arguments, such as `./start.sh`. */
+const BARE_PROGRAM = /^[\w./-]+$/;
 
-/** An option whose value is the next item of a list of arguments. */
-const SECRET_OPTION = new RegExp(`^--?${NAME}$`, 'i');
+/** The options of a chain's client that say how it stores the chain. A restore needs them, and chains are seldom encrypted. */
+const STORAGE_OPTION =
+  /^--(?:cache|data-storage-format|db\.engine|gcmode|network-?id|profile|state\.scheme|sync-?mode)(?:=[\w.-]+)?$/;
+const BARE_OPTION = /^--[\w.-]+(?:=(?:true|false))?$/;
 
-/** These have only public keys, names and ids, which the patterns could mistake for secrets. */
-const PUBLIC_PATH = /^(?:signing|encryption|aws)$|\.(?:tokenUrl|issuer|audience|scope)$/;
+/** No path, or the one that Splice itself gives an API. */
+const STANDARD_PATH = /^(?:\/api\/(?:validator|sv|scan))?\/?$/;
+/** A query, or a part of a path that is long enough to be a provider's key. */
+const KEY_IN_PATH = /[?#]|\/(?=[\w-]*\d)[\w-]{20}/;
 
 export interface ConfigWithoutSecrets {
   readonly text: string;
@@ -34,28 +30,55 @@ export interface ConfigWithoutSecrets {
 
 /**
  * Rewrites a valid config for others to read. The schema keeps secrets out of most values, but not out of comments,
- * commands, addresses and the receivers of notifications.
+ * commands, addresses and the receivers of notifications. A password in a command can look like any word, so the whole
+ * command goes.
  */
-export function removeSecrets(configText: string): ConfigWithoutSecrets {
+export function removeSecrets(
+  configText: string,
+  getMask: (value: string) => string = () => MASK,
+): ConfigWithoutSecrets {
+  const root = parseWithSourceMap('', configText).root as object;
   const omitted: string[] = [];
+  const maskText = (value: string, path: string, previous: unknown): string => {
+    if (COMMAND_SETTING.test(path)) return BARE_PROGRAM.test(value) ? value : getMask(value);
+    if (CLIENT_OPTION_SETTING.test(path)) {
+      const isStorageValue = typeof previous === 'string' && STORAGE_OPTION.test(`${previous}=${value}`);
+      if (isStorageValue || STORAGE_OPTION.test(value) || BARE_OPTION.test(value)) return value;
+      return `${/^--[\w.-]+=/.exec(value)?.[0] ?? ''}${getMask(value)}`;
+    }
+    const [, server, rest = ''] = /^\s*(https?:\/\/[^/?#]*)(.*)$/is.exec(value) ?? [];
+    if (server === undefined) return value;
+    if (path.endsWith('.tokenUrl')) return value.replace(/\?.*/s, (query) => `?${getMask(query)}`);
+    // A deployment has these addresses in its functions anyway, and `--stack` needs them.
+    const isPublic = 'aws' in root ? !KEY_IN_PATH.test(rest) : STANDARD_PATH.test(rest);
+    return isPublic || !ADDRESS_SETTING.test(path) ? value : `${server}/${getMask(value)}`;
+  };
   const mask = (value: unknown, path: string, previous?: unknown): unknown => {
-    if (PUBLIC_PATH.test(path)) return value;
     if (Array.isArray(value)) return value.map((each, at) => mask(each, `${path}[${at}]`, value[at - 1]));
     if (typeof value === 'object' && value !== null)
       return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, mask(each, `${path}.${key}`)]));
     if (typeof value !== 'string') return value;
-    const masked =
-      typeof previous === 'string' && SECRET_OPTION.test(previous) && !value.startsWith('-')
-        ? MASK
-        : SECRET_PATTERNS.reduce((text, pattern) => text.replace(pattern, `$1${MASK}`), value);
-    if (masked !== value) omitted.push(path);
+    const masked = maskText(value, path, previous);
+    if (masked !== value || value.includes(MASK)) omitted.push(path);
     return masked;
   };
-  const sections = Object.entries(parseWithSourceMap('', configText).root as object).map(([name, value]) => [
+  const sections = Object.entries(root).map(([name, value]) => [
     name,
-    name === 'notify' ? omitPlainReceivers(value, omitted) : mask(value, name),
+    name === 'notify' ? omitPlainReceivers(value, omitted) : name === 'nodes' ? mask(value, name) : value,
   ]);
   return { text: formatConfig(Object.fromEntries(sections)), omitted };
+}
+
+/**
+ * The config for `--stack`. It has no placeholder, so it loads, and only what needs a masked value fails, with the mask
+ * in its message. Masks differ where the values do, because `via` and paths tell servers apart.
+ */
+export function removeSecretsForStack(configText: string): string {
+  const numbers = new Map<string, number>();
+  return removeSecrets(configText, (value) => {
+    numbers.set(value, numbers.get(value) ?? numbers.size + 1);
+    return `not-in-the-stack-use-a-config-file-${numbers.get(value)}`;
+  }).text;
 }
 
 export const formatConfig = (root: object): string => stringify(root, { aliasDuplicateObjects: false, lineWidth: 0 });
@@ -64,8 +87,9 @@ export const formatConfig = (root: object): string => stringify(root, { aliasDup
 function omitPlainReceivers(notify: Record<string, { readonly url?: unknown }>, omitted: string[]): object {
   const kept = Object.entries(notify).filter(([name, receiver]) => {
     const hasPlainUrl = typeof receiver === 'string' || typeof receiver.url === 'string';
-    // PagerDuty's address is the same for all its customers.
-    const isPlain = name === 'command' || (hasPlainUrl && name !== 'pagerDuty');
+    // PagerDuty's own path is the same for all its customers.
+    const isPagerDuty = name === 'pagerDuty' && /^https?:\/\/[^/?#]+\/v2\/enqueue$/.test(String(receiver.url));
+    const isPlain = name === 'command' || (hasPlainUrl && !isPagerDuty);
     if (isPlain) omitted.push(`notify.${name}`);
     return !isPlain;
   });

@@ -3,6 +3,7 @@ import { toCanonicalBytes } from '../core/canonical.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
 import { createViolation, type Finding } from '../core/proof.ts';
+import { Encoding } from '../core/sets/receipts.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { putSigned, readDocument } from './documents.ts';
@@ -10,17 +11,26 @@ import { CONFIGS_PREFIX, getConfigKey, parseConfigNumber } from './layout.ts';
 import { checkTrustedSignature, resolveTrustedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
-/** One version of a config, without its secrets. Several configs may share a vault; their nodes tell them apart. */
+/** One version of a config. Several configs may share a vault; their nodes tell them apart. */
 const StoredConfig = z.object({
   format: z.literal('ledgerhold/config/1'),
   network: NetworkName,
   n: z.int().positive(),
   storedAt: Instant,
   nodes: z.array(NodeName),
-  /** YAML. */
+  /** YAML, without what can hold a secret. */
   text: z.string(),
   /** The paths of the values that were removed or masked, such as `notify.slack`. */
   omitted: z.array(z.string()),
+  /** The YAML with those values. Absent if there are none, or if nothing is encrypted. */
+  encrypted: z
+    .object({
+      encoding: Encoding,
+      data: z.base64(),
+      /** A keyed digest of the YAML. The writer cannot decrypt, and sees by this whether the config has changed. */
+      mac: z.string(),
+    })
+    .optional(),
   signer: Sha256,
 });
 export type StoredConfig = z.infer<typeof StoredConfig>;
@@ -36,7 +46,7 @@ export async function storeConfig(
   for (const key of keys) {
     const stored = await readTrustedConfig(vault, key, trust, []);
     if (stored === undefined || !shareNode(stored, config)) continue;
-    if (stored.text === config.text) return false;
+    if (stored.text === config.text && stored.encrypted?.mac === config.encrypted?.mac) return false;
     break;
   }
   const n = (parseConfigNumber(keys[0] ?? '') ?? 0) + 1;

@@ -1,7 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
+import { buildJsonSchema } from '../../src/config/json-schema.ts';
 import { parseConfig } from '../../src/config/parse.ts';
-import { removeSecrets } from '../../src/config/without-secrets.ts';
+import { findPlaceholders } from '../../src/config/placeholders.ts';
+import { removeSecrets, removeSecretsForStack } from '../../src/config/without-secrets.ts';
 
 const createConfig = (via: string, more = '') => `network: acme # the password is hunter2
 vault: { s3: { bucket: backups, account: '012345678901' } }
@@ -18,6 +20,10 @@ test.each([
   'docker exec -i -e PGPASSWORD=hunter2 db',
   `env API_TOKEN='my hunter2' run`,
   'run --password hunter2',
+  'mysql -phunter2',
+  'redis-cli -a hunter2',
+  'echo hunter2 | sudo -S run',
+  './enter.sh hunter2',
   'run --client-secret=hunter2',
   'sshpass -p hunter2 ssh db',
   'curl -u admin:hunter2 http://db',
@@ -33,11 +39,8 @@ test.each([
   expect(omitted).toContain('nodes[0].components.participant.postgres.via');
 });
 
-test.each([
-  'docker exec -i splice-validator-postgres-splice-1',
-  'docker exec -u 999:999 -i db',
-  'ssh -p 22 -o StrictHostKeyChecking=yes db',
-])('removing secrets from a config keeps the harmless command `%s`, but drops comments', (via) => {
+test('removing secrets from a config keeps a program without arguments, but drops comments', () => {
+  const via = './enter.sh';
   const { text, omitted } = removeSecrets(createConfig(via));
   expect(parseConfig('a', text)).toEqual(parseConfig('a', createConfig(via)));
   expect([omitted, text.includes('hunter2')]).toEqual([[], false]);
@@ -49,7 +52,7 @@ test('the config stored with backups omits notification URLs and commands, but k
   deadMansSwitch: { url: 'https://ping.example.org/hunter2' }
   command: [mail, hunter2]
   teams: { url: { env: TEAMS } }`;
-  const { text, omitted } = removeSecrets(createConfig('ssh db', notify));
+  const { text, omitted } = removeSecrets(createConfig('./enter.sh', notify));
   expect(parse(text).notify).toEqual({ teams: { url: { env: 'TEAMS' } } });
   expect(omitted).toEqual(['notify.slack', 'notify.deadMansSwitch', 'notify.command']);
 });
@@ -57,4 +60,56 @@ test('the config stored with backups omits notification URLs and commands, but k
 test('redacting a config’s secrets leaves the tenant id in an OAuth token URL unmasked', () => {
   const text = 'nodes: [{ auth: { tokenUrl: https://login.example.org/0b1c2d3e-0000-4000-8000-123456789abc/token } }]';
   expect(removeSecrets(text).omitted).toEqual([]);
+});
+
+const maskNode = (node: object, more = {}) =>
+  parse(removeSecrets(JSON.stringify({ ...more, nodes: [node] })).text).nodes[0];
+
+test('a client’s options keep their names, and their values only if they say how the chain is stored', () => {
+  const kept = ['--data-storage-format=FOREST', '--cache', '4096', '--raft', '--nodekeyhex'];
+  expect(maskNode({ restore: { args: [...kept, 'hunter2', '--ethstats=a:hunter2@b'] } }).restore.args).toEqual([
+    ...kept,
+    'put-your-secret-here',
+    '--ethstats=put-your-secret-here',
+  ]);
+});
+
+test.each([
+  ['http://node:8545', true, true],
+  ['https://node/api/validator', true, true],
+  ['https://node/besu', false, true],
+  ['https://node/v3/0123456789abcdef0123', false, false],
+  ['https://node?key=a', false, false],
+])('the address %s is readable in a machine’s config: %s, in a deployment’s: %s', (rpc, local, deployed) => {
+  expect([maskNode({ rpc }).rpc === rpc, maskNode({ rpc }, { aws: {} }).rpc === rpc]).toEqual([local, deployed]);
+});
+
+test('the config of a stack loads without its commands, even if only they tell two servers apart', () => {
+  const app = '      app: { role: app, postgres: { url: { env: DB_PASSWORD_URL }, via: other hunter2 } }';
+  const text = removeSecretsForStack(createConfig('run hunter2', app));
+  expect([text.includes('hunter2'), findPlaceholders('a', text)]).toEqual([false, []]);
+  expect(parseConfig('a', text).nodes).toHaveLength(1);
+});
+
+/** The names of the settings below `schema` that take any text. */
+function* listFreeTextSettings(schema: object, name = ''): Generator<string> {
+  const isLimited = 'pattern' in schema || 'enum' in schema || 'const' in schema;
+  if ('type' in schema && schema.type === 'string' && !isLimited) yield name;
+  for (const [key, inner] of Object.entries(schema)) {
+    if (key === 'properties')
+      for (const [setting, each] of Object.entries<object>(inner)) yield* listFreeTextSettings(each, setting);
+    else if (typeof inner === 'object' && inner !== null) yield* listFreeTextSettings(inner, name);
+  }
+}
+
+test('the only free text of a node that stays readable is names, ids and paths', () => {
+  const { nodes } = (buildJsonSchema() as { properties: { nodes: object } }).properties;
+  const secret = 'https://node/?hunter2';
+  const readable = [...new Set(listFreeTextSettings(nodes))].filter((name) =>
+    JSON.stringify(maskNode({ [name]: name === 'args' ? [secret] : secret })).includes('hunter2'),
+  );
+  // Add a new setting here only if it cannot hold a secret. Otherwise add it to `removeSecrets`.
+  const harmless = `audience binary clientId context deployments dir env file genesis keptElsewhere keyId namespace
+    postgresService role scope secretsManager sslRootCert stackGroup superuser tools user`;
+  expect(readable.sort()).toEqual(harmless.split(/\s+/));
 });

@@ -70,7 +70,7 @@ export function define(command: Command, act: HandlerFactory): void {
       '--public-key <file...>',
       'with --vault: PEM file or fingerprint of the key that must have signed the config',
     )
-    .option('--identity <file>', 'with --vault: your age identity file, to compare with the config')
+    .option('--identity <file>', 'with --vault: your age identity file, which opens the config’s commands')
     .option('--node <name>', 'with --vault: a node of the config, if the vault has several configs')
     .addOption(
       new Option('--page', 'write the page to keep offline again, from the config').conflicts([

@@ -55,7 +55,9 @@ export function formatRecoveredConfig(
         ]
       : []),
     ...(asOf === undefined ? [] : [`It reads only what was stored before ${asOf}, and does not name the stolen key.`]),
-    ...(omitted.length === 0 ? [] : [`Not stored, because they may be secrets: ${omitted.join(', ')}.`]),
+    ...(omitted.length === 0
+      ? []
+      : [`Add these from the copy that you have kept, because they can hold secrets: ${omitted.join(', ')}.`]),
     ...(signingKey?.isNew === true
       ? [
           `${signingKey.name} is new. Give ${publicKey?.name} to all who verify, and keep the new ${basename(page)} offline.`,

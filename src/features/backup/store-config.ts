@@ -1,9 +1,16 @@
-import { removeSecrets } from '../../config/without-secrets.ts';
+import { createHmac, randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { parseWithSourceMap } from '../../config/source-map.ts';
+import { formatConfig, removeSecrets } from '../../config/without-secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
+import { writeFileAtomically } from '../../io/system/replace-file.ts';
 import { readTextFile } from '../../io/text-file.ts';
-import { storeConfig } from '../../vault/configs.ts';
-import { openSigner } from '../shared/config.ts';
+import { findStateFolders, writeInStateFolder } from '../../local/state-folder.ts';
+import { type StoredConfig, storeConfig } from '../../vault/configs.ts';
+import { openEncryption, openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { formatRecoveryPage, getRecoveryPagePath } from '../shared/recovery-page.ts';
 import { createWarningReporter } from './warn.ts';
@@ -13,22 +20,51 @@ export async function storeConfigOrWarn(ctx: Context): Promise<void> {
   const warn = createWarningReporter(ctx);
   const { network, nodes } = ctx.config;
   try {
+    const readable = removeSecrets(ctx.configText);
+    const encrypted = readable.omitted.length === 0 ? undefined : await encryptConfig(ctx);
     const isNew = await storeConfig(await ctx.openVault(), await openSigner(ctx), {
       network,
       nodes: nodes.map(({ name }) => name),
       storedAt: toInstant(ctx.clock.now()),
-      ...removeSecrets(ctx.configText),
+      ...readable,
+      ...(encrypted && { encrypted }),
     });
     if (isNew && (await isRecoveryPageOutdated(ctx))) {
       const command = ctx.formatCommand(['init', '--page']);
-      warn(
-        `${getRecoveryPagePath(ctx)} names another vault or key. Run \`${command}\`, and replace your offline copy.`,
-      );
+      warn(`${getRecoveryPagePath(ctx)} does not match the config. Run \`${command}\`, and replace your offline copy.`);
     }
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     warn(`the config was not stored in the vault, so keep a copy of it: ${error.message}. ${error.remedy}`);
   }
+}
+
+/** Encrypts the config like a backup. Undefined with `encryption: none`. */
+async function encryptConfig(ctx: Context): Promise<StoredConfig['encrypted']> {
+  const encryption = await openEncryption(ctx);
+  if (encryption.encoding === undefined) return undefined;
+  const text = formatConfig(parseWithSourceMap('', ctx.configText).root as object);
+  const encrypt = encryption.filter({ network: ctx.config.network, content: 'config' });
+  const chunks = await Array.fromAsync(encrypt(Readable.from([Buffer.from(text)])), (chunk) => Buffer.from(chunk));
+  const mac = createHmac('sha256', await readMacKey(ctx))
+    .update(`ledgerhold/config/1\n${text}`)
+    .digest('hex');
+  return { encoding: encryption.encoding, data: Buffer.concat(chunks).toString('base64'), mac };
+}
+
+/**
+ * A secret of this machine: with a plain digest, a reader of the vault could guess a password. Another key only makes
+ * the config be stored once more, so a random one will do if none can be read or kept.
+ */
+async function readMacKey({ config, path, secrets }: Context): Promise<string> {
+  const random = randomBytes(32).toString('hex');
+  if (config.signing.keyFile !== undefined) return readTextFile(path(config.signing.keyFile)).catch(() => random);
+  const folder = findStateFolders(path('.'), config.network, secrets.env).current;
+  const file = join(folder, 'config-mac-key');
+  return writeInStateFolder(folder, async () => {
+    if (!existsSync(file)) await writeFileAtomically(file, random);
+    return readTextFile(file);
+  }).catch(() => random);
 }
 
 /** False if the page is not beside the config. */

@@ -1,12 +1,14 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { Readable } from 'node:stream';
+import { text as readText } from 'node:stream/consumers';
 import { parse } from 'yaml';
 import { listRegionalValues, moveToSecondAccount } from '../../config/aws/second-account.ts';
 import { findPlaceholders } from '../../config/placeholders.ts';
 import type { Config, VaultLocation } from '../../config/schema.ts';
 import { findSecretReferences } from '../../config/secrets.ts';
 import { formatConfig } from '../../config/without-secrets.ts';
-import { defineError } from '../../core/errors.ts';
+import { defineError, LedgerholdError } from '../../core/errors.ts';
 import { isSameVault, type Vault } from '../../core/vault.ts';
 import { getBucketSettings, withBucketSettings } from '../../stores/kinds.ts';
 import { readStoredConfigs, type StoredConfig } from '../../vault/configs.ts';
@@ -16,7 +18,9 @@ import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { isFingerprint, listKeyFingerprints, resolveTrustedKeys, toFingerprint } from '../../vault/trust.ts';
 import { listNestedVaultPrefixes } from '../../vault/uncited.ts';
 import type { BaseContext } from '../shared/context.ts';
+import { openDecryption } from '../shared/decryption.ts';
 import type { Json } from '../shared/json.ts';
+import { writeNewFile } from '../shared/new-file.ts';
 import { resolveUserPath } from '../shared/paths.ts';
 import { readPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -42,7 +46,7 @@ export interface RecoverRequest {
   /** A vault, or a bucket or folder that has one. */
   readonly vault: string;
   readonly publicKey?: readonly string[] | undefined;
-  /** Only compared with the config's recipients. */
+  /** Opens the config's commands, and is compared with its recipients. */
   readonly identity?: string | undefined;
   /** Chooses among configs that share the vault. */
   readonly node?: string | undefined;
@@ -71,7 +75,8 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
   const recipients =
     identity === undefined || identity === 'kms' ? [] : await readRecipients(ctx.resolvePath(identity));
   const { location, vault, network } = await findVault(parseVaultLocation(request.vault, ctx.resolvePath('.')));
-  const stored = await chooseStoredConfig(ctx, vault, publicKeys, request.node);
+  const chosen = await chooseStoredConfig(ctx, vault, publicKeys, request.node);
+  const stored = chosen && (await decryptConfigOrWarn(ctx, chosen, request));
   const { secondVault, retention, ...draft }: Draft =
     stored === undefined ? await draftFromExample(vault, network, request.node, recipients) : parse(stored.text);
   const expected = draft.encryption === 'none' ? undefined : draft.encryption.recipients;
@@ -109,7 +114,8 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
     signing: asOf === undefined ? { ...signing, earlier } : signing,
   } as Draft;
   const text = formatConfig(config);
-  await writeNewConfig(file, text);
+  // What was decrypted is for its owner only.
+  await (stored === chosen ? writeNewConfig : writeNewFile)(file, text);
   if (moved !== undefined) await writeCdkApp(file);
   return {
     file,
@@ -179,6 +185,30 @@ async function chooseStoredConfig(
   if (another === undefined) return only;
   const names = current.map(({ nodes }) => nodes[0]).join(', ');
   throw new UsageError(`${vault.url} has several configs`, `Name a node of one with --node: ${names}.`);
+}
+
+/** The config with its encrypted values. Without a key that opens them, the readable part is still worth having. */
+async function decryptConfigOrWarn(
+  ctx: BaseContext,
+  stored: StoredConfig,
+  { identity, configFile }: RecoverRequest,
+): Promise<StoredConfig> {
+  if (stored.encrypted === undefined) return stored;
+  const { encoding, data } = stored.encrypted;
+  const warn = (why: string): StoredConfig => {
+    const access = encoding === 'age' ? '--identity and the key of your backups' : 'a login that may use the KMS key';
+    const message = `a part of the config is encrypted, and ${why}. To get it, delete ${configFile}, and run this again with ${access}.`;
+    ctx.report({ type: 'warning', message });
+    return stored;
+  };
+  const decrypt = await openDecryption(ctx, encoding === 'age' ? identity : 'kms');
+  if (decrypt === undefined) return warn('no key was given');
+  try {
+    return { ...stored, text: await readText(decrypt(Readable.from([Buffer.from(data, 'base64')]))), omitted: [] };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return warn(error.message);
+  }
 }
 
 /** For a vault without a config: the example of the node's ledger, with all that the vault says. */

@@ -1,4 +1,5 @@
 import type { Config } from '../../config/schema.ts';
+import { removeSecrets } from '../../config/without-secrets.ts';
 import { quoteShellArg } from '../../core/shell-quote.ts';
 import { type LoadedConfig, openSigner } from './config.ts';
 import { formatVaultLocation } from './vaults.ts';
@@ -8,12 +9,12 @@ export const getRecoveryPagePath = ({ configFile, path }: PageSource): string =>
   path(`${configFile.replace(/^.*\/|\.ya?ml$/g, '')}-recovery.txt`);
 
 export type PageSource = Pick<LoadedConfig, 'configFile' | 'path'> & {
-  readonly config: Pick<Config, 'vault' | 'secondVault' | 'encryption' | 'signing'>;
+  readonly config: Pick<Config, 'vault' | 'secondVault' | 'encryption' | 'signing' | 'aws'>;
   /** The signing key's, where that key may be out of reach. Default: read from the key. */
   readonly fingerprint?: string | undefined;
 };
 
-/** What a person needs on a new machine. It has no secret, and changes only with a vault or a key. */
+/** What a person needs on a new machine. It has no secret. */
 export async function formatRecoveryPage(source: PageSource): Promise<string> {
   const { vault, secondVault, encryption } = source.config;
   const address = formatVaultLocation(vault, source.path);
@@ -33,6 +34,7 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     ...recipients.map((each) => `Encrypted to    ${each}`),
     ...(kms === undefined ? [] : [`Encrypted by    ${kms}`]),
     '',
+    ...formatKeptSettings(source.config),
     'Install Ledgerhold, and run this in an empty folder. It fetches your config, and prints the next command:',
     '',
     `  ledgerhold init --vault ${quoteShellArg(address)} --public-key ${fingerprint}${identity}`,
@@ -41,4 +43,13 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     'Do not run `ledgerhold init` without --vault: it makes a new key, which opens none of your backups.',
     '',
   ].join('\n');
+}
+
+/** Names the settings that no vault has, because they can hold secrets and nothing encrypts them. */
+function formatKeptSettings(config: PageSource['config']): string[] {
+  if (config.encryption !== 'none' && config.aws === undefined) return [];
+  const kept = removeSecrets(JSON.stringify(config)).omitted.sort();
+  if (kept.length === 0) return [];
+  const title = 'Kept by you: these settings can hold secrets, so the vault does not have them. Keep a copy.';
+  return [title, ...kept.map((path) => `  ${path}`), ''];
 }

@@ -1,4 +1,4 @@
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -9,7 +9,9 @@ import { writeExampleProject } from '../../../src/features/setup/create-config.t
 import { RecoveredConfigJson } from '../../../src/features/setup/json.ts';
 import { type RecoverRequest, recoverConfig } from '../../../src/features/setup/recover-config.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { formatRecoveryPage } from '../../../src/features/shared/recovery-page.ts';
 import { formatVaultLocation, parseVaultLocation } from '../../../src/features/shared/vaults.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
@@ -139,4 +141,55 @@ test.each([
   await cp(at('disk/backups/acme'), at('second'), { recursive: true });
   await recover({ vault: at(vault) });
   expect((await loadRecovered()).retention).toEqual(retention);
+});
+
+async function storeWithPassword(password: string, encryption = `{ recipients: [${recipient}] }`) {
+  await writeFile(
+    at('old', configFile),
+    `network: acme
+vault: { folder: ../disk/backups/acme }
+encryption: ${encryption}
+signing: { keyFile: signing-key.pem }
+nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: { url: { env: A }, via: run ${password} } } } }]
+notify: { command: [mail, ${password}] }`,
+  );
+  const ctx = await loadTestContext({ cwd: at('old') });
+  await initOrAssertVaultNetwork(await ctx.openVault(), NetworkName.parse('acme'));
+  await storeConfigOrWarn(ctx);
+  for (const name of await listStored()) {
+    const text = await readFile(at('disk/backups/acme/configs', name), 'utf8');
+    expect(text + atob(JSON.parse(text).encrypted?.data ?? '')).not.toContain(password);
+  }
+  return ctx;
+}
+const WITH_PASSWORD = ['nodes[0].components.participant.postgres.via', 'notify.command'];
+
+test('commands are stored encrypted, again only when they change, and come back into a private file', async () => {
+  for (const password of ['first-word', 'first-word', 'second-word', 'second-word']) await storeWithPassword(password);
+  expect(await listStored()).toHaveLength(2);
+  expect(await recover()).toMatchObject({ omitted: [], placeholderLines: [] });
+  expect(await loadRecovered()).toMatchObject({
+    nodes: [{ components: { participant: { postgres: { via: 'run second-word' } } } }],
+    notify: { command: ['mail', 'second-word'] },
+  });
+  expect((await stat(at('new', configFile))).mode & 0o077).toBe(0);
+});
+
+test.each([undefined, 'other.txt'])('with the key %s, a config comes back without its commands', async (key) => {
+  await storeWithPassword('first-word');
+  await writeFile(at('new/other.txt'), (await generateAgeIdentity()).identity);
+  expect(await recover({ identity: key })).toMatchObject({
+    omitted: WITH_PASSWORD,
+    placeholderLines: [expect.any(Number)],
+  });
+  expect(events[0]?.message).toMatch(/encrypted.*--identity/);
+});
+
+test('without encryption, commands are left out, and the old and the new recovery page name them', async () => {
+  const page = await formatRecoveryPage(await storeWithPassword('first-word', 'none'));
+  for (const path of WITH_PASSWORD) expect(page).toContain(path);
+  expect(page).not.toContain('first-word');
+  const recovered = await recover();
+  expect(recovered.omitted).toEqual(WITH_PASSWORD);
+  expect(await readFile(recovered.page, 'utf8')).toContain(WITH_PASSWORD[0]);
 });
