@@ -20,7 +20,8 @@ function registerTerminationHandler(onTerminate: (signal: TerminationSignal) => 
   let isEnding = false;
   const removers = (Object.keys(SIGNAL_CODES) as TerminationSignal[]).map((signal) => {
     const handler = () => {
-      if (isEnding) exitWithoutWaitingForThreads(SIGNAL_CODES[signal]);
+      // A terminal that closes sends SIGHUP twice: the shell does, and the kernel.
+      if (isEnding && signal !== 'SIGHUP') exitWithoutWaitingForThreads(SIGNAL_CODES[signal]);
       isEnding = true;
       onTerminate(signal);
     };

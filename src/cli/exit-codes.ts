@@ -11,6 +11,7 @@ export const EXIT_CODES = [
   { code: 4, means: 'an external failure (network, AWS, node, database, disk): a retry may succeed' },
   { code: 5, means: 'refused for safety: the old node may still run, or newer data would be lost' },
   { code: 70, means: 'a bug in Ledgerhold: please report it' },
+  { code: 129, means: 'its terminal was closed (SIGHUP), and it stopped cleanly' },
   { code: 130, means: 'interrupted by Ctrl-C, and stopped cleanly' },
   { code: 143, means: 'terminated by SIGTERM, and stopped cleanly' },
 ] as const;
@@ -26,7 +27,7 @@ export const KIND_EXIT_CODES: Readonly<Record<ErrorKind, ExitCode>> = {
 };
 
 /** The signals that end the process cleanly, with their exit codes. */
-export const SIGNAL_CODES = { SIGINT: 130, SIGTERM: 143 } as const;
+export const SIGNAL_CODES = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 
 /** The exit code of an error. One without a kind is a bug. */
 export function getExitCode(error: unknown): ExitCode {

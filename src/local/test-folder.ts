@@ -2,13 +2,14 @@ import { chmod, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from '
 import { join } from 'node:path';
 import { defineError, getErrorMessage } from '../core/errors.ts';
 import { formatBytes } from '../core/format-bytes.ts';
+import { deleteWhenProcessEnds } from '../io/process/keeper.ts';
 import { readFreeBytes } from './disk.ts';
-import { createLeaseHolderId, isLocalHolderDead } from './holder.ts';
+import { createLeaseHolderId, isHolderVisible, isLocalHolderDead } from './holder.ts';
 import { pause } from './timers.ts';
 
 export const NoRoomForTest = defineError('NoRoomForTest', 'external', (message: string, options?: ErrorOptions) => [
   message,
-  'Free space there, or name a writable folder on a larger disk in `restoreTests.dir`.',
+  'Free space there, or name a writable folder on a larger disk in `restoreTests.dir`, or with `restore test --dir`.',
   options,
 ]);
 
@@ -26,8 +27,8 @@ const WATCH_SECONDS = 1;
 const MAX_SILENCE_MS = 10 * 60_000;
 
 /**
- * Runs `work` with a new folder for decrypted data, and deletes it afterwards. Rejects with `NoRoomForTest` if the disk
- * lacks `neededBytes`, or if it is about to fill up: then the signal of `work` aborts.
+ * Runs `work` with a new folder for decrypted data, and deletes it afterwards, also if this process is killed. Rejects
+ * with `NoRoomForTest` if the disk lacks `neededBytes`, or if it is about to fill up: then the signal of `work` aborts.
  */
 export async function withTestFolder<T>(
   {
@@ -50,6 +51,7 @@ export async function withTestFolder<T>(
       );
   };
   const folder = await mkdtemp(join(parent, PREFIX)).catch(refuse);
+  const cancelDeletion = deleteWhenProcessEnds(folder);
   const ended = new AbortController();
   const stop = AbortSignal.any([signal, ended.signal]);
   const watch = async () => {
@@ -72,6 +74,7 @@ export async function withTestFolder<T>(
   } finally {
     ended.abort();
     await rm(folder, { recursive: true, force: true, maxRetries: 3 });
+    cancelDeletion();
   }
 }
 
@@ -98,7 +101,9 @@ async function listOtherTests(parent: string): Promise<{ folder: string; isRunni
     const file = join(folder, HOLDER_FILE);
     const [holder, stats] = await Promise.all([readFile(file, 'utf8'), stat(file)]).catch(() => []);
     if (holder === undefined || stats === undefined || holder === ownHolder) continue;
-    const isSilent = Math.abs(Date.now() - stats.mtimeMs) > MAX_SILENCE_MS;
+    // A process that is seen to live may only be suspended, or have another time.
+    const isSeen = process.platform === 'linux' && isHolderVisible(holder);
+    const isSilent = !isSeen && Math.abs(Date.now() - stats.mtimeMs) > MAX_SILENCE_MS;
     tests.push({ folder, isRunning: !isSilent && !isLocalHolderDead(holder) });
   }
   return tests;

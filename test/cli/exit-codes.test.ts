@@ -30,6 +30,7 @@ describe('exit codes', () => {
   test('when stopped by a signal, the CLI exits with 128 plus the signal’s number', () => {
     expect(getExitCode(new Interrupted('SIGINT'))).toBe(130);
     expect(getExitCode(new Interrupted('SIGTERM'))).toBe(143);
+    expect(getExitCode(new Interrupted('SIGHUP'))).toBe(129);
   });
 
   test('with several results, the worst exit code wins: 1 (failed), then 3 (unknown), then 4 (unavailable)', () => {

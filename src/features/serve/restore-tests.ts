@@ -6,13 +6,8 @@ import { isRestoreTestDue } from '../../core/evidence/due.ts';
 import { isOtherProcessTesting } from '../../local/test-folder.ts';
 import { readEvidence } from '../../vault/evidence.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
-import {
-  createTestKey,
-  getTestParentFolder,
-  removeInterruptedTests,
-  type TestKey,
-  testRestore,
-} from '../restore/drill/keyless-test.ts';
+import { getTestParentFolder, removeInterruptedTests } from '../restore/drill/folder.ts';
+import { createTestKey, type TestKey, testRestore } from '../restore/drill/keyless-test.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
 import type { FailureRecorder } from './failures.ts';
@@ -52,7 +47,7 @@ export function createRestoreTests(ctx: ServeContext, recordFailure?: FailureRec
     },
     add: (node, seq, key) => void waiting.set(node, { seq, key }),
     run: async (served, signal) => {
-      if (config.restoreTests !== undefined) await removeInterruptedTests(ctx);
+      await removeInterruptedTests(ctx);
       const nodes = selectNamedOrEnabledNodes(config, served).filter(({ name }) => waiting.has(name));
       for (const [node, test] of waiting) {
         if (!nodes.some(({ name }) => name === node)) continue;

@@ -1,4 +1,4 @@
-export type TerminationSignal = 'SIGINT' | 'SIGTERM';
+export type TerminationSignal = 'SIGHUP' | 'SIGINT' | 'SIGTERM';
 
 /** The abort reason of a context's signal after the process was asked to end. */
 export class Interrupted extends Error {

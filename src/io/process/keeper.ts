@@ -1,3 +1,5 @@
+import { killGroup, spawnDetached } from './child.ts';
+
 /** How the watchdog (a wrapper shell that stops a program when this process exits) signals its program. */
 export interface WatchdogOptions {
   readonly signal: 'TERM' | 'QUIT';
@@ -32,4 +34,23 @@ export function wrapInStdinWatchdogShell(
   { signal, target, deleteAfter = '' }: WatchdogOptions,
 ): string[] {
   return ['/bin/sh', '-c', WATCHDOG_SCRIPT, 'sh', signal, target, deleteAfter, ...argv];
+}
+
+/** Programs that end with this process may write for a few more seconds, so the folder is deleted several times. */
+const DELETION_SCRIPT = `
+trap '' HUP INT QUIT TERM
+read -r nothing
+for seconds in 0 1 1 3; do sleep "$seconds"; rm -rf -- "$1"; done`;
+
+/** Has a shell delete a folder when this process ends, by whatever signal. Returns a function that cancels this. */
+export function deleteWhenProcessEnds(folder: string): () => void {
+  const shell = spawnDetached(['/bin/sh', '-c', DELETION_SCRIPT, 'sh', folder], {
+    env: { PATH: `${process.env['PATH'] ?? '/bin'}:/usr/bin:/bin` },
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
+  // Without a shell, the caller's own deletion remains.
+  shell.on('error', () => undefined).unref();
+  return () => {
+    if (shell.exitCode === null && shell.signalCode === null) killGroup(shell, 'SIGKILL');
+  };
 }

@@ -4,6 +4,7 @@ import type { Readable, Writable } from 'node:stream';
 import { isNativeError } from 'node:util/types';
 import { waitAtMost } from '../async/time-limit.ts';
 import { killGroup, spawnDetached } from './child.ts';
+import { wrapInStdinWatchdogShell } from './keeper.ts';
 import { openBufferedNamedPipe } from './large-pipe.ts';
 
 /** How a program ended, with the tail of its standard error. */
@@ -56,20 +57,25 @@ export interface RunOptions {
   readonly signal?: AbortSignal | undefined;
   /** After this time the program is stopped, and counts as failed. Default: 600. */
   readonly timeoutSeconds?: number;
+  /** Stops the program and its children even if this process is killed. It then gets no `input`. */
+  readonly endsWithProcess?: boolean;
 }
 
 /** Runs a program to its end, and collects its output. Rejects only with the reason of `signal`, not for a status. */
 export async function runProgram(
   command: ProgramCommand,
-  { input, signal, timeoutSeconds = 600 }: RunOptions = {},
+  { input, signal, timeoutSeconds = 600, endsWithProcess = false }: RunOptions = {},
 ): Promise<ProgramEnd & { readonly stdout: Buffer }> {
   signal?.throwIfAborted();
-  const program = startProgram(command);
+  const argv = endsWithProcess
+    ? wrapInStdinWatchdogShell(command.argv, { signal: 'TERM', target: 'group' })
+    : command.argv;
+  const program = startProgram({ ...command, argv });
   const stop = () => void program.stop();
   signal?.addEventListener('abort', stop, { once: true });
   const chunks: Buffer[] = [];
   program.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
-  program.stdin.end(input);
+  if (!endsWithProcess) program.stdin.end(input);
   const ended = await waitAtMost(program.ended, timeoutSeconds * 1000);
   if (ended === undefined) await program.stop();
   const end =

@@ -1,4 +1,4 @@
-import { chmod, mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { chmod, mkdir, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { findLastGoodRestore, getReadAt } from '../../../src/core/evidence/queries.ts';
@@ -11,6 +11,7 @@ import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { type CliFixture, startCliFixture, waitForResult } from '../../support/cli/fixture.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
 
 let fixture: CliFixture;
 const stops: (() => Promise<void>)[] = [];
@@ -67,6 +68,39 @@ describeWithPostgres('automatic restore tests under serve', () => {
       set: 'validator-1/4',
       outcome: 'passed',
     });
+  });
+
+  const MANUAL = ['restore', 'test', '--identity', 'identity.txt', '--json'];
+
+  test.each([[[]], [['--vault', 'second']]])(
+    'a manual test with %j uses `restoreTests.dir`',
+    async (more: string[]) => {
+      await load(8, 'missing');
+      const { status, stdout } = await waitForResult(fixture.start([...MANUAL, ...more]));
+      expect([status, JSON.parse(stdout).error.name]).toEqual([4, 'NoRoomForTest']);
+    },
+  );
+
+  test('a manual test runs in a folder with a long path, and SIGHUP leaves nothing there', async () => {
+    const dir = 'long'.repeat(20);
+    await mkdir(at(dir));
+    await load(8, dir);
+    await writeFile(at('node.sh'), `touch ${at('started')}; exec sleep 600`);
+    const child = fixture.start([...MANUAL, '--start', `sh ${at('node.sh')}`]);
+    const ended = waitForResult(child);
+    await pollUntilDefined(async () => (await readdir(at())).find((each) => each === 'started'), 'the node', 50);
+    expect(await readdir(at(dir))).toHaveLength(1);
+    child.kill('SIGHUP');
+    expect([(await ended).status, await readdir(at(dir))]).toEqual([129, []]);
+  });
+
+  test('`serve` removes the folder that a power cut has left', async () => {
+    const holder = at('scratch/ledgerhold-test-left/holder');
+    await mkdir(join(holder, '..'));
+    await writeFile(holder, 'another-host/boot/pid/1/1/nonce');
+    await utimes(holder, 0, 0);
+    await serveOnce((await load(8)).ctx);
+    expect(await readdir(at('scratch'))).toEqual([]);
   });
 
   test('on a new machine, the off-site vault, public key and decryption key are enough to restore', async () => {

@@ -1,6 +1,5 @@
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { parseReadingOrThrow } from '../../../src/features/restore/apply/reading.ts';
-import { resolveDrillFolder } from '../../../src/features/restore/drill/run-drill.ts';
 import { startDrillServer } from '../../../src/features/restore/drill/servers.ts';
 import {
   createAgeDecryption,
@@ -62,7 +61,6 @@ export function installRestores(): void {
   );
   replaceFunction(removeAbandonedTestFolders, () => async () => []);
   replaceFunction(isOtherProcessTesting, () => async () => false);
-  replaceFunction(resolveDrillFolder, () => async (_, dir) => dir);
   replaceFunction(parseReadingOrThrow, () => (_component, _role, facts) => facts as unknown as Reading);
   replaceFunction(startDrillServer, () => async ({ signal }) => {
     let dump: ToyDump | undefined;

@@ -34,7 +34,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--stay <time>', 'with --healthy: how long the node must stay healthy; default: 60 seconds')
     .option('--set <set>', 'node/number, a number, a scheduled time, or latest (the default)')
     .option('--node <name>', 'the node to test, if there are several')
-    .option('--dir <folder>', 'for the restored data; default: the system’s folder for temporary files')
+    .option('--dir <folder>', 'for the restored data; default: restoreTests.dir, or else the system’s temporary folder')
     .option(...JOBS_OPTION)
     .option(...IDENTITY_OPTION)
     .option(...NO_RECORD_OPTION)

@@ -20,6 +20,7 @@ import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '.
 import { drillChain } from './drill-chain.ts';
 import { drillOnAwsIfConfigured } from './drill-on-aws.ts';
 import { type DrillOptions, type DrillResult, drillSet } from './drill-set.ts';
+import { estimateRestoredBytes, withDrillFolder } from './folder.ts';
 import { findOwnSecondAccount } from './second-account.ts';
 import { startDrillServer } from './servers.ts';
 import { resolveStartOptions, type StartRequest } from './start-options.ts';
@@ -30,7 +31,7 @@ export interface DrillRequest extends StartRequest, Pick<DrillOptions, 'onStep' 
   readonly node?: string;
   /** An age identity file, or `kms`. */
   readonly identity?: string;
-  /** The folder for the restored data. Default: the system's folder for temporary files. */
+  /** The folder for the restored data. Default: `restoreTests.dir`, or else the system's folder for temporary files. */
   readonly dir?: string;
   /** For a chain: `client`, `binary` and `genesis` replace the config's values. */
   readonly client?: Client;
@@ -111,18 +112,24 @@ async function runSetDrill(
     const message = `--start runs the node with the real keys of ${node}: it must not reach the live network`;
     ctx.report({ type: 'warning', message });
   }
-  const drillChosenSet = (chosen: number = seq, readSnapshot?: DrillOptions['readSnapshot']) =>
-    drillSet(node, chosen, {
-      ...options,
-      lookupProtocol: getProtocol,
-      startServer: (spec) => startDrillServer(ctx, node, spec, request.dir),
-      jobs: request.jobs,
-      dir: request.dir,
-      ...(request.onProgress && { onProgress: request.onProgress }),
-      ...(start && { start }),
-      ...(decrypt && { decrypt }),
-      ...(readSnapshot && { readSnapshot }),
-    });
+  const drillChosenSet = async (chosen: number = seq, readSnapshot?: DrillOptions['readSnapshot']) =>
+    withDrillFolder(
+      ctx,
+      { dir: request.dir, neededBytes: await estimateRestoredBytes(vault, node, chosen) },
+      (dir, signal) =>
+        drillSet(node, chosen, {
+          ...options,
+          signal,
+          lookupProtocol: getProtocol,
+          startServer: (spec) => startDrillServer({ ...ctx, signal }, node, spec, dir),
+          jobs: request.jobs,
+          dir,
+          ...(request.onProgress && { onProgress: request.onProgress }),
+          ...(start && { start }),
+          ...(decrypt && { decrypt }),
+          ...(readSnapshot && { readSnapshot }),
+        }),
+    );
   if (second !== undefined && components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey))) {
     refuseOptions({ start: request.start }, `has no effect: ${node} has databases in RDS`);
     const { withSnapshotCopies } = await import('./snapshot-copies.ts');
@@ -140,19 +147,17 @@ async function runChainDrill(
   request: DrillRequest & { readonly node: string; readonly seq: number | undefined },
   options: CommonOptions,
 ): Promise<DrillResult> {
-  const { node, seq, dir } = request;
+  const { node, seq } = request;
   const { start, healthy, stay, jobs } = request;
   refuseOptions({ start }, `has no effect: ${node} is a chain, whose restore test starts its client anyway`);
   warnOfIgnoredOptions(ctx, { healthy, stay, jobs }, `${node} is a chain`);
   const readNewestChainRecord = async () => (await readChainState(options.vault, node)).last?.value;
   const { client, ...settings } = await resolveClientSettings(ctx, request, node, readNewestChainRecord);
-  return drillChain(node, {
-    ...options,
-    client,
-    places: { ...settings, genesis: requireGenesis(settings) },
-    ...(dir !== undefined && { dir }),
-    ...(seq !== undefined && { seq }),
-  });
+  const places = { ...settings, genesis: requireGenesis(settings) };
+  // The size of a chain in its client is not known, so the disk is only watched.
+  return withDrillFolder(ctx, { dir: request.dir, neededBytes: 0 }, (dir, signal) =>
+    drillChain(node, { ...options, signal, client, places, dir, ...(seq !== undefined && { seq }) }),
+  );
 }
 
 /** Stores the result. A failure is returned, not thrown, so that the drill's result is not lost. */

@@ -18,6 +18,7 @@ export interface ServerProcess {
 }
 
 const READY_TIMEOUT_MS = 30_000;
+const MAX_SOCKET_FOLDER_BYTES = (process.platform === 'linux' ? 107 : 103) - '/.s.PGSQL.65535'.length;
 
 /** Starts PostgreSQL with the initialised `folder/data`. If it does not start, resolves to the end of its log. */
 export async function tryStartServer(
@@ -31,7 +32,9 @@ export async function tryStartServer(
   }: { readonly timeoutMs?: number; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<ServerProcess | string> {
   const [port = 0] = await reserveFreePorts(1);
-  const flags = Object.entries({ ...settings, port: String(port), unix_socket_directories: folder });
+  // PostgreSQL does not start if the socket's path is too long, even if it has a port.
+  const skipsSocket = settings['listen_addresses'] !== '' && Buffer.byteLength(folder) > MAX_SOCKET_FOLDER_BYTES;
+  const flags = Object.entries({ ...settings, port: String(port), unix_socket_directories: skipsSocket ? '' : folder });
   const server = [
     join(binFolder, 'postgres'),
     '-D',

@@ -1,9 +1,12 @@
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rm, utimes, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { isOtherProcessTesting, removeAbandonedTestFolders, withTestFolder } from '../../src/local/test-folder.ts';
+import { pollUntilDefined } from '../support/processes.ts';
 
 let parent: string;
 beforeEach(async () => {
@@ -74,3 +77,27 @@ test('another process’s restore test counts as running only for the vault that
     false,
   ]);
 });
+
+test.each(['SIGHUP', 'SIGQUIT', 'SIGKILL'] as const)(
+  '%s ends a test’s programs, and leaves no folder',
+  async (name) => {
+    // Like pgBackRest, the program makes the folders that it misses.
+    const writer = `trap 'touch ended; exit' TERM; exec 2>&-; while [ -d "$PWD" ]; do mkdir -p "$0/data"; touch began; sleep 0.1; done`;
+    const script = `
+    import { runProgram } from './src/io/process/program.ts';
+    import { withTestFolder } from './src/local/test-folder.ts';
+    const [parent, writer] = process.argv.slice(1);
+    const write = (folder) =>
+      runProgram({ argv: ['sh', '-c', writer, folder], environment: process.env, cwd: parent }, { endsWithProcess: true });
+    await withTestFolder({ parent, vaultUrl: '', neededBytes: 0, signal: AbortSignal.any([]) }, write, async () => 1e9);`;
+    const node = [process.execPath, '--input-type=module', '-e', script, parent, writer];
+    const child = spawn('sh', ['-c', 'ulimit -c 0; exec "$@"', 'sh', ...node], { stdio: 'ignore' });
+    await pollUntilDefined(async () => existsSync(join(parent, 'began')) || undefined, 'the first write', 50);
+    child.kill(name);
+    const listIfClean = async () => {
+      const names = await readdir(parent);
+      return names.includes('ended') && names.length === 2 ? names : undefined;
+    };
+    expect(await pollUntilDefined(listIfClean, 'the cleanup', 50)).toEqual(['began', 'ended']);
+  },
+);
