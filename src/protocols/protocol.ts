@@ -66,6 +66,14 @@ export interface RestoredPart {
   readonly changes?: Changes;
 }
 
+/** A way to recover a node that loses less than its backup does. Whatever leads to a restore shows it first. */
+export interface BetterRoute {
+  readonly why: string;
+  readonly steps: readonly { readonly text: string; readonly command: string }[];
+  /** When to use the backup after all. */
+  readonly otherwise: string;
+}
+
 /** Steps around the command that starts a restored node. */
 export type StartSteps = Readonly<Record<'before' | 'after', readonly Command[]>>;
 
@@ -91,6 +99,7 @@ export interface Protocol extends ProtocolOrdering {
     /** Maximum age of a restorable set: with an older one, the node cannot rejoin the network. No API reports it. */
     readonly maxAgeDays: number;
     readonly maxAgeReason: string;
+    readonly betterRoute?: BetterRoute;
     /** What a restore cannot bring back. */
     readonly loses: readonly string[];
     /** What the node recovers from the network automatically after a restore. */

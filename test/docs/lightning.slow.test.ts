@@ -206,6 +206,9 @@ test('the Lightning guide backs up hsm_secret and emergency.recover, and restore
   const places = { '/home/bitcoin/.lightning/bitcoin': node.folder, URL: './vault' };
   await using guide = await startGuide(PAGE, { section: 'The secret', places });
   await guide.runThrough('ledgerhold restore test');
+  expect(await guide.run('ledgerhold restore plan')).toMatch(
+    /lightning restore.*--only hsm-secret.*emergencyrecover.*--rescan=-/s,
+  );
   await guide.run('rm ledgerhold.yaml signing-key.pem', ...guide.remaining);
   expect(readFileSync(join(guide.home, 'hsm_secret'))).toEqual(secret);
   expect(readFileSync(join(guide.home, 'emergency.recover'))).toEqual(recovery);

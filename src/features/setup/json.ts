@@ -32,8 +32,10 @@ export const RecoveredConfigJson = NewConfigJson.pick({
   /** Null if the vault has no verified config, so that an example was written. */
   storedAt: z.string().nullable(),
   nodes: Lines,
-  /** The paths of the values that were not stored, because they may be secrets. */
+  /** The paths of the values that can hold secrets, and were not stored or not decrypted. */
   omitted: Lines,
+  /** Directions for nodes that have a better way back than their backup, such as a replica. */
+  tryFirst: Lines,
   /** The variables (`$NAME`) and files that the config names, and that this machine lacks. */
   missing: Lines,
   /** Present if the vault is read as of this time, because its signing key was stolen. */

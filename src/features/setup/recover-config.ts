@@ -17,6 +17,7 @@ import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { isFingerprint, listKeyFingerprints, resolveTrustedKeys, toFingerprint } from '../../vault/trust.ts';
 import { listNestedVaultPrefixes } from '../../vault/uncited.ts';
+import { formatBetterRoutes } from '../shared/better-route.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import type { Json } from '../shared/json.ts';
@@ -54,9 +55,10 @@ export interface RecoverRequest {
 
 export type RecoveredConfig = Json<typeof RecoveredConfigJson>;
 
-type Draft = Pick<Config, 'network' | 'aws' | 'vault' | 'secondVault' | 'encryption' | 'signing' | 'retention'> & {
-  readonly nodes: readonly { readonly name: string }[];
-};
+type Draft = Pick<
+  Config,
+  'network' | 'aws' | 'vault' | 'secondVault' | 'encryption' | 'signing' | 'retention' | 'nodes'
+>;
 
 /**
  * Writes the config on a new machine: the one that is stored in the vault, or else an example for its node. Creates a
@@ -125,6 +127,7 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
     nodes: config.nodes.map(({ name }) => name),
     keys,
     omitted: stored?.omitted ?? [],
+    tryFirst: formatBetterRoutes(config.nodes),
     missing: listMissingInputs(config, ctx.childEnv, path),
     ...(asOf !== undefined && { asOf }),
     ...(moved && {

@@ -1,6 +1,7 @@
 import type { Config } from '../../config/schema.ts';
 import { removeSecrets } from '../../config/without-secrets.ts';
 import { quoteShellArg } from '../../core/shell-quote.ts';
+import { formatBetterRoutes } from './better-route.ts';
 import { type LoadedConfig, openSigner } from './config.ts';
 import { formatVaultLocation } from './vaults.ts';
 
@@ -9,7 +10,7 @@ export const getRecoveryPagePath = ({ configFile, path }: PageSource): string =>
   path(`${configFile.replace(/^.*\/|\.ya?ml$/g, '')}-recovery.txt`);
 
 export type PageSource = Pick<LoadedConfig, 'configFile' | 'path'> & {
-  readonly config: Pick<Config, 'vault' | 'secondVault' | 'encryption' | 'signing' | 'aws'>;
+  readonly config: Pick<Config, 'vault' | 'secondVault' | 'encryption' | 'signing' | 'aws' | 'nodes'>;
   /** The signing key's, where that key may be out of reach. Default: read from the key. */
   readonly fingerprint?: string | undefined;
 };
@@ -35,6 +36,7 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     ...(kms === undefined ? [] : [`Encrypted by    ${kms}`]),
     '',
     ...formatKeptSettings(source.config),
+    ...formatBetterRoutes(source.config.nodes),
     'Install Ledgerhold, and run this in an empty folder. It fetches your config, and prints the next command:',
     '',
     `  ledgerhold init --vault ${quoteShellArg(address)} --public-key ${fingerprint}${identity}`,

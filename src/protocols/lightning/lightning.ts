@@ -1,7 +1,7 @@
 import type { Protocol } from '../protocol.ts';
 import { convertPositionErrorsToResult, WrongDatabase } from '../tables.ts';
 import { lightningOrdering } from './ordering.ts';
-import { buildRecoveryReadingFromFileSize, RECOVERY_CONTENT } from './recovery.ts';
+import { buildRecoveryReadingFromFileSize, RECOVERY_CONTENT, REPLICA_ROUTE, RESCAN_STEP } from './recovery.ts';
 import { deriveNodeIdReadingFromSecret, SECRET_CONTENT } from './secret.ts';
 
 export const lightning: Protocol = {
@@ -23,6 +23,7 @@ export const lightning: Protocol = {
   restore: {
     maxAgeDays: 3650,
     maxAgeReason: 'our own policy: the secret does not expire, and peers close old channels too',
+    betterRoute: REPLICA_ROUTE,
     loses: [
       'every channel: these files only let the peers close them',
       'channels that were opened after the backup, unless their peers close them',
@@ -30,10 +31,12 @@ export const lightning: Protocol = {
       'invoices and the list of payments: take them from your own records',
     ],
     after: [
-      'First try `ledgerhold lightning restore`: the newest database keeps the channels open.',
+      'Go on only if `ledgerhold lightning restore` cannot bring the database back: these steps close every channel.',
       'Never start the old node again.',
       'Put both files into the new node’s folder, as hsm_secret and emergency.recover, without any database.',
-      'Start lightningd and run `lightning-cli emergencyrecover`. Ask the operators of the peers to close the channels: then the funds arrive on chain.',
+      'Start lightningd without the line `important-plugin=`, and run `lightning-cli emergencyrecover`.',
+      RESCAN_STEP,
+      'Ask the operators of the peers to close the channels: then the funds arrive on chain.',
     ],
     steps: {
       stop: [

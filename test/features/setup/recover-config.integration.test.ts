@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
+import { formatRecoveredConfig } from '../../../src/cli/render/setup.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts';
 import { writeExampleProject } from '../../../src/features/setup/create-config.ts';
@@ -192,4 +193,16 @@ test('without encryption, commands are left out, and the old and the new recover
   const recovered = await recover();
   expect(recovered.omitted).toEqual(WITH_PASSWORD);
   expect(await readFile(recovered.page, 'utf8')).toContain(WITH_PASSWORD[0]);
+});
+
+test('for a Lightning node, the recovery page and `init --vault` lead to the replica before the backup', async () => {
+  await store();
+  const text = await readFile(at('old', configFile), 'utf8');
+  await writeFile(at('old', configFile), text.replace(/protocol: .*/, 'protocol: lightning, folder: /node }]'));
+  await storeConfigOrWarn(await loadTestContext({ cwd: at('old') }));
+  const recovered = await recover();
+  expect(await readFile(recovered.page, 'utf8')).toMatch(/lightning restore.*init --vault/s);
+  expect(formatRecoveredConfig(recovered, (argv) => argv.join(' '), undefined).join()).toMatch(
+    /lightning restore.*restore plan/,
+  );
 });

@@ -1,3 +1,4 @@
+import { RESCAN_STEP } from '../../../protocols/lightning/recovery.ts';
 import { formatLightningdArgsSuffix } from './local-node.ts';
 import { formatRestoreCommand, formatSecretRecoveryInstruction, type SecretStatus } from './secret.ts';
 
@@ -20,8 +21,9 @@ export function listChannelClosingInstructions(
     formatIndentedRestoreCommand('hsm-secret', 'hsm_secret'),
     formatIndentedRestoreCommand('emergency-recover', 'emergency.recover'),
     '  3. Start lightningd without the line `important-plugin=`, and run `lightning-cli emergencyrecover`.',
-    '  4. Ask the operator of each peer to close the channel: a peer may leave it open otherwise.',
-    '  5. Keep the node running until every channel is closed, and `lightning-cli listfunds` shows the funds.',
+    `  4. ${RESCAN_STEP}`,
+    '  5. Ask the operator of each peer to close the channel: a peer may leave it open otherwise.',
+    '  6. Keep the node running until every channel is closed, and `lightning-cli listfunds` shows the funds.',
     'What this means for the funds:',
     '  - When a peer closes its channel, your part of it arrives on chain, less the fees.',
     '  - A peer that never closes keeps your part locked.',
