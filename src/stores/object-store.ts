@@ -176,10 +176,11 @@ function isConflict(sdkError: unknown): boolean {
   return [status, statusCode, code].some((each) => each === 409 || each === 412);
 }
 
-const TEST_KEY = 'canary/vault/upload.txt';
-const PASSED_KEY = 'canary/vault/fit.txt';
+const TEST_FOLDER = 'canary/vault';
+const TEST_KEY = `${TEST_FOLDER}/upload.txt`;
+const PASSED_KEY = `${TEST_FOLDER}/fit.txt`;
 
-/** Tests that the upload of backups works, and that neither kind of write overwrites. */
+/** Tests that the upload of backups works, that neither kind of write overwrites, and that listings have only files. */
 async function probeVault(vault: Vault, retest: boolean): Promise<boolean> {
   if (!retest && (await vault.stat(PASSED_KEY)) !== undefined) return true;
   const body = Buffer.from('Written by Ledgerhold to see that a vault can be here.\n');
@@ -191,6 +192,14 @@ async function probeVault(vault: Vault, retest: boolean): Promise<boolean> {
   if ((await upload()) !== undefined || (await vault.putOnce(TEST_KEY, body))) {
     const message = `the server of ${vault.url} overwrites objects although it is asked not to: backups could be lost there`;
     throw new VaultUnfit(message, 'Use a server that has conditional writes, or a vault in a folder.');
+  }
+  // The listing shows this without a right on the account. Such a store also sorts `/` first, and not by its byte.
+  for await (const { key } of vault.list('canary/')) {
+    if (key !== TEST_FOLDER) continue;
+    throw new VaultUnfit(
+      `${vault.url} lists folders as files, as an account with a hierarchical namespace does: backups cannot be listed or copied reliably there`,
+      'Use a storage account without a hierarchical namespace (Data Lake Storage), and copy the vault’s files there.',
+    );
   }
   await vault.putOnce(PASSED_KEY, body);
   return true;

@@ -21,6 +21,19 @@ test('an object store that ignores conditional writes is refused', async () => {
   await expect(openFullBucket({}).probe(true)).rejects.toMatchObject({ name: 'VaultUnfit' });
 });
 
+test('a store that lists folders is refused by a new test, but backups into an existing vault go on', async () => {
+  const open = (...folders: string[]) =>
+    openFullBucket({
+      create: () => refuse(409),
+      async *list(prefix) {
+        for (const key of [...folders, 'canary/vault/fit.txt', 'canary/vault/upload.txt'])
+          if (key.startsWith(prefix)) yield { key, size: 0, modifiedAt: new Date() };
+      },
+    });
+  expect([await open().probe(true), await open('canary', 'canary/vault').probe(false)]).toEqual([true, true]);
+  await expect(open('canary', 'canary/vault').probe(true)).rejects.toMatchObject({ name: 'VaultUnfit' });
+});
+
 test('the check that a bucket is writable fails with read-only credentials, even if its test files exist', async () => {
   await expect(openFullBucket({ create: () => refuse(403) }).probe(true)).rejects.toMatchObject({
     name: 'VaultUnavailable',
