@@ -33,7 +33,7 @@ export async function discoverProvider(issuer: string): Promise<OidcProvider> {
   }
 }
 
-/** Begins the code flow with PKCE. With `asksAgain`, the provider does not reuse its own session. */
+/** Begins the code flow with PKCE. With `asksAgain`, the provider is asked not to reuse its own session. */
 export async function beginSignIn(provider: OidcProvider, client: OidcClient, asksAgain: boolean) {
   const challenge: Challenge = {
     state: oauth.generateRandomState(),
@@ -50,7 +50,8 @@ export async function beginSignIn(provider: OidcProvider, client: OidcClient, as
     nonce: challenge.nonce,
     code_challenge: await oauth.calculatePKCECodeChallenge(challenge.verifier),
     code_challenge_method: 'S256',
-    ...(asksAgain && { prompt: 'login' }),
+    // `max_age` also obliges the provider to say when the person logged in, in `auth_time`.
+    ...(asksAgain && { prompt: 'login', max_age: '0' }),
   };
   for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value);
   return { url: url.href, challenge };

@@ -15,8 +15,17 @@ export const CALLBACK_PATH = '/auth/callback';
 const SESSION_SECONDS = 8 * 3600;
 /** The time that a person has at the provider. */
 const ATTEMPT_SECONDS = 15 * 60;
-/** Replaces the token, so that the next sign-in asks for a password again and another person can use the browser. */
+/**
+ * Replaces the token, so that the next sign-in asks for a password again and another person can use the browser. After a
+ * sign-out, a dot and its time in milliseconds follow.
+ */
 const SIGNED_OUT = 'signed-out';
+/** The provider's session can outlast the browser's, so that mark must too. */
+const SIGNED_OUT_SECONDS = 90 * 86_400;
+const SESSION_REMAINS =
+  'Signing out here does not end the session at your identity provider. On a shared computer, sign out there too.';
+const LOGIN_REUSED =
+  'The identity provider did not ask who you are: it still has the session from before the sign-out. Sign out there, then sign in again.';
 /** A route of the page. It only ever becomes a fragment of our own address. */
 const VIEW = /^(?:[\w-]{1,60}\/?){0,4}$/;
 
@@ -40,7 +49,15 @@ export function createOidcSignIn(
   const getToken = (c: HonoContext) => getCookie(c, sessionCookie) ?? '';
   const setToken = (c: HonoContext, token: string) => {
     sessions.close(getToken(c));
-    setCookie(c, sessionCookie, token, cookie);
+    setCookie(c, sessionCookie, token, {
+      ...cookie,
+      ...(token.startsWith(SIGNED_OUT) && { maxAge: SIGNED_OUT_SECONDS }),
+    });
+  };
+  const isSignedOut = (c: HonoContext) => getToken(c).startsWith(SIGNED_OUT);
+  const getSecondsSinceSignOut = (c: HonoContext): number | undefined => {
+    const [mark, time] = getToken(c).split('.');
+    return mark === SIGNED_OUT && time !== undefined ? Math.max(0, +ctx.clock.now() - Number(time)) / 1000 : undefined;
   };
   const showRefusal = (c: HonoContext, status: 400 | 403 | 502, text: string) =>
     c.html(formatRefusalPage(base, text), status);
@@ -55,7 +72,7 @@ export function createOidcSignIn(
   routes.get('/auth/login', async (c) => {
     const view = c.req.query('view') ?? '';
     if (!VIEW.test(view)) return showRefusal(c, 400, 'This link does not lead to a view of the console.');
-    const { url: providerPage, challenge } = await provider.begin(getToken(c) === SIGNED_OUT);
+    const { url: providerPage, challenge } = await provider.begin(isSignedOut(c));
     const attempt: Attempt = { ...challenge, view, expiresAt: ctx.clock.now().getTime() + ATTEMPT_SECONDS * 1000 };
     await setSignedCookie(c, attemptCookie, JSON.stringify(attempt), cookieKey, { ...cookie, maxAge: ATTEMPT_SECONDS });
     return c.redirect(providerPage);
@@ -66,10 +83,21 @@ export function createOidcSignIn(
     if (attempt === undefined || attempt.state !== c.req.query('state') || attempt.expiresAt < +ctx.clock.now())
       return showRefusal(c, 400, 'This sign-in has expired, or was begun in another tab or at another address.');
     deleteCookie(c, attemptCookie, cookie);
-    const { name, role } = await provider.finish(new URL(c.req.url).searchParams, attempt);
+    const { name, role, whyRefused, loginAgeSeconds } = await provider.finish(new URL(c.req.url).searchParams, attempt);
+    const sinceSignOut = getSecondsSinceSignOut(c);
+    // Two durations are compared, so the two clocks need not agree. The provider's is rounded to seconds.
+    if (sinceSignOut !== undefined && (loginAgeSeconds ?? 0) > Math.ceil(sinceSignOut)) {
+      logWarning(ctx, `console: refused ${name}: the provider reused a login from before the sign-out`);
+      return showRefusal(c, 403, LOGIN_REUSED);
+    }
+    if (sinceSignOut !== undefined && loginAgeSeconds === undefined)
+      logWarning(
+        ctx,
+        `console: the provider sent no auth_time, so ${name} may not have logged in again after a sign-out`,
+      );
     if (role === undefined) {
-      logWarning(ctx, `console: refused ${name}: the claim ${claim} has none of console.viewers and console.operators`);
-      setToken(c, SIGNED_OUT);
+      logWarning(ctx, `console: refused ${name}: ${whyRefused}`);
+      if (!isSignedOut(c)) setToken(c, SIGNED_OUT);
       return showRefusal(c, 403, `${name} is neither a viewer nor an operator. Ask your administrator for access.`);
     }
     setToken(c, sessions.open({ person: { name, role } }));
@@ -89,10 +117,16 @@ export function createOidcSignIn(
     routes,
     findSession: (c) => sessions.find(getToken(c)),
     refuseStranger: (c) =>
-      refuse(c, 401, 'you are not signed in', 'Sign in with your organisation’s account.', 'SignInRequired'),
+      refuse(
+        c,
+        401,
+        'you are not signed in',
+        isSignedOut(c) ? SESSION_REMAINS : 'Sign in with your organisation’s account.',
+        'SignInRequired',
+      ),
     signOut(c) {
       logProgress(ctx, `console: ${sessions.find(getToken(c))?.person?.name} signed out`);
-      setToken(c, SIGNED_OUT);
+      setToken(c, `${SIGNED_OUT}.${ctx.clock.now().getTime()}`);
     },
   };
 }

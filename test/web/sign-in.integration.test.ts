@@ -111,6 +111,39 @@ test('a single sign-on session in the web console ends on sign-out or after 8 ho
   expect(await old.getStatus('api/state')).toBe(401);
 });
 
+describe('after a sign-out', () => {
+  async function signInAndOut() {
+    const started = await startConsole();
+    await started.signIn('operator');
+    await started.send('api/session', { method: 'DELETE' });
+    started.wait(600);
+    return started;
+  }
+
+  test('the page says that the provider’s session remains, and a new login is accepted', async () => {
+    const { send, signIn, getStatus, log } = await signInAndOut();
+    expect(await (await send('api/state')).text()).toContain('does not end the session at your identity provider');
+    expect([(await signIn('operator')).status, await getStatus('api/state')]).toEqual([302, 200]);
+    expect(log.join()).not.toContain('auth_time');
+  });
+
+  test('a login from before it is refused each time, if the provider ignores the request for a new one', async () => {
+    const { follow, getStatus } = await signInAndOut();
+    provider.forge = { claims: { auth_time: Math.floor(Date.now() / 1000) - 700 } };
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const callback = await follow((await follow('auth/login')).replace('&prompt=login&max_age=0', ''));
+      expect([await getStatus(callback), await getStatus('api/state')]).toEqual([403, 401]);
+    }
+  });
+
+  test('a provider that does not give the time of the login locks nobody out, but the log warns of it', async () => {
+    const { signIn, log } = await signInAndOut();
+    provider.forge = { claims: { auth_time: undefined } };
+    expect((await signIn('operator')).status).toBe(302);
+    expect(log.join()).toContain('no auth_time');
+  });
+});
+
 describe('sign-in is refused', () => {
   test.each([
     ['an expired token', () => ({ claims: { exp: Math.floor(Date.now() / 1000) - 600 } }), /"exp"/],

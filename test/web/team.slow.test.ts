@@ -50,7 +50,10 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
     );
     const { validator, cwd } = consortium;
     const yaml = await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8');
-    await validator.config('ledgerhold.yaml', `${yaml}console: ${JSON.stringify(provider.config)}\n`);
+    await validator.config(
+      'ledgerhold.yaml',
+      `${yaml}members: [{ id: bank-a, folder: members/bank-a }]\nconsole: ${JSON.stringify(provider.config)}\n`,
+    );
     provider.isDown = true;
     const child = validator.start(['serve', '--console-listen', `127.0.0.1:${consolePort}`], provider.env);
     const closed = once(child, 'close');
@@ -98,25 +101,25 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
 
   test('an operator adds a consortium member, watches the upload, downloads a file and signs out', async () => {
     const folder = join(consortium.cwd, 'members/bank-a');
-    await mkdir(folder, { recursive: true });
     await using view = await openPage();
     const { page, panel } = view;
     await page.goto(`${url}/#/members`);
     await signIn(page, 'operator');
-    const addMember = async (path: string) => {
+    const addMember = async (name: string) => {
       await page.getByRole('button', { name: 'Add member' }).click();
-      await page.getByLabel('Name').fill('bank-a');
-      await page.getByLabel('Destination').selectOption('A folder on the server');
-      await page.getByLabel('Folder, which').fill(path);
+      await page.getByLabel('Name').fill(name);
       expect(await findAccessibilityViolations(page)).toEqual([]);
       await page.keyboard.press('Enter');
     };
-    await addMember(`${folder}-typo`);
+    await addMember('bank-b');
+    await view.waitForResult('does not list the member bank-b');
+    await addMember('bank-a');
     await view.waitForResult('the destination failed the check');
-    await addMember(folder);
+    await mkdir(folder, { recursive: true });
+    await addMember('bank-a');
     await view.waitForResult(/^Delivered/);
     await panel('1 member').getByText('Has everything').waitFor();
-    await addMember(`${folder}-other`);
+    await addMember('bank-a');
     await view.waitForResult('bank-a is a member already');
     const { json } = await consortium.validator.run(['members', 'list']);
     expect(json['members']).toMatchObject([{ state: 'active', by: expect.stringContaining(OPERATOR) }]);

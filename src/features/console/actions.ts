@@ -8,6 +8,7 @@ import { type AddMemberRequest, addCheckedMember } from '../members/add.ts';
 import { testMemberDestinations } from '../members/check.ts';
 import { type DeliverResult, runDelivery } from '../members/deliver.ts';
 import { hasPassedCheck, type MemberResult } from '../members/member-result.ts';
+import { assertDestinationListed } from '../members/resolve-destination.ts';
 import { resumeMemberIfCheckPasses } from '../members/resume.ts';
 import { suspendMember } from '../members/update.ts';
 import { type RestoreTestResult, testFreshBackup } from '../restore/drill/keyless-test.ts';
@@ -62,8 +63,9 @@ export function createOperatorActions(base: Context): ConsoleSource['actions'] {
   };
 }
 
-/** Registers a new member, checks its destination, and delivers to it. */
+/** Registers a member that the config lists, checks its destination, and delivers to it. */
 async function addMember(ctx: Context, request: AddMemberRequest): Promise<OutcomeJson> {
+  assertDestinationListed(ctx, request.member, request);
   const known = (await readMember(await ctx.openVault(), request.member))?.value;
   if (known !== undefined && known.state !== 'left' && hasPassedCheck(known)) {
     const remedy = `To change its destination, run \`${ctx.formatCommand(['members', 'add', known.member])}\` with the new one.`;

@@ -13,7 +13,14 @@ export interface SignInProvider {
   finish(answer: URLSearchParams, challenge: oidc.Challenge): Promise<ClaimedPerson>;
 }
 
-type ClaimedPerson = { readonly name: string; readonly role: PersonJson['role'] | undefined };
+interface ClaimedPerson {
+  readonly name: string;
+  readonly role: PersonJson['role'] | undefined;
+  /** For the log, if there is no role: what the provider has sent, and what to correct. */
+  readonly whyRefused?: string;
+  /** How long ago the person logged in at the provider, by the provider's own clock. Undefined if it does not say. */
+  readonly loginAgeSeconds: number | undefined;
+}
 
 /** Short, so that a provider that is down is noticed here; but strangers cannot make us call it more often. */
 const DISCOVERY_REUSE = { maxAgeMs: 2000, failureMs: 2000 };
@@ -54,10 +61,34 @@ export function toPerson(
   const accounts = [claims['email'], claims['preferred_username'], claims.sub];
   const [account = 'unnamed'] = accounts.flatMap((each) => toPlainText(each, MAX_LENGTH.account) ?? []);
   const name = toPlainText(claims['name'], MAX_LENGTH.name) ?? account;
+  const role = isListed(operators) ? 'operator' : isListed(viewers) ? 'viewer' : undefined;
+  const { iat, auth_time: loginTime } = claims;
   return {
     name: name === account ? account : `${name} (${account})`,
-    role: isListed(operators) ? 'operator' : isListed(viewers) ? 'viewer' : undefined,
+    role,
+    ...(role === undefined && { whyRefused: explainRefusal(claims, claim) }),
+    loginAgeSeconds: typeof iat === 'number' && typeof loginTime === 'number' ? iat - loginTime : undefined,
   };
+}
+
+function explainRefusal(claims: oidc.Claims, claim: string): string {
+  const value = readClaim(claims, claim) ?? undefined;
+  if (value !== undefined)
+    return `the claim ${claim} has none of console.viewers and console.operators. It has: ${formatNames([value].flat())}`;
+  if (readClaim(claims, `_claim_names.${claim}`) !== undefined)
+    return `the provider sent a link instead of the claim ${claim}, as Entra does for a person with too many groups. Use app roles`;
+  const sent = Object.keys(claims).filter((name) => claims[name] !== undefined);
+  return `the provider sent no claim ${claim}, or no verified one. Make it send that, or correct console.claim or console.oidc.scope. It sent: ${formatNames(sent)}`;
+}
+
+/** Keeps a line of the log short, even for a person with hundreds of groups. */
+const MAX_LOGGED_NAMES = 25;
+
+function formatNames(values: readonly unknown[]): string {
+  const names = values.flatMap((each) => toPlainText(each, MAX_LENGTH.account) ?? []);
+  return (
+    [...names.slice(0, MAX_LOGGED_NAMES), ...(names.length > MAX_LOGGED_NAMES ? ['…'] : [])].join(', ') || 'no name'
+  );
 }
 
 /** A claim's name may have dots itself, as a URL does. Otherwise they lead into nested objects. */

@@ -75,6 +75,31 @@ export function resolveDestination(
   throw new UsageError(`the bucket of ${memberId} is not valid: ${issues}`, 'Correct the option or the config.');
 }
 
+/**
+ * For callers who may not edit the config. Throws `UsageError` unless it lists the member, and the options only repeat its
+ * entry, or name a bucket in the account of an entry that has none.
+ */
+export function assertDestinationListed(
+  { config, path }: LoadedConfig,
+  memberId: string,
+  options: MemberDestinationOptions,
+): void {
+  const entry = config.members?.find((each) => each.id === memberId);
+  const remedy =
+    'Ask your administrator to write it under `members` in the config, or to run `ledgerhold members add`.';
+  if (entry === undefined) throw new UsageError(`the config does not list the member ${memberId}`, remedy);
+  const listed: Readonly<Record<string, unknown>> = entry;
+  // On another S3 server, the account does not show whose bucket it is.
+  const choosesBucket = 'account' in entry && entry.bucket === undefined && entry.endpoint === undefined;
+  const free = [...('account' in entry ? ['kmsKey'] : []), ...(choosesBucket ? ['bucket', 'region'] : [])];
+  for (const field of ['folder', 'bucket', 'region', 'account', 'kmsKey', 'endpoint'] as const) {
+    const value = options[field];
+    if (value === undefined || value === listed[field] || free.includes(field)) continue;
+    if (field === 'folder' && 'folder' in entry && path(value) === path(entry.folder)) continue;
+    throw new UsageError(`the config does not allow this ${field} for ${memberId}`, remedy);
+  }
+}
+
 /** Throws `UsageError` for a vault's own bucket. */
 function toStoreDestination({ config, path }: LoadedConfig, store: VaultLocation): MemberDestination {
   const formatBucket = (each: VaultLocation) =>

@@ -30,6 +30,15 @@ test.each([
   expect(toPerson({ sub: '1', ...claims }, { claim: 'groups', ...ROLES }).name).toBe(name);
 });
 
+test.each([
+  [{ roles: ['admins'] }, /sent no claim groups.*: sub, roles$/],
+  [{ groups: ['/admins', 'a\nb'] }, /has none of .*: \/admins, a b$/],
+  [{ groups: [] }, /has none of/],
+  [{ _claim_names: { groups: 'src1' } }, /too many groups/],
+])('the log says why a person with the claims %j is refused', (claims, reason) => {
+  expect(toPerson({ sub: '1', ...claims }, { claim: 'groups', ...ROLES }).whyRefused).toMatch(reason);
+});
+
 const OIDC = { issuer: 'https://login.example.test', clientId: 'ledgerhold' };
 
 test.each([

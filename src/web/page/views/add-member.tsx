@@ -4,14 +4,12 @@ import { isAllowed, startAction } from '../store.ts';
 
 /** The fields of each kind of destination: name, label, and whether it is required. */
 const DESTINATIONS = {
-  'A bucket on AWS': [
+  'As in the config': [],
+  'A bucket in the member’s AWS account': [
     ['bucket', 'Bucket', true],
     ['region', 'Region', true],
-    ['account', 'The member’s AWS account', true],
     ['kmsKey', 'ARN of the bucket’s KMS key, if it has one', false],
   ],
-  'A folder on the server': [['folder', 'Folder, which must exist', true]],
-  'As in the config': [],
 } as const;
 
 function addMember(form: FormData): void {
@@ -21,11 +19,14 @@ function addMember(form: FormData): void {
 }
 
 export function AddMemberButton() {
-  const [kind, setKind] = useState<keyof typeof DESTINATIONS>('A bucket on AWS');
+  const [kind, setKind] = useState<keyof typeof DESTINATIONS>('As in the config');
   if (!isAllowed('add-member')) return null;
   return (
     <ConfirmButton label="Add member" question="Add a member" onConfirm={addMember} isPrimary>
-      <p>Its destination is checked. Then it receives every file of the chain, which cannot be taken back.</p>
+      <p>
+        The config must list it. Its destination is checked. Then it receives every file of the chain, which cannot be
+        taken back.
+      </p>
       <label>
         Name: lower-case letters, digits and hyphens
         <input name="member" required maxLength={40} pattern="[a-z0-9\-]+" />
