@@ -35,7 +35,7 @@ type Attempt = Challenge & { readonly view: string; readonly expiresAt: number }
 /** Sign-in by OpenID Connect. Every address comes from the config: `Host` and forwarding headers are never read. */
 export function createOidcSignIn(
   ctx: Pick<BaseContext, 'clock' | 'report'>,
-  { url, session = SESSION_SECONDS, claim }: ConsoleConfig,
+  { url, session = SESSION_SECONDS }: ConsoleConfig,
   provider: SignInProvider,
 ): SignIn {
   const { origin, protocol } = new URL(url);
