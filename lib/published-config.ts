@@ -1,8 +1,9 @@
 import { Annotations, Duration, Stack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { storeDeployedConfig } from '../lambdas/store-config/contract.ts';
+import { removeSecretsForStack } from '../src/config/for-stack.ts';
 import { parseWithSourceMap } from '../src/config/source-map.ts';
-import { removeSecrets, removeSecretsForStack } from '../src/config/without-secrets.ts';
+import { removeSecrets } from '../src/config/without-secrets.ts';
 import { CONFIG_OUTPUT } from '../src/core/deployed-names.ts';
 import { Alarms } from './alarms/alarms.ts';
 import { addStackOutput } from './aws-target.ts';
@@ -26,7 +27,7 @@ const MAX_CHARACTERS = 100_000;
 export class PublishedConfig extends Construct {
   constructor(scope: Construct, id: string, { storage, watch }: LedgerBackup, props: PublishedConfigProps) {
     super(scope, id);
-    // A template cannot be encrypted, so what can hold a secret stays with the app's source.
+    // Nothing here can encrypt, so the vault's copy lacks all that can hold a secret.
     const whole = JSON.stringify(addDeployedValues(storage, props));
     const { text, omitted } = removeSecrets(whole);
     if (text.length > MAX_CHARACTERS) {

@@ -22,6 +22,12 @@ const STANDARD_PATH = /^(?:\/api\/(?:validator|sv|scan))?\/?$/;
 /** A query, or a part of a path that is long enough to be a provider's key. */
 const KEY_IN_PATH = /[?#]|\/(?=[\w-]*\d)[\w-]{20}/;
 
+interface MaskOptions {
+  readonly getMask?: (value: string) => string;
+  /** Exempts a node's value. For an item of a list, `text` starts with the item before it. */
+  readonly isReadable?: (text: string) => boolean;
+}
+
 export interface ConfigWithoutSecrets {
   readonly text: string;
   /** The paths of the values that were removed or masked. */
@@ -35,11 +41,12 @@ export interface ConfigWithoutSecrets {
  */
 export function removeSecrets(
   configText: string,
-  getMask: (value: string) => string = () => MASK,
+  { getMask = () => MASK, isReadable = () => false }: MaskOptions = {},
 ): ConfigWithoutSecrets {
   const root = parseWithSourceMap('', configText).root as object;
   const omitted: string[] = [];
   const maskText = (value: string, path: string, previous: unknown): string => {
+    if (isReadable(typeof previous === 'string' ? `${previous} ${value}` : value)) return value;
     if (COMMAND_SETTING.test(path)) return BARE_PROGRAM.test(value) ? value : getMask(value);
     if (CLIENT_OPTION_SETTING.test(path)) {
       const isStorageValue = typeof previous === 'string' && STORAGE_OPTION.test(`${previous}=${value}`);
@@ -67,18 +74,6 @@ export function removeSecrets(
     name === 'notify' ? omitPlainReceivers(value, omitted) : name === 'nodes' ? mask(value, name) : value,
   ]);
   return { text: formatConfig(Object.fromEntries(sections)), omitted };
-}
-
-/**
- * The config for `--stack`. It has no placeholder, so it loads, and only what needs a masked value fails, with the mask
- * in its message. Masks differ where the values do, because `via` and paths tell servers apart.
- */
-export function removeSecretsForStack(configText: string): string {
-  const numbers = new Map<string, number>();
-  return removeSecrets(configText, (value) => {
-    numbers.set(value, numbers.get(value) ?? numbers.size + 1);
-    return `not-in-the-stack-use-a-config-file-${numbers.get(value)}`;
-  }).text;
 }
 
 export const formatConfig = (root: object): string => stringify(root, { aliasDuplicateObjects: false, lineWidth: 0 });

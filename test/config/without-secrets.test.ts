@@ -1,9 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
+import { removeSecretsForStack } from '../../src/config/for-stack.ts';
 import { buildJsonSchema } from '../../src/config/json-schema.ts';
 import { parseConfig } from '../../src/config/parse.ts';
 import { findPlaceholders } from '../../src/config/placeholders.ts';
-import { removeSecrets, removeSecretsForStack } from '../../src/config/without-secrets.ts';
+import { removeSecrets } from '../../src/config/without-secrets.ts';
 
 const createConfig = (via: string, more = '') => `network: acme # the password is hunter2
 vault: { s3: { bucket: backups, account: '012345678901' } }
@@ -84,9 +85,14 @@ test.each([
   expect([maskNode({ rpc }).rpc === rpc, maskNode({ rpc }, { aws: {} }).rpc === rpc]).toEqual([local, deployed]);
 });
 
-test('the config of a stack loads without its commands, even if only they tell two servers apart', () => {
-  const app = '      app: { role: app, postgres: { url: { env: DB_PASSWORD_URL }, via: other hunter2 } }';
-  const text = removeSecretsForStack(createConfig('run hunter2', app));
+test('the config of a stack keeps a command that shows no secret, so that `--stack` can run it', () => {
+  const via = 'ssh -o StrictHostKeyChecking=yes db runuser -u postgres --';
+  expect(removeSecretsForStack(createConfig(via))).toContain(via);
+});
+
+test('the config of a stack loads without commands that show a secret, even if only they tell two servers apart', () => {
+  const app = '      app: { role: app, postgres: { url: { env: DB_PASSWORD_URL }, via: other --token hunter2 } }';
+  const text = removeSecretsForStack(createConfig('sshpass -p hunter2 ssh db', app));
   expect([text.includes('hunter2'), findPlaceholders('a', text)]).toEqual([false, []]);
   expect(parseConfig('a', text).nodes).toHaveLength(1);
 });
