@@ -102,7 +102,7 @@ export async function restartNetwork(
     [/^Replace .*: a node that has crashed/, replaceSurvivors],
     [/^check that all nodes have the newest block/, check],
     ...listBftActions(network, operator, remains),
-    ...listRaftActions(operator, remains),
+    ...listOfflineImportActions(operator, remains),
     [/^If an old node turns up later, keep it off the network/, skip],
   ]);
 }
@@ -176,7 +176,6 @@ function listBftActions(network: Network, operator: Operator, { restored, surviv
     [/after every start of a node/, async (command) => (afterStart = command)],
     [/^import the saved blocks into one restored node/, async (command) => (importCommand = command)],
     [/repeat the import until this succeeds. Then restart the node/, importSavedBlocks],
-    [/^import the saved blocks: for every restored node/, runOnEachNode(operator, () => restored)],
     [/^Only when all nodes have the same newest block/i, startSealing],
   ];
 }
@@ -185,15 +184,20 @@ const runOnEachNode = (operator: Operator, listNodes: () => readonly Node[]) => 
   for (const { datadir } of listNodes()) await operator.paste(command, { NODE: datadir });
 };
 
-function listRaftActions(operator: Operator, { restored, survivors }: RemainingNodes): Action[] {
+/** Raft and Besu: every node gets the saved blocks while it is stopped. */
+function listOfflineImportActions(operator: Operator, { restored, survivors }: RemainingNodes): Action[] {
   const listNodes = () => [...survivors, ...restored];
+  const stopAll = () => Promise.all(listNodes().map((node) => node.stop()));
+  const startAll = (isolated: boolean) => Promise.all(listNodes().map((node) => node.start({ isolated })));
 
   async function startCluster(): Promise<void> {
     for (const node of listNodes()) await node.start();
   }
 
   return [
-    [/^Raft: stop every node/, () => Promise.all(listNodes().map((node) => node.stop()))],
+    [/^Stop every node again, then start all validators together/, () => stopAll().then(() => startAll(false))],
+    [/^(Raft: s|S)top every node/, stopAll],
+    [/^Start every node with --p2p-enabled=false/, () => startAll(true)],
     [/^import the saved blocks: for every node/, runOnEachNode(operator, listNodes)],
     [/^for every survivor: put its Raft log aside/, runOnEachNode(operator, () => survivors)],
     [/^Give all nodes the same static-nodes.json, and start them/, startCluster],

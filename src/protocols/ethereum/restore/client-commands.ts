@@ -42,6 +42,8 @@ export interface ClientCommands {
    * Starts the client without contact to others: no peers, no discovery, and JSON-RPC with `eth` on one loopback port.
    */
   readonly serve: (paths: ClientPaths, isolation: Isolation) => readonly string[];
+  /** Completes "start the node …" for an operator, so that it neither meets a peer nor commits a block with others. */
+  readonly withoutPeers: string;
   /** Path, within the data directory, of the node key that the client generates if none exists. */
   readonly nodeKey: string;
   readonly hazards: readonly string[];
@@ -125,6 +127,8 @@ const geth: ClientCommands = {
   init: (paths) => [...buildGethArgv(paths), 'init', paths.genesis],
   importFile: (paths, file) => [...buildGethArgv(paths), 'import', file],
   isolation: LOOPBACK_P2P_CONFIG,
+  // A Clique signer needs no peer to seal a block.
+  withoutPeers: 'with --maxpeers 0 and without --mine',
   nodeKey: 'geth/nodekey',
   serve: (paths, isolation) => [
     ...buildGethArgv(paths),
@@ -179,13 +183,15 @@ const besu: ClientCommands = {
   init: undefined,
   importFile: (paths, file) => [...buildBesuArgv(paths), 'blocks', 'import', '--format=RLP', `--from=${file}`],
   isolation: undefined,
+  // With --max-peers=0, static peers still connect.
+  withoutPeers: 'with --p2p-enabled=false',
   nodeKey: 'key',
   serve: (paths, isolation) => [...buildBesuArgv(paths), ...buildBesuIsolationArgs(isolation)],
   hazards: [
     ONE_AT_A_TIME,
     'Besu exits with status 0 even after an error in one of several files: always check the newest block.',
     '--end-block is exclusive: to import up to block N, write N + 1.',
-    'If the chain has private transactions, restore the database of Tessera and start it first, and put Besu’s privacy options into `restore.args`. Without them the private state is not created.',
+    'If the chain has private transactions, restore the database of Tessera and start it first, and put Besu’s privacy options into `restore.args`. Without them the private state is not created. Only Besu before 25.6 has these options.',
     'Besu reads only uncompressed files: decompress them first.',
   ],
   notInFiles: [

@@ -22,11 +22,11 @@ const createCommentOnlyStep = (commentText: string, why: string): Command => ({ 
 
 /** How restored nodes are started so that no committed block is lost. */
 export function listStartSteps(input: StartInput): StartSteps {
-  const sealing = listBftOrCliqueStartSteps(input);
+  const sealing = input.client === 'besu' ? listBesuStartSteps(input) : listBftOrCliqueStartSteps(input);
   const raft = listRaftStartSteps(input);
   if (input.client !== 'quorum' || input.genesis !== undefined) {
     const steps = isQuorumWithoutConsensusEngine(input.client, input.genesis) ? raft : sealing;
-    return { join: steps.join, network: [...listSaveSteps(input), ...steps.network, LATE_NODE_STEP] };
+    return { join: steps.join, network: [...listSaveSteps(input), ...steps.network, buildLateNodeStep(input)] };
   }
   const listAlternatives = (part: keyof StartSteps): Command[] => [
     createCommentOnlyStep('With IBFT, QBFT or Clique', 'the genesis names one of them'),
@@ -36,7 +36,7 @@ export function listStartSteps(input: StartInput): StartSteps {
   ];
   return {
     join: listAlternatives('join'),
-    network: [...listSaveSteps(input), ...listAlternatives('network'), LATE_NODE_STEP],
+    network: [...listSaveSteps(input), ...listAlternatives('network'), buildLateNodeStep(input)],
   };
 }
 
@@ -67,50 +67,70 @@ function listSaveSteps(input: StartInput): Command[] {
     'a node that has crashed or is on another branch may never catch up. Stop it, keep its directory, and restore it into a new one with this plan. From here on it counts as restored',
   );
   const isSaved = (highest?.head ?? 0) <= (saved?.last.number ?? head);
-  return [find, SAVE_STEP, ...(isSaved ? [] : [unsaved]), ...(unfit.length > 0 ? [setAside] : [])];
+  return [find, buildSaveStep(input), ...(isSaved ? [] : [unsaved]), ...(unfit.length > 0 ? [setAside] : [])];
 }
 
-const SAVE_STEP = createCommentOnlyStep(
-  'Save those blocks before any node connects to another, because a crashed node would drop them',
-  'start each surviving node with no peers, and run ledgerhold restore plan again, with --survivor URL for each node and --compare FOLDER for each backup',
+const buildSaveStep = ({ client }: StartInput): Command =>
+  createCommentOnlyStep(
+    'Save those blocks before any node connects to another, because a crashed node would drop them',
+    `start each surviving node ${CLIENT_COMMANDS[client].withoutPeers}, and run ledgerhold restore plan again, with --survivor URL for each node and --compare FOLDER for each backup`,
+  );
+
+const buildLateNodeStep = ({ client }: StartInput): Command =>
+  createCommentOnlyStep(
+    'If an old node turns up later, keep it off the network',
+    `start it ${CLIENT_COMMANDS[client].withoutPeers}, run ledgerhold backup, and compare it with ledgerhold restore plan --survivor URL. If that node has forked, restore the backup into a new data directory for it, and keep its old directory as the only copy of the fork`,
+  );
+
+const JOIN_STEP = createCommentOnlyStep(
+  'Start the node with the options and peers of its network',
+  'it gets newer blocks from them. If you restore several validators, start them one by one, each after the one before has caught up',
 );
 
-const LATE_NODE_STEP = createCommentOnlyStep(
-  'If an old node turns up later, keep it off the network',
-  'start it without peers, run ledgerhold backup, and compare it with ledgerhold restore plan --survivor URL. If that node has forked, restore the backup into a new data directory for it, and keep its old directory as the only copy of the fork',
-);
+/** Besu has no option that stops a validator from sealing, so every node needs all blocks before any has a peer. */
+function listBesuStartSteps(input: StartInput): StartSteps {
+  return {
+    join: [JOIN_STEP],
+    network: [
+      createCommentOnlyStep(
+        'Stop every node',
+        'Besu makes blocks as soon as enough validators meet, and they would replace the blocks that they lack. A survivor that is behind the backup must be restored too',
+      ),
+      ...listOfflineImportSteps(input, 'for every node, also the survivors'),
+      createCommentOnlyStep(
+        `Start every node ${CLIENT_COMMANDS.besu.withoutPeers}`,
+        'no node may have a peer until the next step succeeds',
+      ),
+      buildCheckStep(input),
+      createCommentOnlyStep(
+        'Stop every node again, then start all validators together with their usual options and peers, then the other nodes',
+        'a validator that waits for the others doubles its timeout in each round. If no block comes within a minute, restart all validators together',
+      ),
+    ],
+  };
+}
 
+/** geth and GoQuorum seal only with --mine, so their nodes may pass blocks on to each other. */
 function listBftOrCliqueStartSteps(input: StartInput): StartSteps {
-  // Besu cannot be started with block signing off if it has a validator key. That is safe: only one node at a time is
-  // behind, and one node alone cannot commit a block.
-  const canHoldBack = input.client !== 'besu';
-  const off = canHoldBack ? ', without --mine' : '';
   const reload =
     input.client === 'quorum' && detectNonVotingValidatorSource(input.genesis) !== undefined
       ? [buildReloadValidatorsStep(input)]
       : [];
   return {
-    join: [
-      createCommentOnlyStep(
-        'Start the node with the options and peers of its network',
-        'it gets newer blocks from them. If you restore several validators, start them one by one, each after the one before has caught up',
-      ),
-      ...reload,
-    ],
+    join: [JOIN_STEP, ...reload],
     network: [
       ...reload,
       createCommentOnlyStep(
-        `Start the surviving nodes first${off}`,
+        'Start the surviving nodes first, without --mine',
         'begin with the one that has the most blocks, so that the others get them. A node with fewer blocks than the backup starts last',
       ),
-      ...(canHoldBack ? [] : listOfflineImportSteps(input, 'for every restored node')),
       createCommentOnlyStep(
-        `Start the restored nodes one by one${off}`,
+        'Start the restored nodes one by one, without --mine',
         'wait until each has the newest block of the running ones',
       ),
-      ...(canHoldBack ? listRunningImportSteps(input) : []),
+      ...listRunningImportSteps(input),
       buildCheckStep(input),
-      ...(canHoldBack ? [reload.length > 0 ? buildStartSealingStep(input) : RESTART_SEALING] : []),
+      reload.length > 0 ? buildStartSealingStep(input) : RESTART_SEALING,
     ],
   };
 }

@@ -1,0 +1,47 @@
+import { expect, test } from '@jest/globals';
+import type { SavedBlocks } from '../../../../src/core/restore/chain-plan.ts';
+import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
+import { listStartSteps } from '../../../../src/protocols/ethereum/restore/start-steps.ts';
+
+/** The steps for a network whose survivor is at block 152, while an export goes on to block 156. */
+const listNetworkSteps = (client: Client, config: object): string[] =>
+  listStartSteps({
+    client,
+    needsTessera: false,
+    paths: { binary: client, genesis: 'genesis.json', args: [] },
+    genesis: { config },
+    head: 150,
+    survivors: [{ name: 'bank-a', kind: 'node', state: 'ahead', head: 152, text: '' }],
+    saved: { file: 'saved.rlp', last: { number: 156, hash: '' } } as SavedBlocks,
+    check: 'check',
+  }).network.map(({ run, why }) => `${run}: ${why}`);
+
+test('every Besu node gets the saved blocks and is checked before any node has a peer', () => {
+  const steps = listNetworkSteps('besu', { qbft: {} });
+  expect(steps.slice(1)).toEqual(
+    [
+      /start each surviving node with --p2p-enabled=false/,
+      /^# Stop every node/,
+      /blocks import .*saved\.rlp.*every node, also the survivors/,
+      /^# Start every node with --p2p-enabled=false/,
+      /^check --wait/,
+      /start all validators together/,
+      /turns up later.*--p2p-enabled=false/,
+    ].map((pattern) => expect.stringMatching(pattern)),
+  );
+  expect(steps.join('\n')).not.toMatch(/--max-?peers|--mine/);
+});
+
+test.each([
+  ['geth', { clique: {} }],
+  ['quorum', { qbft: {} }],
+] as const)('no %s node is started with sealing on before all have the saved blocks', (client, config) => {
+  const steps = listNetworkSteps(client, config);
+  const before = steps.slice(
+    0,
+    steps.findIndex((step) => step.startsWith('check --wait')),
+  );
+  expect(before).toContainEqual(expect.stringContaining('saved.rlp'));
+  const starts = before.filter((step) => /\bstart (each|the)/i.test(step));
+  expect(starts.map((step) => step.includes('without --mine'))).toEqual([true, true, true]);
+});
