@@ -2,6 +2,7 @@ import { RemovalPolicy, Tags } from 'aws-cdk-lib';
 import { Key, type KeyProps } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
 import { getKeyAlias } from '../src/core/deployed-names.ts';
+import { requireRetention } from './require-retention.ts';
 
 export interface RetainedKeyProps extends Pick<KeyProps, 'keySpec' | 'keyUsage'> {
   readonly network: string;
@@ -35,6 +36,7 @@ export function createOrImportRetainedKey(scope: Construct, id: string, props: R
     ...(kind.keySpec === undefined && { enableKeyRotation: true }),
     removalPolicy: RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE,
   });
+  requireRetention(key);
   Tags.of(key).add('purpose', purpose);
   return key;
 }

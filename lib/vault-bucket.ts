@@ -5,6 +5,7 @@ import { BlockPublicAccess, Bucket, BucketEncryption, BucketPolicy, type IBucket
 import type { Construct } from 'constructs';
 import { HIDDEN_VERSION_DAYS } from '../src/core/cost/stored-sets.ts';
 import { buildHttpsOnlyStatement, buildWriteOnceStatement } from '../src/core/members/bucket-policy.ts';
+import { requireRetention } from './require-retention.ts';
 import { addToPolicyOrWarn } from './resource-policy.ts';
 
 export interface VaultBucketProps {
@@ -47,6 +48,7 @@ export function createVaultBucket(scope: Construct, { key, prefix, name }: Vault
     lifecycleRules: [{ ...DELETED_VERSION_RULE, abortIncompleteMultipartUploadAfter: Duration.days(7) }],
     serverAccessLogsBucket: createAccessLogBucket(scope) as IBucket,
   });
+  requireRetention(bucket);
   for (const statement of buildWriteOncePolicy(bucket, prefix)) bucket.addToResourcePolicy(statement);
   return bucket;
 }
@@ -114,6 +116,7 @@ function createAccessLogBucket(scope: Construct): Bucket {
     // Long enough for a yearly audit.
     lifecycleRules: [{ expiration: Duration.days(400) }],
   });
+  requireRetention(logs);
   Validations.of(logs).acknowledge({ id: 'AwsSolutions-S1', reason: 'It is the bucket of the access logs.' });
   return logs;
 }

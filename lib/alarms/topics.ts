@@ -9,6 +9,7 @@ import type { Config } from '../../src/config/schema.ts';
 import type { ResourceProps } from '../props.ts';
 import { addToPolicyOrWarn } from '../resource-policy.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
+import { addPublisher } from './own-topic.ts';
 
 /** The recipients of alarm notifications. Without any, nobody is notified. */
 export interface Listeners {
@@ -53,7 +54,10 @@ export class AlarmTopics extends Construct {
     this.all = (own.alarmTopic as Topic | undefined) ?? createTopic('All');
     this.pages = (own.pagerTopic as Topic | undefined) ?? createTopic('Pages');
     masterKey?.grantEncryptDecrypt(alarms);
-    for (const topic of [this.all, this.pages]) topic.grantPublish(alarms);
+    if (own.alarmTopic === undefined) this.all.grantPublish(alarms);
+    if (own.pagerTopic === undefined) this.pages.grantPublish(alarms);
+    for (const topic of new Set([own.alarmTopic, own.pagerTopic]))
+      if (topic !== undefined) addPublisher(this, topic, alarms);
     const useKey = { principals: [alarms], actions: ['kms:Decrypt', 'kms:GenerateDataKey*'], resources: ['*'] };
     for (const key of new Set([own.alarmTopic?.masterKey, own.pagerTopic?.masterKey]))
       if (key !== undefined) addToPolicyOrWarn(this, 'ledgerhold:topic-key', key, new PolicyStatement(useKey));

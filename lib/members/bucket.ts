@@ -23,6 +23,7 @@ import {
   getMemberBucketName,
   MemberBucketSpec,
 } from '../../src/core/members/template.ts';
+import { requireRetention } from '../require-retention.ts';
 
 export type MemberBucketProps = z.input<typeof MemberBucketSpec>;
 
@@ -56,6 +57,7 @@ export class MemberBucket extends Construct {
       lifecycleRules: [{ abortIncompleteMultipartUploadAfter: Duration.days(ABORT_UPLOADS_AFTER_DAYS) }],
       removalPolicy: RemovalPolicy.RETAIN,
     });
+    requireRetention(this.bucket);
     const { Statement } = buildMemberBucketPolicy({
       ...access,
       bucket: this.bucket.bucketName,
@@ -73,12 +75,14 @@ export class MemberBucket extends Construct {
     // The key policy uses the bucket's name, because a reference to the bucket would be circular.
     const access = { ...spec, bucket: getMemberBucketName(spec, stack), partition: stack.partition };
     const policy = buildMemberKeyPolicy(access, stack);
-    return new Key(this, 'Key', {
+    const key = new Key(this, 'Key', {
       description: buildKmsKeyDescription(spec),
       enableKeyRotation: true,
       removalPolicy: RemovalPolicy.RETAIN,
       policy: PolicyDocument.fromJson(policy),
     });
+    requireRetention(key);
+    return key;
   }
 }
 

@@ -8,6 +8,7 @@ import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { getComponentSecretName, PLACEHOLDER } from '../../src/core/sets/identities-secret.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { addRolePermission } from '../grants.ts';
+import { requireRetention } from '../require-retention.ts';
 import type { Storage } from '../storage.ts';
 
 /** Describes a Secrets Manager secret that holds a copy of one component's captured identities or keys. */
@@ -100,6 +101,7 @@ export class IdentitiesSecrets extends Construct {
       secretStringValue: SecretValue.unsafePlainText(PLACEHOLDER),
       removalPolicy: RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE,
     });
+    requireRetention(secret);
     const reason = 'Each run stores a version. Its keys are rotated on the ledger, not by Secrets Manager.';
     Validations.of(secret).acknowledge({ id: 'AwsSolutions-SMG4', reason });
     return secret;
