@@ -205,6 +205,12 @@ export interface ChainProps extends CommonNodeProps {
   /** The addresses of the nodes that must agree on each block, by name. */
   readonly validators: Readonly<Record<string, string | ISecret>>;
   /**
+   * The path of the genesis file that the nodes run with, from the folder in which `cdk` runs. It is read at synthesis,
+   * and stored with the backups without its private keys.
+   * @default - the validators' seals are not checked, and a restore needs the file from elsewhere
+   */
+  readonly genesis?: string;
+  /**
    * Backups a day, from 1 to 4.
    * @default 4
    */

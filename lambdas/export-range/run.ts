@@ -21,6 +21,7 @@ import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-sourc
 import { storeArtifact } from '../../src/vault/artifact.ts';
 import { openChainFile } from '../../src/vault/chain/file.ts';
 import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
+import { type FileSeals, openFileSeals } from '../../src/vault/chain/validator-states.ts';
 import { putDocumentIfAbsent, readDocument } from '../../src/vault/documents.ts';
 import { getChainFileKey, getRecordKey } from '../../src/vault/layout.ts';
 import { confirmLease } from '../../src/vault/leases.ts';
@@ -30,6 +31,11 @@ import type { exportRange } from './contract.ts';
 export interface ExportPorts extends ChainPorts {
   /** Progress callback: receives the number of blocks of the range read so far. */
   readonly onBlocks?: (range: ExpectedRange, count: number) => void;
+}
+
+/** The blocks of one file, and who must have signed them if that is known. */
+interface ExpectedFile extends ExpectedRange {
+  readonly seals: FileSeals | undefined;
 }
 
 /** A chain file with the expected blocks, new or from an earlier attempt. */
@@ -48,7 +54,9 @@ export async function run(
   const { value: agreement } = await requireAgreement(ports.vault, attempt);
   const source = await ports.openChain(run.node);
   const expected = await fetchExpectedRange(range, agreement, source, ports.signal);
-  const found = await reuseOrExportChainFile(expected, agreement, source, ports);
+  const { sealRules: rules } = source;
+  const seals = rules && (await openFileSeals({ vault: ports.vault, node: run.node, rules }, expected));
+  const found = await reuseOrExportChainFile({ ...expected, seals }, agreement, source, ports);
   await confirmLease(ports, attempt);
   await writeChainRecord(found, agreement, source, ports);
   const { file, adopted } = found;
@@ -80,7 +88,7 @@ async function fetchExpectedRange(
  * reuses an existing file with the same blocks, or moves on to the next name.
  */
 async function reuseOrExportChainFile(
-  expected: ExpectedRange,
+  expected: ExpectedFile,
   agreement: ChainAgreement,
   source: ChainSource,
   ports: ExportPorts,
@@ -99,7 +107,7 @@ async function reuseOrExportChainFile(
 
 /** Returns undefined if no earlier slot stored these blocks, or if that slot's file has changed. */
 async function findReusableFileOfEarlierSlot(
-  expected: ExpectedRange,
+  expected: ExpectedFile,
   agreement: ChainAgreement,
   vault: Vault,
 ): Promise<RangeFile | undefined> {
@@ -116,21 +124,23 @@ const matchesRange = ({ start, end }: ChainRecord, expected: ExpectedRange): boo
 /** Exports the blocks under `fileName`. Returns undefined if another writer took that name first. */
 async function exportBlocksUnlessNameTaken(
   fileName: string,
-  expected: ExpectedRange,
+  expected: ExpectedFile,
   { node }: ChainAgreement,
-  { monitor, compression, sealCheck }: ChainSource,
+  { monitor, compression }: ChainSource,
   { vault, signal, onBlocks }: ExportPorts,
 ): Promise<RangeFile | undefined> {
   const blocks = streamBlocksWithProgress(monitor.streamBlocks(expected.start, expected.end, signal), (count) =>
     onBlocks?.(expected, count),
   );
-  const { bytes, getVerifiedRange } = verifyBlockStream(blocks, expected, await createKeccak256(), sealCheck?.());
+  const check = expected.seals?.createCheck();
+  const { bytes, getVerifiedRange } = verifyBlockStream(blocks, expected, await createKeccak256(), check);
   const options = { content: 'rlp', compress: compression, encryption: noEncryption, context: {} };
   try {
     const { size, sha256, plain } = await storeArtifact(vault, getChainFileKey(node, fileName), bytes, {
       ...options,
       ...(signal && { signal }),
     });
+    if (check !== undefined) await expected.seals?.finish(check);
     const file = { name: fileName, size, sha256, compression, blockBytes: plain.size };
     return { file, proven: getVerifiedRange(), adopted: false };
   } catch (error) {
@@ -142,16 +152,18 @@ async function exportBlocksUnlessNameTaken(
 /** Fully verifies a stored file so it can be reused. Returns undefined if it contains different blocks. */
 async function verifyStoredFileForReuse(
   file: Pick<ChainRecord['file'], 'name' | 'compression'>,
-  expected: ExpectedRange,
+  expected: ExpectedFile,
   { node }: ChainAgreement,
   vault: Vault,
 ): Promise<RangeFile | undefined> {
   const { blocks, getStoredDigest } = openChainFile(vault, node, file);
   try {
-    const proven = await verifyRangeFile(blocks, expected, await createKeccak256());
+    const check = expected.seals?.createCheck();
+    const proven = await verifyRangeFile(blocks, expected, await createKeccak256(), check?.onHeader);
+    if (check !== undefined) await expected.seals?.finish(check);
     return { file: { ...file, ...getStoredDigest(), blockBytes: proven.blockBytes }, proven, adopted: true };
   } catch (error) {
-    // A violation means that the file contains different blocks. Other errors are inconclusive.
+    // A violation means that the file contains different blocks or wrong seals. Other errors are inconclusive.
     if (error instanceof LedgerholdError && error.kind === 'violation') return undefined;
     throw error;
   }

@@ -1,6 +1,7 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { createLambdaExecutionsClient } from '../../src/aws/executions.ts';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { withBundledGenesis } from '../bundled-genesis.ts';
 import { createChainOpener } from '../chain-opener.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
@@ -11,6 +12,6 @@ export const handler = serve(sealChain, run, (env, journal) => ({
   ...createVaultPorts(env),
   journal,
   signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
-  openChain: createChainOpener(env),
+  openChain: withBundledGenesis(createChainOpener(env), import.meta.dirname, journal),
   ...(env.DELIVERIES !== '' && { deliveries: createLambdaExecutionsClient(env.DELIVERIES) }),
 }));

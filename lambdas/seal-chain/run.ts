@@ -6,6 +6,7 @@ import {
 } from '../../src/core/chain/chain.ts';
 import { buildExecutionName } from '../../src/core/executions.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
 import { HISTORY } from '../../src/vault/chain/history.ts';
 import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { sealNextChainManifest } from '../../src/vault/chain/seal-history.ts';
@@ -30,8 +31,9 @@ export async function run(
   await confirmLease(ports, attempt);
   const agreement = await requireAgreement(ports.vault, attempt);
   const records = await listUnsealedRecordsContinuingBase(ports.vault, agreement.value);
-  await assertNoReorg(agreement.value, records, ports);
-  const manifest = await sealNextChainManifest(run, agreement, records, ports);
+  const source = await ports.openChain(run.node);
+  await assertNoReorg(agreement.value, records, source, ports);
+  const manifest = await sealNextChainManifest(run, agreement, records, ports, source.genesis);
   await endLeaseIfHeld(ports, attempt, 'sealed');
   const { node, slot } = manifest.value;
   await tryStartDeliveryExecution(ports, buildExecutionName(node, slot, ports.clock.now()), { node, slot });
@@ -41,9 +43,13 @@ export async function run(
 type Records = readonly Document<ChainRecord>[];
 
 /** Queries the block hashes again after the export: if the chain changed meanwhile, the files may mix two forks. */
-async function assertNoReorg({ node, base }: ChainAgreement, records: Records, ports: SealChainPorts) {
+async function assertNoReorg(
+  { base }: ChainAgreement,
+  records: Records,
+  { monitor }: ChainSource,
+  ports: SealChainPorts,
+) {
   const ends = [...(base === null ? [] : [base]), ...records.map(({ value }) => value.end)];
-  const { monitor } = await ports.openChain(node);
   const now = await monitor.fetchHashes(
     ends.map(({ number }) => number),
     ports.signal,

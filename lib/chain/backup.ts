@@ -54,7 +54,7 @@ export class ChainBackup extends Construct {
     this.steps = new ChainSteps(this, 'Steps', storage, access, {
       tick: { ...initial, timeZone },
       deliveries,
-      genesis: genesis === undefined ? undefined : readGenesisFileOrWarn(this, genesis),
+      genesis: readGenesisFileOrWarn(this, genesis),
     });
     this.stateMachine = new ChainWorkflow(this, 'Chain', this.steps, getChainMachineName(network, node)).stateMachine;
     // The schedule ticks at a fixed rate. The actual frequency is a setting in the vault, which the first step reads,

@@ -2,22 +2,33 @@ import { readFileSync } from 'node:fs';
 import { Annotations } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { GenesisList } from '../../lambdas/export-range/contract.ts';
+import { decodeText } from '../../src/core/decode-text.ts';
 import { getErrorMessage } from '../../src/core/errors.ts';
+import { describeJsonError, tryParseJson } from '../../src/core/json.ts';
+import { toPublicGenesis } from '../../src/protocols/ethereum/public-genesis.ts';
+
+/** Reads a genesis file without its private keys, which must not get into a Lambda's code. */
+export function readGenesisFile(file: string): GenesisList | { readonly problem: string } {
+  let text: string;
+  try {
+    text = decodeText(readFileSync(file));
+  } catch (error) {
+    return { problem: getErrorMessage(error) };
+  }
+  if (tryParseJson(text) === undefined) return { problem: `${file} is not JSON: ${describeJsonError(text)}` };
+  return { genesis: toPublicGenesis(text) };
+}
 
 /**
- * Reads the chain's genesis file for the Lambda that verifies the validators' seals. An unreadable file causes only a
- * warning, as in a local run.
+ * Reads the genesis for the Lambdas that verify the validators' seals and store it. Without a usable file the blocks are
+ * still backed up, as in a local run.
  */
-export function readGenesisFileOrWarn(scope: Construct, file: string): GenesisList | undefined {
-  try {
-    const genesis = readFileSync(file, 'utf8');
-    JSON.parse(genesis);
-    return { genesis };
-  } catch (error) {
-    Annotations.of(scope).addWarningV2(
-      'ledgerhold:genesis',
-      `the validators’ seals are not checked: ${getErrorMessage(error)}`,
-    );
-    return undefined;
-  }
+export function readGenesisFileOrWarn(scope: Construct, file: string | undefined): GenesisList | undefined {
+  const read = file === undefined ? { problem: 'the chain has no genesis file' } : readGenesisFile(file);
+  if ('genesis' in read) return read;
+  Annotations.of(scope).addWarningV2(
+    'ledgerhold:genesis',
+    `the genesis is not backed up, and the validators’ seals are not checked: ${read.problem}. Name the file that the nodes run with in the prop \`genesis\`, or as \`restore.genesis\` in a config file.`,
+  );
+  return undefined;
 }

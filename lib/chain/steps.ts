@@ -42,7 +42,7 @@ export class ChainSteps extends Construct {
     this.agreeEnd = new AgreeEnd(this, storage, access);
     this.planRanges = new PlanRanges(this, storage, access);
     this.exportRange = new ExportRange(this, storage, access, genesis);
-    this.sealChain = new SealChain(this, storage, access, deliveries);
+    this.sealChain = new SealChain(this, storage, access, deliveries, genesis);
     this.failRun = new FailRun(this, storage);
   }
 
@@ -117,7 +117,7 @@ class ExportRange extends StepLambda<typeof exportRange> {
         storage.grant(role, {
           read: ['leases/*', 'chain/*'],
           // This pattern matches chain files but neither manifests nor agreements, although `*` also matches `/`.
-          writeOnce: ['leases/*', 'chain/*-block-*.rlp*', 'chain/*/records/*.json'],
+          writeOnce: ['leases/*', 'chain/*-block-*.rlp*', 'chain/*/records/*.json', 'chain/*/validators/*'],
         });
         access.grant(role);
       },
@@ -126,10 +126,11 @@ class ExportRange extends StepLambda<typeof exportRange> {
 }
 
 class SealChain extends StepLambda<typeof sealChain> {
-  constructor(scope: Construct, storage: Storage, access: ChainAccess, deliveries?: string) {
+  constructor(scope: Construct, storage: Storage, access: ChainAccess, deliveries?: string, genesis?: GenesisList) {
     super(scope, 'SealChain', {
       step: sealChain,
       timeout: Duration.minutes(5),
+      ...(genesis && { list: genesis }),
       vpc: access.vpc,
       environment: {
         ...storage.lockingEnvironment,
@@ -140,7 +141,7 @@ class SealChain extends StepLambda<typeof sealChain> {
       grant: (role) => {
         storage.grant(role, {
           read: ['leases/*', 'keys/*', 'chain/*'],
-          writeOnce: ['leases/*', 'keys/*', 'chain/*/manifests/*'],
+          writeOnce: ['leases/*', 'keys/*', 'chain/*/manifests/*', 'chain/*/genesis/*'],
         });
         storage.grantSigning(role, 'It signs manifests, and stores the public key beside them.');
         access.grant(role);

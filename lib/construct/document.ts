@@ -63,9 +63,10 @@ export function toConfigDocument(
   return { ...found, document: toPlainValue(merge(document, settings), '', found.secrets) as Settings };
 }
 
-const toChainKeys = ({ client, monitor, validators, timesADay }: ChainProps): Settings => ({
+const toChainKeys = ({ client, monitor, validators, genesis, timesADay }: ChainProps): Settings => ({
   client,
   timesADay,
+  restore: genesis === undefined ? undefined : { genesis },
   monitor: { rpc: monitor },
   validators: Object.entries({ ...validators }).map(([name, rpc]) => ({ name, rpc })),
 });

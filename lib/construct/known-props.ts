@@ -15,7 +15,8 @@ export function assertKnownProps(props: LedgerholdProps): void {
     assertKeys('secondVault.', props.secondVault, { bucket: 0, account: 0, region: 0, retention: 0 });
   for (const [index, node] of props.nodes.entries()) {
     const at = `nodes[${index}].`;
-    if (isChain(node)) assertKeys(at, node, { ...COMMON, client: 0, monitor: 0, validators: 0, timesADay: 0 });
+    if (isChain(node))
+      assertKeys(at, node, { ...COMMON, client: 0, monitor: 0, validators: 0, genesis: 0, timesADay: 0 });
     else assertKeys(at, node, { ...COMMON, components: 0, identities: 0, every: 0 });
   }
 }

@@ -21,6 +21,7 @@ import { getSecondVaultLocation } from '../second-vault-location.ts';
 import { createParts } from '../stacks/parts.ts';
 import { trackUsedKeys } from '../stacks/unused-keys.ts';
 import { isChain, isPlainObject, merge, toConfigDocument } from './document.ts';
+import { assertUsableGenesisFiles, omitGenesisPaths } from './genesis.ts';
 import { assertKnownProps } from './known-props.ts';
 import { NodeNetworks } from './node-networks.ts';
 import { grantOperator } from './operator-grants.ts';
@@ -73,6 +74,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     const stack = Stack.of(this);
     const stacks = readNodeStacks(stack, props?.nodes);
     assertKnownProps(props);
+    assertUsableGenesisFiles(props);
     const networks = new NodeNetworks(this, 'Networks');
     const { document, secrets, databases } = toConfigDocument(props, (node) => {
       const vpc = networks.place(node);
@@ -99,7 +101,7 @@ export class Ledgerhold extends Construct implements IConnectable {
         node === undefined ? [this, id] : [stacks.get(node) ?? this, getStackName(network, kind)],
       restoreTokens: parsed.restoreTokens,
       own: props,
-      document: pinGroups(document, parsed.config),
+      document: pinGroups(omitGenesisPaths(document, props), parsed.config),
     });
     const { storage, watch } = this.#main;
     for (const secret of secrets) allowDecryptingSecret([this, ...stacks.values()], secret);

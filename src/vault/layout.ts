@@ -73,6 +73,16 @@ export const getChainRunsPrefix = (node: string, slot: string): string => `${get
 /** Key of the document that records up to which block an attempt exports, as agreed by the validators beforehand. */
 export const getAgreementKey = (run: { node: string; slot: string; fence: number }): string =>
   `${getChainRunsPrefix(run.node, run.slot)}${run.fence}/agreement.json`;
+/** The validators after a block, by the rules of one genesis. */
+export const getValidatorStateKey = (node: string, blockHash: string, rulesDigest: string): string =>
+  `${getChainPrefix(node)}validators/${blockHash}_${rulesDigest.slice(0, 16)}.json`;
+export const getGenesisPrefix = (node: string): string => `${getChainPrefix(node)}genesis/`;
+/** The digest is in the name for the same reason as in a config's. */
+export const getGenesisKey = (node: string, version: number, digest: string): string =>
+  `${getGenesisPrefix(node)}${padToEightDigits(version)}_${digest.slice(0, 16)}.json`;
+/** Whether a key is that of a stored genesis or of its signature. */
+export const isGenesisKey = (key: string): boolean =>
+  /^chain\/[^/]+\/genesis\/\d{8}_[0-9a-f]{16}(\.json|-[0-9a-f]{64}\.sig)$/.test(key);
 
 export const getLeasesPrefix = (node: string, slot?: string): string =>
   slot === undefined ? `leases/${node}/` : `leases/${node}/${slot}/`;

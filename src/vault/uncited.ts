@@ -2,7 +2,7 @@ import { formatCount } from '../core/format-count.ts';
 import type { Finding } from '../core/proof.ts';
 import type { Vault } from '../core/vault.ts';
 import { isNewerFormatMarkerKey } from './format.ts';
-import { FORMAT_KEY, getChainPrefix } from './layout.ts';
+import { FORMAT_KEY, getChainPrefix, isGenesisKey } from './layout.ts';
 
 /** All names that a history may have under `chain/<node>/`. */
 const CHAIN_KEY_PATTERN =
@@ -12,9 +12,10 @@ const CHAIN_KEY_PATTERN =
 export const isChainKey = (node: string, key: string): boolean =>
   key.startsWith(getChainPrefix(node)) && CHAIN_KEY_PATTERN.test(key.slice(getChainPrefix(node).length));
 
-/** Observations are part of a chain's folder, but no manifest cites them. */
-const isObservationsKey = (node: string, key: string): boolean =>
-  isChainKey(node, key) && key.includes('/runs/') && key.endsWith('/observations.json');
+/** Observations, validators and the genesis are part of a chain's folder, but no manifest cites them. */
+const isNeverCited = (key: string): boolean =>
+  isGenesisKey(key) ||
+  /^chain\/[^/]+\/(runs\/[^/]+\/\d+\/observations|validators\/0x[0-9a-f]{64}_[0-9a-f]{16})\.json$/.test(key);
 
 /** The top folders of a vault. `spec/formats/vault-v1.md` describes them. */
 const FOLDERS = [
@@ -66,7 +67,7 @@ const VAULT_KEY_PATTERN = new RegExp(
 /** Whether a key can belong to a vault. */
 export function isVaultKey(key: string): boolean {
   const [folder, node = ''] = key.split('/');
-  return folder === 'chain' ? isChainKey(node, key) : VAULT_KEY_PATTERN.test(key);
+  return folder === 'chain' ? isChainKey(node, key) || isNeverCited(key) : VAULT_KEY_PATTERN.test(key);
 }
 
 /** Number of keys to name: enough to find out where they come from. */
@@ -77,7 +78,7 @@ const MAX_KEYS_SHOWN = 3;
  * interrupted runs, and foreign files. These are notes, because the history does not need them.
  */
 export function noteStrayChainObjects(node: string, keys: Iterable<string>, cited: ReadonlySet<string>): Finding[] {
-  const uncited = [...keys].filter((key) => !cited.has(key) && !isObservationsKey(node, key));
+  const uncited = [...keys].filter((key) => !cited.has(key) && !isNeverCited(key));
   const belongsToChain = (key: string): boolean => isChainKey(node, key);
   const why = 'the manifest has not arrived yet, or the run was interrupted';
   return [

@@ -130,7 +130,7 @@ export const DeliveryReceipt = z.strictObject({
       size: z.int().min(0),
       sha256: Sha256,
       kind: z.enum(['file', 'document', 'seal']),
-      /** Number of the manifest that adds this object; absent for the format file and public keys. */
+      /** Number of the manifest that adds this object; absent for the format file, public keys and a genesis. */
       manifest: Seq.optional(),
       at: Instant,
       ...Stored.shape,
@@ -138,7 +138,7 @@ export const DeliveryReceipt = z.strictObject({
   ),
   /** The member's delivery progress for each chain, including this receipt. */
   cursors: z.record(z.string(), Cursor),
-  /** Object keys of the vault's format file and of the public key files that the member has received. */
+  /** Object keys of the vault's format file, and of the public keys and genesis files that the member has received. */
   trust: z.array(z.string()),
   totals: DeliveryTotals,
   /** Sequence numbers of earlier receipts that list objects of manifests that are not yet fully delivered. */

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { isNativeError } from 'node:util/types';
 import type { EthereumNode } from '../../config/nodes.ts';
 import {
@@ -7,6 +8,7 @@ import {
   toOkFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
+import { LedgerholdError } from '../../core/errors.ts';
 import { MAX_JSON_FILE_BYTES } from '../../core/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../core/json.ts';
 import { readTextFile } from '../../io/text-file.ts';
@@ -17,13 +19,16 @@ import {
   findUnsupportedConsensusProblem,
 } from '../../protocols/ethereum/restore/genesis-check.ts';
 import { describeGenesisFormError } from '../../protocols/ethereum/seals/consensus.ts';
+import { readStoredGenesis } from '../../vault/chain/genesis.ts';
 import { compareGenesisWithNodeRules, listNamedNodes, USE_CURRENT_GENESIS } from '../restore/chain-survey.ts';
 import type { CheckContext } from './check.ts';
 
 const KEEP_GENESIS_REMEDY =
   'Keep the genesis file that the nodes run with, with all transitions, outside the nodes, and name it as `restore.genesis`.';
 
-/** Checks the genesis file, which a restore needs and the vault does not have. A wrong file is a config error. */
+const PUT_BACK_REMEDY = 'Put the file back. `ledgerhold restore plan` writes the vault’s copy beside the plan.';
+
+/** Checks the genesis that a restore would use: the config's file, or else the vault's. A wrong file is a config error. */
 export async function checkGenesis(
   ctx: CheckContext,
   node: EthereumNode,
@@ -31,14 +36,22 @@ export async function checkGenesis(
 ): Promise<readonly CheckFinding[]> {
   const { signal } = ctx;
   const { name, client, restore } = node;
-  const file = restore?.genesis;
+  const named = restore?.genesis;
+  const stored = named !== undefined && existsSync(ctx.path(named)) ? undefined : await tryReadStoredGenesis(ctx, name);
+  const file = stored === undefined ? named : 'in the vault';
   if (file === undefined)
-    return [toWarnFinding(`${name}: a restore needs the genesis file, and the config names none`, KEEP_GENESIS_REMEDY)];
+    return [
+      toWarnFinding(
+        `${name}: a restore needs the genesis file, and neither the config nor the vault has one`,
+        KEEP_GENESIS_REMEDY,
+      ),
+    ];
   const toGenesisFileFailure = (problemText: string): CheckFinding => ({
     ...toFailFinding(`${name}: the genesis ${file} ${problemText}`, KEEP_GENESIS_REMEDY),
     kind: 'usage',
   });
-  const text = await readTextFile(ctx.path(file), MAX_JSON_FILE_BYTES).catch((error: NodeJS.ErrnoException) => error);
+  const text =
+    stored ?? (await readTextFile(ctx.path(file), MAX_JSON_FILE_BYTES).catch((error: NodeJS.ErrnoException) => error));
   if (isNativeError(text)) {
     const why = text.code === 'ENOENT' ? 'is missing' : `cannot be read: ${text.code ?? text.message}`;
     return [toGenesisFileFailure(why)];
@@ -65,8 +78,21 @@ export async function checkGenesis(
       toOkFinding(
         `${name}: the genesis ${file} gives the chain’s block 0${describeRuleComparisonSuffix(client, comparedNodeCount)}`,
       ),
+      ...(stored !== undefined && named !== undefined
+        ? [toWarnFinding(`${name}: the genesis ${named} is missing, so no change to it is backed up`, PUT_BACK_REMEDY)]
+        : []),
     ];
   });
+}
+
+/** Other checks report a vault or a key that cannot be read. */
+async function tryReadStoredGenesis(ctx: CheckContext, node: string): Promise<string | undefined> {
+  try {
+    return (await readStoredGenesis(ctx.vault, node, await ctx.readTrustedKeys()))?.value.text;
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return undefined;
+  }
 }
 
 function describeRuleComparisonSuffix(client: EthereumNode['client'], comparedNodeCount: number): string {

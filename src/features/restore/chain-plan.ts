@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type ChainRecord, getEndBlock } from '../../core/chain/chain.ts';
@@ -5,6 +6,7 @@ import { formatSetId, toInstant } from '../../core/names.ts';
 import type { ChainRestorePlan, PlannedChainFile } from '../../core/restore/chain-plan.ts';
 import { quoteShellPath } from '../../core/shell-quote.ts';
 import type { Vault } from '../../core/vault.ts';
+import { sha256 } from '../../io/digest.ts';
 import { toTesseraNodeName } from '../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
 import { describeGethIncompatibility, needsPreMergeGeth } from '../../protocols/ethereum/restore/geth-versions.ts';
@@ -48,7 +50,8 @@ export interface ChainPlanResult {
 
 /**
  * Plans a chain's restore from the vault, the config, and the surviving nodes and copies. Runs only `geth version`.
- * Writes the plan to a file, and beside it the survivors' newer blocks, and the genesis if the import needs a changed one.
+ * Writes the plan to a file, and beside it the survivors' newer blocks, and the genesis if it comes from the vault or
+ * the import needs a changed one.
  */
 export async function planChainRestore(
   ctx: VaultContext,
@@ -63,7 +66,8 @@ export async function planChainRestore(
   if (request.accept?.includes('unproven') !== true) assertHistoryVerified(history);
   const { seq } = history.head.value;
   const file = request.out ?? `restore-${node}-${seq}.json`;
-  const settings = await resolveClientSettings(ctx, request, node, async () => history.records.at(-1));
+  const resolved = await resolveClientSettings(ctx, request, node, async () => history.records.at(-1));
+  const settings = { ...resolved, genesis: await provideGenesisFile(ctx, resolved, dirname(ctx.resolvePath(file))) };
   const { client, binary, args } = settings;
   const genesis = await readGenesisIfUsable(settings, request);
   const chain = { network: history.head.value.network, node, vault, records: history.records, publicKeys };
@@ -148,6 +152,19 @@ export async function planChainRestore(
     ...(changed !== undefined && { genesis: changed }),
     now: ctx.clock.now(),
   };
+}
+
+/** Resolves to the path of the genesis. The vault's is written into `folder`, where later plans find it. */
+async function provideGenesisFile(
+  { report }: VaultContext,
+  { genesis, storedGenesis }: ClientSettings,
+  folder: string,
+): Promise<string | undefined> {
+  if (storedGenesis === undefined) return genesis;
+  const path = join(folder, `genesis-${sha256(Buffer.from(storedGenesis)).slice(0, 8)}.json`);
+  if ((await readFile(path, 'utf8').catch(() => undefined)) !== storedGenesis) await writeNewFile(path, storedGenesis);
+  report({ type: 'progress', message: `the genesis from the vault is in ${path}` });
+  return path;
 }
 
 /**

@@ -1,9 +1,11 @@
+import { existsSync } from 'node:fs';
 import { isChainNode } from '../../config/order.ts';
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import type { Vault } from '../../core/vault.ts';
 import { CLIENTS, type Client } from '../../protocols/ethereum/clients.ts';
 import { toTesseraNodeName } from '../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
+import { readStoredGenesis } from '../../vault/chain/genesis.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { resolveProgramPath } from '../shared/paths.ts';
@@ -22,6 +24,8 @@ export interface ClientSettings {
   readonly binary: string;
   /** The absolute path of the genesis file; undefined if none is known. */
   readonly genesis: string | undefined;
+  /** The text of the vault's genesis, if it is to be used: no file is known, or the config's is gone. */
+  readonly storedGenesis: string | undefined;
   readonly args: readonly string[];
 }
 
@@ -62,8 +66,13 @@ export async function resolveClientSettings(
   }
   const { genesis, binary, args = [] } = node?.restore ?? {};
   const defaultGenesis = genesis === undefined ? undefined : configured?.path(genesis);
+  const hasFile = overrides.genesis !== undefined || (defaultGenesis !== undefined && existsSync(defaultGenesis));
+  const stored = hasFile
+    ? undefined
+    : await readStoredGenesis(await ctx.openVault(), chainName, await ctx.readTrustedKeys());
   return {
     client,
+    storedGenesis: stored?.value.text,
     binary:
       resolveOptionalProgramPath(overrides.binary, ctx.resolvePath) ??
       resolveOptionalProgramPath(binary, (file) => configured?.path(file) ?? file) ??
@@ -80,8 +89,9 @@ const resolveOptionalProgramPath = (
   toAbsolutePath: (file: string) => string,
 ): string | undefined => (program === undefined ? undefined : resolveProgramPath(program, toAbsolutePath));
 
-/** Returns the path of the genesis file. Throws `UsageError` if there is none. */
-export function requireGenesis({ genesis }: Pick<ClientSettings, 'genesis'>): string {
+/** Returns the path of the genesis file, or the name to write the vault's under. Throws `UsageError` if there is none. */
+export function requireGenesis({ genesis, storedGenesis }: Partial<ClientSettings>): string {
+  if (storedGenesis !== undefined) return 'genesis.json';
   if (genesis !== undefined) return genesis;
   throw new UsageError(
     'the genesis file of the chain is missing',

@@ -7,11 +7,12 @@ import type { ChainProblem } from '../../protocols/ethereum/report.ts';
 import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
 import { OtherGenesis, toSealError } from '../../protocols/ethereum/seals/errors.ts';
 import { verifySeals } from '../../protocols/ethereum/seals/verify-seals.ts';
+import type { BlocksVerdict } from '../../vault/chain/block-evidence.ts';
 import { openChainFile } from '../../vault/chain/file.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { describeCommittedRanges } from './committed-ranges.ts';
-import { type Genesis, readConsensusFromNodeGenesis, readVerifiedConsensus } from './genesis.ts';
+import { type Genesis, parseGenesis, readConfiguredGenesis, readVerifiedConsensus } from './genesis.ts';
 import {
   getRecordChainFileKey,
   toBlockFindingOrRethrow,
@@ -21,38 +22,58 @@ import {
 import type { TrackFiles } from './threads.ts';
 
 /**
- * Creates a function that verifies every block of a chain's files against their records. If `geneses` or the config
- * has the chain's genesis, it also checks who committed the blocks.
+ * Creates a function that verifies every block of a chain's files against their records. If `geneses`, the config
+ * or the vault has the chain's genesis, it also checks who committed the blocks.
  */
 export function createChainVerifier(
   ctx: VaultContext,
   vault: Vault,
   geneses: ReadonlyMap<string, Genesis> = new Map(),
   trackFiles?: TrackFiles,
-): (records: readonly ChainRecord[]) => Promise<Finding[]> {
+  onVerdict?: (verdict: BlocksVerdict) => void,
+): (records: readonly ChainRecord[], storedGenesis?: string) => Promise<Finding[]> {
   // Cached, so that an invalid config gives one warning for all chains.
   let cached: { readonly config: LoadedConfig | undefined } | undefined;
-  return async (records) => {
+  return async (records, storedGenesis) => {
     const canonical = dropOrphanedRecords(records);
     const [first] = canonical;
     if (first === undefined) return [];
+    let isFromVault = false;
+    const useStored = async () => {
+      isFromVault = true;
+      return storedGenesis;
+    };
     const { consensus, findings: genesisFindings } = await readConsensusFindings(vault, first, async (blocks) => {
       const genesis = geneses.get(first.node);
       if (genesis !== undefined) return await readVerifiedConsensus(genesis, blocks);
       cached ??= { config: findConfigOrWarn(ctx) };
-      return await readConsensusFromConfiguredGenesis(cached.config, first, blocks);
+      const found = await findGenesis(cached.config, first, useStored);
+      return found && (await readVerifiedConsensus(found, blocks));
     });
     const verified = await verifyChainFilesAgainstRecords(ctx, records, { vault, consensus, trackFiles });
-    const findings = [...genesisFindings, ...verified.flatMap((each) => each.findings)];
+    const blockFindings = verified.flatMap((each) => each.findings);
+    const findings = [...genesisFindings, ...blockFindings];
+    const scope = { node: first.node, from: first.start.number };
+    // A wrong file on the command line says nothing about the backup. One in the config would be used by a restore.
+    onVerdict?.({ ...scope, subject: 'blocks', findings: geneses.has(first.node) ? blockFindings : findings });
     // Seals are not checked if any block is invalid, because they would prove nothing.
     if (consensus === undefined || findings.length > 0) return findings;
     const included = new Set(canonical);
     const sealed = verified.filter(({ record }) => included.has(record));
     const sealFindings = listValidatorSealFindings(first.node, sealed, consensus);
+    onVerdict?.({ ...scope, subject: 'seals', findings: sealFindings });
+    if (isFromVault && sealFindings.length > 0) sealFindings.push(noteStoredGenesis(first.node));
     // Without the blocks from 0 on, the validator set may be unknown, so `unknown` findings become mere notes.
     return first.start.number === 0 ? sealFindings : sealFindings.map(downgradeUnknownToNote);
   };
 }
+
+const noteStoredGenesis = (node: string): Finding => ({
+  level: 'note',
+  code: 'GENESIS_FROM_VAULT',
+  about: node,
+  text: `${node}: the validators follow from the genesis that the operator has stored. To use your own, add \`--genesis FILE\``,
+});
 
 /** Drops the records whose block numbers a later record covers again, as after a reorganisation. */
 function dropOrphanedRecords(records: readonly ChainRecord[]): ChainRecord[] {
@@ -89,14 +110,16 @@ interface ConsensusLookup {
 
 type Blocks = AsyncIterable<Uint8Array>;
 
-async function readConsensusFromConfiguredGenesis(
+async function findGenesis(
   source: LoadedConfig | undefined,
   record: ChainRecord,
-  blocks: Blocks,
-): Promise<Consensus | undefined> {
-  const node = source?.config.nodes.find(({ name }) => name === record.node);
-  if (source?.config.network !== record.network || node === undefined || !isChainNode(node)) return undefined;
-  return await readConsensusFromNodeGenesis(source, node, blocks);
+  readStored: () => Promise<string | undefined>,
+): Promise<Genesis | undefined> {
+  const file = source?.config.nodes.filter(isChainNode).find(({ name }) => name === record.node)?.restore?.genesis;
+  if (source?.config.network === record.network && file !== undefined)
+    return readConfiguredGenesis(source, file, readStored);
+  const stored = await readStored();
+  return stored === undefined ? undefined : parseGenesis(stored);
 }
 
 /** Calls `read` with the blocks from block 0 on, and turns its errors into findings. */

@@ -1,38 +1,55 @@
+import { existsSync } from 'node:fs';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { MAX_JSON_FILE_BYTES } from '../../core/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../core/json.ts';
+import type { Vault } from '../../core/vault.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
+import { toPublicGenesis } from '../../protocols/ethereum/public-genesis.ts';
 import { type Consensus, describeGenesisFormError, parseConsensus } from '../../protocols/ethereum/seals/consensus.ts';
 import { OtherGenesis } from '../../protocols/ethereum/seals/errors.ts';
 import { findGenesisProblems } from '../../protocols/ethereum/seals/verify-genesis.ts';
+import { isGenesisStorable, readStoredGenesis } from '../../vault/chain/genesis.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { BaseContext } from '../shared/context.ts';
+import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { createSealThreadOptions } from './threads.ts';
 
 export interface Genesis {
+  readonly text: string;
   readonly genesis: object;
   readonly consensus: Consensus;
 }
 
 /** Reads the genesis file of a network. `displayName` is for messages. Rejects with `UsageError`. */
 export async function readGenesis(file: string, displayName: string): Promise<Genesis> {
-  const genesis = await readGenesisJson(file, displayName);
+  return parseGenesis(await readGenesisText(file, displayName), displayName);
+}
+
+/** Throws `UsageError`. */
+export function parseGenesis(text: string, displayName = 'in the vault'): Genesis {
+  const genesis = parseGenesisJson(text, displayName);
   const consensus = parseConsensus(genesis);
   if (consensus === undefined)
     throw createGenesisError(displayName, `is not a genesis: ${describeGenesisFormError(genesis)}`);
-  return { genesis: genesis as object, consensus };
+  return { text, genesis: genesis as object, consensus };
 }
 
 /** Like `readGenesis`, for a file that only a client has to understand. */
 export async function readGenesisJson(file: string, displayName = file): Promise<unknown> {
-  const text = await readTextFile(file, MAX_JSON_FILE_BYTES).catch((error: NodeJS.ErrnoException) => {
+  return parseGenesisJson(await readGenesisText(file, displayName), displayName);
+}
+
+const readGenesisText = (file: string, displayName: string): Promise<string> =>
+  readTextFile(file, MAX_JSON_FILE_BYTES).catch((error: NodeJS.ErrnoException) => {
     const problem = error.code === 'ENOENT' ? 'is missing' : `cannot be read: ${error.code ?? error.message}`;
     throw createGenesisError(displayName, problem);
   });
+
+function parseGenesisJson(text: string, displayName: string): unknown {
   const genesis = tryParseJson(text);
   if (genesis === undefined) throw createGenesisError(displayName, `is not JSON: ${describeJsonError(text)}`);
   return genesis;
@@ -41,18 +58,14 @@ export async function readGenesisJson(file: string, displayName = file): Promise
 const createGenesisError = (displayName: string, problem: string): UsageError =>
   new UsageError(`the genesis ${displayName} ${problem}`, 'Give the genesis file of the network.');
 
-/**
- * Reads the consensus from a node's `restore.genesis`; undefined if the node has none. `blocks` begins with block 0.
- * Rejects with `OtherGenesis` if that block belongs to another genesis, and with `UsageError` if the file is unusable.
- */
-export async function readConsensusFromNodeGenesis(
+/** Reads the config's genesis file, or the vault's copy if the file is gone. Rejects with `UsageError`. */
+export async function readConfiguredGenesis(
   { path }: LoadedConfig,
-  { restore }: EthereumNode,
-  blocks: AsyncIterable<Uint8Array>,
-): Promise<Consensus | undefined> {
-  const file = restore?.genesis;
-  if (file === undefined) return undefined;
-  return await readVerifiedConsensus(await readGenesis(path(file), file), blocks);
+  file: string,
+  readStored: () => Promise<string | undefined>,
+): Promise<Genesis> {
+  const stored = existsSync(path(file)) ? undefined : await readStored();
+  return stored === undefined ? readGenesis(path(file), file) : parseGenesis(stored);
 }
 
 /** Returns the consensus of a genesis. Rejects with `OtherGenesis` if block 0, the first of `blocks`, does not match. */
@@ -88,26 +101,29 @@ export async function readGenesisFiles(
 }
 
 /**
- * Adds a check that new blocks are committed by the validators, if the config names the network's genesis. If that
- * file is unusable, the backup continues with a warning; `doctor` and `verify --deep` fail.
+ * Adds the genesis that the config names, and its rules for seals. If it is unusable, the backup continues with a
+ * warning; `doctor` and `verify --deep` fail.
  */
-export async function addSealCheckIfGenesisConfigured(
+export async function addConfiguredGenesis(
   source: ChainSource,
   config: LoadedConfig,
-  node: EthereumNode,
-  { signal, report }: Pick<BaseContext, 'signal' | 'report'>,
+  { name, restore }: EthereumNode,
+  { vault, signal, report }: Pick<BaseContext, 'signal' | 'report'> & { readonly vault: Vault },
 ): Promise<ChainSource> {
-  const consensus = await readConsensusFromNodeGenesis(config, node, source.monitor.streamBlocks(0, 0, signal)).catch(
-    (error: unknown) => {
-      if (!(error instanceof LedgerholdError)) throw error;
-      report({ type: 'warning', message: `${node.name}: the blocks’ signatures are not checked: ${error.message}` });
-      return undefined;
-    },
-  );
-  if (consensus === undefined) return source;
-  const { createSealCheckFactory } = await import('../../protocols/ethereum/seals/seal-check.ts');
-  return {
-    ...source,
-    sealCheck: await createSealCheckFactory(await createKeccak256(), consensus, createSealThreadOptions()),
-  };
+  if (restore?.genesis === undefined) return source;
+  const warn = (text: string) => report({ type: 'warning', message: `${name}: ${text}` });
+  const readStored = async () => (await readStoredGenesis(vault, name, await readConfigPublicKeys(config)))?.value.text;
+  try {
+    const found = await readConfiguredGenesis(config, restore.genesis, readStored);
+    const consensus = await readVerifiedConsensus(found, source.monitor.streamBlocks(0, 0, signal));
+    const genesis = toPublicGenesis(found.text);
+    if (!isGenesisStorable(genesis)) warn('the genesis is too large to be backed up. Keep a copy on another machine.');
+    const { createSealRules } = await import('../../protocols/ethereum/seals/seal-check.ts');
+    const sealRules = await createSealRules(await createKeccak256(), consensus, createSealThreadOptions());
+    return { ...source, genesis, sealRules };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    warn(`the blocks’ signatures are not checked: ${error.message}`);
+    return source;
+  }
 }

@@ -1,6 +1,7 @@
 import { isPgBackRestId } from '../../core/sets/pgbackrest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getProtocol } from '../../protocols/registry.ts';
+import { type BlocksVerdict, toBlockResults } from '../../vault/chain/block-evidence.ts';
 import { listVaultSubfolderNames, requireSetBySelector } from '../../vault/manifests.ts';
 import { verifyVaultUsingCheckpoints } from '../../vault/verify/checkpoint.ts';
 import { verifySetContents } from '../../vault/verify/deep.ts';
@@ -9,7 +10,7 @@ import { type VerifyOptions, type VerifyReport, verifyVault, withVaultFindings }
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import type { Recorded } from '../shared/evidence.ts';
-import { startRecording } from '../shared/recording.ts';
+import { type Recording, startRecording } from '../shared/recording.ts';
 import { createChainVerifier } from './chain-verifier.ts';
 import { openCheckpointsIfOwnVault } from './checkpoints.ts';
 import {
@@ -63,7 +64,7 @@ export interface VerifyResult extends ComparisonSummary {
 /** Verifies the sets, chains and member deliveries in a vault. Damage is a finding in the report, not an error. */
 export async function verifyBackups(base: VaultContext, request: VerifyRequest): Promise<VerifyResult> {
   const recording = startRecording(base, 'verify');
-  const result = await verifyBothVaults(recording.ctx, request).catch(async (error: unknown) => {
+  const result = await verifyBothVaults(recording, request).catch(async (error: unknown) => {
     await recording.finish();
     throw error;
   });
@@ -71,7 +72,8 @@ export async function verifyBackups(base: VaultContext, request: VerifyRequest):
   return { ...result, ...(recorded && { recorded }) };
 }
 
-async function verifyBothVaults(ctx: VaultContext, request: VerifyRequest): Promise<VerifyResult> {
+async function verifyBothVaults(recording: Recording<VaultContext>, request: VerifyRequest): Promise<VerifyResult> {
+  const { ctx } = recording;
   const { sets, mode, genesis, expectHead } = request;
   const hasNamedSets = typeof sets !== 'string';
   const vault = await ctx.openVault();
@@ -81,6 +83,8 @@ async function verifyBothVaults(ctx: VaultContext, request: VerifyRequest): Prom
   const decrypt = await openDecryption(ctx, request.identity);
   const common = { vault, lookupProtocol: getProtocol, signal: ctx.signal, onBytes: createPerGibProgressReporter(ctx) };
   const opening = { ...common, ...(decrypt && { decrypt }) };
+  const verdicts: BlocksVerdict[] = [];
+  const deepChain = createChainVerifier(ctx, vault, geneses, request.trackFiles, (each) => verdicts.push(each));
   const options: VerifyOptions = {
     ...common,
     publicKeys,
@@ -89,7 +93,7 @@ async function verifyBothVaults(ctx: VaultContext, request: VerifyRequest): Prom
     chainFiles: mode !== 'without-chain-files',
     ...(mode === 'deep' && { deep: (set, manifest) => verifySetContents(set, manifest, opening) }),
     findOutsideData: mode === 'deep' ? createSnapshotExistenceVerifier(ctx) : createLenientVerifier(ctx),
-    ...(mode !== 'structure' && { deepChain: createChainVerifier(ctx, vault, geneses, request.trackFiles) }),
+    ...(mode !== 'structure' && { deepChain }),
     ...(expectHead !== undefined && { expectHead }),
   };
   const resume = sets === 'newest' && mode !== 'deep' && request.checkpoint !== false;
@@ -97,6 +101,10 @@ async function verifyBothVaults(ctx: VaultContext, request: VerifyRequest): Prom
   const checkpoints = canCheckpoint ? await openCheckpointsIfOwnVault(ctx, vault, { resume }) : undefined;
   const verified = await (checkpoints ? verifyVaultUsingCheckpoints(options, checkpoints) : verifyVault(options));
   reportDamagedFiles(vault, verified);
+  for (const verdict of verdicts) {
+    const chain = verified.chains.find(({ node }) => node === verdict.node);
+    for (const result of chain ? toBlockResults(verdict, chain) : []) recording.add(verdict.node, result);
+  }
   const { findings, ...summary } = await verifyAgainstBaselines(ctx, baselines, verified);
   const secondVault = await verifySecondVault(ctx, options);
   const report = withVaultFindings(verified, [

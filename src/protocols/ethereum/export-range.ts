@@ -1,3 +1,4 @@
+import type { ValidatorState } from '../../core/chain/validator-state.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { HashRule } from './blocks/hash-rules.ts';
 import type { Keccak } from './blocks/keccak.ts';
@@ -35,8 +36,16 @@ export interface VerifiedBlockStream {
 /** Checks that the validators signed each block. */
 export interface SealCheck {
   readonly onHeader: OnHeader;
-  /** Call after the last block. Throws `SealsWrong` or `ValidatorsWrong`. */
-  assertSealed(): void;
+  /** Call after the last block. Returns the state as of that block. Throws `SealsWrong` or `ValidatorsWrong`. */
+  assertSealed(): ValidatorState;
+}
+
+/** The rules of one genesis for who must sign a block. */
+export interface SealRules {
+  /** Changes with the rules, such as with a new transition. */
+  readonly digest: string;
+  /** `earlier` is the state as of the block before the first. Without it, the first header's validators are trusted. */
+  createCheck(earlier: ValidatorState | undefined): SealCheck;
 }
 
 /** Large enough that the per-chunk overhead is negligible. */

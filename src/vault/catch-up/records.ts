@@ -6,6 +6,7 @@ import { readDocument } from '../documents.ts';
 import {
   CONFIGS_PREFIX,
   FORKS_PREFIX,
+  getGenesisPrefix,
   getLeasesPrefix,
   getTombstoneKey,
   getTombstonesPrefix,
@@ -46,6 +47,7 @@ export async function planRecordChanges(vault: Vault, copy: Copy, all: readonly 
   const prefixes = [
     ...FOLDERS.map((each) => `${each}/`),
     ...nodes.map(getTombstonesPrefix),
+    ...(await listVaultSubfolderNames(copy.vault, 'chain')).map(getGenesisPrefix),
     REPORTS_PREFIX,
     CONFIGS_PREFIX,
     FORKS_PREFIX,

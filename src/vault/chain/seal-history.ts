@@ -14,6 +14,7 @@ import { type Document, putSigned } from '../documents.ts';
 import { getChainFileKey, getChainManifestKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
+import { storeGenesisIfChanged } from './genesis.ts';
 import { HISTORY } from './history.ts';
 import { FIRST_SUMMARIZED_RUN, putChainSummary } from './state.ts';
 
@@ -22,13 +23,14 @@ type Records = readonly Document<ChainRecord>[];
 /**
  * Seals the run's records as the next manifest after the history that the run agreed on. The records must lead to the
  * agreed end, and their files must exist. Rejects with `HistoryDamaged`, or with `HistoryMoved` if another run took the
- * number first.
+ * number first. The genesis is stored before the manifest, so that every copy of the backup has it.
  */
 export async function sealNextChainManifest(
   run: ChainRun,
   agreement: Document<ChainAgreement>,
   records: Records,
   ports: SigningPorts,
+  genesis?: string,
 ): Promise<Document<ChainManifest>> {
   const { vault, clock, signer } = ports;
   assertRecordsReachAgreedEnd(agreement.value, records);
@@ -48,6 +50,7 @@ export async function sealNextChainManifest(
     head: getEndBlock(records.at(-1)?.value) ?? base,
     signer: await storeSignerPublicKey(vault, signer),
   });
+  if (genesis !== undefined) await storeGenesisIfChanged(ports, manifest, genesis);
   await putSigned(vault, signer, getChainManifestKey(node, manifest.seq), manifest);
   const stored = await readSealedManifest(vault, HISTORY, node, manifest.seq);
   if (stored?.value.slot === run.slot && stored.value.fence === fence) {

@@ -4,7 +4,8 @@ import type { Sha256 } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 as computeSha256 } from '../../io/digest.ts';
 import type { Document } from '../documents.ts';
-import { FORMAT_KEY, getChainFileKey, getSignatureKey } from '../layout.ts';
+import { FORMAT_KEY, getChainFileKey, getGenesisPrefix, getSignatureKey, isGenesisKey } from '../layout.ts';
+import { listVaultSubfolderNames } from '../manifests.ts';
 
 /** Lists the objects that a manifest adds, according to the manifest and its readable records. */
 export function buildManifestObjectList(
@@ -35,7 +36,8 @@ export const fillObjectSizes = (units: readonly ManifestUnit[], sizes: ReadonlyM
   }));
 
 /**
- * Everything that members get: the objects of the histories, the format, and the public keys with their endorsements.
+ * Everything that members get: the objects of the histories, their genesis, the format, and the public keys with their
+ * endorsements.
  */
 export async function buildDeliverableObjectIndex(
   vault: Vault,
@@ -49,6 +51,8 @@ export async function buildDeliverableObjectIndex(
   }
   const keys = [FORMAT_KEY];
   for await (const { key } of vault.list('keys/')) keys.push(key);
+  for (const node of await listVaultSubfolderNames(vault, 'chain'))
+    for await (const { key } of vault.list(getGenesisPrefix(node))) if (isGenesisKey(key)) keys.push(key);
   for (const key of keys) {
     const bytes = await vault.get(key);
     if (bytes !== undefined)

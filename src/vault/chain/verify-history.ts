@@ -21,6 +21,7 @@ import {
   verifyManifestOrigin,
 } from '../verify-log.ts';
 import { listObjectSizes, verifySize } from '../verify-size.ts';
+import { verifyGenesisVersions } from './genesis.ts';
 import { HISTORY } from './history.ts';
 import { buildManifestObjectList, fillObjectSizes } from './shared-objects.ts';
 import {
@@ -40,7 +41,7 @@ interface HistoryOptions extends BytesOptions {
   /** Reads only the files of the newest manifest. */
   readonly newest?: boolean;
   /** Reads every block of these files and returns what is wrong. */
-  readonly deepChain?: (records: readonly ChainRecord[]) => Promise<Finding[]>;
+  readonly deepChain?: (records: readonly ChainRecord[], storedGenesis?: string) => Promise<Finding[]>;
   /** The checkpoint of an earlier verification. Only what was added since then is read. */
   readonly known?: CheckpointBaseline<KnownLog> | undefined;
   /** The manifest that `branch` ends with. Default: the newest. Later ones are verified all the same. */
@@ -149,7 +150,9 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
     });
   }
   const sizes = await listObjectSizes(vault, getChainPrefix(node));
-  const read = await verifyChainFiles(node, [...knownRecords.values()], sizes, options, findings);
+  const genesis = await verifyGenesisVersions(context, sizes.keys());
+  findings.push(...genesis.findings);
+  const read = await verifyChainFiles(node, [...knownRecords.values()], sizes, options, findings, genesis.text);
   const isNew = options.known?.isNew ?? (() => true);
   const cited = new Set(units.flatMap(({ objects }) => objects.map(({ key }) => key)));
   findings.push(...noteStrayChainObjects(node, [...sizes.keys()].filter(isNew), cited));
@@ -269,6 +272,7 @@ async function verifyChainFiles(
   sizes: ReadonlyMap<string, number>,
   options: HistoryOptions,
   findings: Finding[],
+  storedGenesis: string | undefined,
 ): Promise<Pick<HistoryReport, 'filesSkipped' | 'bytes'>> {
   if (options.chainFiles === false) return { filesSkipped: 0, bytes: 0 };
   const newest = knownRecords.reduce((highest, { seq }) => Math.max(highest, seq), 0);
@@ -286,7 +290,7 @@ async function verifyChainFiles(
   const readRecords = results.flatMap(({ read }) => read);
   const bytes = readRecords.reduce((sum, { file }) => sum + file.size, 0);
   findings.push(...noteIfAllChainFilesMissing(node, knownRecords, sizes));
-  if (options.deepChain !== undefined) findings.push(...(await options.deepChain(readRecords)));
+  if (options.deepChain !== undefined) findings.push(...(await options.deepChain(readRecords, storedGenesis)));
   const { files = 0, orphaned = 0 } = options.known?.log ?? {};
   const older = options.newest === true && options.depth === 'bytes' ? files + orphaned : 0;
   return { filesSkipped: older + results.filter(({ isSkipped }) => isSkipped === true).length, bytes };

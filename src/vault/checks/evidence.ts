@@ -8,6 +8,7 @@ import { findDecidingStep } from '../../core/sets/drill.ts';
 import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { isBlockDamage } from '../chain/block-evidence.ts';
 import { describeUnreadable, getTestGraceSeconds } from './confirmations.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 import type { CheckedNode } from './ports.ts';
@@ -39,7 +40,9 @@ function toDamageFinding(node: string, { vault, seq, file, text }: Damage): Chec
   const what = `${seq === undefined ? node : formatSetId(node, seq)} is damaged${vault === 'first' ? '' : ' in the second vault'}`;
   const otherwise =
     seq === undefined ? '' : ' If there is none, take a newer backup and run `ledgerhold prune --damaged`.';
-  const remedy = `Put the file back from another copy of the vault, and run \`ledgerhold verify --all\`.${otherwise}`;
+  const remedy = isBlockDamage(file)
+    ? 'Check that the genesis is the one that the nodes run with, and run `ledgerhold verify --all`. If that fails again, export the chain from another node under another name.'
+    : `Put the file back from another copy of the vault, and run \`ledgerhold verify --all\`.${otherwise}`;
   return { ...toFailFinding(`${what}: ${text}`, remedy), code: `${vault} ${file}` };
 }
 

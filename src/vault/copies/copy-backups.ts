@@ -7,6 +7,7 @@ import { HISTORY } from '../chain/history.ts';
 import { createSeqRange, mapLazilyInGrowingBatches } from '../concurrency.ts';
 import { type Document, NotADocument, readDocument } from '../documents.ts';
 import {
+  getGenesisPrefix,
   getLeasesPrefix,
   getPublicKeyObjectKey,
   getSignatureKey,
@@ -91,6 +92,7 @@ const NEWEST_RUNS_COMPARED = 8;
 
 /** Copies a chain's new runs, and compares the newest of those that are there. */
 export async function copyChainBackups(context: BackupCopyContext, node: string, heads: LogComparison): Promise<void> {
+  if (heads.ours > 0) await copyGenesis(context, node);
   const first = context.recheck === undefined ? Math.max(0, heads.theirs - NEWEST_RUNS_COMPARED) : 0;
   const pass = createPass(context, heads, `chain/${node}/`);
   const readManifest = (seq: number) => readOrMarkDamaged(context, HISTORY.getKey(node, seq), HISTORY.schema, true);
@@ -102,6 +104,12 @@ export async function copyChainBackups(context: BackupCopyContext, node: string,
     if (seq > heads.theirs) await copyUnderPrefix(context, HISTORY.getRunsPrefix(node, slot));
     await copyClosingDocuments(pass, manifest);
   }
+}
+
+/** Damage to a genesis must not keep the blocks from being copied. `verify` reports it. */
+async function copyGenesis(context: BackupCopyContext, node: string): Promise<void> {
+  for await (const object of context.from.list(getGenesisPrefix(node)))
+    if ((await context.to.stat(object.key)) === undefined) await copyObjectOrMarkDamaged(context, object);
 }
 
 /** Tells which backups are known to have expired in `to`. A summary saves listing all that ever did. */

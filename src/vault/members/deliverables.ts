@@ -6,6 +6,7 @@ import type { Sha256 } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
+import { readStoredGenesis } from '../chain/genesis.ts';
 import { HISTORY } from '../chain/history.ts';
 import { readDocument } from '../documents.ts';
 import { InvalidKey } from '../keys.ts';
@@ -180,6 +181,16 @@ export async function* readVaultMetadata(vault: Vault): AsyncGenerator<Deliverab
       throw createDamagedError(key);
     yield toDeliverableDocument(key, bytes);
   }
+}
+
+/** A chain's newest genesis, after its signature. A damaged one is left out: the next backup stores it again. */
+export async function readGenesisDeliverables(vault: Vault, node: string): Promise<Deliverable[]> {
+  const genesis = await readStoredGenesis(vault, node, 'any-signer');
+  if (genesis === undefined) return [];
+  const signatureKey = getSignatureKey(genesis.key, genesis.sha256);
+  const signature = await vault.get(signatureKey);
+  if (signature === undefined) return [];
+  return [toDeliverableDocument(signatureKey, signature), toDeliverableDocument(genesis.key, genesis.bytes)];
 }
 
 async function isValidEndorsement(

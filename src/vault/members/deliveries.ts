@@ -15,7 +15,7 @@ import { Seq, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, putSigned } from '../documents.ts';
-import { FORMAT_KEY, getDeliveryReceiptKey } from '../layout.ts';
+import { FORMAT_KEY, getDeliveryReceiptKey, isGenesisKey } from '../layout.ts';
 import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 import {
   assertCitesPrevious,
@@ -183,7 +183,7 @@ export async function appendReceipt(
   }
 }
 
-const isMetadataKey = (key: string): boolean => key === FORMAT_KEY || key.startsWith('keys/');
+const isMetadataKey = (key: string): boolean => key === FORMAT_KEY || key.startsWith('keys/') || isGenesisKey(key);
 
 type Cursors = DeliveredState['cursors'];
 

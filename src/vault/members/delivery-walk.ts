@@ -15,6 +15,7 @@ import {
   type DeliveryUnit,
   isDamageError,
   readDeliveryUnits,
+  readGenesisDeliverables,
   readVaultMetadata,
 } from './deliverables.ts';
 import { hashDestinationUrl, hasReceiptForDestination } from './deliveries.ts';
@@ -194,10 +195,15 @@ async function deliverChain(context: DeliveryContext, node: string): Promise<voi
     const position = share.getDeliveredChainPosition(node);
     // The member has manifests already, and gets their chain files now: check that the manifests are the same.
     if (cursor !== undefined && cursor.seq !== position?.seq) await assertManifestUnchanged(vault, node, cursor);
+    let isGenesisSent = false;
     for await (const unit of readDeliveryUnits(vault, node, position)) {
       // A new signer's key must arrive before what it signs.
       if (!trusted.has(unit.signer)) await sendVaultMetadata(context);
       trusted.add(unit.signer);
+      // A new genesis always comes with a manifest.
+      if (!isGenesisSent)
+        for (const item of await readGenesisDeliverables(vault, node)) await share.uploadIfMissing(item);
+      isGenesisSent = true;
       const sent = sendUnitExceptManifest(context, unit, limit);
       // `finishOldestUnit` handles a rejection later.
       sent.catch(() => {});

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -47,7 +47,10 @@ nodes:
 let validators: Member[];
 beforeAll(async () => {
   validators = await createMembers(4);
-  writeFileSync(join(folder, 'genesis.json'), JSON.stringify({ config: { qbft: {} }, gasLimit: 8_000_000 }));
+  writeFileSync(
+    join(folder, 'genesis.json'),
+    JSON.stringify({ config: { qbft: {} }, gasLimit: 8_000_000, privateKey: 'of a tutorial' }),
+  );
 });
 
 /** Runs the steps up to the export as Lambda does: each as its bundle, in a bare Node process. */
@@ -95,8 +98,13 @@ test('a chain backup on AWS stores no block that too few of the chain’s valida
   const functions = Template.fromStack(stackFor('genesis.json')).findResources('AWS::Lambda::Function');
   const chains = Object.entries(functions).find(([id]) => id.includes('ExportRange'))?.[1].Properties.Environment
     .Variables.CHAINS as string;
-  const [list = '', ...others] = globSync(join(folder, 'cdk.out/listed/*/list.json'));
-  expect(others).toEqual([]);
+  const lists = globSync(join(folder, 'cdk.out/listed/*/list.json'));
+  // The export checks seals by the genesis, and the last step stores it.
+  expect(lists.map((file) => JSON.parse(JSON.parse(readFileSync(file, 'utf8')).genesis))).toEqual(
+    Array.from({ length: 2 }, () => ({ config: { qbft: {} }, gasLimit: 8_000_000 })),
+  );
+  const readCode = (bundle: string) => readFileSync(join(bundle, 'index.mjs'), 'utf8');
+  const list = lists.find((file) => readCode(dirname(file)) === readCode(ensureStepBundleFolder('export-range'))) ?? '';
   const step = join(dirname(list), 'index.mjs');
   expect(await exportedBy(step, chains, validators.slice(2))).toEqual({ result: 'SealsWrong', files: 0 });
   expect(await exportedBy(step, chains, validators)).toMatchObject({ result: { blocks: 6 }, files: 2 });

@@ -195,6 +195,9 @@ describe('the roles of a chain', () => {
     ['AgreeEnd', 's3:PutObject', 'acme/chain/consortium/manifests/00000001.json', false],
     ['AgreeEnd', 's3:PutObject', 'acme/chain/consortium/runs/a/1/agreement.json', true],
     ['PlanRanges', 's3:PutObject', 'acme/chain/consortium/a-block-0-9.rlp', false],
+    ['ExportRange', 's3:PutObject', 'acme/chain/consortium/validators/0xab_cd.json', true],
+    ['ExportRange', 's3:PutObject', 'acme/chain/consortium/genesis/00000001_ab.json', false],
+    ['SealChain', 's3:PutObject', 'acme/chain/consortium/genesis/00000001_ab.json', true],
     ['SealChain', 's3:PutObject', 'acme/chain/consortium/manifests/00000001.json', true],
     ['SealChain', 's3:DeleteObject', 'acme/chain/consortium/manifests/00000001.json', false],
   ])(

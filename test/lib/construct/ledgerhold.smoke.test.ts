@@ -1,8 +1,19 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { App, CfnParameter, CfnResource, Duration, Fn, RemovalPolicy, SecretValue, Stack, Token } from 'aws-cdk-lib';
+import {
+  App,
+  CfnParameter,
+  CfnResource,
+  Duration,
+  Fn,
+  RemovalPolicies,
+  RemovalPolicy,
+  SecretValue,
+  Stack,
+  Token,
+} from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { InstanceType, type IVpc, SecurityGroup, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
@@ -15,8 +26,8 @@ import {
 } from 'aws-cdk-lib/aws-rds';
 import { Bucket, type IBucket, StorageClass } from 'aws-cdk-lib/aws-s3';
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
-import { type ITopic, Topic } from 'aws-cdk-lib/aws-sns';
-import { createStacks, Ledgerhold, type LedgerholdProps, type NodeProps } from '../../../lib/cdk.ts';
+import { type ITopic, Topic, TopicPolicy } from 'aws-cdk-lib/aws-sns';
+import { createStacks, Ledgerhold, type LedgerholdProps, MemberBucket, type NodeProps } from '../../../lib/cdk.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { renderConstructReference } from '../../../scripts/document-construct.ts';
 import { groupNodesIntoStacks } from '../../../src/config/node-groups.ts';
@@ -332,6 +343,77 @@ test('`cdk synth` fails if deleting a stack would also delete the backups’ buc
   expect(() => Template.fromStack(stack)).toThrow(
     /BucketKey would be deleted.*DumpKey.*SigningKey.*DbKey.*Own would be emptied/s,
   );
+});
+
+test('`cdk synth` names every key, bucket and secret that a removal policy for the whole app would delete', () => {
+  const synthesize = (excludeResourceTypes: string[]) => {
+    const stack = createStack();
+    const identities = { ...login, clientSecret: Secret.fromSecretCompleteArn(stack, 'Secret', SECRET_ARN) };
+    const components = { 'validator-app': importInstance(stack, 'app'), participant: importInstance(stack, 'db') };
+    new Ledgerhold(stack, 'Backup', {
+      network: 'acme',
+      secondVault,
+      nodes: [{ name: 'one', protocol: 'splice', identities, components }],
+    });
+    new MemberBucket(stack, 'Member', { network: 'acme', member: 'bank-a', operatorAccount: env.account, key: 'new' });
+    RemovalPolicies.of(stack.node.root).destroy({ excludeResourceTypes });
+    Template.fromStack(stack);
+    return stack.node.root.node.findAll().filter((each) => CfnResource.isCfnResource(each));
+  };
+  const types = ['AWS::KMS::Key', 'AWS::S3::Bucket', 'AWS::SecretsManager::Secret'];
+  const retained = synthesize(types).filter(({ cfnResourceType }) => types.includes(cfnResourceType));
+  expect(new Set(retained.map(({ cfnResourceType }) => cfnResourceType))).toEqual(new Set(types));
+  const namesEach = retained.map(({ node }) => `(?=.*${node.scope?.node.path} would be deleted)`).join('');
+  expect(() => synthesize([])).toThrow(new RegExp(`^${namesEach}`, 's'));
+});
+
+test('a user’s topic keeps the default policy of SNS, or the one policy that the app gives it', () => {
+  const stack = createStack();
+  const alarmTopic = new Topic(stack, 'Plain') as ITopic;
+  const pagerTopic = new Topic(stack, 'Strict') as ITopic;
+  new Ledgerhold(stack, 'Backup', { network: 'acme', alarmTopic, pagerTopic, nodes: [createNode(stack)] });
+  new TopicPolicy(stack, 'Later', { topics: [pagerTopic], enforceSSL: true });
+  const template = Template.fromStack(stack);
+  template.resourceCountIs('AWS::SNS::TopicPolicy', 2);
+  const alarms = { Action: 'sns:Publish', Principal: { Service: 'cloudwatch.amazonaws.com' } };
+  expect(listStatements(template, 'AWS::SNS::TopicPolicy', /^Plain/)).toMatchObject([
+    alarms,
+    {
+      Action: expect.arrayContaining(['sns:Publish']),
+      Principal: { AWS: '*' },
+      Condition: { StringEquals: { 'AWS:SourceOwner': env.account } },
+    },
+  ]);
+  expect(listStatements(template, 'AWS::SNS::TopicPolicy', /^Later/)).toMatchObject([{ Effect: 'Deny' }, alarms]);
+});
+
+describe('the genesis of a chain', () => {
+  const genesis = relative('.', join(import.meta.dirname, '../../fixtures/besu/qbft/genesis.json'));
+  const chain = {
+    protocol: 'ethereum',
+    client: 'besu',
+    monitor: 'https://m.example.com',
+    validators: { a: 'https://a.example.com' },
+  } as const;
+
+  test('synthesis warns only of a chain without one, and publishes no path of the app for `--stack`', () => {
+    const stack = createStack();
+    const nodes = [
+      { ...chain, name: 'none' },
+      { ...chain, name: 'prop', genesis },
+      { ...chain, name: 'setting', settings: { restore: { genesis } } },
+    ];
+    new Ledgerhold(stack, 'Backup', { network: 'acme', nodes });
+    expect(Annotations.fromStack(stack).findWarning('*', Match.stringLikeRegexp('ledgerhold:genesis'))).toMatchObject([
+      { id: expect.stringMatching(/none/i) },
+    ]);
+    expect(JSON.stringify(readPublishedConfig(Template.fromStack(stack)))).not.toContain('genesis');
+  });
+
+  test.each(['nowhere.json', 'package.json'])('the file %s is refused', (file) => {
+    const nodes = [{ ...chain, name: 'one', genesis: file }];
+    expect(() => new Ledgerhold(createStack(), 'Backup', { network: 'acme', nodes })).toThrow(/`genesis` of one/);
+  });
 });
 
 describe('with an imported bucket, and only a pager topic under an imported key', () => {

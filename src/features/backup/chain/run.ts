@@ -12,7 +12,7 @@ import type { LoadedConfig } from '../../shared/config.ts';
 import { tryRecordSchedules } from '../../shared/schedules.ts';
 import { openVaultSigner } from '../../shared/signing-keys.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
-import { addSealCheckIfGenesisConfigured } from '../../verify/genesis.ts';
+import { addConfiguredGenesis } from '../../verify/genesis.ts';
 import { type BackupRequest, createSlotRunningError, readWorkflowDefinition } from '../run-backup.ts';
 import { type ChainProgress, type ChainWorkflowState, createChainRuntime } from '../runtime/chain.ts';
 import { assertNoSlotCaseConflict } from '../slot-case.ts';
@@ -54,7 +54,7 @@ export async function runChainBackupLocally(
   const openChecked = async () => {
     // Fails while the monitor is down, so that the workflow waits for it instead of going on without the seal check.
     await source.monitor.fetchHead(signal);
-    return addSealCheckIfGenesisConfigured(source, ctx, node, { signal, report: ({ message }) => warn(message) });
+    return addConfiguredGenesis(source, ctx, node, { vault, signal, report: ({ message }) => warn(message) });
   };
   const ports = {
     vault,

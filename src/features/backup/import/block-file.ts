@@ -17,6 +17,7 @@ import {
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import { storeArtifact } from '../../../vault/artifact.ts';
 import { openChainFile, type StoredDigest } from '../../../vault/chain/file.ts';
+import { openFileSeals } from '../../../vault/chain/validator-states.ts';
 import { type Document, putDocumentIfAbsent, readDocument } from '../../../vault/documents.ts';
 import { getChainFileKey, getRecordKey } from '../../../vault/layout.ts';
 import type { BaseContext } from '../../shared/context.ts';
@@ -27,7 +28,7 @@ interface ImportTarget {
   readonly run: ChainRun;
   readonly node: EthereumNode;
   readonly evidence: EndEvidence;
-  readonly sealCheck: ChainSource['sealCheck'];
+  readonly sealRules: ChainSource['sealRules'];
   readonly vault: Vault;
 }
 
@@ -81,19 +82,24 @@ async function storeVerifiedBlocks(
   blocks: AsyncIterable<Uint8Array>,
   file: Pick<ChainRecord['file'], 'name' | 'compression'>,
   expected: ExpectedRange,
-  { node, sealCheck, vault }: ImportTarget,
+  { node, sealRules: rules, vault }: ImportTarget,
   signal: AbortSignal,
 ): Promise<{ readonly digest: StoredDigest; readonly range: VerifiedRange }> {
   const keccak = await createKeccak256();
-  const { bytes, getVerifiedRange } = verifyBlockStream(blocks, expected, keccak, sealCheck?.());
+  const seals = rules && (await openFileSeals({ vault, node: node.name, rules }, expected));
+  const check = seals?.createCheck();
+  const { bytes, getVerifiedRange } = verifyBlockStream(blocks, expected, keccak, check);
   const options = { content: 'rlp', compress: file.compression, encryption: noEncryption, context: {}, signal };
   try {
     const { size, sha256 } = await storeArtifact(vault, getChainFileKey(node.name, file.name), bytes, options);
+    if (check !== undefined) await seals?.finish(check);
     return { digest: { size, sha256 }, range: getVerifiedRange() };
   } catch (error) {
     if (!(error instanceof KeyTaken)) throw error;
     const { blocks: stored, getStoredDigest } = openChainFile(vault, node.name, file);
-    const range = await verifyRangeFile(stored, expected, keccak);
+    const again = seals?.createCheck();
+    const range = await verifyRangeFile(stored, expected, keccak, again?.onHeader);
+    if (again !== undefined) await seals?.finish(again);
     return { digest: getStoredDigest(), range };
   }
 }

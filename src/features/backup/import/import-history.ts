@@ -25,7 +25,7 @@ import { openSigner, requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
-import { addSealCheckIfGenesisConfigured } from '../../verify/genesis.ts';
+import { addConfiguredGenesis } from '../../verify/genesis.ts';
 import { openConfiguredChain } from '../chain/source.ts';
 import { createSlotRunningError } from '../run-backup.ts';
 import { createWarningReporter } from '../warn.ts';
@@ -70,8 +70,8 @@ export async function importHistory(ctx: Context, request: ImportHistoryRequest)
     throw new HistoryExists(`${node.name} has a history already, up to manifest ${history.head.value.seq}`, remedy);
   }
   const warn = createWarningReporter(ctx);
-  const deps = { ...ctx, warn };
-  const source = await addSealCheckIfGenesisConfigured(await openConfiguredChain(ctx, node, deps), ctx, node, deps);
+  const deps = { ...ctx, warn, vault };
+  const source = await addConfiguredGenesis(await openConfiguredChain(ctx, node, deps), ctx, node, deps);
   const evidence = await confirmLastBlockWithValidators(entries, source, ctx.signal);
   const { manifest, records } = await storeImportedHistory(ctx, {
     node,
@@ -125,12 +125,13 @@ async function storeImportedHistory(
     await putDocumentIfAbsent(vault, getAgreementKey(attempt), value);
     const agreement = await requireAgreement(vault, attempt);
     const records: Document<ChainRecord>[] = [];
-    const target = { run, node, evidence, sealCheck: source.sealCheck, vault };
+    const target = { run, node, evidence, sealRules: source.sealRules, vault };
     for (const entry of entries) {
       await confirmLease(ports, attempt);
       records.push(await importBlockFile(ctx, entry, ctx.resolvePath(folder), target));
     }
-    const manifest = await sealNextChainManifest(run, agreement, records, { ...ports, signer: await openSigner(ctx) });
+    const signer = await openSigner(ctx);
+    const manifest = await sealNextChainManifest(run, agreement, records, { ...ports, signer }, source.genesis);
     await endLeaseIfHeld(ports, attempt, 'sealed');
     return { manifest, records: records.map((record) => record.value) };
   } catch (error) {

@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ChainRecord } from '../../../core/chain/chain.ts';
@@ -10,6 +10,7 @@ import type { ClientPaths } from '../../../protocols/ethereum/restore/client-com
 import { HISTORY } from '../../../vault/chain/history.ts';
 import { readHeadManifest, readSealedManifest } from '../../../vault/manifest-log.ts';
 import { NoSuchSet } from '../../../vault/manifests.ts';
+import { readGenesisJson } from '../../verify/genesis.ts';
 import { requireCompatibleClientBinary } from '../apply/chain/compatible-client.ts';
 import { restoreChain } from '../apply/chain/restore.ts';
 import {
@@ -24,7 +25,8 @@ import { createTimedStepRunner, type DrillStep, getOverallOutcome, type RunStep,
 
 export interface ChainDrillOptions extends HistoryOptions, StepOptions {
   readonly client: Client;
-  readonly places: Omit<ClientPaths, 'datadir'>;
+  /** With `storedGenesis`, that text is written to a temporary file with the name `genesis`. */
+  readonly places: Omit<ClientPaths, 'datadir'> & { readonly storedGenesis?: string | undefined };
   /** The environment of the client's programs. */
   readonly environment: NodeJS.ProcessEnv;
   readonly clock: Clock;
@@ -39,13 +41,28 @@ export interface ChainDrillOptions extends HistoryOptions, StepOptions {
 /**
  * Restores a chain to a temporary client without connections, and checks its head and state. The times of the steps add up
  * to the recovery time. Removes everything afterwards. Rejects only if the drill says nothing about the history: with
- * `NoSuchSet`, `ClientMissing`, `ClientTooNew`, `ChainDamaged`, the reason of `signal`, or a bug.
+ * `NoSuchSet`, `ClientMissing`, `ClientTooNew`, `ChainDamaged`, `UsageError`, the reason of `signal`, or a bug.
  */
 export async function drillChain(node: string, options: ChainDrillOptions): Promise<DrillResult> {
+  const { storedGenesis, ...places } = options.places;
+  if (storedGenesis === undefined) return drillWithGenesisFile(node, options);
+  const folder = await mkdtemp(join(options.dir ?? tmpdir(), 'ledgerhold-drill-'));
+  try {
+    const genesis = join(folder, places.genesis);
+    await writeFile(genesis, storedGenesis);
+    return await drillWithGenesisFile(node, { ...options, places: { ...places, genesis } });
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+async function drillWithGenesisFile(node: string, options: ChainDrillOptions): Promise<DrillResult> {
   const places = {
     ...options.places,
     binary: await requireCompatibleClientBinary(options.client, options.places, options.environment),
   };
+  // The client would fail without the file, and the backup would be blamed.
+  await readGenesisJson(places.genesis);
   const startedAt = toInstant(options.clock.now());
   const began = options.elapsed();
   const { vault, seq: wanted } = options;

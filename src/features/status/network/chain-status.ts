@@ -5,6 +5,7 @@ import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
 import type { Assessment } from '../../../core/findings.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { findNewestGenesisKey } from '../../../vault/chain/genesis.ts';
 import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
 import type { ChainBackupStatus } from '../../backup/chain/status.ts';
 import type { VaultReads } from '../../checks/vault-reads.ts';
@@ -13,7 +14,7 @@ import { getNodeAnswer, type NodeAnswer } from './answer.ts';
 export interface ChainStatus extends ChainBackupStatus, NodeAnswer {
   readonly everySeconds: number;
   readonly enabled: boolean;
-  /** A restore needs the genesis file, which the vault never has, and the config names none. */
+  /** A restore needs the genesis file, and the vault does not have it. */
   readonly lacksGenesis: boolean;
   /** The last run reached its file limit, and the next one continues it. */
   readonly unfinished: boolean;
@@ -37,7 +38,7 @@ export async function readChainStatus(
     ...stored,
     ...schedule,
     ...getNodeAnswer(assessment, stored),
-    lacksGenesis: node.restore?.genesis === undefined,
+    lacksGenesis: (await findNewestGenesisKey(vault, node.name)) === undefined,
     unfinished: last !== undefined && hasReachedFilesPerRunLimit(last.value),
     rpoSeconds: recoveryPoint === undefined ? undefined : Math.round(getAgeSeconds(recoveryPoint, now)),
   };

@@ -1,5 +1,5 @@
 import type { Answer, BlockRef, EndEvidence, FileCompression } from '../../../core/chain/chain.ts';
-import type { SealCheck } from '../export-range.ts';
+import type { SealRules } from '../export-range.ts';
 import type { ChainNode } from './chain-node.ts';
 
 export interface NodeHead {
@@ -13,8 +13,10 @@ export interface ChainSource {
   readonly monitor: ChainNode;
   readonly blocksPerFile: number;
   readonly compression: FileCompression;
-  /** Creates a check of the validators' signatures for each new file. Absent if the genesis is unknown. */
-  readonly sealCheck?: () => SealCheck;
+  /** Who must sign new blocks. Absent if the genesis is unknown, or the chain has no seals. */
+  readonly sealRules?: SealRules | undefined;
+  /** The text of the genesis, without private keys. Absent unless it gives the monitor's block 0. */
+  readonly genesis?: string | undefined;
   /** The number of the newest block that a run may export now, if the validators agree. */
   fetchHeight(signal?: AbortSignal): Promise<number>;
   /**

@@ -1,21 +1,27 @@
+import type { ValidatorState } from '../../../core/chain/validator-state.ts';
 import type { Vote } from './spans.ts';
 
 /** The validators in force. Votes change them, by the same rules in QBFT, IBFT and Clique. */
 export interface ValidatorSet {
   readonly inForce: ReadonlySet<string>;
   applyVote(vote: Vote): void;
+  getPendingVotes(): ValidatorState['votes'];
   /** Drops all votes. */
   startEpoch(): void;
 }
 
-export function createValidatorSet(initialValidators: readonly string[]): ValidatorSet {
+export function createValidatorSet(
+  initialValidators: readonly string[],
+  votes: ValidatorState['votes'] = {},
+): ValidatorSet {
   const inForce = new Set(initialValidators);
   /**
    * For each address, the validators who voted to change its status: to remove it if it is a validator, else to add it.
    */
-  const pendingVotes = new Map<string, Set<string>>();
+  const pendingVotes = new Map(Object.entries(votes).map(([on, voters]) => [on, new Set(voters)]));
   return {
     inForce,
+    getPendingVotes: () => Object.fromEntries([...pendingVotes].map(([on, voters]) => [on, [...voters]])),
     startEpoch: () => pendingVotes.clear(),
     applyVote({ by, on, add }) {
       if (!inForce.has(by)) return;

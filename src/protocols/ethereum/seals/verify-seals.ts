@@ -1,3 +1,4 @@
+import type { ValidatorState } from '../../../core/chain/validator-state.ts';
 import type { LedgerholdError } from '../../../core/errors.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { ChainFileReport, ChainProblem } from '../report.ts';
@@ -27,6 +28,8 @@ export interface SealVerification<Report = ChainFileReport> {
   readonly ranges: readonly CommittedRange[];
   /** The same reports, with the problems of their seals. */
   readonly reports: readonly Report[];
+  /** As of the last block. */
+  readonly state: ValidatorState;
 }
 
 type SealReport = Pick<ChainFileReport, 'problems' | 'moreProblems' | 'seals'>;
@@ -34,15 +37,17 @@ type SealReport = Pick<ChainFileReport, 'problems' | 'moreProblems' | 'seals'>;
 const MAX_PROBLEMS = 16;
 
 /**
- * Checks each block's signers against the active validators. The reports must be in block order. If the last block's
- * hash is trusted, the initial validator list is taken from the first headers.
+ * Checks each block's signers against the active validators. The reports must be in block order. `earlier` is the
+ * state as of the block before them. Without it, and if the last block's hash is trusted, the initial validator list is
+ * taken from the first headers.
  */
 export function verifySeals<Report extends SealReport>(
   reports: readonly Report[],
   consensus: Consensus,
   isLastHashTrusted: boolean,
+  earlier?: ValidatorState,
 ): SealVerification<Report> {
-  const verifier = createSpanVerifier(consensus, isLastHashTrusted);
+  const verifier = createSpanVerifier(consensus, isLastHashTrusted, earlier);
   const verified = reports.map((report) => {
     const found = (report.seals ?? []).flatMap((span) => verifier.span(span));
     return {
@@ -51,22 +56,24 @@ export function verifySeals<Report extends SealReport>(
       moreProblems: report.moreProblems + Math.max(0, found.length - MAX_PROBLEMS),
     };
   });
-  return { ranges: verifier.ranges, reports: verified };
+  return { ranges: verifier.ranges, reports: verified, state: verifier.getState() };
 }
 
-function createSpanVerifier(consensus: Consensus, isLastHashTrusted: boolean) {
+function createSpanVerifier(consensus: Consensus, isLastHashTrusted: boolean, earlier: ValidatorState | undefined) {
   const ranges: CommittedRange[] = [];
-  let validators: ValidatorSet | undefined;
+  let validators: ValidatorSet | undefined = earlier?.validators
+    ? createValidatorSet(earlier.validators, earlier.votes)
+    : undefined;
   /** True if verification began mid-chain, so that earlier, unseen votes may still change the validators. */
-  let votesMissing = false;
+  let votesMissing = earlier?.votesMissing ?? false;
   /** Reports unknown validators only once, not for each span. */
   let reportedUnknown = false;
   /** Block numbers of the validator lists set in the genesis file that the headers were seen to switch to. */
-  const appliedOverrideBlocks = new Set<number>();
+  const appliedOverrideBlocks = new Set(earlier?.transitions);
   /** Maps each former validator's address to the number of the first block at which it is not a validator. */
   const removalBlockByAddress = new Map<string, number>();
   /** Clique only: maps each signer's address to the number of the last block that it signed. */
-  const lastBlockBySigner = new Map<string, number>();
+  const lastBlockBySigner = new Map(Object.entries(earlier?.proposed ?? {}));
 
   function replaceValidators(next: readonly string[], number: number): void {
     for (const one of validators?.inForce ?? []) if (!next.includes(one)) removalBlockByAddress.set(one, number);
@@ -203,6 +210,13 @@ function createSpanVerifier(consensus: Consensus, isLastHashTrusted: boolean) {
 
   return {
     ranges,
+    getState: (): ValidatorState => ({
+      validators: validators === undefined ? null : [...validators.inForce],
+      votes: validators?.getPendingVotes() ?? {},
+      votesMissing,
+      transitions: [...appliedOverrideBlocks],
+      proposed: Object.fromEntries(lastBlockBySigner),
+    }),
     span(span: SealSpan): ChainProblem[] {
       const { first, last, protocol, groups, vote } = span;
       if (protocol === 'none') return first === 0 ? [] : findUnsealedProblems(first, consensus);

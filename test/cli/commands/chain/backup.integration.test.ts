@@ -206,6 +206,8 @@ describe('the chain of a consortium', () => {
     const other = await cli('verify', '--deep', '--all');
     expect([other.exit, other.stdout]).toEqual([1, expect.stringContaining('belongs to another chain: gasLimit')]);
     await rm(join(cwd, 'genesis.json'));
+    expect((await cli('verify', '--deep', '--all')).exit).toBe(0);
+    await rm(join(cwd, 'vault/chain/consortium/genesis'), { recursive: true });
     const missing = await cli('verify', '--deep', '--all');
     expect([missing.exit, missing.stdout]).toEqual([3, expect.stringContaining('genesis.json is missing')]);
   });

@@ -8,7 +8,7 @@ import { readChainManifestsNewestFirst } from '../../../../vault/chain/newest-hi
 import { verifyHistory } from '../../../../vault/chain/verify-history.ts';
 import { type Document, UnknownFormat } from '../../../../vault/documents.ts';
 import { readVaultFormat } from '../../../../vault/format.ts';
-import { parseKeyNumber } from '../../../../vault/layout.ts';
+import { isGenesisKey, parseKeyNumber } from '../../../../vault/layout.ts';
 import { listVaultSubfolderNames, NoSuchSet } from '../../../../vault/manifests.ts';
 import { resolveTrustedKeys } from '../../../../vault/trust.ts';
 import { assertKnownSigner, SetNotProven } from '../errors.ts';
@@ -45,8 +45,10 @@ export async function readValidHistory(
     branchSeq: lastSeq,
     ...(signal && { signal }),
   });
-  assertKnownSigner(`the history of ${node}`, report.findings);
-  const findings = await omitLostEarlierAgreements(vault, node, report.findings);
+  // A restore may have the genesis from elsewhere. One that takes it from the vault verifies it then.
+  const ofHistory = report.findings.filter(({ about }) => !isGenesisKey(about));
+  assertKnownSigner(`the history of ${node}`, ofHistory);
+  const findings = await omitLostEarlierAgreements(vault, node, ofHistory);
   const listFindingTextsOfLevel = (level: Finding['level']) =>
     findings.filter((finding) => finding.level === level).map(({ text }) => text);
   const violations = listFindingTextsOfLevel('violation');

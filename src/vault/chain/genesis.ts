@@ -1,0 +1,100 @@
+import * as z from 'zod';
+import { toCanonicalBytes } from '../../core/canonical.ts';
+import type { ChainManifest } from '../../core/chain/chain.ts';
+import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/input-limits.ts';
+import { Instant, MAX_SEQ, NetworkName, NodeName, Seq, Sha256 } from '../../core/names.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
+import type { Vault } from '../../core/vault.ts';
+import { sha256 } from '../../io/digest.ts';
+import { type Document, putSigned, readDocument } from '../documents.ts';
+import { getGenesisKey, getGenesisPrefix, isGenesisKey } from '../layout.ts';
+import { readIfIntact } from '../summaries.ts';
+import { isSignedByTrustedKey, resolveTrustedKeys, type SigningPorts } from '../trust.ts';
+import { readOrAddFinding, type VerifyContext, verifyDocumentSignature } from '../verify-log.ts';
+
+/** No manifest cites it, because earlier releases refuse a manifest with a field that they do not know. */
+const StoredGenesis = z.strictObject({
+  format: z.literal('ledgerhold/chain-genesis/1'),
+  network: NetworkName,
+  node: NodeName,
+  version: Seq,
+  storedAt: Instant,
+  /** The genesis file without its private keys. */
+  text: z.string(),
+  signer: Sha256,
+});
+type StoredGenesis = z.infer<typeof StoredGenesis>;
+
+/** The other fields of the document take less than 1 KiB. */
+export const isGenesisStorable = (text: string): boolean =>
+  Buffer.byteLength(JSON.stringify(text)) <= MAX_VAULT_DOCUMENT_BYTES - 1024;
+
+const isDocumentKey = (key: string): boolean => isGenesisKey(key) && key.endsWith('.json');
+
+const isInPlace = ({ key, value, sha256: digest }: Document<StoredGenesis>): boolean =>
+  key === getGenesisKey(value.node, value.version, digest);
+
+export async function findNewestGenesisKey(vault: Vault, node: string): Promise<string | undefined> {
+  return (await Array.fromAsync(vault.list(getGenesisPrefix(node)), ({ key }) => key)).findLast(isDocumentKey);
+}
+
+/**
+ * The newest genesis, if it is whole and one of `publicKeys` vouches for it. An older one never stands in, because it
+ * may lack a fork. `any-signer` finds damage, but no forgery.
+ */
+export async function readStoredGenesis(
+  vault: Vault,
+  node: string,
+  publicKeys: readonly string[] | 'any-signer',
+): Promise<Document<StoredGenesis> | undefined> {
+  const key = await findNewestGenesisKey(vault, node);
+  const stored = key === undefined ? undefined : await readIfIntact(vault, key, StoredGenesis);
+  if (stored === undefined || !isInPlace(stored)) return undefined;
+  const trust = await resolveTrustedKeys(vault, publicKeys === 'any-signer' ? [stored.value.signer] : publicKeys);
+  return (await isSignedByTrustedKey(vault, trust, stored)) ? stored : undefined;
+}
+
+/** Also stores it again if the newest is damaged, or the manifest's key does not vouch for it. */
+export async function storeGenesisIfChanged(
+  { vault, signer }: SigningPorts,
+  manifest: ChainManifest,
+  text: string,
+): Promise<void> {
+  const { network, node, seq, sealedAt: storedAt } = manifest;
+  if (!isGenesisStorable(text) || (await readStoredGenesis(vault, node, [manifest.signer]))?.value.text === text)
+    return;
+  const newest = Number.parseInt((await findNewestGenesisKey(vault, node))?.split('/').at(-1) ?? '0', 10);
+  // At least the manifest's number: after a catch-up, members may have versions that this vault lacks.
+  const version = Math.min(Math.max(seq, newest + 1), MAX_SEQ);
+  const document = {
+    format: 'ledgerhold/chain-genesis/1',
+    network,
+    node,
+    version,
+    storedAt,
+    text,
+    signer: manifest.signer,
+  };
+  await putSigned(vault, signer, getGenesisKey(node, version, sha256(toCanonicalBytes(document))), document);
+}
+
+/** Verifies every genesis among a chain's keys. `text` is that of the newest, if nothing is wrong with it. */
+export async function verifyGenesisVersions(
+  context: VerifyContext,
+  keys: Iterable<string>,
+): Promise<{ readonly text: string | undefined; readonly findings: readonly Finding[] }> {
+  const findings: Finding[] = [];
+  let text: string | undefined;
+  for (const key of [...keys].filter(isDocumentKey)) {
+    const before = findings.length;
+    const stored = await readOrAddFinding(findings, key, () => readDocument(context.vault, key, StoredGenesis));
+    if (stored !== undefined) {
+      const { network, signer } = stored.value;
+      if (isInPlace(stored) && network === (context.network ?? network))
+        findings.push(...(await verifyDocumentSignature(context, stored, signer)));
+      else findings.push(createViolation('DOCUMENT_DAMAGED', key, `${key} has changed, or was moved here`));
+    }
+    text = findings.length === before ? stored?.value.text : undefined;
+  }
+  return { text, findings };
+}
