@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { Annotations } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { GenesisList } from '../../lambdas/export-range/contract.ts';
+import { toPublicGenesis } from '../../src/core/chain/public-genesis.ts';
 import { decodeText } from '../../src/core/decode-text.ts';
 import { getErrorMessage } from '../../src/core/errors.ts';
 import { describeJsonError, tryParseJson } from '../../src/core/json.ts';
-import { toPublicGenesis } from '../../src/protocols/ethereum/public-genesis.ts';
 
 /** Reads a genesis file without its private keys, which must not get into a Lambda's code. */
 export function readGenesisFile(file: string): GenesisList | { readonly problem: string } {

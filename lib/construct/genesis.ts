@@ -1,5 +1,5 @@
 import { isAbsolute } from 'node:path';
-import { describeGenesisFormError } from '../../src/protocols/ethereum/seals/consensus.ts';
+import { isObject } from '../../src/core/json.ts';
 import { readGenesisFile } from '../chain/genesis.ts';
 import type { LedgerholdProps, Settings } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
@@ -12,12 +12,12 @@ export function assertUsableGenesisFiles({ nodes }: LedgerholdProps): void {
     if (Object(settings?.['restore']).genesis !== undefined)
       throw new PropsInvalid(`${name} has a genesis twice`, 'Leave out `settings.restore.genesis`.');
     const read = typeof genesis === 'string' ? readGenesisFile(genesis) : { problem: 'it is not a path' };
-    const problem = 'problem' in read ? read.problem : describeGenesisFormError(JSON.parse(read.genesis));
-    if (problem !== undefined)
-      throw new PropsInvalid(
-        `the \`genesis\` of ${name} cannot be used: ${problem}`,
-        'Give the path of the file that the nodes run with.',
-      );
+    if ('genesis' in read && isObject(JSON.parse(read.genesis)?.config)) continue;
+    const problem = 'problem' in read ? read.problem : 'it has no `config`';
+    throw new PropsInvalid(
+      `the \`genesis\` of ${name} cannot be used: ${problem}`,
+      'Give the path of the file that the nodes run with.',
+    );
   }
 }
 

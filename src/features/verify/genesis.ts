@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { EthereumNode } from '../../config/nodes.ts';
+import { toPublicGenesis } from '../../core/chain/public-genesis.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { MAX_JSON_FILE_BYTES } from '../../core/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../core/json.ts';
@@ -7,7 +8,6 @@ import type { Vault } from '../../core/vault.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
-import { toPublicGenesis } from '../../protocols/ethereum/public-genesis.ts';
 import { type Consensus, describeGenesisFormError, parseConsensus } from '../../protocols/ethereum/seals/consensus.ts';
 import { OtherGenesis } from '../../protocols/ethereum/seals/errors.ts';
 import { findGenesisProblems } from '../../protocols/ethereum/seals/verify-genesis.ts';

@@ -106,6 +106,7 @@ describe('the stored genesis', () => {
       at('ledgerhold.yaml'),
       'secondVault: { folder: ./second }\nmembers: [{ id: bank-a, folder: ./member }]\n',
     );
+    expect(await run('members', 'add', 'bank-a', '--deliver')).toMatchObject(OK);
     for (const head of [2, 4, 8]) {
       if (head === 8) writeGenesis({ ...current, alloc: Object.fromEntries(accounts) });
       expect(await backUpTo(head)).toMatchObject(OK);
