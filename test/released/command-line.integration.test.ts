@@ -1,17 +1,19 @@
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { ChainRestorePlan } from '../../src/core/restore/chain-plan.ts';
+import { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import { RestorePlan } from '../../src/core/restore/plan.ts';
 import { connectReplica } from '../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../src/features/lightning/identity.ts';
 import { startReplica } from '../fakes/lightning/replica.ts';
 import { runCli } from '../support/cli/cli.ts';
+import { getTimeAfterReleases, RELEASED, RELEASES, unpackRelease } from '../support/released.ts';
 
-const RELEASED = join(import.meta.dirname, '../fixtures/released');
-const RELEASES = ['first', 'second', 'third'];
+const now = getTimeAfterReleases;
+const VAULT = ['--vault', 'vault', '--public-key', 'public-key.pem'];
 
 describe('commands and options of the releases', () => {
   const lines = RELEASES.flatMap((release) =>
@@ -34,15 +36,13 @@ describe('what the releases stored', () => {
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'ledgerhold-released-'));
-    for (const release of RELEASES) {
-      mkdirSync(join(folder, release));
-      execFileSync('tar', ['-xzf', join(RELEASED, release, 'vault.tar.gz'), '-C', join(folder, release)]);
-    }
+    for (const release of RELEASES) unpackRelease(release, join(folder, release));
   });
   afterAll(() => rmSync(folder, { recursive: true }));
   const verify = (cwd: string, vault: string) =>
     runCli(['verify', '--all', '--json', '--vault', vault, '--public-key', 'public-key.pem'], {
       cwd: join(folder, cwd),
+      now,
     });
 
   test.each(RELEASES)('an earlier release’s vault (%s) still verifies, with the same JSON fields', async (release) => {
@@ -61,8 +61,9 @@ describe('what the releases stored', () => {
     const { sets } = JSON.parse(readFileSync(join(RELEASED, release, 'verify.json'), 'utf8')) as {
       sets: { sealedAt: string }[];
     };
-    const now = () => new Date(Math.max(...sets.map(({ sealedAt }) => Date.parse(sealedAt))) + 60_000);
-    const args = ['status', '--check', '--json', '--vault', 'vault', '--public-key', 'public-key.pem'];
+    // The fourth release's node may lose only a minute.
+    const now = () => new Date(Math.max(...sets.map(({ sealedAt }) => Date.parse(sealedAt))) + 30_000);
+    const args = ['status', '--check', '--json', ...VAULT];
     const { assessment } = (await runCli(args, { cwd: join(folder, release), now })).json();
     expect(assessment).toMatchObject({
       needsAttention: false,
@@ -80,20 +81,70 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject({ code: 'PROVEN', heads: [{ node: 'master' }, { node: 'replica' }] });
   });
 
-  test('an off-site vault written by an earlier release still verifies', async () => {
-    expect((await verify('third', 'second')).json()).toMatchObject({ code: 'PROVEN' });
+  test.each(['third', 'fourth'])(
+    'an off-site vault written by an earlier release (%s) still verifies',
+    async (release) => {
+      expect((await verify(release, 'second')).json()).toMatchObject({ code: 'PROVEN' });
+    },
+  );
+
+  test.each([
+    ['third', 'reports/report-20261226T165500Z-94c096e0.html'],
+    ['fourth', 'reports/report-20261228T110236Z-204686e6.html'],
+  ])('a signed compliance report from an earlier release (%s) still verifies', async (release, report) => {
+    const args = ['verify', '--report', report, '--public-key', 'public-key.pem'];
+    expect((await runCli(args, { cwd: join(folder, release), now })).exit).toBe(0);
   });
 
-  test('a signed compliance report from an earlier release still verifies', async () => {
-    const report = 'reports/report-20261226T165500Z-94c096e0.html';
-    const cwd = join(folder, 'third');
-    expect((await runCli(['verify', '--report', report, '--public-key', 'public-key.pem'], { cwd })).exit).toBe(0);
+  test('the reads, restore tests and key confirmations that an earlier release recorded still count', async () => {
+    const { assessment } = (await runCli(['status', '--json', ...VAULT], { cwd: join(folder, 'fourth'), now })).json();
+    const tested = { state: 'good', backup: 'validator-1/3' };
+    expect(assessment).toMatchObject({
+      recovery: [
+        { backup: 'validator-1/5', read: { state: 'good' }, restoreTested: tested, keyConfirmed: tested },
+        { backup: 'consortium/3', read: { state: 'good' } },
+      ],
+    });
   });
 
-  test('a restore plan from an earlier release can still be read', () => {
-    const plan: unknown = JSON.parse(readFileSync(join(folder, 'third/restore.json'), 'utf8'));
-    expect(RestorePlan.parse(plan)).toMatchObject({ set: 'validator-1/3' });
+  test('the pgBackRest backups of an earlier release are still listed with their labels', async () => {
+    const result = await runCli(['list', '--json', ...VAULT], { cwd: join(folder, 'fourth/pgbackrest'), now });
+    const sets = ['122951I', '122956I'].map((label) => ({
+      verdict: 'proven',
+      signature: 'good',
+      findings: [{ about: `pgbackrest:participant:repo1/20261228-122945F_20261228-${label}` }],
+    }));
+    expect(result.json()).toMatchObject({ sets });
   });
+
+  test.each([
+    ['third/restore.json', RestorePlan],
+    ['fourth/restore.json', RestorePlan],
+    ['fourth/pgbackrest/restore.json', RestorePlan],
+    ['fourth/chain-restore.json', ChainRestorePlan],
+    ['fourth/canton/network/network.json', NetworkPlan],
+    ['fourth/canton/network/sync-1.json', RestorePlan],
+  ])('the restore plan %s of an earlier release is still read with all its fields', (file, schema) => {
+    const plan = JSON.parse(readFileSync(join(folder, file), 'utf8')) as Record<string, unknown>;
+    expect(schema.parse(plan)).toMatchObject(plan);
+  });
+
+  test.each([
+    // Two more backups followed this plan.
+    ['fourth', 'PLAN_OUTDATED', ['validator-1', 'consortium']],
+    ['fourth/canton', 'APPROVED', ['sync']],
+    ['fourth/pgbackrest', 'APPROVED', ['bank']],
+  ])(
+    'a new machine gets the config that an earlier release stored, and judges its plan (%s: %s)',
+    async (site, code, nodes) => {
+      const cwd = mkdtempSync(join(folder, 'machine-'));
+      for (const name of ['vault', 'public-key.pem', 'restore.json'])
+        cpSync(join(folder, site, name), join(cwd, name), { recursive: true });
+      const run = async (...args: string[]) => (await runCli([...args, '--json'], { cwd, now })).json();
+      expect(await run('init', ...VAULT)).toMatchObject({ code: 'WRITTEN', nodes });
+      expect(await run('restore', 'approve', 'restore.json', '--vault', 'vault')).toMatchObject({ code });
+    },
+  );
 
   /** Downloads a node's database from the release's Lightning replica, and queries it. */
   async function queryReplica(release: string, node: string, sql: string) {
@@ -115,10 +166,13 @@ describe('what the releases stored', () => {
     return rows;
   }
 
-  test('a Lightning replica written by an earlier release is restored with every change', async () => {
-    const invoices = await queryReplica('second', 'alice', 'SELECT text FROM invoices ORDER BY id');
-    expect(invoices.map((row) => row['text'])).toEqual(['invoice 1', 'invoice 2', 'invoice 3']);
-  });
+  test.each(['second', 'fourth'])(
+    'a Lightning replica of the %s release is restored with every change',
+    async (release) => {
+      const invoices = await queryReplica(release, 'alice', 'SELECT text FROM invoices ORDER BY id');
+      expect(invoices.map((row) => row['text'])).toEqual(['invoice 1', 'invoice 2', 'invoice 3']);
+    },
+  );
 
   test('a Lightning replica written by an earlier release is restored up to its last database change', async () => {
     const [row] = await queryReplica('third', 'shop', "SELECT intval FROM vars WHERE name = 'data_version'");

@@ -1,15 +1,18 @@
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
+import { CloudAssembly } from 'aws-cdk-lib/cx-api';
 import { parse } from 'yaml';
 import { MemberBucket } from '../../lib/cdk.ts';
 import { createAllStacks } from '../../lib/stacks/all-stacks.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { parseConfig } from '../../src/config/parse.ts';
+import { RELEASED, RELEASES } from '../support/released.ts';
 
-const RELEASED = join(import.meta.dirname, '../fixtures/released');
+const ROOT = join(import.meta.dirname, '../..');
 
 interface Resource {
   readonly Type: string;
@@ -21,21 +24,25 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const newApp = () => new App({ outdir: mkdtempSync(join(folder, 'out-')), context: { [UNBUNDLED]: true } });
 
 /** Each resource of an app by stack, type and logical id, and by its name where it has one. */
-function resourcesOf(app: App): Set<string> {
+function resourcesOf({ stacks }: CloudAssembly): Set<string> {
   const found = new Set<string>();
-  for (const { stackName, template } of app.synth().stacks) {
+  for (const { stackName, template } of stacks) {
     for (const [id, { Type, Properties = {} }] of Object.entries<Resource>(template.Resources)) {
-      const { RoleName, StateMachineName, AliasName } = Properties;
-      for (const name of [id, RoleName, StateMachineName, AliasName]) found.add(`${stackName} ${Type} ${name}`);
+      const { RoleName, StateMachineName, AliasName, BucketNamePrefix } = Properties;
+      for (const name of [id, RoleName, StateMachineName, AliasName, BucketNamePrefix])
+        found.add(`${stackName} ${Type} ${name}`);
     }
   }
   return found;
 }
 
-const examples = ['first', 'second', 'third'].flatMap((release) => {
-  const resources = readFileSync(join(RELEASED, release, 'resources.txt'), 'utf8')
+const readLines = (release: string, file: string): string[] =>
+  readFileSync(join(RELEASED, release, file), 'utf8')
     .trim()
     .split('\n');
+
+const examples = RELEASES.flatMap((release) => {
+  const resources = readLines(release, 'resources.txt');
   const byExample = Map.groupBy(resources, (line) => line.split(' ')[0] ?? '');
   return [...byExample].map(([example, lines]) => ({ release, example, lines }));
 });
@@ -54,18 +61,29 @@ test.each([
     const config = { ...rest, ...(aws && { aws: { ...aws, ...(drills && { drills }) } }) };
     const app = newApp();
     createAllStacks(app, config, parse(readFileSync(file, 'utf8')));
-    const now = resourcesOf(app);
+    const now = resourcesOf(app.synth());
     expect(lines.map((line) => line.slice(example.length + 1)).filter((line) => !now.has(line))).toEqual([]);
   },
 );
 
-test('upgrading a consortium member’s stack from the first release keeps its bucket and key', () => {
+test('upgrading a CDK app with the fourth release’s construct keeps its data', () => {
+  const source = readFileSync(join(RELEASED, 'fourth/examples/cdk-app.ts.txt'), 'utf8');
+  const input = source.replace("'ledgerhold/cdk'", "'./lib/cdk.ts'");
+  const outdir = join(folder, 'construct');
+  const env = { ...process.env, CDK_OUTDIR: outdir, CDK_CONTEXT_JSON: JSON.stringify({ [UNBUNDLED]: true }) };
+  execFileSync(process.execPath, ['--input-type=module-typescript', '--eval', input], { cwd: ROOT, env });
+  const now = resourcesOf(new CloudAssembly(outdir));
+  expect(readLines('fourth', 'construct.txt').filter((line) => !now.has(line))).toEqual([]);
+});
+
+test('upgrading a consortium member’s stack from any release keeps its bucket and key', () => {
   const app = newApp();
   const asked = { network: 'acme', member: 'bank-c', operatorAccount: '111111111111', key: 'new' } as const;
   new MemberBucket(new Stack(app, 'Member'), 'Destination', asked);
-  expect([...resourcesOf(app)]).toEqual(
+  expect([...resourcesOf(app.synth())]).toEqual(
     expect.arrayContaining([
       'Member AWS::S3::Bucket DestinationBucketDE0A4D37',
+      'Member AWS::S3::Bucket ledgerhold-acme-bank-c',
       'Member AWS::KMS::Key DestinationKey5D313D60',
     ]),
   );

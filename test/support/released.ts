@@ -1,0 +1,14 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+
+export const RELEASED = join(import.meta.dirname, '../fixtures/released');
+export const RELEASES = ['first', 'second', 'third', 'fourth'];
+
+/** The clock for commands on what the releases stored: just after the last of it. Move it when you record a release. */
+export const getTimeAfterReleases = (): Date => new Date('2026-12-28T13:00:00Z');
+
+export function unpackRelease(release: string, folder: string): void {
+  mkdirSync(folder, { recursive: true });
+  execFileSync('tar', ['-xzf', join(RELEASED, release, 'vault.tar.gz'), '-C', folder]);
+}
