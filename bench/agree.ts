@@ -1,10 +1,11 @@
 import { findHighestAgreedBlock } from '../src/protocols/ethereum/nodes/agreement.ts';
 import type { ChainNode } from '../src/protocols/ethereum/nodes/chain-node.ts';
 import type { BenchResult } from './result.ts';
+import { chooseSize } from './support/size.ts';
 
 const VALIDATORS = 7;
 const HEIGHT = 1_000_000;
-const DIFFERING = 5_000;
+const DIFFERING = chooseSize(5_000, 2_000);
 const MAX_ROUNDS = 40;
 
 const buildBlockHash = (branch: number, number: number) =>

@@ -6,8 +6,9 @@ import { createGuardedHttp } from '../src/io/http.ts';
 import { createOriginAllowlist } from '../src/io/http-guard.ts';
 import { captureUsers } from '../src/protocols/canton-users/capture.ts';
 import type { BenchResult } from './result.ts';
+import { chooseSize } from './support/size.ts';
 
-const PARTIES = 10_000;
+const PARTIES = chooseSize(10_000, 20);
 const TARGET_SECONDS = 10;
 
 /** Captures 10,000 parties, each with a user and its rights, from a mock of the API in another process. */
@@ -57,7 +58,7 @@ async function captureDocument(origin: string): Promise<number> {
 }
 
 async function measureSecondsPerCall(origin: string): Promise<number> {
-  const calls = 1000;
+  const calls = chooseSize(1000, 10);
   const began = performance.now();
   for (let n = 0; n < calls; n += 1) await (await fetch(`${origin}/v2/users/customer-${n}/rights`)).text();
   return (performance.now() - began) / 1000 / calls;

@@ -6,11 +6,12 @@ import { pathToFileURL } from 'node:url';
 import { buildSync } from 'esbuild';
 import { ensureStepBundleFolder } from '../lib/bundle-step.ts';
 import type { BenchResult } from './result.ts';
+import { chooseSize } from './support/size.ts';
 
 /** The step with the largest bundle, so its import time bounds that of the others. */
 const STEP = 'start-capture';
 /** An odd count, so that the median is a measured value. */
-const ROUNDS = 21;
+const ROUNDS = chooseSize(21, 1);
 
 /** Measures the import time of the largest Lambda bundle in a new process, against the SDK's S3 client alone. */
 export async function run(): Promise<BenchResult> {

@@ -4,8 +4,9 @@ import { startConsoleProgram } from '../test/support/console/program.ts';
 import { countViewersRequests } from '../test/support/console/service.ts';
 import { buildToyVault, writeToyFolder } from '../test/support/console/toy-vault.ts';
 import type { BenchResult } from './result.ts';
+import { chooseSize } from './support/size.ts';
 
-const SIZE = { backups: 10_000, chainBackups: 120, members: 50 };
+const SIZE = { backups: chooseSize(10_000, 10), chainBackups: chooseSize(120, 3), members: chooseSize(50, 2) };
 const FIRST_VIEW_MS = 1000;
 const OTHER_VIEW_MS = 100;
 
@@ -13,7 +14,7 @@ const OTHER_VIEW_MS = 100;
 const VIEWS = {
   backups: 'Backups of validator-1',
   chain: 'Blocks 0 to',
-  members: '50 members',
+  members: `${SIZE.members} members`,
   recovery: 'To restore',
 };
 

@@ -7,10 +7,11 @@ import { enlargeDiskThreadPool } from '../src/io/disk-threads.ts';
 import type { BenchResult } from './result.ts';
 import { createChainVault, MemberFolders } from './support/member-folders.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
+import { chooseSize } from './support/size.ts';
 
 /** An odd count, so that the median is a measured value. */
-const PAIRS = Number(process.env['ROUNDS'] ?? 5);
-const SHAPE = { files: 200, size: 4_195_000, filesAManifest: 100 } as const;
+const PAIRS = Number(process.env['ROUNDS'] ?? chooseSize(5, 1));
+const SHAPE = { files: chooseSize(200, 2), size: chooseSize(4_195_000, 1000), filesAManifest: 100 } as const;
 const HEALTHY = Array.from({ length: 9 }, (_, n) => `bank-${n}`);
 const DEAD = 'bank-dead';
 const MAX_RATIO = 1.02;

@@ -10,14 +10,16 @@ import { OWNER } from '../test/fakes/aws/s3-memory.ts';
 import { deliverOrThrow } from '../test/support/members/deliver-or-throw.ts';
 import { sharedToySigner, ToyHistory } from '../test/support/members/toy-deliveries.ts';
 import type { BenchResult } from './result.ts';
+import { chooseSize } from './support/size.ts';
 
 const NETWORK = NetworkName.parse('acme');
+const FILES = chooseSize(100, 1);
 /** Doubles the files, then the members. The number of calls should double each time. */
 const CASES = [1, 100].flatMap((filesAManifest) =>
   [
-    { files: 100, members: 1 },
-    { files: 200, members: 1 },
-    { files: 100, members: 2 },
+    { files: FILES, members: 1 },
+    { files: 2 * FILES, members: 1 },
+    { files: FILES, members: 2 },
   ].map((each) => ({ filesAManifest, ...each })),
 );
 const MAX_CALLS_PER_FILE = 3;
@@ -53,7 +55,7 @@ export async function run(): Promise<BenchResult> {
   for (const filesAManifest of [1, 100]) {
     const minutes = await estimateBackfillMinutes({
       filesAManifest,
-      files: filesAManifest === 1 ? 200 : 1_000,
+      files: (filesAManifest === 1 ? 2 : 10) * FILES,
       members: 1,
     });
     const shape = `a new member's ${BACKFILL} files, ${filesAManifest} a manifest`;

@@ -7,11 +7,12 @@ import { listToolFolders, parseMajorVersion } from '../src/io/postgres/tool-fold
 import type { BenchResult } from './result.ts';
 import { fillDatabase } from './support/large-database.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
+import { chooseSize } from './support/size.ts';
 
 /** To use another size: GIGABYTES=10 ROUNDS=1 npm run bench -- dump. */
 const GIGABYTES = Number(process.env['GIGABYTES'] ?? 1);
 /** An odd count, so that the median is a measured value. */
-const ROUNDS = Number(process.env['ROUNDS'] ?? 3);
+const ROUNDS = Number(process.env['ROUNDS'] ?? chooseSize(3, 1));
 const MAX_RATIO = 1.5;
 const DISCARDED = 'pg_dump -Fc -Z0 to nowhere';
 const RESTIC = 'pg_dump | restic backup --stdin';

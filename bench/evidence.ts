@@ -7,10 +7,11 @@ import type { BenchResult } from './result.ts';
 import { fillCantonDatabase, writeParticipantConfig } from './support/canton-database.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { runCli } from './support/sites.ts';
+import { chooseSize } from './support/size.ts';
 
 /** To use another size: GIGABYTES=0.2 ROUNDS=1 npm run bench -- evidence. */
-const GIGABYTES = Number(process.env['GIGABYTES'] ?? 1);
-const ROUNDS = Number(process.env['ROUNDS'] ?? 3);
+const GIGABYTES = Number(process.env['GIGABYTES'] ?? chooseSize(1, 0.002));
+const ROUNDS = Number(process.env['ROUNDS'] ?? chooseSize(3, 1));
 const MAX_READ_BACK_RATIO = 1.3;
 const MAX_TEST_RATIO = 1.1;
 
@@ -22,14 +23,12 @@ const CONFIGS = {
 
 /** Times `serve --once` on a Canton participant: without evidence, with the read-back, and with a restore test too. */
 export async function run(): Promise<BenchResult> {
-  const fixtures = process.env['LEDGERHOLD_FIXTURES'];
-  if (fixtures === undefined) throw new Error('LEDGERHOLD_FIXTURES is not set: it holds the dump of a participant');
   const server = await startThrowawayPostgres({ settings: { max_wal_size: '4GB', shared_buffers: '256MB' } });
   const root = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
   try {
     execFileSync(join(server.tools, 'psql'), ['-Xq', '-c', 'CREATE DATABASE participant', server.url('postgres')]);
     const url = server.url('participant');
-    fillCantonDatabase(server.tools, url, join(fixtures, 'canton', 'a-participant.dump'), GIGABYTES);
+    fillCantonDatabase(server.tools, url, GIGABYTES);
     execFileSync(join(server.tools, 'psql'), ['-Xq', '-c', 'VACUUM', '-c', 'CHECKPOINT', url]);
     const drills: number[] = [];
     const seconds = await measureInterleaved(ROUNDS, ['plain', 'read', 'tested'], async (kind) => {

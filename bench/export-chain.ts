@@ -13,13 +13,14 @@ import { type ChainNode, openChainNode } from '../src/protocols/ethereum/nodes/c
 import { storeArtifact } from '../src/vault/artifact.ts';
 import { buildToyChain, type ToyChain } from '../test/support/chain/toy-chain.ts';
 import type { BenchResult } from './result.ts';
+import { chooseSize } from './support/size.ts';
 
 /** The test chains: approximate payload bytes per block, and the number of blocks. */
 const SIZES = [
-  { name: '600-byte blocks', payload: 0, count: 30_000 },
-  { name: '12 KB blocks', payload: 11_400, count: 6_000 },
+  { name: '600-byte blocks', payload: 0, count: chooseSize(30_000, 50) },
+  { name: '12 KB blocks', payload: 11_400, count: chooseSize(6_000, 50) },
 ] as const;
-const ROUNDS = 3;
+const ROUNDS = chooseSize(3, 1);
 const MIN_RATIO = 0.6;
 
 interface Rates {

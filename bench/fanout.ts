@@ -8,11 +8,12 @@ import pLimit from 'p-limit';
 import type { BenchResult } from './result.ts';
 import { createChainVault } from './support/member-folders.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
+import { chooseSize } from './support/size.ts';
 
 /** An odd count, so that the median is a measured value. */
-const ROUNDS = Number(process.env['ROUNDS'] ?? 3);
+const ROUNDS = Number(process.env['ROUNDS'] ?? chooseSize(3, 1));
 /** 839 MB of chain files, in two manifests. */
-const SHAPE = { files: 200, size: 4_195_000, filesAManifest: 100 } as const;
+const SHAPE = { files: chooseSize(200, 2), size: chooseSize(4_195_000, 1000), filesAManifest: 100 } as const;
 const MEMBERS = ['a', 'b', 'c', 'd', 'e'] as const;
 const KINDS = ['ours', 'limit', 'rclone in turn', 'rclone at once'] as const;
 type Kind = (typeof KINDS)[number];
@@ -48,18 +49,19 @@ export async function run(): Promise<BenchResult> {
     });
     printFigures(kinds, { seconds, durable, busy });
     const ours = computeMedian(seconds.ours);
-    const limit = computeMedian(seconds.limit);
-    const peer = Math.min(
-      computeMedian(seconds['rclone in turn'] ?? []),
-      computeMedian(seconds['rclone at once'] ?? []),
-    );
+    const floor = { name: 'one read, five durable writes', value: computeMedian(seconds.limit) };
+    const rclone = [seconds['rclone in turn'], seconds['rclone at once']];
+    const peer = hasRclone
+      ? { name: 'five rclone copies, the better way', value: Math.min(...rclone.map(computeMedian)) }
+      : floor;
+    if (!hasRclone) console.error('skipped: rclone, because it is not installed');
     return {
       name: 'fanout',
       unit: 's',
       ours,
-      ratio: ours / peer,
-      peer: { name: hasRclone ? 'five rclone copies, the better way' : 'rclone (not installed)', value: peer },
-      limit: { name: 'one read, five durable writes', value: limit },
+      ratio: ours / peer.value,
+      peer,
+      limit: floor,
     };
   } finally {
     rmSync(folder, { recursive: true, force: true });

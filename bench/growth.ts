@@ -18,12 +18,13 @@ import {
   writeConfig,
   writeFolderSite,
 } from './support/sites.ts';
+import { chooseSize } from './support/size.ts';
 
-const BACKUPS = 10_000;
-const KEPT = 100;
-const CHAIN_RUNS = 3000;
-const NODES = 30;
-const BACKUPS_PER_NODE = 12;
+const BACKUPS = chooseSize(10_000, 30);
+const KEPT = chooseSize(100, 2);
+const CHAIN_RUNS = chooseSize(3000, 20);
+const NODES = chooseSize(30, 10);
+const BACKUPS_PER_NODE = chooseSize(12, 1);
 const MAX_RATIO = 1.5;
 const LATENCY_MS = 20;
 
@@ -165,11 +166,12 @@ function createSite({ root, s3 }: Bench, bucket: string, vault: CountingVault, c
   };
   const countCommand = (...argv: string[]) => count(() => runCli(cwd, argv));
   const countIdleTick = async () => {
-    // The first tick tests the server, and writes the summary of this copy of the vault.
-    await runCli(cwd, ['serve', '--once']);
+    // The first tick tests the server, and writes the summary of this copy of the vault. The second records the
+    // schedule of a chain.
+    for (let tick = 0; tick < 2; tick += 1) await runCli(cwd, ['serve', '--once']);
     const objects = vault.objects.size;
     const requests = await countCommand('serve', '--once');
-    if (vault.objects.size !== objects) throw new Error('a slot became due meanwhile; run the benchmark again');
+    if (vault.objects.size !== objects) throw new Error('the tick was not idle: it wrote to the vault');
     return requests;
   };
   return { address, count, countCommand, countIdleTick };
@@ -193,7 +195,7 @@ async function printFolderStatusTime({ root }: Bench, what: string, vault: Count
   );
   const seconds: number[] = [];
   const cpuSeconds: number[] = [];
-  for (let round = 0; round < 3; round += 1) {
+  for (let round = 0; round < chooseSize(3, 1); round += 1) {
     const began = performance.now();
     await runCli(cwd, ['status'], ['--require', timer]);
     seconds.push((performance.now() - began) / 1000);

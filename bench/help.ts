@@ -2,8 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import type { BenchResult } from './result.ts';
 import { computeMedian } from './support/rounds.ts';
+import { chooseSize } from './support/size.ts';
 
-const ROUNDS = 15;
+const ROUNDS = chooseSize(15, 1);
 
 /** Times `ledgerhold --help` against a bare start of Node. Reports the medians of interleaved rounds. */
 export async function run(): Promise<BenchResult> {

@@ -10,9 +10,10 @@ import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { deliverOrThrow } from '../test/support/members/deliver-or-throw.ts';
 import { sharedToySigner, ToyHistory } from '../test/support/members/toy-deliveries.ts';
 import type { BenchResult } from './result.ts';
+import { chooseSize } from './support/size.ts';
 
 const NETWORK = NetworkName.parse('acme');
-const MEMBERS = 10_000;
+const MEMBERS = chooseSize(10_000, 5);
 /** Assumed S3 latency per call, and keys per page of a listing. */
 const CALL_MS = 20;
 const KEYS_PER_PAGE = 1000;

@@ -10,8 +10,9 @@ import { makeNetwork } from '../test/fakes/multichain/network.ts';
 import { startNode } from '../test/fakes/multichain/node.ts';
 import { readRequestBody, serve } from '../test/support/loopback.ts';
 import type { BenchResult } from './result.ts';
+import { chooseSize } from './support/size.ts';
 
-const ADDRESSES = 5_000;
+const ADDRESSES = chooseSize(5_000, 5);
 /** Simulated latency per RPC call, including each call in a batch. */
 const ANSWER_MS = 2;
 const PASSWORD = 'bench';

@@ -17,13 +17,14 @@ import { RECORD_PATH, STATE_CONTENT } from '../src/protocols/multichain/state/re
 import { openDecodedArtifactStream } from '../src/vault/artifact.ts';
 import type { BenchResult } from './result.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
+import { chooseSize } from './support/size.ts';
 
 /** To use another size: MEGABYTES=10240 ROUNDS=1 npm run bench -- multichain-state. */
-const MEGABYTES = Number(process.env['MEGABYTES'] ?? 512);
+const MEGABYTES = Number(process.env['MEGABYTES'] ?? chooseSize(512, 2));
 /** The size at which a node starts a new block file. */
 const FILE_MEGABYTES = 128;
 /** An odd count, so that the median is a measured value. */
-const ROUNDS = Number(process.env['ROUNDS'] ?? 7);
+const ROUNDS = Number(process.env['ROUNDS'] ?? chooseSize(7, 1));
 const MIN_RATIO = 0.6;
 
 /** Measures storing a stopped node's data folder in a vault, encrypted and hashed, against `tar | zstd -1`. */
@@ -90,7 +91,7 @@ async function assertSameAsFolder(archive: AsyncIterable<Uint8Array>, data: stri
 /** Backs up a mock replica that stops and starts as a real process, and describes how long it was down. */
 async function measureReplicaDowntime(): Promise<string> {
   const { startReplicaFixture } = await import('../test/support/multichain-replica.ts');
-  await using fixture = await startReplicaFixture(randomFillSync(Buffer.alloc(64 * 2 ** 20)));
+  await using fixture = await startReplicaFixture(randomFillSync(Buffer.alloc(chooseSize(64, 1) * 2 ** 20)));
   const { set } = await fixture.json('backup');
   const { signed } = (await fixture.json('show', String(set))) as { signed: { facts: Record<string, string> } };
   const { 'state.secondsStopped': stopped, 'state.secondsCopied': copied } = signed.facts;

@@ -19,8 +19,9 @@ import type { BenchResult } from './result.ts';
 import { fillCantonDatabase, growCantonDatabase, writeParticipantConfig } from './support/canton-database.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { runCli } from './support/sites.ts';
+import { chooseSize } from './support/size.ts';
 
-const ROUNDS = 3;
+const ROUNDS = chooseSize(3, 1);
 const MAX_SHARE_OF_DUMP = 0.2;
 const VIA = process.getuid?.() === 0 ? ['runuser', '-u', 'postgres', '--'] : ['env'];
 const SETTINGS = {
@@ -42,9 +43,7 @@ const printRatio = (what: string, ours: number, peer: number, limit: number) =>
  * pgBackRest by hand. `LEDGERHOLD_GIGABYTES` sets the size; the default is 5.
  */
 export async function run(): Promise<BenchResult> {
-  const fixtures = process.env['LEDGERHOLD_FIXTURES'];
-  if (fixtures === undefined) throw new Error('LEDGERHOLD_FIXTURES is not set: it holds the dump of a participant');
-  const gigabytes = Number(process.env['LEDGERHOLD_GIGABYTES'] ?? 5);
+  const gigabytes = Number(process.env['LEDGERHOLD_GIGABYTES'] ?? chooseSize(5, 0.002));
   const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
   chmodSync(cwd, 0o755);
   process.env['PGBACKREST_CONFIG'] = join(cwd, 'pgbackrest.conf');
@@ -54,7 +53,7 @@ export async function run(): Promise<BenchResult> {
   try {
     const url = server.url('participant');
     query(server.url('postgres'), 'CREATE DATABASE participant');
-    fillCantonDatabase(server.tools, url, join(fixtures, 'canton', 'a-participant.dump'), gigabytes);
+    fillCantonDatabase(server.tools, url, gigabytes);
     query(url, 'VACUUM (FREEZE, ANALYZE)');
     query(url, 'CHECKPOINT');
     await waitForArchiver(url);
@@ -170,8 +169,7 @@ async function measureRestore(server: ThrowawayPostgres, cwd: string): Promise<v
   const { uid, gid } = statSync(server.socketDir);
   const url = server.url('participant');
   await server.stop();
-  // The recorded ledger time is older than Canton's limit.
-  const plan = ['restore', 'plan', '--set', 'latest', '--accept', 'old', '--out', 'plan.json'];
+  const plan = ['restore', 'plan', '--set', 'latest', '--out', 'plan.json'];
   const planning = await measureStep('restore plan', () => runCli(cwd, plan));
   const { stop } = RestorePlan.parse(JSON.parse(readFileSync(join(cwd, 'plan.json'), 'utf8'))).deployment;
   const command = stop.find((step) => step.run.includes('--stanza=b '))?.run ?? '';

@@ -3,9 +3,10 @@ import { createReportFixture, HOUR, START } from '../test/support/reports/fixtur
 import { toyProtocol } from '../test/support/sets/toy-sets.ts';
 import type { BenchResult } from './result.ts';
 import { measureSeconds } from './support/rounds.ts';
+import { chooseSize } from './support/size.ts';
 
 /** A quarter, with a backup every four hours. */
-const BACKUPS = 92 * 6;
+const BACKUPS = chooseSize(92, 1) * 6;
 
 /** Measures a quarter's report against verifying the documents of one of its two vaults. Both are in memory. */
 export async function run(): Promise<BenchResult> {

@@ -3,8 +3,9 @@ import type { Part, State } from '../src/core/restore/fit.ts';
 import type { Counter } from '../src/core/sets/positions.ts';
 import { canton } from '../src/protocols/canton/canton.ts';
 import type { BenchResult } from './result.ts';
+import { chooseSize } from './support/size.ts';
 
-const SETS = 500;
+const SETS = chooseSize(500, 10);
 const LIMIT_SECONDS = 2;
 const BETWEEN_MS = 4 * 3_600_000;
 

@@ -8,8 +8,9 @@ import { fillCantonDatabase, writeParticipantConfig } from './support/canton-dat
 import { preparePgBackRest } from './support/pgbackrest.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { runCli } from './support/sites.ts';
+import { chooseSize } from './support/size.ts';
 
-const ROUNDS = 5;
+const ROUNDS = chooseSize(5, 1);
 const MAX_RATIO = 0.9;
 
 /** A server that holds real data: it syncs, and writes a full log. */
@@ -30,15 +31,13 @@ const MANUAL_RESTORE = 'age -d -i identity.txt "$1" | zstd -d > FILE; "$2" -j 2 
  * `pg_restore -j 2`. Ours also checks the backup and collects statistics.
  */
 export async function run(): Promise<BenchResult> {
-  const fixtures = process.env['LEDGERHOLD_FIXTURES'];
-  if (fixtures === undefined) throw new Error('LEDGERHOLD_FIXTURES is not set: it holds the dump of a participant');
   const server = await startThrowawayPostgres({ settings: SETTINGS });
   const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
   const runSql = (sql: string) =>
     execFileSync(join(server.tools, 'psql'), ['-XAtq', '-c', sql, server.url('postgres')], { encoding: 'utf8' }).trim();
   try {
     runSql('CREATE DATABASE participant');
-    fillCantonDatabase(server.tools, server.url('participant'), join(fixtures, 'canton', 'a-participant.dump'), 1);
+    fillCantonDatabase(server.tools, server.url('participant'), chooseSize(1, 0.002));
     console.error(`the database has ${runSql(`SELECT pg_size_pretty(pg_database_size('participant'))`)}`);
     const dump = await backUp(server, cwd);
     await printPgBackRestTime(server, cwd);

@@ -4,11 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { BenchResult } from './result.ts';
 import { computeMedian } from './support/rounds.ts';
+import { chooseSize } from './support/size.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 /** An odd count, so that the median is a measured value. */
-const ROUNDS = 3;
-const NODES = 10;
+const ROUNDS = chooseSize(3, 1);
+const NODES = chooseSize(10, 1);
 
 /** The minimum work of any CDK app: import CDK and write a template with one bucket. */
 const BARE = `

@@ -5,8 +5,9 @@ import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { buildToyRun, createToySteps, generateKeys, toyProtocol } from '../test/support/sets/toy-sets.ts';
 import type { BenchResult } from './result.ts';
 import { computeMedian } from './support/rounds.ts';
+import { chooseSize } from './support/size.ts';
 
-const ROUNDS = 20;
+const ROUNDS = chooseSize(20, 1);
 const LIMIT_SECONDS = 2;
 
 /** Times a full run with instant captures through the workflow engine, against calling the steps directly. */

@@ -7,8 +7,9 @@ import type { Write } from '../../src/features/lightning/ports.ts';
 import { packStatements } from '../../src/features/lightning/statements.ts';
 import type { BenchResult } from '../result.ts';
 import { computePercentile, startReplica } from '../support/lightning.ts';
+import { chooseSize } from '../support/size.ts';
 
-const VERSIONS = Number(process.env['VERSIONS'] ?? 100_000);
+const VERSIONS = Number(process.env['VERSIONS'] ?? chooseSize(100_000, 200));
 const ROWS = 1_000;
 const LIMITS = { seconds: 60, wait: 20 } as const;
 
@@ -27,15 +28,15 @@ export async function run(): Promise<BenchResult> {
     await using replica = await startReplica(folder, 1, VERSIONS * 5_000);
     const node = await replica.connect(0);
     let version = VERSIONS;
-    /** Sends writes for as long as the callback returns true. Returns each write's latency in milliseconds. */
+    /** Sends a write, and more while the callback returns true. Returns each write's latency in milliseconds. */
     const waits = async (shouldContinue: () => boolean | Promise<boolean>): Promise<number[]> => {
       const all: number[] = [];
-      while (await shouldContinue()) {
+      do {
         const write = buildWrite((version += 1));
         const before = performance.now();
         await node.append(write);
         all.push(performance.now() - before);
-      }
+      } while (await shouldContinue());
       return all;
     };
     const start = performance.now();

@@ -5,10 +5,11 @@ import type { Replica } from '../../src/features/lightning/connect.ts';
 import type { BenchResult } from '../result.ts';
 import { buildKilobyteWrite, startReplica } from '../support/lightning.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from '../support/rounds.ts';
+import { chooseSize } from '../support/size.ts';
 
-const NODES = 16;
-const ROUNDS = 7;
-const WRITES = 500;
+const NODES = chooseSize(16, 2);
+const ROUNDS = chooseSize(7, 1);
+const WRITES = chooseSize(500, 5);
 const MIN_RATIO = 5;
 
 /** Measures the combined write rate of 16 nodes to one replica's disk, against a single node. */

@@ -13,10 +13,14 @@ import {
 import { findVersitygw, startVersitygw } from '../../test/support/emulators/versitygw.ts';
 import type { BenchResult } from '../result.ts';
 import { computePercentile } from '../support/lightning.ts';
+import { chooseSize } from '../support/size.ts';
 
-const WRITES = 10_000;
+const WRITES = chooseSize(10_000, 5);
 /** A vault takes milliseconds for each write. */
-const VAULT_WRITES = 500;
+const VAULT_WRITES = chooseSize(500, 5);
+const LARGE_BYTES = chooseSize(20e6, 80_000);
+/** Always enough for a compaction at 3 MB. */
+const LARGEST_BYTES = chooseSize(64e6, 8e6);
 const KILOBYTE_STATEMENT = `INSERT INTO invoices (text) VALUES ('${'5a'.repeat(440)}')`;
 
 const formatMegabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(0)} MB`;
@@ -45,11 +49,11 @@ export async function run(): Promise<BenchResult> {
       await measureSmallWrites('S3 vault', VAULT_WRITES, toBucket('small')),
     ];
     for (const shape of ['one statement', 'small statements'] as const) {
-      for (const bytes of [20e6, 64e6]) await measureLargeChange('replica', shape, bytes, {});
-      await measureLargeChange('compacting replica', shape, 64e6, { replicaArgs: ['--compact-at', '3'] });
+      for (const bytes of [LARGE_BYTES, LARGEST_BYTES]) await measureLargeChange('replica', shape, bytes, {});
+      await measureLargeChange('compacting replica', shape, LARGEST_BYTES, { replicaArgs: ['--compact-at', '3'] });
     }
-    await measureLargeChange('folder vault', 'one statement', 64e6, toVault('vault'));
-    await measureLargeChange('S3 vault', 'one statement', 64e6, toBucket('large'));
+    await measureLargeChange('folder vault', 'one statement', LARGEST_BYTES, toVault('vault'));
+    await measureLargeChange('S3 vault', 'one statement', LARGEST_BYTES, toBucket('large'));
     const ours = Math.max(...peaks) / 1e6;
     const empty = (await measureEmptyProcess()) / 1e6;
     return {

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,21 +8,42 @@ import { FAST_PRAGMAS, rebuildDatabase } from '../../src/features/lightning/log/
 import { encodeRecord, RECORD } from '../../src/features/lightning/log/record.ts';
 import type { Write } from '../../src/features/lightning/ports.ts';
 import { areAllStatementsPragmas, packStatements } from '../../src/features/lightning/statements.ts';
-import { RECORDINGS, recordedWrites } from '../../test/features/lightning/log/recordings.ts';
 import type { BenchResult } from '../result.ts';
+import { buildKilobyteWrite } from '../support/lightning.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from '../support/rounds.ts';
+import { chooseSize } from '../support/size.ts';
 
 /** An odd count, so that the median is a measured value. */
-const ROUNDS = 7;
+const ROUNDS = chooseSize(7, 1);
+const VERSIONS = chooseSize(2500, 10);
 const MIN_RATIO = 0.8;
 
+const SCHEMA = [
+  'CREATE TABLE vars (name TEXT PRIMARY KEY, intval INTEGER)',
+  "INSERT INTO vars VALUES ('data_version', 0)",
+  'CREATE TABLE channels (id INTEGER PRIMARY KEY, state BLOB)',
+  'CREATE TABLE channel_htlcs (id INTEGER PRIMARY KEY, onion BLOB)',
+];
+
+/** About 4.5 KB, the mean of a real node that makes payments: one new row, and several that are overwritten. */
+const buildWrite = (version: number): Write => ({
+  version,
+  statements: [
+    ...(version === 1 ? SCHEMA : []),
+    ...Array.from(
+      { length: 8 },
+      (_, id) => `REPLACE INTO channels VALUES (${id}, x'${randomBytes(200).toString('hex')}')`,
+    ),
+    ...buildKilobyteWrite(version).statements,
+  ],
+});
+
 /**
- * Measures the statements per second of rebuilding a real node's database from its log, with checks, against plain
- * SQLite with the same settings. Needs the recorded fixtures.
+ * Measures the statements per second of rebuilding a node's database from its log, with checks, against plain
+ * SQLite with the same settings.
  */
 export async function run(): Promise<BenchResult> {
-  if (RECORDINGS === undefined) throw new Error('set LEDGERHOLD_FIXTURES to the folder of the recordings');
-  const writes = recordedWrites('c-A');
+  const writes = Array.from({ length: VERSIONS }, (_, n) => buildWrite(n + 1));
   const folder = mkdtempSync(join(process.env['BENCH_FOLDER'] ?? tmpdir(), 'ledgerhold-lightning-rebuild-'));
   try {
     const log = join(folder, 'log');

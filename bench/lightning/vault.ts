@@ -9,9 +9,10 @@ import { MachinesFixture } from '../../test/features/lightning/vault/fixture.ts'
 import { findVersitygw, startVersitygw } from '../../test/support/emulators/versitygw.ts';
 import type { BenchResult } from '../result.ts';
 import { buildKilobyteWrite, computePercentile } from '../support/lightning.ts';
+import { chooseSize } from '../support/size.ts';
 
-const ROUNDS = 10;
-const WRITES = 30;
+const ROUNDS = chooseSize(10, 2);
+const WRITES = chooseSize(30, 3);
 /** A payment tolerates some tens of milliseconds per write. */
 const MAX_LATENCY_MS = 50;
 

@@ -7,11 +7,12 @@ import { deflateSync } from 'node:zlib';
 import { packStatements } from '../../src/features/lightning/statements.ts';
 import type { BenchResult } from '../result.ts';
 import { buildKilobyteWrite, computePercentile, startChild, startReplica } from '../support/lightning.ts';
+import { chooseSize } from '../support/size.ts';
 
-const ROUNDS = 20;
-const WRITES = 250;
+const ROUNDS = chooseSize(20, 1);
+const WRITES = chooseSize(250, 5);
 /** Fewer writes for the reference protocol, which is some hundred times slower. */
-const SLOW_WRITES = 50;
+const SLOW_WRITES = chooseSize(50, 2);
 const MAX_LATENCY_MS = { p50: 1, p99: 5 } as const;
 
 /**

@@ -3,51 +3,58 @@ import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateAgeIdentity } from '../../src/io/age.ts';
+import { SCHEMA } from '../../test/support/restore/toy-synchronizer.ts';
 
-/** The tables of a participant that grow with every transaction. */
-const GROWING_TABLES = [
-  'common_sequenced_events',
-  'lapi_command_completions',
-  'lapi_events_activate_contract',
-  'lapi_events_deactivate_contract',
-  'lapi_filter_activate_stakeholder',
-  'lapi_filter_deactivate_stakeholder',
-  'lapi_update_meta',
-  'par_active_contracts',
-  'par_command_deduplication',
-  'par_contracts',
-  'par_fresh_submitted_transaction',
-  'par_journal_requests',
+/**
+ * Shaped like a real participant, with about 120 tables and 200 indexes. Twelve tables grow with every transaction:
+ * four have payloads that are half random, and the others only look things up.
+ */
+const GROWING_TABLES = Array.from({ length: 12 }, (_, n) => ({ name: `growing_${n}`, hashes: n < 4 ? 10 : 0 }));
+const IDLE_TABLES = Array.from({ length: 100 }, (_, n) => `idle_${n}`);
+
+/** So many transactions make a gigabyte of tables and indexes. */
+const TRANSACTIONS_PER_GIGABYTE = 110_000;
+
+const TABLES = [
+  SCHEMA.participant,
+  'ALTER TABLE common_sequenced_events ADD PRIMARY KEY (physical_synchronizer_idx, ts);',
+  ...GROWING_TABLES.map(
+    ({ name }) => `CREATE TABLE ${name} (id bigint PRIMARY KEY, party int, hash bytea, payload bytea);
+      CREATE INDEX ON ${name} (party, id); CREATE INDEX ON ${name} (hash);`,
+  ),
+  ...IDLE_TABLES.map((name, n) => `CREATE TABLE ${name} (id bigint PRIMARY KEY, name text ${n < 65 ? 'UNIQUE' : ''});`),
 ];
 
-/** So many copies of the recorded transactions make a gigabyte of tables and indexes. */
-const COPIES_PER_GIGABYTE = 1900;
+/** The newest transaction is dated now, so that the node does not count as standing still. */
+function buildTransactionsSql(first: number, last: number): string[] {
+  const numbers = `generate_series(${first}, ${last}) n`;
+  const now = Date.now() * 1000;
+  const random = 'float8send(random())';
+  return [
+    ...GROWING_TABLES.map(
+      ({ name, hashes }) => `INSERT INTO ${name} SELECT n, n % 50, sha256(${random}),
+        ${`sha512(${random}) || `.repeat(hashes)} repeat('participant::122', ${4 * hashes})::bytea FROM ${numbers};`,
+    ),
+    `INSERT INTO common_sequenced_events SELECT 1, ${now - last} + n FROM ${numbers};`,
+    `UPDATE lapi_parameters SET ledger_end = ${last};`,
+    `UPDATE lapi_ledger_end_synchronizer_index SET record_time = ${now};`,
+  ];
+}
 
-/** In each copy, offsets and times move on, ids get a new beginning, and half of each payload is random. */
-const buildCopySql = (first: number, last: number): string => `
-  CREATE FUNCTION pg_temp.noise(size int) RETURNS bytea LANGUAGE sql AS $$
-    SELECT substr(string_agg(sha512(float8send(random())), ''), 1, size) FROM generate_series(0, size / 64) $$;
-  SELECT format('INSERT INTO %s OVERRIDING SYSTEM VALUE SELECT %s FROM generate_series(${first}, ${last}) n, %1$s
-      WHERE xmin = (SELECT xmin FROM %1$s WHERE ctid = ''(0,1)'') ORDER BY n',
-    attrelid::regclass, string_agg(format(CASE
-      WHEN atttypid = 'bigint'::regtype THEN '%I + n * 1000000000::bigint'
-      WHEN atttypid = 'bytea'::regtype THEN 'overlay(%1$I PLACING pg_temp.noise(length(%1$I) / 2) FROM 1)'
-      WHEN atttypid = 'varchar'::regtype AND attname ~ 'command_id|submission_id|hash'
-        THEN 'overlay(%1$I PLACING md5(%1$I || n) FROM 1)'
-      ELSE '%I' END, attname), ', ' ORDER BY attnum))
-  FROM pg_attribute WHERE attnum > 0 AND attrelid = ANY ('{${GROWING_TABLES.join(',')}}'::regclass[])
-  GROUP BY attrelid \\gexec`;
+function runSql(tools: string, url: string, statements: readonly string[]): void {
+  execFileSync(join(tools, 'psql'), ['-Xq', '--set=ON_ERROR_STOP=1', url], { input: statements.join('\n') });
+}
 
-/** Fills an empty database with the recorded dump of a Canton participant, and repeats its transactions. */
-export function fillCantonDatabase(tools: string, url: string, recordedDump: string, gigabytes: number): void {
-  execFileSync(join(tools, 'pg_restore'), ['--no-owner', '--no-privileges', `--dbname=${url}`, recordedDump]);
+/** Fills an empty database with a made-up Canton participant. */
+export function fillCantonDatabase(tools: string, url: string, gigabytes: number): void {
+  runSql(tools, url, TABLES);
   growCantonDatabase(tools, url, 0, gigabytes);
 }
 
 /** Adds transactions until a database of `from` gigabytes has `to`. */
 export function growCantonDatabase(tools: string, url: string, from: number, to: number): void {
-  const input = buildCopySql(Math.ceil(from * COPIES_PER_GIGABYTE) + 1, Math.ceil(to * COPIES_PER_GIGABYTE));
-  execFileSync(join(tools, 'psql'), ['-Xq', '--set=ON_ERROR_STOP=1', url], { input });
+  const count = (gigabytes: number) => Math.ceil(gigabytes * TRANSACTIONS_PER_GIGABYTE);
+  runSql(tools, url, buildTransactionsSql(count(from) + 1, count(to)));
 }
 
 /** Writes new keys, and a config for a participant with this database. `more` has further keys of the config. */

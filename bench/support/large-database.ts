@@ -1,8 +1,9 @@
 import { parseConnection } from '../../src/io/postgres/connection.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../src/io/postgres/sessions/session.ts';
+import { chooseSize } from './size.ts';
 
-const ROWS = 1_000_000;
+const ROWS = chooseSize(1_000_000, 1000);
 
 /** Two tables that mimic a ledger database: half random bytes in hexadecimal, half highly compressible JSON. */
 const TABLES = [

@@ -12,7 +12,11 @@ import { generateKeys } from '../../test/support/sets/toy-sets.ts';
 const CLI = join(import.meta.dirname, '../../dist/ledgerhold.js');
 export const keys = generateKeys();
 
-export const getLastSlot = (hours: number): Date => createSchedule(hours * 3600, 'UTC').last(new Date());
+const HOURS_AFTER_NOON = new Date().getUTCHours() - 12;
+/** A zone where noon has just passed, so that no backup becomes due for three hours. `Etc/GMT+1` is behind UTC. */
+const TIME_ZONE = `Etc/GMT${HOURS_AFTER_NOON < 0 ? '' : '+'}${HOURS_AFTER_NOON}`;
+
+export const getLastSlot = (hours: number): Date => createSchedule(hours * 3600, TIME_ZONE).last(new Date());
 
 /** Writes the history of the node `chain` up to now: four runs a day, with a block each. One more block is not saved. */
 export async function buildChainHistory(vault: CountingVault, runs: number): Promise<ToyChain> {
@@ -35,7 +39,7 @@ export const describeChainNode = (rpc: string) => ({
 export function writeConfig(folder: string, config: object): string {
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'key.pem'), keys.privateKey, { mode: 0o600 });
-  const common = { network: NETWORK, encryption: 'none', signing: { keyFile: './key.pem' } };
+  const common = { network: NETWORK, timeZone: TIME_ZONE, encryption: 'none', signing: { keyFile: './key.pem' } };
   writeFileSync(join(folder, 'ledgerhold.yaml'), JSON.stringify({ ...common, ...config }));
   return folder;
 }

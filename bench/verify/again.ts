@@ -15,14 +15,16 @@ import { NETWORK } from '../../test/support/growth/long-histories.ts';
 import type { BenchResult } from '../result.ts';
 import { computeMedian, measureSeconds } from '../support/rounds.ts';
 import { buildChainHistory, describeChainNode, keys, runCli, writeFolderSite } from '../support/sites.ts';
+import { chooseSize } from '../support/size.ts';
 
-const RUNS = 3000;
-const MEMBERS = 50;
+/** A vault of fewer than 1,000 documents gets no checkpoint. */
+const RUNS = chooseSize(3000, 300);
+const MEMBERS = chooseSize(50, 2);
 /** Four runs a day, and a delivery a week. */
 const RUNS_PER_DELIVERY = 28;
 /** Each round verifies everything once, and then a few times behind the checkpoint. */
-const ROUNDS = 3;
-const REPEATS = 3;
+const ROUNDS = chooseSize(3, 1);
+const REPEATS = chooseSize(3, 1);
 const MAX_RATIO = 0.1;
 
 const NOW = new Date();

@@ -10,9 +10,10 @@ import { storeArtifact } from '../../src/vault/artifact.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { buildToyRun, createToySteps, generateKeys, toyProtocol } from '../../test/support/sets/toy-sets.ts';
 import type { BenchResult } from '../result.ts';
+import { chooseSize } from '../support/size.ts';
 
-const MEGABYTES = 512;
-const ROUNDS = 3;
+const MEGABYTES = chooseSize(512, 1);
+const ROUNDS = chooseSize(3, 1);
 
 /** How fast `verify` reads, against `sha256sum` of the same file. */
 export async function run(): Promise<BenchResult> {
@@ -45,14 +46,19 @@ async function sealLargeSet(vault: ReturnType<typeof createFolderVault>, keys: R
   const steps = createToySteps({ vault, keys }, buildToyRun('large'));
   await steps.claim();
   const options = { content: 'toy', compress: 'none', encryption: noEncryption, context: {} } as const;
-  const artifact = await storeArtifact(vault, 'sets/toy-1/runs/large/1/large.bin', generateRandomBlocks(), options);
+  const artifact = await storeArtifact(
+    vault,
+    'sets/toy-1/runs/large/1/ledger.large.bin',
+    generateRandomBlocks(),
+    options,
+  );
   const { captures } = steps.ports;
   const { finish } = captures;
   Object.assign(captures, {
-    finish: async (handle: string) => ({
-      ...(await finish(handle)),
-      ...(handle.includes('"ledger"') && { artifacts: [artifact] }),
-    }),
+    finish: async (handle: string) => {
+      const captured = await finish(handle);
+      return handle.includes('"ledger"') ? { ...captured, artifacts: [...captured.artifacts, artifact] } : captured;
+    },
   });
   await steps.capture(1);
   await steps.seal(Fence.parse(1));
@@ -66,8 +72,13 @@ async function* generateRandomBlocks(): AsyncIterable<Uint8Array> {
 
 async function assertVaultValid(vault: ReturnType<typeof createFolderVault>, publicKey: string): Promise<void> {
   const lookupProtocol = () => toyProtocol;
-  const { status } = await verifyVault({ vault, publicKeys: [publicKey], lookupProtocol, depth: 'bytes' });
-  if (status !== 'proven') throw new Error(`${status}, not proven`);
+  const { status, sets, findings } = await verifyVault({
+    vault,
+    publicKeys: [publicKey],
+    lookupProtocol,
+    depth: 'bytes',
+  });
+  if (status !== 'proven') throw new Error(`${status}, not proven: ${JSON.stringify({ sets, findings })}`);
 }
 
 async function measureMegabyteRate(work: () => Promise<void>): Promise<number> {

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -10,23 +10,21 @@ import type { ChainFileReport } from '../../src/protocols/ethereum/report.ts';
 import type { VerifyFileTask } from '../../src/protocols/ethereum/verify-file-worker.ts';
 import { buildToyChain, buildToyTransactions } from '../../test/support/chain/toy-chain.ts';
 import type { BenchResult } from '../result.ts';
+import { chooseSize } from '../support/size.ts';
 
-/** Mainnet's first thousand blocks, as Besu's tests have them. */
-const SMALL = 'besu-mainnet/blocks-0-999.rlp';
+/** Without transactions, like most blocks of a private chain. */
 const SMALL_BLOCKS = 1000;
-const SMALL_TIMES = 200;
-const LARGE = { blocks: 200, transactions: 75, bytes: 130, times: 60 } as const;
-const PEER_BLOCKS = 20_000;
-const ROUNDS = 3;
+const SMALL_TIMES = chooseSize(200, 2);
+const LARGE = { blocks: chooseSize(200, 5), transactions: 75, bytes: 130, times: chooseSize(60, 2) } as const;
+const PEER_BLOCKS = chooseSize(20_000, 20);
+const ROUNDS = chooseSize(3, 1);
 const MIN_RATIO = 12;
 
 /** Measures full block verification (all roots) in one thread, against EthereumJS hashing only the headers. */
 export async function run(): Promise<BenchResult> {
-  const fixtures = process.env['LEDGERHOLD_FIXTURES'];
-  if (fixtures === undefined) throw new Error('LEDGERHOLD_FIXTURES is not set: it holds the chain that is verified');
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-chain-'));
   try {
-    const thousand = readFileSync(join(fixtures, SMALL));
+    const thousand = Buffer.concat((await buildToyChain(Array.from({ length: SMALL_BLOCKS }, () => ({})))).blocks);
     const small = await writeRepeatedFiles(folder, 'small', thousand, SMALL_TIMES);
     const large = await writeRepeatedFiles(folder, 'large', await buildLargeBlocks(), LARGE.times);
     const one: number[] = [];

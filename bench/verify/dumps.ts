@@ -9,8 +9,10 @@ import { openSession } from '../../src/io/postgres/sessions/session.ts';
 import { canton } from '../../src/protocols/canton/canton.ts';
 import type { BenchResult } from '../result.ts';
 import { computeMedian, measureInterleaved } from '../support/rounds.ts';
+import { chooseSize } from '../support/size.ts';
 
-const ROUNDS = 5;
+const EVENTS = chooseSize(10_000, 10);
+const ROUNDS = chooseSize(5, 1);
 
 /** Random bytes by SQL: ledgers store signatures, hashes and encrypted views, which do not compress. */
 const buildRandomBytesSql = (hashes: number): string =>
@@ -24,8 +26,8 @@ const buildRandomBytesSql = (hashes: number): string =>
 const TABLES = [
   `CREATE TABLE common_sequenced_events AS SELECT 1 AS physical_synchronizer_idx,
      ${buildRandomBytesSql(9)} || repeat('sequencer::1220', 30)::bytea AS sequenced_event, i::bigint AS ts
-     FROM generate_series(1, 10000) i`,
-  `CREATE TABLE payloads AS SELECT i AS id, ${buildRandomBytesSql(16)} AS bytes FROM generate_series(1, 190000) i`,
+     FROM generate_series(1, ${EVENTS}) i`,
+  `CREATE TABLE payloads AS SELECT i AS id, ${buildRandomBytesSql(16)} AS bytes FROM generate_series(1, ${19 * EVENTS}) i`,
 ];
 
 /** Times how `verify --dumps` reads a participant's dump, against `pg_restore`, which also decompresses it. Has no goal. */

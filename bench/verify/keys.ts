@@ -12,14 +12,15 @@ import { loadWasmKeyRecovery } from '../../src/protocols/ethereum/seals/wasm-rec
 import type { VerifyFileTask } from '../../src/protocols/ethereum/verify-file-worker.ts';
 import { buildSealedChain, createMembers } from '../../test/support/chain/sealed-chain.ts';
 import type { BenchResult } from '../result.ts';
+import { chooseSize } from '../support/size.ts';
 
 const VALIDATORS = 4;
-const BLOCKS = 500;
+const BLOCKS = chooseSize(500, 5);
 /** How often the blocks are repeated in a file. Their seals are recovered again each time. */
-const TIMES = 20;
-const PEER_SEALS = 300;
-const WASM_SEALS = 3000;
-const ROUNDS = 3;
+const TIMES = chooseSize(20, 2);
+const PEER_SEALS = chooseSize(300, 3);
+const WASM_SEALS = chooseSize(3000, 3);
+const ROUNDS = chooseSize(3, 1);
 const MIN_RATIO = 15;
 
 /** Measures seals verified per second as part of full block verification in one thread, against key recovery alone. */

@@ -13,8 +13,9 @@ import { generateKeys } from '../../test/support/sets/toy-sets.ts';
 import type { BenchResult } from '../result.ts';
 import { computeMedian, measureInterleaved } from '../support/rounds.ts';
 import { type Engine, generateSealedBlocks, QUORUM, VALIDATORS } from '../support/sealed-blocks.ts';
+import { chooseSize } from '../support/size.ts';
 
-const BLOCKS = Number(process.env['BLOCKS'] ?? 20_000);
+const BLOCKS = Number(process.env['BLOCKS'] ?? chooseSize(20_000, 40));
 const ROUNDS = Number(process.env['ROUNDS'] ?? 1);
 /** Any of `qbft`, `clique`, `import` and `backup`. The first, which gives the result, always runs. */
 const PARTS = (process.env['PARTS'] ?? 'qbft,clique').split(',');

@@ -6,8 +6,9 @@ import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../test/fakes/memory-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../test/support/sets/toy-sets.ts';
 import type { BenchResult } from '../result.ts';
+import { chooseSize } from '../support/size.ts';
 
-const SETS = 500;
+const SETS = chooseSize(500, 3);
 const LIMIT_SECONDS = 3;
 
 /** `verify --quick` of 500 sets in a folder, against reading the same files and nothing else. */
