@@ -37,7 +37,8 @@ describeWithRecordings('the databases of a real Canton network', () => {
     const age = await generateAgeIdentity();
     identity = age.identity;
     vault = new MemoryVault();
-    fixture = { vault, keys: generateKeys(), encryption: createAgeEncryption([age.recipient]) };
+    const clock = { now: () => new Date('2026-11-21T07:30:00Z') };
+    fixture = { vault, clock, keys: generateKeys(), encryption: createAgeEncryption([age.recipient]) };
     const admin = await connectPostgres(server.url('postgres'));
     for (const set of ['a', 'b']) {
       for (const component of COMPONENTS) {

@@ -6,6 +6,7 @@ import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/pos
 import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithEveryPostgres, isOnlyInCache } from '../support/postgres-versions.ts';
+import { getTimeAfterReleases } from '../support/released.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 
 const FIXTURE = join(import.meta.dirname, '../fixtures/released/postgres-15-by-tools-17');
@@ -107,7 +108,8 @@ nodes:
 
   test('an earlier release’s backup restores even if its pg_dump was newer than the server', async () => {
     const key = ['--public-key', join(FIXTURE, 'public-key.pem')];
-    const drill = await run(['drill', '--vault', join(FIXTURE, 'vault'), ...key]);
+    const args = ['drill', '--json', '--vault', join(FIXTURE, 'vault'), ...key];
+    const drill = await runCli(args, { cwd: folder, now: getTimeAfterReleases });
     expect([drill.exit, drill.json()['outcome']]).toEqual([0, 'passed']);
   });
 });

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { ECDH, generateKeyPairSync } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,17 +7,19 @@ import { MAX_DAMAGED_TAR_FILES } from '../../src/core/input-limits.ts';
 import { computeKeyFingerprint } from '../../src/io/signatures.ts';
 import { writeTar } from '../support/chain/tar.ts';
 import { runCli } from '../support/cli/cli.ts';
+import { getTimeAfterReleases, unpackRelease } from '../support/released.ts';
 
+const now = getTimeAfterReleases;
 let cwd: string;
 const at = (name: string) => join(cwd, name);
 beforeEach(() => {
   cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-input-'));
-  execFileSync('tar', ['-xzf', join(import.meta.dirname, '../fixtures/released/second/vault.tar.gz'), '-C', cwd]);
+  unpackRelease('second', cwd);
 });
 afterEach(() => rmSync(cwd, { recursive: true }));
 
 const verify = (key = 'public-key.pem', depth = '--quick') =>
-  runCli(['verify', depth, '--vault', 'vault', '--public-key', key], { cwd });
+  runCli(['verify', depth, '--vault', 'vault', '--public-key', key], { cwd, now });
 
 describe('a public key', () => {
   const readKey = () => readFileSync(at('public-key.pem'), 'utf8');
@@ -52,12 +53,12 @@ test.each([
 ])('passing %s file of 600 MB fails with an error that states the size limit', async (_, args, limit) => {
   writeFileSync(at('large'), '');
   truncateSync(at('large'), 600e6);
-  const result = await runCli([...args, 'large'], { cwd });
+  const result = await runCli([...args, 'large'], { cwd, now });
   expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining(`larger than the limit of ${limit}`) });
 });
 
 test('a config file that is an endless stream of bytes is refused', async () => {
-  const result = await runCli(['sets', '--config', '/dev/zero'], { cwd });
+  const result = await runCli(['sets', '--config', '/dev/zero'], { cwd, now });
   expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining('FileTooLarge') });
 });
 
@@ -73,7 +74,7 @@ test.each([
   writeFileSync(at('genesis.json'), text);
   const result = await runCli(
     ['verify', '--vault', 'vault', '--public-key', 'public-key.pem', '--genesis', 'genesis.json'],
-    { cwd },
+    { cwd, now },
   );
   expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining(message) });
 });
@@ -96,7 +97,7 @@ test('restore plan refuses a missing genesis file, unless the plan is for anothe
   };
   writeFileSync(at('ledgerhold.yaml'), JSON.stringify(config));
   const plan = ['restore', 'plan', '--node', 'consortium'];
-  expect(await runCli(plan, { cwd })).toMatchObject({
+  expect(await runCli(plan, { cwd, now })).toMatchObject({
     exit: 2,
     stderr: expect.stringContaining('none.json is missing'),
   });
@@ -111,7 +112,7 @@ test('restore plan refuses a missing genesis file, unless the plan is for anothe
     '--genesis',
     '/there/genesis.json',
   ];
-  expect((await runCli([...plan, ...elsewhere], { cwd })).exit).toBe(0);
+  expect((await runCli([...plan, ...elsewhere], { cwd, now })).exit).toBe(0);
 });
 
 describe('damage in a vault fails verification', () => {
@@ -154,7 +155,7 @@ test('reading a tar archive stops after 100 damaged files', async () => {
     bytes: Uint8Array.of(0xf9, 2, 0, 0xf9),
   }));
   writeFileSync(at('chain.tar'), writeTar(entries));
-  const result = await runCli(['chain', 'verify', '--json', 'chain.tar'], { cwd });
+  const result = await runCli(['chain', 'verify', '--json', 'chain.tar'], { cwd, now });
   expect(result).toMatchObject({ exit: 1, stdout: expect.stringContaining('the rest was not read') });
   expect(result.json()['files']).toHaveLength(MAX_DAMAGED_TAR_FILES + 1);
 });

@@ -15,6 +15,8 @@ import { loadBuiltWorkflow } from '../workflows.ts';
 import type { Keys } from './toy-sets.ts';
 
 export interface BackupFixture {
+  /** Default: the real one. */
+  readonly clock?: { now(): Date };
   /** The text of a ledgerhold.yaml; what it says of vault, keys and encryption is not used. */
   readonly yaml: string;
   /** The variables for `{ env: NAME }` in the config. */
@@ -55,7 +57,7 @@ export async function createFixtureCaptures(fixture: BackupFixture) {
   const captureOf = createComponentCaptureFactory(loaded, prepared, {
     vault: fixture.vault,
     encryption: fixture.encryption,
-    clock,
+    clock: fixture.clock ?? clock,
     env: process.env,
   });
   const captures = (component: string): LocalCapture => {
@@ -75,7 +77,7 @@ export async function runBackupInProcess(fixture: BackupFixture, slot: string): 
   const ports = {
     vault: fixture.vault,
     signer: fixture.keys.signer,
-    clock,
+    clock: fixture.clock ?? clock,
     isHolderGone: isHolderProcessCertainlyDead,
     lookupProtocol: (name: string) => fixture.protocol ?? getProtocol(name),
     captures: createLocalCaptures(captures, () => {}),
