@@ -1,12 +1,12 @@
-import { createReadStream } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { Readable } from 'node:stream';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { splitBlocks } from '../../src/protocols/ethereum/blocks/split-blocks.ts';
 import { type EthereumNode, startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
-import { describeWithRecordings, getRecordingPath } from '../support/chain/recordings.ts';
 import { runCli } from '../support/cli/cli.ts';
+import { readFixture } from '../support/fixtures.ts';
 import '../support/no-pauses.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';
 
@@ -16,12 +16,11 @@ const HEIGHT = 136;
 
 async function blocksIn(name: string): Promise<Uint8Array[]> {
   const blocks: Uint8Array[] = [];
-  for await (const block of splitBlocks(createReadStream(getRecordingPath(`private-chains/qbft/${name}`))))
-    blocks.push(block);
+  for await (const block of splitBlocks(Readable.from(readFixture(`private-chains/qbft/${name}`)))) blocks.push(block);
   return blocks.slice(0, HEIGHT + 1);
 }
 
-describeWithRecordings('a recorded QBFT network of four, that grows while it is backed up', () => {
+describe('a recorded QBFT network of four, that grows while it is backed up', () => {
   let served: Uint8Array[][];
   let nodes: EthereumNode[];
   let cwd: string;

@@ -1,6 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { expect, test } from '@jest/globals';
-import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
+import { describe, expect, test } from '@jest/globals';
+import { readFixture } from '../../support/fixtures.ts';
 import { startNodeWithAllKeys } from '../../support/multichain.ts';
 import { makeNetwork } from './network.ts';
 import { createPauseState } from './pausing.ts';
@@ -14,11 +13,9 @@ interface Recording {
   readonly getinfo_after?: Readonly<Record<string, boolean>>;
 }
 
-describeWithRecordings('pause and resume of the fake node', () => {
+describe('pause and resume of the fake node', () => {
   test('the fake MultiChain node pauses and resumes like the recordings of a real one', () => {
-    const all = JSON.parse(
-      readFileSync(getRecordingPath('multichain/rpc/06-wallet-pause.json'), 'utf8'),
-    ) as Recording[];
+    const all = JSON.parse(readFixture('multichain/rpc.json').toString()) as Recording[];
     const calls = all.filter(({ getinfo_after: after }) => after !== undefined);
     const { methods, shown } = createPauseState();
     const answer = (method: string, params: readonly unknown[]) => {

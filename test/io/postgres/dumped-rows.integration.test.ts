@@ -81,21 +81,24 @@ describe('the rows of tables in a dump', () => {
     expect(found[MANY - 1]).toEqual({ database: '', table: 'box', row: { id: String(MANY - 1), name: 'box' } });
   });
 
-  testRecorded('table rows can be read from a custom-format dump', async () => {
+  testRecorded('table rows can be read from a custom-format dump (needs LEDGERHOLD_FIXTURES)', async () => {
     const found = await rowsOf(inPieces(await recorded(), 1000), ['common_node_id']);
     expect(found.map(({ row }) => row['identifier'])).toEqual(['participant1']);
   });
 
-  testRecorded('reading rows from a custom-format dump fails if its input stream fails', async () => {
-    const archive = await recorded();
-    const source = async function* () {
-      yield archive.subarray(0, archive.length / 2);
-      throw new Error('the file was changed');
-    };
-    expect(await captureRejection(rowsOf(source(), ['common_node_id']))).toMatchObject({
-      message: 'the file was changed',
-    });
-  });
+  testRecorded(
+    'reading rows from a custom-format dump fails if its input stream fails (needs LEDGERHOLD_FIXTURES)',
+    async () => {
+      const archive = await recorded();
+      const source = async function* () {
+        yield archive.subarray(0, archive.length / 2);
+        throw new Error('the file was changed');
+      };
+      expect(await captureRejection(rowsOf(source(), ['common_node_id']))).toMatchObject({
+        message: 'the file was changed',
+      });
+    },
+  );
 
   test('each row read from a dump of a whole PostgreSQL server is labeled with its database', async () => {
     const server = `--\n\\connect a\n${PLAIN}\\connect b\n${PLAIN}`;
@@ -108,7 +111,7 @@ describe('the rows of tables in a dump', () => {
     ]);
   });
 
-  testRecorded('a pg_dump archive is closed if reading its rows stops early', async () => {
+  testRecorded('a pg_dump archive is closed if reading its rows stops early (needs LEDGERHOLD_FIXTURES)', async () => {
     const archive = await recorded();
     let isClosed = false;
     const source = async function* () {

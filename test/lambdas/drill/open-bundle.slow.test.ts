@@ -5,36 +5,44 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { KMSClient } from '@aws-sdk/client-kms';
-import { afterAll, describe, expect, test } from '@jest/globals';
+import { afterAll, expect, test } from '@jest/globals';
 import { ensureStepBundleFolder } from '../../../lib/bundle-step.ts';
 import { createKmsEncryption } from '../../../src/aws/kms-envelope.ts';
 import { ComponentName, Instant } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
 import { summarizeDump } from '../../../src/io/postgres/dumps/reader.ts';
+import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { storeArtifact } from '../../../src/vault/artifact.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { createFakeKms } from '../../fakes/aws/kms.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { serveAwsJson } from '../../support/aws-json.ts';
+import { describeWithPostgres } from '../../support/postgres.ts';
+import { fillCantonNode } from '../../support/sets/canton-databases.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../../support/sets/toy-sets.ts';
 
-const fixtures = process.env['LEDGERHOLD_FIXTURES'];
-const describeRecorded =
-  fixtures === undefined
-    ? (name: string, _: () => void) =>
-        describe.skip(`${name} (LEDGERHOLD_FIXTURES is not set)`, () => test.todo('is recorded'))
-    : describe;
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-open-bundle-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const CONTENT = 'pg_dump-custom';
 const ACCOUNT = '111111111111';
 
-describeRecorded('the bundle that opens the files of a backup', () => {
-  test('the restore test’s Lambda reads a real Canton database dump, and detects a changed byte in it', async () => {
-    const dump = join(fixtures ?? '', 'canton/a-participant.dump');
+async function writeParticipantDump(file: string): Promise<void> {
+  const server = await startThrowawayPostgres();
+  try {
+    fillCantonNode(server, 'postgres', 'participant');
+    await promisify(execFile)(join(server.tools, 'pg_dump'), ['-Fc', '-f', file, server.url('postgres')]);
+  } finally {
+    await server.stop();
+  }
+}
+
+describeWithPostgres('the bundle that opens the files of a backup', () => {
+  test('the restore test’s Lambda reads a Canton participant’s dump, and detects a changed byte in it', async () => {
+    const dump = join(folder, 'participant.dump');
+    await writeParticipantDump(dump);
     await using kms = await serveAwsJson(createFakeKms());
     const s3 = await startFaultyS3();
     const credentials = { accessKeyId: 'key', secretAccessKey: 'secret' };

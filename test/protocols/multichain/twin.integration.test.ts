@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { multichainFence } from '../../../src/protocols/multichain/fence/fence.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
-import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
+import { readFixture } from '../../support/fixtures.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 import { buildNodeConfig, createFetchPorts, password } from '../../support/multichain.ts';
 
@@ -13,17 +12,17 @@ interface Recording {
 }
 
 /** What a real node answered. */
-function resultOf(file: string, name: string): unknown {
-  const all = JSON.parse(readFileSync(getRecordingPath(`multichain/rpc/${file}.json`), 'utf8')) as Recording[];
+function resultOf(name: string): unknown {
+  const all = JSON.parse(readFixture('multichain/rpc.json').toString()) as Recording[];
   const { response } = all.find((each) => each.name === name) ?? {};
   return (JSON.parse(response?.body ?? '') as { readonly result: unknown }).result;
 }
 
-describeWithRecordings('a real node, and a second one that was started with its key', () => {
+describe('a real node, and a second one that was started with its key', () => {
   const { chain } = makeNetwork(0);
-  const runtime = () => resultOf('02-read', 'getruntimeparams') as { readonly handshakelocal: string };
-  const answering = (file: string, name: string) =>
-    startNode({ chain, password, fixed: { getruntimeparams: runtime(), getpeerinfo: resultOf(file, name) } });
+  const runtime = () => resultOf('getruntimeparams') as { readonly handshakelocal: string };
+  const answering = (name: string) =>
+    startNode({ chain, password, fixed: { getruntimeparams: runtime(), getpeerinfo: resultOf(name) } });
   /** The old node’s address is asked too: there is a server of this test that is no node. */
   let place: Loopback;
   beforeAll(async () => {
@@ -33,7 +32,7 @@ describeWithRecordings('a real node, and a second one that was started with its 
   const old = () => ({ identity: runtime().handshakelocal, at: place.origin });
 
   test('a MultiChain restore detects that the old node still runs with the same key and address', async () => {
-    await using twin = await answering('14-keyonly-initprivkey', 'initprivkey.getpeerinfo');
+    await using twin = await answering('initprivkey.getpeerinfo');
     expect(await multichainFence.inspect(buildNodeConfig(twin.origin), old(), createFetchPorts([]))).toEqual({
       state: 'active',
       seen: [`the new node is connected to the old node, ${old().identity}`],
@@ -47,7 +46,7 @@ describeWithRecordings('a real node, and a second one that was started with its 
 
   test('a MultiChain restore detects that the old node still runs if a peer is connected to it', async () => {
     await using fresh = await startNode({ chain, password });
-    await using replica = await answering('08-replica', 'replica.getpeerinfo');
+    await using replica = await answering('replica.getpeerinfo');
     const auth = { password: { env: 'PASSWORD' } };
     const node = buildNodeConfig(fresh.origin, { peers: [{ rpc: replica.origin, auth }] });
     expect(await multichainFence.inspect(node, old(), createFetchPorts([]))).toMatchObject({

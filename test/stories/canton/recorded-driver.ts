@@ -1,6 +1,5 @@
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -8,6 +7,8 @@ import { promisify } from 'node:util';
 import { quoteShellArg } from '../../../src/core/shell-quote.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { readFixture } from '../../support/fixtures.ts';
+import { fillCantonNode, runSql } from '../../support/sets/canton-databases.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 import { DAR, DATABASES, type Driver } from './driver.ts';
 
@@ -33,11 +34,37 @@ interface SequencedEvent {
   readonly serial?: number;
 }
 
+function fillDatabases(server: ThrowawayPostgres): void {
+  for (const name of DATABASES) fillCantonNode(server, name, name === 'bank' || name === 'shop' ? 'participant' : name);
+  const rename = (column: string) => `replace(${column}, 'participant1', 'participant2')`;
+  runSql(
+    server,
+    'shop',
+    `UPDATE common_node_id SET identifier = ${rename('identifier')};
+     UPDATE lapi_parameters SET participant_id = ${rename('participant_id')}`,
+  );
+  runSql(
+    server,
+    'sequencer',
+    `INSERT INTO sequencer_members (member, enabled)
+     SELECT ${rename('member')}, enabled FROM sequencer_members WHERE member LIKE 'PAR::%'`,
+  );
+}
+
+async function restoreDatabases(server: ThrowawayPostgres, dumps: string): Promise<void> {
+  const script = 'xz -dc "$1" | "$2" --no-owner --no-privileges --exit-on-error -d "$3"';
+  for (const name of DATABASES) {
+    const dump = join(dumps, `canton-3.5-${DUMPS[name]}.dump.xz`);
+    await promisify(execFile)('sh', ['-c', script, 'sh', dump, join(server.tools, 'pg_restore'), server.url(name)]);
+  }
+}
+
 /**
- * Stands in for Canton on its recorded databases. All that `bank` knows is in its database, so a restore makes it forget.
+ * Stands in for Canton, on the real databases in the folder `dumps`, or else on small ones that it makes.
+ * All that `bank` knows is in its database, so a restore makes it forget.
  * It then replays the synchronizer's events, and fails with the recorded log where the real one did.
  */
-export async function openRecordedDriver(recordings: string, server: ThrowawayPostgres): Promise<Driver> {
+export async function openRecordedDriver(server: ThrowawayPostgres, dumps?: string): Promise<Driver> {
   const events: SequencedEvent[] = [];
   let announced: string[] = [];
   let state: 'stopped' | 'offline' | 'connected' = 'stopped';
@@ -63,17 +90,15 @@ export async function openRecordedDriver(recordings: string, server: ThrowawayPo
   const storeKeyChange = (store: number, serial: number) =>
     query(
       'bank',
-      `INSERT INTO common_topology_transactions (store_id, sequenced, transaction_type, namespace, identifier,
-         mapping_key_hash, serial_counter, valid_from, batch_idx, operation, instance, tx_hash, is_proposal,
-         representative_protocol_version, hash_of_signatures)
-       SELECT store_id, sequenced, 4, namespace, identifier, mapping_key_hash, ${serial}, valid_from + ${serial}, 0, 1,
-         instance, tx_hash, false, 34, hash_of_signatures
-       FROM ${OWN_KEYS} AND store_id = ${store} AND serial_counter = 1`,
+      `CREATE TEMP TABLE copied AS SELECT * FROM ${OWN_KEYS} AND store_id = ${store} AND serial_counter = 1;
+       UPDATE copied SET id = (SELECT max(id) + 1 FROM common_topology_transactions), serial_counter = ${serial},
+         valid_from = valid_from + ${serial};
+       INSERT INTO common_topology_transactions OVERRIDING SYSTEM VALUE TABLE copied`,
     );
   async function crashUnless(sql: string, log: string): Promise<void> {
     if ((await query('bank', sql)).length > 0) return;
     state = 'stopped';
-    throw new Error(await readFile(join(recordings, log), 'utf8'));
+    throw new Error(readFixture(`canton/${log}`).toString());
   }
   async function deliver({ at, key, usesDar, serial }: SequencedEvent): Promise<void> {
     if (key !== undefined)
@@ -91,7 +116,7 @@ export async function openRecordedDriver(recordings: string, server: ThrowawayPo
     const event = { ...content, at: Date.now() * 1000 };
     await query(
       'sequencer',
-      `INSERT INTO seq_block_height SELECT max(height) + 1, ${event.at} FROM seq_block_height;
+      `INSERT INTO seq_block_height (height, latest_event_ts) SELECT max(height) + 1, ${event.at} FROM seq_block_height;
        UPDATE sequencer_watermarks SET watermark_ts = ${event.at}`,
     );
     events.push(event);
@@ -113,11 +138,8 @@ export async function openRecordedDriver(recordings: string, server: ThrowawayPo
 
   return {
     async found() {
-      const script = 'xz -dc "$1" | "$2" --no-owner --no-privileges --exit-on-error -d "$3"';
-      for (const name of DATABASES) {
-        const dump = join(recordings, `canton-3.5-${DUMPS[name]}.dump.xz`);
-        await promisify(execFile)('sh', ['-c', script, 'sh', dump, join(server.tools, 'pg_restore'), server.url(name)]);
-      }
+      if (dumps === undefined) fillDatabases(server);
+      else await restoreDatabases(server, dumps);
       announced = await query('bank', 'SELECT key_id FROM common_crypto_private_keys WHERE purpose = 1');
       state = 'connected';
     },
@@ -146,7 +168,7 @@ export async function openRecordedDriver(recordings: string, server: ThrowawayPo
     useDar: () => sequence({ usesDar: true }),
     async prepareRestoreTest() {
       const [port] = await reserveFreePorts(1);
-      const start = [process.execPath, NODE, recordings, String(port)].map(quoteShellArg).join(' ');
+      const start = [process.execPath, NODE, String(port)].map(quoteShellArg).join(' ');
       return { start, healthy: `http://127.0.0.1:${port}/health` };
     },
     stop: async () => void (state = 'stopped'),

@@ -1,17 +1,17 @@
 /**
- * What a restore test starts in place of Canton: `node recorded-node.ts RECORDINGS PORT`. As recorded, the participant
+ * What a restore test starts in place of Canton: `node recorded-node.ts PORT`. As recorded, the participant
  * answers with 200 at once, and connects only if its sequencer accepts the server and all pools get their connections.
  */
-import { readFileSync } from 'node:fs';
+
 import { createServer } from 'node:http';
-import { join } from 'node:path';
 import pg from 'pg';
+import { readFixture } from '../../support/fixtures.ts';
 
 /** What a participant, a mediator and a sequencer with small pools held. */
 const CONNECTIONS = 61;
 
-const [recordings = '', port] = process.argv.slice(2);
-const read = (name: string) => readFileSync(join(recordings, name), 'utf8');
+const [port] = process.argv.slice(2);
+const read = (name: string) => readFixture(`canton/${name}`).toString();
 
 let health = read('health-participant-that-never-started-200.txt');
 createServer((_, response) => response.end(health)).listen(Number(port), '127.0.0.1');

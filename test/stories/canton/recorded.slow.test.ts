@@ -1,12 +1,12 @@
-import { join } from 'node:path';
 import { describe } from '@jest/globals';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { openRecordedDriver } from './recorded-driver.ts';
 import { defineStories } from './stories.ts';
 
-const fixtures = process.env['LEDGERHOLD_FIXTURES'];
-
-(fixtures === undefined ? describe.skip : describeWithPostgres)(
-  'recorded Canton data is backed up and restored (needs LEDGERHOLD_FIXTURES)',
-  () => defineStories((server) => openRecordedDriver(join(fixtures ?? '', 'canton/3.5'), server)),
-);
+describeWithPostgres('a stand-in for Canton is backed up and restored', () => {
+  describe('with the tables that Ledgerhold reads', () => defineStories((server) => openRecordedDriver(server)));
+  describeWithRecordings('with the databases of a real network', () =>
+    defineStories((server) => openRecordedDriver(server, getRecordingPath('canton/3.5'))),
+  );
+});

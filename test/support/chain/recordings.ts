@@ -1,16 +1,35 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe } from '@jest/globals';
+import { readFixture } from '../fixtures.ts';
 
 const folder = process.env['LEDGERHOLD_FIXTURES'];
 
-/** A recorded chain file, such as `private-chains/qbft/chain-node0.rlp`. */
+/** A recording that is kept outside the repository, such as `execution-apis/chain.rlp`. */
 export const getRecordingPath = (name: string): string => join(folder ?? '', name);
 
 /** `describe`, skipped by name unless `LEDGERHOLD_FIXTURES` is set. */
 export const describeWithRecordings = (name: string, tests: () => void): void =>
   folder === undefined ? describe.skip(`${name} (LEDGERHOLD_FIXTURES is not set)`, tests) : describe(name, tests);
 
-export const RECORDED_CHAINS = [
+interface RecordedChain {
+  readonly file: string;
+  readonly first: number;
+  readonly last: number;
+  readonly head: string;
+  readonly rules: Readonly<Record<string, number>>;
+}
+
+/** Defines the tests twice: for our own chains, and for other people's, which a clone lacks. */
+export function describeRecordedChains(tests: (chains: RecordedChain[]) => void): void {
+  describe('recorded private chains', () => tests(PRIVATE_CHAINS));
+  describeWithRecordings('recorded public chains', () => tests(PUBLIC_CHAINS));
+}
+
+export const readRecordedChain = (file: string): Buffer =>
+  file.startsWith('private-chains/') ? readFixture(file) : readFileSync(getRecordingPath(file));
+
+const PUBLIC_CHAINS: RecordedChain[] = [
   {
     file: 'besu-mainnet/blocks-0-999.rlp',
     first: 0,
@@ -25,6 +44,9 @@ export const RECORDED_CHAINS = [
     head: '0xd226371d0b1551adb03fb52b71f08e3e11247fe9b1af994768af8cdaa8e7dcd7',
     rules: { keccak: 54 },
   },
+];
+
+export const PRIVATE_CHAINS: RecordedChain[] = [
   ...[0, 1].map((node) => ({
     file: `private-chains/ibft/chain-node${node}.rlp`,
     first: 0,
@@ -53,4 +75,4 @@ export const RECORDED_CHAINS = [
     head: '0xb9ba09761bb36d436c149afcdab554b6e5014b4d700a73d6d21a6b03d5602e3f',
     rules: { keccak: 79 },
   },
-] as const;
+];

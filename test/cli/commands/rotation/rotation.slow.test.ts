@@ -1,9 +1,7 @@
-import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { NetworkName, NodeName } from '../../../../src/core/names.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
@@ -11,23 +9,15 @@ import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts
 import { getLeaseKey } from '../../../../src/vault/layout.ts';
 import { type CliOptions, runCli } from '../../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
+import { createCantonNetwork, getKeyId } from '../../../support/sets/canton-databases.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
-import { advanceRecordedNetwork } from '../../../support/sets/recorded-network.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../../../support/sets/toy-sets.ts';
 
-const recordings = process.env['LEDGERHOLD_FIXTURES'];
-const describeWithRecordings =
-  recordings === undefined
-    ? (name: string, _: () => void) =>
-        describe.skip(`${name} (LEDGERHOLD_FIXTURES is not set)`, () => test.todo('is recorded'))
-    : describeWithPostgres;
-
 const COMPONENTS = ['participant', 'mediator', 'sequencer'] as const;
-/** The participant's signing key in the recording. */
-const SIGNING = '122072de7adbc39e4a608aed895eac686bda2138ad0369abfed645b3a9476196ca24';
+const SIGNING = getKeyId('participant', 'signing');
 const NEW_KEY = `1220${'5a'.repeat(32)}`;
 
-describeWithRecordings('a key rotation on the databases of a real Canton network', () => {
+describeWithPostgres('a key rotation on the databases of a Canton network', () => {
   let server: ThrowawayPostgres;
   let cwd = '';
   const env = () => ({
@@ -72,15 +62,7 @@ ${more}`,
     server = await startThrowawayPostgres();
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-rotation-'));
     await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
-    const admin = await connectPostgres(server.url('postgres'));
-    for (const component of COMPONENTS) {
-      await admin.query(`CREATE DATABASE ${component}`);
-      const dump = join(recordings ?? '', 'canton', `a-${component}.dump`);
-      const args = ['--no-owner', '--no-privileges', '-d', server.url(component), dump];
-      await promisify(execFile)(join(server.tools, 'pg_restore'), args);
-    }
-    await advanceRecordedNetwork(COMPONENTS.map((each) => server.url(each)));
-    await admin.end();
+    createCantonNetwork(server);
     await config('ledgerhold.yaml');
   });
   afterAll(async () => {

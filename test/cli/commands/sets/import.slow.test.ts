@@ -3,24 +3,64 @@ import { randomUUID } from 'node:crypto';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
+import { VALIDATOR_APP_SCHEMA } from '../../../../src/cli/demo/network/schema.ts';
+import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { requireParticipantId } from '../../../../src/protocols/canton/positions.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { serve } from '../../../support/loopback.ts';
+import { describeWithPostgres } from '../../../support/postgres.ts';
+import { fillCantonNode, RECORDED_AT, runSql } from '../../../support/sets/canton-databases.ts';
+import { CANTON_ROLES, loadRecordedFacts } from '../../../support/sets/canton-facts.ts';
 import { buildIdentitiesDump } from '../../../support/sets/identities.ts';
 
-const fixtures = process.env['LEDGERHOLD_FIXTURES'];
-const ROLES = ['participant', 'mediator', 'sequencer'];
-/** Where a dump in the custom format has the day on which it was made. */
-const DAY_AT = 32;
-const described = fixtures === undefined ? describe.skip : describe;
+/** Sets the time in the header of a custom-format dump: seven integers, of a sign and four bytes each. */
+function setDumpTime(file: string, at: Date): void {
+  const dump = readFileSync(file);
+  // From archive version 1.15 on, the compression takes one byte instead of five.
+  const start = dump.readUInt8(6) < 15 ? 16 : 12;
+  const time = [at.getUTCSeconds(), at.getUTCMinutes(), at.getUTCHours()];
+  const date = [at.getUTCDate(), at.getUTCMonth(), at.getUTCFullYear() - 1900];
+  for (const [n, value] of [...time, ...date, 0].entries()) dump.writeUInt32LE(value, start + 5 * n + 1);
+  writeFileSync(file, dump);
+}
 
-described(`import of recorded dumps${fixtures === undefined ? ' (LEDGERHOLD_FIXTURES is not set)' : ''}`, () => {
+/** Set a is in the right order, and set b has the sequencer first. The validator app has no data yet. */
+async function writeDumps(folder: string): Promise<void> {
+  const server = await startThrowawayPostgres();
+  let seconds = 0;
+  const writeDump = (database: string, fill: (database: string) => void) => {
+    const file = join(folder, `${database}.dump`);
+    runSql(server, 'postgres', `CREATE DATABASE "${database}"`);
+    fill(database);
+    execFileSync(join(server.tools, 'pg_dump'), ['-Fc', '-f', file, server.url(database)]);
+    seconds += 1;
+    setDumpTime(file, new Date(RECORDED_AT.getTime() + seconds * 1000));
+  };
+  try {
+    for (const set of ['a', 'b'] as const)
+      for (const role of CANTON_ROLES)
+        writeDump(`${set}-${role}`, (database) => fillCantonNode(server, database, role, set));
+    writeDump('validator', (database) => runSql(server, database, VALIDATOR_APP_SCHEMA));
+  } finally {
+    await server.stop();
+  }
+}
+
+describeWithPostgres('import of dumps', () => {
+  let dumps = '';
+  beforeAll(async () => {
+    dumps = mkdtempSync(join(tmpdir(), 'ledgerhold-dumps-'));
+    await writeDumps(dumps);
+  });
+  afterAll(() => rmSync(dumps, { recursive: true }));
+
   let cwd = '';
   beforeEach(async () => {
     cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-import-'));
     await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
-    cpSync(join(fixtures ?? '', 'canton'), cwd, { recursive: true });
+    cpSync(dumps, cwd, { recursive: true });
     const component = (role: string) => `      ${role}: { postgres: { url: { env: DATABASE_${role} } } }`;
     writeFileSync(
       join(cwd, 'ledgerhold.yaml'),
@@ -33,7 +73,7 @@ nodes:
   - name: sync
     protocol: canton
     components:
-${ROLES.map(component).join('\n')}
+${CANTON_ROLES.map(component).join('\n')}
 `,
     );
   });
@@ -41,11 +81,11 @@ ${ROLES.map(component).join('\n')}
 
   /** No server is there: nothing may ask one. */
   const env = Object.fromEntries(
-    ROLES.map((role) => [`DATABASE_${role}`, `postgres://node:${randomUUID()}@127.0.0.1:1/${role}`]),
+    CANTON_ROLES.map((role) => [`DATABASE_${role}`, `postgres://node:${randomUUID()}@127.0.0.1:1/${role}`]),
   );
   const cli = (now: string, ...args: string[]) =>
     runCli([...args, '--json'], { cwd, env: { ...process.env, ...env }, now: () => new Date(now) });
-  const filesOf = (set: string) => ROLES.map((role) => `${role}=${set}-${role}.dump`);
+  const filesOf = (set: string) => CANTON_ROLES.map((role) => `${role}=${set}-${role}.dump`);
 
   test('import stores correctly ordered dumps as a verified backup, dated like the dumps', async () => {
     const done = await cli('2026-11-22T07:00:00Z', 'import', ...filesOf('a'));
@@ -64,9 +104,9 @@ ${ROLES.map(component).join('\n')}
   });
 
   test('`import` accepts a Splice validator’s existing dumps however old, and newer ones afterwards', async () => {
-    const [own = ''] = JSON.parse(readFileSync(join(cwd, 'positions.json'), 'utf8')).a.participant.common_node_id;
+    const id = requireParticipantId(loadRecordedFacts('a').participant);
     await using validator = await serve((_request, response) =>
-      response.end(JSON.stringify({ ...buildIdentitiesDump(), id: `PAR::${own}` })),
+      response.end(JSON.stringify({ ...buildIdentitiesDump(), id })),
     );
     const config = readFileSync(join(cwd, 'ledgerhold.yaml'), 'utf8');
     const splice = `protocol: splice
@@ -76,15 +116,11 @@ ${ROLES.map(component).join('\n')}
       validator-app: { postgres: { url: { env: DATABASE_sequencer } } }
 `;
     writeFileSync(join(cwd, 'ledgerhold.yaml'), config.replace(/protocol: canton[^]*/, splice));
-    const files = { participant: 'a-participant.dump', 'validator-app': 'validator-splice-0.4.15-EMPTY.dump' };
+    const files = { participant: 'a-participant.dump', 'validator-app': 'validator.dump' };
     const words = Object.entries(files).map(([component, file]) => `${component}=${file}`);
     const importedAt = async (now: string) => (await cli(now, 'import', ...words)).json();
     expect(await importedAt('2026-11-30T07:00:00Z')).toMatchObject({ set: 'sync/1' });
-    for (const file of Object.values(files)) {
-      const dump = readFileSync(join(cwd, file));
-      dump[DAY_AT] = (dump[DAY_AT] ?? 0) + 1;
-      writeFileSync(join(cwd, file), dump);
-    }
+    for (const file of Object.values(files)) setDumpTime(join(cwd, file), new Date('2026-11-22T07:25:52Z'));
     expect(await importedAt('2026-11-30T08:00:00Z')).toMatchObject({ set: 'sync/2' });
   });
 
@@ -138,7 +174,7 @@ ${ROLES.map(component).join('\n')}
     ['a future date', [...filesOf('a'), '--dumped-at', '2027-01-01'], 2, /in the future/],
     ['a file that is cut off', [...filesOf('a').slice(1), 'participant=cut.dump'], 1, /damaged/],
   ])('import reports %s, and makes no backup', async (_, words, exit, message) => {
-    writeFileSync(join(cwd, 'cut.dump'), readFileSync(join(cwd, 'a-participant.dump')).subarray(0, -5000));
+    writeFileSync(join(cwd, 'cut.dump'), readFileSync(join(cwd, 'a-participant.dump')).subarray(0, -50));
     const refused = await cli('2026-11-22T07:00:00Z', 'import', ...words);
     expect({ exit: refused.exit, printed: JSON.stringify(refused.json()) }).toEqual({
       exit,

@@ -16,15 +16,8 @@ import { runCli } from '../../../support/cli/cli.ts';
 import { listHaltNotes } from '../../../support/cli/halt-notes.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
+import { createCantonNetwork } from '../../../support/sets/canton-databases.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
-import { advanceRecordedNetwork } from '../../../support/sets/recorded-network.ts';
-
-const recordings = process.env['LEDGERHOLD_FIXTURES'];
-const describeWithRecordings =
-  recordings === undefined
-    ? (name: string, _: () => void) =>
-        describe.skip(`${name} (LEDGERHOLD_FIXTURES is not set)`, () => test.todo('is recorded'))
-    : describeWithPostgres;
 
 const PROGRAM = join(import.meta.dirname, '../../../../dist/ledgerhold.js');
 const COMPONENTS = ['participant', 'mediator', 'sequencer'] as const;
@@ -55,7 +48,7 @@ nodes:
 ${COMPONENTS.map((each) => `      ${each}: { ${source(`url: { env: ${each.toUpperCase()} }`)} }`).join('\n')}
 `;
 
-describeWithRecordings('a backup that stops the writers of a real Canton network’s databases', () => {
+describeWithPostgres('a backup that stops the writers of a Canton network’s databases', () => {
   let server: ThrowawayPostgres;
   let cwd = '';
   const env = () => ({
@@ -90,15 +83,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     server = await startThrowawayPostgres();
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-quiesce-'));
     await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
-    const admin = await connectPostgres(server.url('postgres'));
-    for (const component of COMPONENTS) {
-      await admin.query(`CREATE DATABASE ${component}`);
-      const dump = join(recordings ?? '', 'canton', `a-${component}.dump`);
-      const args = ['--no-owner', '--no-privileges', '-d', server.url(component), dump];
-      await promisify(execFile)(join(server.tools, 'pg_restore'), args);
-    }
-    await advanceRecordedNetwork(COMPONENTS.map((each) => server.url(each)));
-    await admin.end();
+    createCantonNetwork(server);
     for (const [name, lines] of Object.entries({ 'writer.sql': WRITER, 'stop.sh': STOP, 'start.sh': START })) {
       await writeFile(join(cwd, name), lines);
     }

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import {
@@ -10,7 +9,7 @@ import { encodeRlp, type RlpItem } from '../../../../src/protocols/ethereum/bloc
 import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
 import { toBlockJson, toOmmerJson } from '../../../fakes/chain/block-json.ts';
 import { indexBlocks } from '../../../fakes/chain/blocks.ts';
-import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../../support/chain/recordings.ts';
+import { describeRecordedChains, readRecordedChain } from '../../../support/chain/recordings.ts';
 import {
   buildIbft2Seal,
   buildIbftSeal,
@@ -141,13 +140,13 @@ describe('RLP encoding', () => {
   });
 });
 
-describeWithRecordings('recorded chains', () => {
-  test.each(RECORDED_CHAINS)(
+describeRecordedChains((chains) => {
+  test.each(chains)(
     'every block of $file is unchanged after conversion from binary to JSON and back',
     async ({ file, first, last }) => {
       const blocks: Uint8Array[] = [];
       const cutter = createBlockSplitter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
-      cutter.push(readFileSync(getRecordingPath(file)));
+      cutter.push(readRecordedChain(file));
       cutter.end();
       expect(blocks).toHaveLength(last - first + 1);
       for (const { bytes, json, ommers } of await shownOf(blocks)) {

@@ -1,21 +1,20 @@
-import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
 import type { Dialect } from '../../../fakes/chain/ethereum-dialects.ts';
 import { startObservedNode } from '../../../support/chain/nodes.ts';
-import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../../support/chain/recordings.ts';
+import { describeRecordedChains, readRecordedChain } from '../../../support/chain/recordings.ts';
 
 function blocksOf(file: string): Uint8Array[] {
   const blocks: Uint8Array[] = [];
   const cutter = createBlockSplitter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
-  cutter.push(readFileSync(getRecordingPath(file)));
+  cutter.push(readRecordedChain(file));
   cutter.end();
   return blocks;
 }
 
-describeWithRecordings('recorded chains', () => {
+describeRecordedChains((chains) => {
   test.each(
-    RECORDED_CHAINS.flatMap((chain) =>
+    chains.flatMap((chain) =>
       (['geth', 'quorum', 'besu', 'json-only'] satisfies Dialect[]).map((dialect) => ({ ...chain, dialect })),
     ),
   )(
@@ -24,7 +23,7 @@ describeWithRecordings('recorded chains', () => {
       await using watched = await startObservedNode({ blocks: blocksOf(file), dialect });
       const got: Uint8Array[] = [];
       for await (const block of watched.node.streamBlocks(first, last)) got.push(block);
-      expect(Buffer.concat(got).equals(readFileSync(getRecordingPath(file)))).toBe(true);
+      expect(Buffer.concat(got).equals(readRecordedChain(file))).toBe(true);
       expect(await watched.node.fetchHashes([last])).toEqual([head]);
     },
   );

@@ -1,10 +1,9 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { encodeRlp } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
 import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
 import { findGenesisDifferences } from '../../../../src/protocols/ethereum/restore/genesis-check.ts';
-import { describeWithRecordings, getRecordingPath } from '../../../support/chain/recordings.ts';
+import { readFixture } from '../../../support/fixtures.ts';
 
 const keccak = await createKeccak256();
 
@@ -58,16 +57,15 @@ describe('a genesis file', () => {
   });
 });
 
-describeWithRecordings('the genesis of a recorded network', () => {
-  const json = (name: string) =>
-    JSON.parse(readFileSync(getRecordingPath(`private-chains/${name}/genesis.json`), 'utf8'));
+describe('the genesis of a recorded network', () => {
+  const json = (name: string) => JSON.parse(readFixture(`private-chains/${name}/genesis.json`).toString());
 
   test.each([
     ['qbft', 'chain-node0.rlp', 'ibft'],
     ['ibft', 'chain-node0.rlp', 'raft'],
     ['raft', 'chain.rlp', 'qbft'],
   ])('block 0 of a real %s chain matches only its own genesis file', async (name, chain, other) => {
-    const bytes = readFileSync(getRecordingPath(`private-chains/${name}/${chain}`));
+    const bytes = readFixture(`private-chains/${name}/${chain}`);
     for await (const block of splitBlocks([bytes] as unknown as AsyncIterable<Uint8Array>)) {
       expect(findGenesisDifferences(json(name), block, keccak)).toEqual([]);
       expect(findGenesisDifferences(json(other), block, keccak)).toContain('alloc');

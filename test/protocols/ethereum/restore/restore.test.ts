@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import type { FileCompression } from '../../../../src/core/chain/chain.ts';
 import { Sha256 } from '../../../../src/core/names.ts';
@@ -8,7 +7,7 @@ import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../src/protocols/ethereum/restore/client-commands.ts';
 import { convertLegacyIstanbulGenesisForImport } from '../../../../src/protocols/ethereum/restore/genesis.ts';
 import { buildManualRestoreSteps, groupImportBatches } from '../../../../src/protocols/ethereum/restore/restore.ts';
-import { describeWithRecordings, getRecordingPath } from '../../../support/chain/recordings.ts';
+import { readFixture } from '../../../support/fixtures.ts';
 
 const digest = Sha256.parse('ab'.repeat(32));
 
@@ -137,8 +136,8 @@ describe('the genesis to import with', () => {
   });
 });
 
-describeWithRecordings('the recorded legacy IBFT network', () => {
-  const json = (name: string) => JSON.parse(readFileSync(getRecordingPath(`private-chains/ibft/${name}`), 'utf8'));
+describe('the recorded legacy IBFT network', () => {
+  const json = (name: string) => JSON.parse(readFixture(`private-chains/ibft/${name}`).toString());
 
   test('converting an old-format genesis file gives the settings that restored a real GoQuorum network', () => {
     const { genesis, changed } = convertLegacyIstanbulGenesisForImport(json('genesis.json'));
@@ -153,7 +152,7 @@ describeWithRecordings('the recorded legacy IBFT network', () => {
   });
 
   test('a chain restore finds the last block’s state root hash, whether the file is read at once or in chunks', () => {
-    const bytes = readFileSync(getRecordingPath('private-chains/ibft/chain-node0.rlp'));
+    const bytes = readFixture('private-chains/ibft/chain-node0.rlp');
     const last = createLastBlockTracker();
     expect(last.getStateRoot()).toBeUndefined();
     for (let at = 0; at < bytes.length; at += 1000) last.push(bytes.subarray(at, at + 1000));

@@ -1,11 +1,9 @@
-import { readFileSync } from 'node:fs';
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
-import { describeWithRecordings, getRecordingPath } from '../../../support/chain/recordings.ts';
 import { verifySealedChain } from '../../../support/chain/sealed-chain.ts';
+import { readFixture } from '../../../support/fixtures.ts';
 
-const json = <T extends object>(name: string): T =>
-  JSON.parse(readFileSync(getRecordingPath(`private-chains/${name}`), 'utf8')) as T;
+const json = <T extends object>(name: string): T => JSON.parse(readFixture(`private-chains/${name}`).toString()) as T;
 
 /** Real GoQuorum validators have sealed these. */
 const CHAINS = [
@@ -16,10 +14,10 @@ const CHAINS = [
   ['ibft', 'chain-node1.rlp', 139],
 ] as const;
 
-describeWithRecordings('validator signatures of recorded chains', () => {
+describe('validator signatures of recorded chains', () => {
   test.each(CHAINS)('the real chain %s/%s verifies, with 3 of 4 signatures per block', async (chain, file, last) => {
     const { problems, ranges } = await verifySealedChain(
-      readFileSync(getRecordingPath(`private-chains/${chain}/${file}`)),
+      readFixture(`private-chains/${chain}/${file}`),
       json(`${chain}/genesis.json`),
     );
     const { validators } = json<{ validators: string[] }>(`${chain}/net.json`);
@@ -41,7 +39,7 @@ describeWithRecordings('validator signatures of recorded chains', () => {
     'a %s chain exported without block 0 verifies against the validators in its genesis file',
     async (chain) => {
       const blocks: Uint8Array[] = [];
-      const bytes = readFileSync(getRecordingPath(`private-chains/${chain}/chain-node0.rlp`));
+      const bytes = readFixture(`private-chains/${chain}/chain-node0.rlp`);
       for await (const block of splitBlocks(
         (async function* () {
           yield bytes;

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { createBlockVerifier } from '../../../../src/protocols/ethereum/blocks/verify-blocks.ts';
@@ -8,7 +7,7 @@ import { loadNativeKeyRecovery, type RecoverKey } from '../../../../src/protocol
 import { createSignerRecovery } from '../../../../src/protocols/ethereum/seals/signer.ts';
 import { loadWasmKeyRecovery } from '../../../../src/protocols/ethereum/seals/wasm-recovery.ts';
 import { feedVerifier } from '../../../../src/protocols/ethereum/verify-file.ts';
-import { describeWithRecordings, getRecordingPath } from '../../../support/chain/recordings.ts';
+import { readFixture } from '../../../support/fixtures.ts';
 
 /** Only machines with both can compare them. */
 const native = loadNativeKeyRecovery();
@@ -41,7 +40,7 @@ describeWithNative(() => {
   });
 });
 
-describeWithRecordings('validator signatures of recorded chains', () => {
+describe('validator signatures of recorded chains', () => {
   test.each(['qbft', 'ibft'])(
     'WebAssembly and native code derive the same signers from the signatures of a real %s chain',
     async (name) => {
@@ -55,7 +54,7 @@ describeWithRecordings('validator signatures of recorded chains', () => {
         const { listed, signers } = readHeaderSeals(bytes, layout, false, { keccak, recoverSigner: signer });
         strangers.push(...signers.filter((one) => !listed.includes(one)));
       });
-      const bytes = readFileSync(getRecordingPath(`private-chains/${name}/chain-node0.rlp`));
+      const bytes = readFixture(`private-chains/${name}/chain-node0.rlp`);
       await feedVerifier(
         (async function* () {
           yield bytes;

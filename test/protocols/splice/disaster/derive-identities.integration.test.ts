@@ -107,7 +107,7 @@ describe('splice derive-identities', () => {
     Buffer.from((await derive({ '': participant(transactions) })).authorizedStoreSnapshot, 'base64').toString('latin1');
 
   testRecorded.each(['a', 'b'])(
-    '`splice derive-identities` extracts a node’s keys from the real database dump %s',
+    '`splice derive-identities` extracts a node’s keys from the real database dump %s (needs LEDGERHOLD_FIXTURES)',
     async (set) => {
       const from = join(fixtures ?? '', 'canton', `${set}-participant.dump`);
       const dumped = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]) =>

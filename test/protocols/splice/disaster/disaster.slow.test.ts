@@ -73,24 +73,27 @@ describe('recovering a lost Splice validator', () => {
     expect((await fixture.run([...args, '--public-key', 'public-key.pem'])).status).toBe(0);
   });
 
-  testRecorded('a Splice validator’s keys can be extracted from a real Canton node’s database', async () => {
-    const url = new URL(fixture.network.participantUrl);
-    await run('psql', [url.href, '-c', 'CREATE DATABASE recorded']);
-    url.pathname = '/recorded';
-    const dump = join(fixtures ?? '', 'canton/a-participant.dump');
-    await run('pg_restore', ['--no-owner', '--no-privileges', `--dbname=${url.href}`, dump]);
-    const env = { PARTICIPANT_DB_URL: url.href };
-    const derive = ['splice', 'derive-identities', '--to'];
-    const read = await fixture.run([...derive, 'running.json', '--from', 'database'], env);
-    expect(read).toMatchObject({ status: 0, json: { code: 'IDENTITIES_WRITTEN', keys: 'plaintext' } });
-    expect((await fixture.run([...derive, 'dumped.json', '--from', dump])).status).toBe(0);
-    const [running, dumped] = ['running.json', 'dumped.json'].map((name) =>
-      readFile(join(fixture.folder, name), 'utf8'),
-    );
-    expect(JSON.parse((await running) ?? '')).toEqual(JSON.parse((await dumped) ?? ''));
-    const recovered = await fixture.run(['splice', 'recover', '--from', 'running.json', '--party-hint', 'acme-1']);
-    expect(recovered).toMatchObject({ status: 0, json: { from: read.json['participant'] } });
-  });
+  testRecorded(
+    'a Splice validator’s keys can be extracted from a real Canton node’s database (needs LEDGERHOLD_FIXTURES)',
+    async () => {
+      const url = new URL(fixture.network.participantUrl);
+      await run('psql', [url.href, '-c', 'CREATE DATABASE recorded']);
+      url.pathname = '/recorded';
+      const dump = join(fixtures ?? '', 'canton/a-participant.dump');
+      await run('pg_restore', ['--no-owner', '--no-privileges', `--dbname=${url.href}`, dump]);
+      const env = { PARTICIPANT_DB_URL: url.href };
+      const derive = ['splice', 'derive-identities', '--to'];
+      const read = await fixture.run([...derive, 'running.json', '--from', 'database'], env);
+      expect(read).toMatchObject({ status: 0, json: { code: 'IDENTITIES_WRITTEN', keys: 'plaintext' } });
+      expect((await fixture.run([...derive, 'dumped.json', '--from', dump])).status).toBe(0);
+      const [running, dumped] = ['running.json', 'dumped.json'].map((name) =>
+        readFile(join(fixture.folder, name), 'utf8'),
+      );
+      expect(JSON.parse((await running) ?? '')).toEqual(JSON.parse((await dumped) ?? ''));
+      const recovered = await fixture.run(['splice', 'recover', '--from', 'running.json', '--party-hint', 'acme-1']);
+      expect(recovered).toMatchObject({ status: 0, json: { from: read.json['participant'] } });
+    },
+  );
 
   test('a data snapshot larger than the available memory is stored in the vault', async () => {
     const { json } = await fixture.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'd.json']);
