@@ -4,8 +4,10 @@ import { hasRdsSnapshotSources } from '../src/config/aws/watched-nodes.ts';
 import { getRegionIfUsedInNames } from '../src/config/named-region.ts';
 import { groupNodesIntoStacks } from '../src/config/node-groups.ts';
 import { explainAwsUnsupported, NotOnAws } from '../src/config/not-on-aws.ts';
+import { getPruningWindows } from '../src/config/restore-policy.ts';
 import type { Config } from '../src/config/schema.ts';
 import type { LockPolicy } from '../src/core/object-lock.ts';
+import { compactPruningWindows } from '../src/core/sets/pruning-windows.ts';
 import { getAlarmListeners } from './alarms/topics.ts';
 import { getAwsTarget } from './aws-target.ts';
 import type { ChainBackupProps } from './chain/backup.ts';
@@ -46,6 +48,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
     secondVault,
     retained: config.aws?.retained,
     readBackBytesPerDay: config.readBack?.perDay,
+    pruningWindows: compactPruningWindows(getPruningWindows(config.nodes)),
     namedRegion: getRegionIfUsedInNames(config),
     ...(earlier.fingerprints.length > 0 && { earlierKeys: earlier.fingerprints }),
   };

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
@@ -7,6 +8,7 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
 export const CopyRetention = z.object({
   keep: z.object({ keepLast: z.int(), daily: z.int(), weekly: z.int() }).partial(),
   timeZone: z.string(),
+  pruningWindows: PruningWindows.optional(),
 });
 export type CopyRetention = z.infer<typeof CopyRetention>;
 

@@ -5,6 +5,9 @@ import { type Evidence, NO_EVIDENCE, type RestoreTest } from '../../src/core/evi
 import { parseSetSeq } from '../../src/core/names.ts';
 import { getIdentitiesState } from '../../src/core/sets/absent-identities.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
+import { listIdentities } from '../../src/core/sets/node-identities.ts';
+import { findPruningWindowHours, type PruningWindows } from '../../src/core/sets/pruning-windows.ts';
+import { markSetsThatCloseGaps } from '../../src/core/sets/retention.ts';
 import { formatBackup, type StoredCopy } from '../../src/core/snapshots/copy-retention.ts';
 import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { Vault } from '../../src/core/vault.ts';
@@ -13,6 +16,7 @@ import type { CopiedFiles } from '../../src/vault/copies/copied-files.ts';
 import { readCopyDrillsNewestFirst } from '../../src/vault/copies/copy-drills.ts';
 import { readVaultFormat } from '../../src/vault/format.ts';
 import { readManifest } from '../../src/vault/manifests.ts';
+import { readGivenUpIdentities } from '../../src/vault/rollbacks.ts';
 import { readActiveHolds } from '../../src/vault/sets/holds.ts';
 
 type Copy = StoredCopy | CopiedFiles;
@@ -21,6 +25,7 @@ interface Request {
   readonly vault: Vault;
   readonly network: string;
   readonly now: Date;
+  readonly pruningWindows: PruningWindows | undefined;
   /** Applies the policy to some of the copies. */
   readonly selectExpired: (copies: readonly Copy[]) => readonly Copy[];
 }
@@ -31,7 +36,7 @@ interface Request {
  */
 export async function listProtectedBackups(
   copies: readonly Copy[],
-  { vault, network, now, selectExpired }: Request,
+  { vault, network, now, pruningWindows, selectExpired }: Request,
 ): Promise<ReadonlySet<string>> {
   const store = { name: vault.url, network: (await readVaultFormat(vault))?.network, role: 'second' } as const;
   const found = new Set<string>();
@@ -43,6 +48,7 @@ export async function listProtectedBackups(
         return {
           seq,
           parts,
+          manifest,
           isPinned: manifest?.reason !== 'schedule' && manifest?.reason !== 'manual',
           isWhole: manifest !== undefined && hasAllParts(manifest, parts),
           isVerified: manifest?.verdict.status === 'proven',
@@ -52,7 +58,15 @@ export async function listProtectedBackups(
       },
     );
     const evidence = await readOwnTests(vault, node);
-    const refusals = listDeletionRefusals({ network, store, backups, evidence });
+    const givenUp = await readGivenUpIdentities(
+      vault,
+      backups.flatMap(({ manifest }) => manifest ?? []),
+    );
+    const identified = backups.map((each) => ({
+      ...each,
+      identities: each.manifest && listIdentities(each.manifest, givenUp),
+    }));
+    const refusals = listDeletionRefusals({ network, store, backups: identified, evidence });
     const holds = await readActiveHolds(vault, node, now);
     // Files that arrive without their snapshots, or backups of other nodes, must not age what can be restored.
     const usable = backups
@@ -65,6 +79,12 @@ export async function listProtectedBackups(
       ...usable.filter((backup) => backup === withIdentities || !expired.has(backup.seq)),
     ];
     for (const { seq } of kept) found.add(formatBackup({ node, seq }));
+    markSetsThatCloseGaps(
+      usable.flatMap(({ manifest }) => manifest ?? []),
+      (backup) => found.has(formatBackup(backup)),
+      findPruningWindowHours(pruningWindows, node),
+      (backup) => found.add(formatBackup(backup)),
+    );
   }
   return found;
 }

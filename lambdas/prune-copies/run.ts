@@ -39,7 +39,13 @@ export async function run(
   const selectExpired = (among: Readonly<typeof all>) =>
     selectExpiredCopies(among, policy.keep, createCalendar(policy.timeZone), now);
   const expired = selectExpired(all);
-  const spared = await listProtectedBackups(all, { vault, network, now, selectExpired });
+  const spared = await listProtectedBackups(all, {
+    vault,
+    network,
+    now,
+    pruningWindows: policy.pruningWindows,
+    selectExpired,
+  });
   const count = { removed: 0, removedFiles: 0 };
   for (const [backup, parts] of Map.groupBy(expired, formatBackup)) {
     if (spared.has(backup)) continue;

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { KmsUnavailable } from '../../src/core/kms.ts';
 import { NodeName, Sha256 } from '../../src/core/names.ts';
+import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
@@ -16,6 +17,7 @@ export const RetainPolicy = z.strictObject({
     onlyWithSnapshots: z.literal(true).optional(),
   }),
   timeZone: z.string(),
+  pruningWindows: PruningWindows.optional(),
   /** Fingerprints of earlier signing keys: `signing.earlier` of the config. Sets of unknown keys are kept. */
   earlierKeys: z.array(Sha256).optional(),
 });

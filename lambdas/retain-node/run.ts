@@ -33,6 +33,7 @@ export async function run(
     publicKeys,
     snapshots: nodeSnapshots,
     maxGapHours: (protocol) => lookupProtocol(protocol).restore.maxAgeDays * 24,
+    pruningWindows: policy.pruningWindows,
   });
   const { expired, bytes, swept, ...removed } = await applyRetention(plan, ports);
   const trust = await resolveTrustedKeys(vault, publicKeys);

@@ -5,6 +5,7 @@ import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { getInitialChainSettings, getIntervalSeconds } from '../../src/config/every.ts';
 import { getRegionIfUsedInNames } from '../../src/config/named-region.ts';
 import { isChainNode } from '../../src/config/order.ts';
+import { getPruningWindows } from '../../src/config/restore-policy.ts';
 import type { Config } from '../../src/config/schema.ts';
 import {
   getSecondVaultKeyAlias,
@@ -13,6 +14,7 @@ import {
   getSnapshotSharingRoleName,
 } from '../../src/core/deployed-names.ts';
 import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
+import { compactPruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { AlarmTopics } from '../alarms/topics.ts';
 import { NetworkStack } from '../network-stack.ts';
@@ -129,7 +131,8 @@ export class SecondVaultStack extends NetworkStack {
       }));
     new WatchCopies(this, vault, { nodes, topics, part });
     if (secondVault?.retention === undefined) return;
-    const { lambda } = new PruneCopies(this, vault, { keep: secondVault.retention, timeZone });
+    const pruningWindows = compactPruningWindows(getPruningWindows(config.nodes));
+    const { lambda } = new PruneCopies(this, vault, { keep: secondVault.retention, timeZone, pruningWindows });
     new Alarms(this, 'Alarms', { network, topics, nodes: [], retain: lambda, part });
   }
 }

@@ -62,6 +62,8 @@ export interface LedgerBackupProps {
   readonly snapshots?: boolean;
   /** How many sets to keep of each node. Default: all of them. */
   readonly retention?: RetainPolicy['keep'];
+  /** By node: the longest gap that retention may make, in hours. Default: the ledger's. */
+  readonly pruningWindows?: RetainPolicy['pruningWindows'];
   /** Fingerprints of earlier signing keys, whose sets expire too. Default: none. */
   readonly earlierKeys?: RetainPolicy['earlierKeys'];
   /** The most bytes that are read back of each node a day. Default: 100 GB. */
@@ -123,8 +125,8 @@ export class LedgerBackup extends Construct {
       new Watch(this, 'Watch', { storage: this.storage, listeners: props.listeners ?? {}, own: props.own });
     const keys = this.identities.key === undefined ? [] : [this.identities.key.keyArn];
     this.watch.watchdog.expect({ group, nodes: watched, snapshots, ofNetwork: first, keys });
-    const { retention: keep = {}, earlierKeys } = props;
-    const policy = { keep, timeZone, ...(earlierKeys && { earlierKeys }) };
+    const { retention: keep = {}, earlierKeys, pruningWindows } = props;
+    const policy = { keep, timeZone, pruningWindows, ...(earlierKeys && { earlierKeys }) };
     this.retention = props.storage === undefined ? new Retention(this, 'Retention', this.storage, policy) : undefined;
     const { secondVault: place } = props;
     this.secondVault =

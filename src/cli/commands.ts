@@ -80,7 +80,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
     ),
     entry(
       'accept-rollback',
-      'end the alarm about a node that was put back to an earlier state',
+      'end the alarm about a node that went back, or whose database was replaced',
       () => import('./commands/restore/accept-rollback.ts'),
     ),
     entry(

@@ -22,6 +22,8 @@ export interface StoredBackup {
   readonly isVerified?: boolean;
   /** As `listFullLabels` returns them. */
   readonly fullLabels?: readonly string[];
+  /** As `listIdentities` returns them. */
+  readonly identities?: readonly string[] | undefined;
   /** As `getRecipients` returns them. */
   readonly recipients?: string | undefined;
   /** For a damaged backup: whether the other vault has all that it lacks here. Absent if not, or without such a vault. */
@@ -65,6 +67,9 @@ export function listDeletionRefusals(request: DeletionRequest): ReadonlyMap<numb
   refuse(restored, 'the newest backup that was restored');
   for (const backup of listLastForEarlierRecipients(usable.filter(({ seq }) => seq > (opened?.seq ?? 0))))
     refuse(backup, 'the newest backup for earlier recipients, until a key has opened a later one');
+  const bestFirst = [...usable, ...whole, ...backups.toSorted((a, b) => b.seq - a.seq)];
+  for (const backup of listLastOfEarlierIdentities(bestFirst))
+    refuse(backup, 'the last backup of an earlier identity, until `ledgerhold prune --give-up` names it');
 
   for (const backup of backups) {
     const { seq, isWhole, isWholeElsewhere } = backup;
@@ -76,6 +81,16 @@ export function listDeletionRefusals(request: DeletionRequest): ReadonlyMap<numb
     if (isWholeElsewhere === 'unknown') refuse(backup, 'the other vault may have it whole, and cannot be read');
   }
   return refusals;
+}
+
+/** The keys of an earlier identity may still own something. Even a damaged backup may have them whole. */
+function listLastOfEarlierIdentities(bestFirst: readonly StoredBackup[]): StoredBackup[] {
+  const seen = new Set(bestFirst[0]?.identities);
+  return bestFirst.filter(({ identities = [] }) => {
+    const isLast = identities.some((each) => !seen.has(each));
+    for (const each of identities) seen.add(each);
+    return isLast;
+  });
 }
 
 /** Nobody knows yet that anyone has a key for the newest recipients. Backups that name none may have had others. */

@@ -81,6 +81,9 @@ export const common = {
   maxSetAge: Seconds.optional().describe(
     'How old a backup may be when it is restored, such as 30 days. Default: from the ledger’s documentation',
   ),
+  pruningWindow: Seconds.optional().describe(
+    'How much history the node keeps when it prunes, such as 7 days. Retention makes no longer gap between backups',
+  ),
   vpc: VpcPlacement.optional().describe('On AWS: the private network from which this node is backed up'),
   rateLimit: BytesPerSecond.optional().describe('Highest speed for reading a dump, such as 50 MB/s'),
 };

@@ -2,26 +2,72 @@ import { toInstant } from '../core/names.ts';
 import type { Clock } from '../core/ports.ts';
 import type { RestoreEntry } from '../core/restore/restore-log.ts';
 import type { Manifest } from '../core/sets/manifest.ts';
+import { listEarlierIdentities, listIdentities } from '../core/sets/node-identities.ts';
 import { getReadingIfKnown, type Reading } from '../core/sets/positions.ts';
-import { hasMigrated, listPositionDrops, Rollback } from '../core/sets/rollback.ts';
+import { StartReceipt } from '../core/sets/receipts.ts';
+import {
+  getRollbackKind,
+  hasMigrated,
+  listPositionDrops,
+  type PositionDrop,
+  Rollback,
+  SOURCE_COUNTER,
+} from '../core/sets/rollback.ts';
+import { explainUnacceptedSource, getSourceIds, isReplacementRecorded } from '../core/sets/source-ids.ts';
 import { isInFuture } from '../core/time/future.ts';
 import type { Vault } from '../core/vault.ts';
 import { putDocumentIfAbsent, readDocument } from './documents.ts';
 import { getManifestKey, getRollbackKey, getRollbacksPrefix } from './layout.ts';
-import { readManifest, readReceipts } from './manifests.ts';
+import { readManifest, readReceipts, type StoredManifest } from './manifests.ts';
 import { findNewestNumber } from './numbered.ts';
 import { readRestoresNewestFirst } from './restores.ts';
+import { findNewestManifest } from './sets/newest.ts';
 import { readNewestTakeover } from './takeovers.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
 /** The rollbacks of a node that nobody has accepted, oldest first. Rejects with `NotADocument`. */
 export async function readOpenRollbacks(vault: Vault, node: string): Promise<Rollback[]> {
+  return (await readNewestRecords(vault, node)).filter(({ acceptedBy }) => acceptedBy === undefined);
+}
+
+/** The open records of replaced sources. One that is unreadable must not stop a restore; the checks report it. */
+export async function readOpenReplacements(vault: Vault, node: string): Promise<Rollback[]> {
+  const open = await readOrAddFinding([], getRollbacksPrefix(node), () => readOpenRollbacks(vault, node));
+  return (open ?? []).filter((each) => getRollbackKind(each) === 'source');
+}
+
+/** Like `explainUnacceptedSource`. Makes no request for a backup whose sources have no ids. */
+export const findUnacceptedSource = async (vault: Vault, backup: Manifest): Promise<string | undefined> =>
+  getSourceIds(backup).size === 0
+    ? undefined
+    : explainUnacceptedSource(backup, await readOpenReplacements(vault, backup.node));
+
+/** The records that give up identities of one node's backups. Makes no request if all have the same identities. */
+export async function readGivenUpIdentities(vault: Vault, backups: readonly Manifest[]): Promise<Rollback[]> {
+  const [first] = backups;
+  if (first === undefined || new Set(backups.map((each) => listIdentities(each).join())).size === 1) return [];
+  return (await readNewestRecords(vault, first.node)).filter((each) => getRollbackKind(each) === 'identity');
+}
+
+/** Lets the last backup of earlier identities expire. Resolves to false if the node's newest backup has all of them. */
+export async function giveUpIdentities(
+  ports: RollbackPorts,
+  { value, sha256 }: StoredManifest,
+  by: string,
+): Promise<boolean> {
+  const { node, seq } = value;
+  const drops = listEarlierIdentities(value, (await findNewestManifest(ports.vault, node)) ?? value);
+  if (drops.length > 0) await appendRollback(ports, { node, seq, manifest: sha256, drops, acceptedBy: by });
+  return drops.length > 0;
+}
+
+async function readNewestRecords(vault: Vault, node: string): Promise<Rollback[]> {
   const newestByBackup = new Map<string, Rollback>();
   for await (const { key } of vault.list(getRollbacksPrefix(node))) {
     const rollback = (await readDocument(vault, key, Rollback))?.value;
-    if (rollback !== undefined) newestByBackup.set(rollback.manifest, rollback);
+    if (rollback !== undefined) newestByBackup.set(`${getRollbackKind(rollback)} ${rollback.manifest}`, rollback);
   }
-  return [...newestByBackup.values()].filter(({ acceptedBy }) => acceptedBy === undefined);
+  return [...newestByBackup.values()];
 }
 
 interface RollbackPorts {
@@ -49,25 +95,87 @@ async function appendRollback({ vault, clock }: RollbackPorts, fields: Omit<Roll
 const MAX_BACKUPS_SEARCHED = 50;
 
 /**
- * Compares each component of a backup with its last known position, and records a rollback if it is lower. Call it
+ * Compares each component of a backup with its last known source and position, and records what was lost. Call it
  * before the manifest is written, so that retention never sees the backup without the record. `newestSeqBefore` is the
  * newest backup when the captures began: a run that overlapped with them may rightly be further.
  */
-export async function recordRollbackIfPositionFell(
+export async function recordRollbacks(ports: RollbackPorts, backup: NewBackup, newestSeqBefore: number): Promise<void> {
+  if (backup.reason === 'config-change' || newestSeqBefore === 0) return;
+  await recordReplacedSources(ports, backup, newestSeqBefore);
+  await recordFallenPositions(ports, backup, newestSeqBefore);
+}
+
+type NewBackup = Pick<Manifest, 'node' | 'reason' | 'components' | 'facts'>;
+
+/** Yields the readable backups that a new one is compared with, newest first. */
+async function* readEarlierBackups(vault: Vault, node: string, newestSeq: number): AsyncGenerator<StoredManifest> {
+  for (let seq = newestSeq; seq > Math.max(0, newestSeq - MAX_BACKUPS_SEARCHED); seq -= 1) {
+    const earlier = await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
+    if (earlier !== undefined) yield earlier;
+    if (earlier?.value.reason === 'config-change') return;
+  }
+}
+
+async function recordReplacedSources(ports: RollbackPorts, backup: NewBackup, newestSeqBefore: number): Promise<void> {
+  const { node } = backup;
+  const ids = getSourceIds(backup);
+  if (ids.size === 0) return;
+  for await (const { value: earlier, sha256 } of readEarlierBackups(ports.vault, node, newestSeqBefore)) {
+    const before = getSourceIds(earlier);
+    if (before.size === 0) continue;
+    const drops: PositionDrop[] = [];
+    for (const [component, to] of ids) {
+      const drop = { component, counter: SOURCE_COUNTER, from: before.get(component) ?? to, to };
+      if (drop.from !== to && !(await isReplacementExplained(ports, drop, earlier, backup))) drops.push(drop);
+    }
+    if (drops.length > 0) await appendRollback(ports, { node, seq: earlier.seq, manifest: sha256, drops });
+    return;
+  }
+}
+
+/** A restore or failover explains a new source, and so does the return to one that was replaced by mistake. */
+async function isReplacementExplained(
   ports: RollbackPorts,
-  backup: Pick<Manifest, 'node' | 'reason' | 'components'>,
-  newestSeqBefore: number,
-): Promise<void> {
+  { component, to }: PositionDrop,
+  earlier: Manifest,
+  backup: NewBackup,
+): Promise<boolean> {
+  const { vault, clock } = ports;
+  const open = await readOpenReplacements(vault, backup.node);
+  if (open.some(({ drops }) => drops.some((each) => each.component === component && each.from === to))) return true;
+  const [was, is] = await Promise.all([earlier, backup].map((each) => readStartReceipt(vault, each, component)));
+  const since = Date.parse(was?.startedAt ?? earlier.sealedAt);
+  const entries: RestoreEntry[] = [];
+  for await (const { value } of readRestoresNewestFirst(vault, backup.node))
+    if (MOVING_ACTS.includes(value.act) && isSince(value.at, since, clock.now())) entries.push(value);
+  return isReplacementRecorded(component, is?.source.at ?? '', entries);
+}
+
+async function readStartReceipt(
+  vault: Vault,
+  { components }: NewBackup,
+  name: string,
+): Promise<StartReceipt | undefined> {
+  const key = components.find(({ component }) => component === name)?.start.key;
+  return key === undefined
+    ? undefined
+    : (await readOrAddFinding([], key, () => readDocument(vault, key, StartReceipt)))?.value;
+}
+
+const MOVING_ACTS: readonly RestoreEntry['act'][] = ['restored', 'undone', 'moved'];
+
+/** An entry from a clock that was ahead does not count, because it would explain everything until its date. */
+const isSince = (at: string, time: number, now: Date): boolean =>
+  Date.parse(at) >= time && (!isInFuture(new Date(at), now) || isInFuture(new Date(time), now));
+
+async function recordFallenPositions(ports: RollbackPorts, backup: NewBackup, newestSeqBefore: number): Promise<void> {
   const { vault } = ports;
   const { node } = backup;
-  if (backup.reason === 'config-change' || newestSeqBefore === 0) return;
   // An imported dump may be of any age, so it says nothing about the node's present position.
   const captured = (await readPositions(vault, backup.components)).filter(({ isImported }) => !isImported);
   const unchecked = new Map(captured.map(({ component, reading }) => [component, reading]));
-  const oldest = Math.max(1, newestSeqBefore - MAX_BACKUPS_SEARCHED + 1);
-  for (let seq = newestSeqBefore; seq >= oldest && unchecked.size > 0; seq -= 1) {
-    const earlier = await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
-    if (earlier === undefined) continue;
+  if (unchecked.size === 0) return;
+  for await (const earlier of readEarlierBackups(vault, node, newestSeqBefore)) {
     const shared = earlier.value.components.filter(({ component }) => unchecked.has(component));
     const positions = await readPositions(vault, shared);
     if (positions.some(({ component, reading }) => hasMigrated(reading, unchecked.get(component)))) return;
@@ -80,7 +188,7 @@ export async function recordRollbackIfPositionFell(
       await appendRollback(ports, { node, seq: earlier.value.seq, manifest: earlier.sha256, drops });
     }
     for (const { component, isImported } of positions) if (!isImported) unchecked.delete(component);
-    if (earlier.value.reason === 'config-change') return;
+    if (unchecked.size === 0) return;
   }
 }
 
@@ -110,15 +218,12 @@ async function isExplainedByRestore(
   present: ReadonlyMap<string, Reading>,
 ): Promise<boolean> {
   const now = clock.now();
-  // An entry from a clock that was ahead would explain every fall until its date.
-  const isSince = (at: string) =>
-    Date.parse(at) >= time && (!isInFuture(new Date(at), now) || isInFuture(new Date(time), now));
   for await (const { value } of readRestoresNewestFirst(vault, node)) {
-    if (['restored', 'undone', 'moved'].includes(value.act) && isSince(value.at))
+    if (MOVING_ACTS.includes(value.act) && isSince(value.at, time, now))
       return !(await isBelowRestoredBackup(vault, value, present));
   }
   const takeover = await readOrAddFinding([], node, () => readNewestTakeover(vault, node));
-  return takeover !== undefined && isSince(takeover.at);
+  return takeover !== undefined && isSince(takeover.at, time, now);
 }
 
 async function isBelowRestoredBackup(

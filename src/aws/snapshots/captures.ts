@@ -5,6 +5,7 @@ import { buildSnapshotName } from '../../core/deployed-names.ts';
 import { Instant, toInstant } from '../../core/names.ts';
 import type { CaptureOrder, Polled } from '../../core/ports.ts';
 import { type Artifact, Captured, type EndReceipt, PredecessorNotEnded } from '../../core/sets/receipts.ts';
+import { RESOURCE_ID_FACT } from '../../core/sets/source-ids.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import {
   assertSnapshotWithinTimeLimit,
@@ -194,6 +195,7 @@ async function storeFinishedSnapshotReference(
       ...(stalledSeconds >= STALL_WARNING_SECONDS && {
         'snapshot.stoodStill': `${Math.floor(stalledSeconds / 60)} minutes`,
       }),
+      ...(found.resourceId !== undefined && { [RESOURCE_ID_FACT]: found.resourceId }),
       ...(found.kmsKey !== undefined && { sealedWith: found.kmsKey }),
     },
   });

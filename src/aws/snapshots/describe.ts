@@ -30,6 +30,8 @@ export interface RdsSourceFacts {
 
 /** The properties of an RDS snapshot that a capture needs. */
 export interface SnapshotFacts extends FoundSnapshot {
+  /** The resource id of the database that it was taken from. */
+  readonly resourceId: string | undefined;
   readonly engine: string;
   readonly engineVersion: string;
   readonly allocatedGibibytes: number;
@@ -116,6 +118,8 @@ interface Snapshot {
   readonly source?: string | undefined;
   readonly SourceDBSnapshotIdentifier?: string | undefined;
   readonly SourceDBClusterSnapshotArn?: string | undefined;
+  readonly DbiResourceId?: string | undefined;
+  readonly DbClusterResourceId?: string | undefined;
   readonly Status?: string | undefined;
   readonly Engine?: string | undefined;
   readonly EngineVersion?: string | undefined;
@@ -130,6 +134,7 @@ const toSnapshotFacts = (found: Snapshot): SnapshotFacts => ({
   arn: found.arn ?? '',
   status: found.Status ?? 'without a status',
   source: found.source ?? '',
+  resourceId: (found.DbiResourceId ?? found.DbClusterResourceId) || undefined,
   copyOf: found.SourceDBSnapshotIdentifier ?? found.SourceDBClusterSnapshotArn,
   engine: found.Engine ?? '',
   engineVersion: found.EngineVersion ?? '',

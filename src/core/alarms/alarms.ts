@@ -389,7 +389,8 @@ export const ALARMS = {
     serve: true,
   },
   NODE_WENT_BACK: {
-    means: 'a node’s position has fallen, and no restore is recorded: the node has lost data that an older backup has',
+    means:
+      'a node’s position has fallen or its database was replaced, and no restore is recorded: the node has lost data that an older backup has',
     serve: true,
   },
   VAULT_BEHIND: {

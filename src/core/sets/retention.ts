@@ -170,7 +170,7 @@ export function findTimeForHolds(sets: readonly RetainableSet[], now: Date): Dat
 }
 
 /** If two kept sets are too far apart, keeps as few sets between them as possible to make the gaps short enough. */
-function markSetsThatCloseGaps<S extends RetainableSet>(
+export function markSetsThatCloseGaps<S extends Pick<RetainableSet, 'sealedAt'>>(
   newestFirst: readonly S[],
   isKept: (set: S) => boolean,
   maxGapHours: number | undefined,

@@ -2,7 +2,12 @@ import * as z from 'zod';
 import { formatSetId, Instant, NodeName, Seq, Sha256 } from '../names.ts';
 import { getReadingIfKnown, type Reading } from './positions.ts';
 
-/** A counter that is lower than in an earlier backup. */
+/** In place of a counter: the id of an RDS database or EBS volume that was replaced. */
+export const SOURCE_COUNTER = 'source';
+/** In place of a counter: an earlier identity that a person has given up. */
+export const IDENTITY_COUNTER = 'identity';
+
+/** A counter that is lower than in an earlier backup, or one of the two above. */
 export const PositionDrop = z.strictObject({
   component: z.string(),
   counter: z.string(),
@@ -30,6 +35,10 @@ export const Rollback = z.strictObject({
 });
 export type Rollback = z.infer<typeof Rollback>;
 
+/** All drops of one record are of one kind. */
+export const getRollbackKind = ({ drops: [first] }: Pick<Rollback, 'drops'>): 'source' | 'identity' | 'position' =>
+  first?.counter === SOURCE_COUNTER || first?.counter === IDENTITY_COUNTER ? first.counter : 'position';
+
 /** Compares two readings of a component. Those of different identities cannot be compared. */
 export function listPositionDrops(
   component: string,
@@ -54,10 +63,17 @@ export function hasMigrated(earlier: Reading | undefined, later: Reading | undef
 }
 
 export const formatPositionDrop = ({ component, counter, from, to }: PositionDrop): string =>
-  `${counter} of ${component} fell from ${from} to ${to}`;
+  counter === SOURCE_COUNTER
+    ? `${from} of ${component} was replaced by ${to}`
+    : `${counter} of ${component} fell from ${from} to ${to}`;
 
 export function describeRollback({ node, seq, drops }: Rollback): { message: string; remedy: string } {
   const kept = formatSetId(node, seq);
+  if (getRollbackKind({ drops }) === 'source')
+    return {
+      message: `${node} may have lost its data: ${drops.map(formatPositionDrop).join(', ')}, and no restore is recorded. Backups of the replacement do not count, and those up to ${kept} are kept`,
+      remedy: `Restore it: \`ledgerhold restore plan --set ${kept}\`. After the next backup, or if the replacement has all the data, run \`ledgerhold accept-rollback --node ${node}\`.`,
+    };
   return {
     message: `${node} has gone back without a recorded restore: ${drops.map(formatPositionDrop).join(', ')}. ${kept}, the last backup from before, is kept`,
     remedy: `Restore it: \`ledgerhold restore plan --set ${kept}\`. Afterwards, or if the older state is intended, run \`ledgerhold accept-rollback --node ${node}\`.`,

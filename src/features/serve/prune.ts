@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import * as z from 'zod';
 import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode } from '../../config/nodes.ts';
@@ -6,6 +7,8 @@ import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
 import { readVaultFormat } from '../../vault/format.ts';
+import { requireSetBySelector } from '../../vault/manifests.ts';
+import { giveUpIdentities } from '../../vault/rollbacks.ts';
 import type { RetentionPlan } from '../../vault/sets/retain.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
@@ -24,6 +27,8 @@ export interface PruneRequest {
   readonly dryRun?: boolean | undefined;
   /** Also expires damaged backups that are older than a whole one. */
   readonly damaged?: boolean | undefined;
+  /** The id of the last backup of an earlier identity, which may then expire in both vaults. */
+  readonly giveUp?: string | undefined;
 }
 
 /** With `dryRun`, the fields say what would be removed. */
@@ -55,7 +60,7 @@ const NOTHING = { expired: [], kept: [], bytes: 0 };
 
 /** Applies the config's retention to the first vault, as `serve` does after each backup. A node's failure is a result. */
 export async function pruneBackups(base: Context, request: PruneRequest): Promise<PruneResult> {
-  const { node, dryRun = false } = request;
+  const { giveUp, dryRun = false } = request;
   const ctx = { ...base, vault: await base.openVault() };
   // Perhaps its disk is not mounted, and retention must not write below the mount point.
   const format = await readVaultFormat(ctx.vault);
@@ -65,6 +70,7 @@ export async function pruneBackups(base: Context, request: PruneRequest): Promis
       'Check `vault` in the config, and that its disk is mounted.',
     );
   assertStoreOfNetwork({ name: ctx.vault.url, network: format.network }, ctx.config.network);
+  const node = giveUp === undefined ? request.node : await giveUpBackup(ctx, giveUp, request);
   const nodes: PrunedNode[] = [];
   for (const each of await selectNodes(ctx, node)) {
     try {
@@ -76,6 +82,23 @@ export async function pruneBackups(base: Context, request: PruneRequest): Promis
     }
   }
   return { dryRun, nodes };
+}
+
+/** Leaves a record, because retention on AWS and in the second vault must learn of it too. Resolves to the backup's node. */
+async function giveUpBackup(
+  ctx: Context & ServeContext,
+  selector: string,
+  { node, dryRun }: PruneRequest,
+): Promise<string> {
+  if (dryRun === true) throw new UsageError('--give-up cannot be used with --dry-run', 'Leave one of them out.');
+  const { id, manifest } = await requireSetBySelector(ctx.vault, selector, node);
+  if (node !== undefined && node !== manifest.value.node)
+    throw new UsageError(`${id} is no backup of ${node}`, 'Leave out --node.');
+  if (await giveUpIdentities(ctx, manifest, `${ctx.actor}@${hostname()}`)) return manifest.value.node;
+  throw new UsageError(
+    `${id} has no earlier identity of its node`,
+    'Run `ledgerhold plan`, which says why each backup is kept.',
+  );
 }
 
 /** `node` is absent for one that is only in the vault, because it was renamed or removed. */

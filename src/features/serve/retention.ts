@@ -1,5 +1,6 @@
 import { isSetNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
+import { getPruningWindows } from '../../config/restore-policy.ts';
 import type { Config, VaultLocation } from '../../config/schema.ts';
 import { assertStoreOfNetwork, ForeignVault } from '../../core/deletion-gate.ts';
 import type { Result } from '../../core/evidence/record.ts';
@@ -150,6 +151,7 @@ async function prepareRetention(
     publicKeys,
     now: clock.now(),
     maxGapHours: getMaxRestorableAgeHours,
+    pruningWindows: getPruningWindows(ctx.config.nodes),
     ...(rds && { snapshots: await rds.list(node) }),
     ...(volumes && { volumes: await volumes.list(node) }),
   });

@@ -23,7 +23,7 @@ const ChainComponents = z.strictObject({
 
 export const EthereumNode = z
   .strictObject({
-    ...z.strictObject(common).omit({ every: true, maxSpread: true, maxSetAge: true }).shape,
+    ...z.strictObject(common).omit({ every: true, maxSpread: true, maxSetAge: true, pruningWindow: true }).shape,
     enabled: z
       .boolean()
       .default(false)

@@ -28,7 +28,7 @@ import {
 } from '../layout.ts';
 import { listFolderNames } from '../listing.ts';
 import { toLog } from '../members/compare-logs.ts';
-import { recordRollbackIfPositionFell } from '../rollbacks.ts';
+import { recordRollbacks } from '../rollbacks.ts';
 import { listActiveHolds, placeRetentionHold } from '../sets/holds.ts';
 import { RetentionRefused } from '../sets/retain.ts';
 import { checkTrustedSignature, storeSignerPublicKey, type Trust } from '../trust.ts';
@@ -162,7 +162,7 @@ async function sealAgain(ports: CarryOverPorts, fork: string, { was, now }: Move
   const key = getManifestKey(node, now.seq);
   if ((await hashObject(vault, key)) !== digestOf(now)) {
     // The node may have come back from the same image as the vault.
-    await recordRollbackIfPositionFell(ports, now, now.seq - 1);
+    await recordRollbacks(ports, now, now.seq - 1);
     if (!(await putSigned(vault, signer, key, now)).won)
       throw new CatchUpRefused(`another process has written ${key} meanwhile`, 'Stop `serve`, and run this again.');
   }

@@ -29,6 +29,8 @@ const formatBackupRemedy = (node: string): string =>
 function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection | undefined): string {
   if (kind === 'chain' && rejection?.cause === 'damaged') return VERIFY_REMEDY;
   if (rejection?.cause === 'archived') return ARCHIVE_REMEDY;
+  if (rejection?.cause === 'replaced')
+    return `Run \`ledgerhold restore plan --node ${name}\`. If the replacement has all the data, run \`ledgerhold accept-rollback --node ${name}\` instead.`;
   if (rejection?.cause !== 'conflict') return formatBackupRemedy(name);
   if (rejection.isPruned === true)
     return `Run \`ledgerhold backup --node ${name}\`, and let its source prune only what is older than its backups.`;

@@ -111,6 +111,7 @@ export interface Rejection {
     | 'test-failed'
     | 'unverified'
     | 'other-source'
+    | 'replaced'
     | 'too-old'
     | 'conflict'
     | 'not-fitting';

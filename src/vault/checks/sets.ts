@@ -13,6 +13,7 @@ import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { readDocument } from '../documents.ts';
 import { findNewestSetSeq } from '../manifests.ts';
+import { findUnacceptedSource, readOpenReplacements } from '../rollbacks.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';
 import { listKeptSeqs } from '../sets/kept.ts';
 import type { SetStatus } from '../sets/status.ts';
@@ -97,6 +98,8 @@ async function findRejection(
   const unknown = findings.find(({ level }) => level === 'unknown');
   if (unknown !== undefined || manifest === undefined)
     return { cause: 'unverified', text: unknown?.text ?? 'its manifest cannot be read' };
+  const replaced = await findUnacceptedSource(vault, manifest);
+  if (replaced !== undefined) return { cause: 'replaced', text: replaced };
   const evidence = await readEvidence(node);
   const [damage] = listDamage(evidence, status);
   if (damage !== undefined) return { cause: 'damaged', text: damage.text };
@@ -104,9 +107,12 @@ async function findRejection(
   if (failure !== undefined) return { cause: 'test-failed', text: failure };
   if (archived[0] !== undefined) return { cause: 'archived', text: describeArchived(archived[0]) };
   const lacking = databases.filter((name) => !manifest.components.some(({ component }) => component === name));
+  const moved = readSources === undefined ? [] : await listSourceChanges(vault, manifest, await readSources());
+  // A replacement often has a new name, and the backups from before it are then the ones to restore.
+  const open = moved.length === 0 ? [] : await readOpenReplacements(vault, node.name);
   const changes = [
     ...lacking.map((name) => `it has no ${name}`),
-    ...(readSources === undefined ? [] : await listSourceChanges(vault, manifest, await readSources())),
+    ...(open.some(({ seq }) => seq >= status.seq) ? [] : moved),
   ];
   if (changes.length > 0) return { cause: 'other-source', text: changes.join('; ') };
   const takenAt = getOldestTime(getCaptureTimes(status)) ?? new Date(manifest.sealedAt);

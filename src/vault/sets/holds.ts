@@ -1,9 +1,11 @@
 import { NodeName, Seq, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import { Hold } from '../../core/sets/hold.ts';
+import { getRollbackKind } from '../../core/sets/rollback.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { createSeqRange } from '../concurrency.ts';
 import { NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getHoldKey, getHoldsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
@@ -41,9 +43,13 @@ export async function readActiveHolds(
   summary?: RetentionSummary,
 ): Promise<ReadonlyMap<number, string>> {
   const { active } = await readHolds(vault, node, now, summary);
-  const holders = new Map(active.map(({ seq, by, until }) => [seq, `${by}, until ${until}`]));
-  for (const { seq } of await readOpenRollbacks(vault, node))
-    holders.set(seq, 'the last backup before a rollback, until `ledgerhold accept-rollback`');
+  const holders = new Map<number, string>(active.map(({ seq, by, until }) => [seq, `${by}, until ${until}`]));
+  for (const rollback of await readOpenRollbacks(vault, node)) {
+    holders.set(rollback.seq, 'the last backup before a rollback, until `ledgerhold accept-rollback`');
+    // Backups of a source that may be empty take the place of none from before.
+    for (const seq of getRollbackKind(rollback) === 'source' ? createSeqRange(rollback.seq) : [])
+      holders.set(seq, 'from before its source was replaced, until `ledgerhold accept-rollback`');
+  }
   return holders;
 }
 

@@ -8,12 +8,14 @@ import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
+import { listIdentities } from '../../core/sets/node-identities.ts';
 import {
   getPhysicalBackupId,
   isPgBackRestId,
   listFullLabels,
   listPhysicalBackupIds,
 } from '../../core/sets/pgbackrest.ts';
+import { findPruningWindowHours, type PruningWindows } from '../../core/sets/pruning-windows.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import {
   decideRetention,
@@ -38,6 +40,7 @@ import { readVaultFormat } from '../format.ts';
 import type { InspectedFiles } from '../inspect-files.ts';
 import { getAttemptPrefix, getChunksPrefix, getSnapshotCopyKey } from '../layout.ts';
 import { readTombstone, type StoredManifest, type StoredSet } from '../manifests.ts';
+import { readGivenUpIdentities } from '../rollbacks.ts';
 import { resolveTrustedKeys, type Trust } from '../trust.ts';
 import { readChunksOrAddFinding } from '../verify-chunks.ts';
 import { SIGNER_UNTRUSTED } from '../verify-log.ts';
@@ -80,6 +83,8 @@ interface RetentionRequest {
   readonly volumes?: VolumeListing;
   /** The longest gap between kept sets that a protocol allows. Retention makes no gap longer than that. */
   readonly maxGapHours?: (protocol: string) => number | undefined;
+  /** The config's own limits. The shorter one counts. */
+  readonly pruningWindows?: PruningWindows | undefined;
 }
 
 /** A set that has not expired, or that this vault still has whole. */
@@ -237,7 +242,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
   }
   const live = [...intact, ...damaged.map(({ set }) => set)];
   const inUse = await findReasonsBlockingSetDeletion(request, live, summary);
-  const guards = { inUse, maxGapHours: getMaxGapHoursOfNewestProtocol(request, intact) };
+  const guards = { inUse, maxGapHours: getMaxGapHours(request, intact) };
   const wanted = [
     ...decideRetention(intact, { ...keep, ...createCalendar(timeZone) }, now, guards),
     ...damaged.map(({ set, key }) => ({
@@ -248,11 +253,16 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
   ];
   // Only the first vault's retention looks for physical backups.
   const isTakenOnTrust = role === 'second' && !evidence.failures.some(({ name }) => name === SNAPSHOT_MISSING);
+  const givenUp = await readGivenUpIdentities(
+    firstVault ?? vault,
+    live.map(({ stored }) => stored.manifest.value),
+  );
   const backups = live.map((set, index) => ({
     seq: set.seq,
     isWhole: index < intact.length,
     isVerified: set.verdict === 'proven' && (isTakenOnTrust || findUnlistedBackup(set.stored, request) === undefined),
     fullLabels: listFullLabels(set.stored.manifest.value),
+    identities: listIdentities(set.stored.manifest.value, givenUp),
     recipients: getRecipients(set.stored.manifest.value),
     isWholeElsewhere: inspected?.get(set.seq)?.isWholeElsewhere,
   }));
@@ -510,12 +520,14 @@ async function findReasonsBlockingSetDeletion(
   return users;
 }
 
-function getMaxGapHoursOfNewestProtocol(
-  { maxGapHours }: RetentionRequest,
+function getMaxGapHours(
+  { node, maxGapHours, pruningWindows }: RetentionRequest,
   sets: readonly LiveSet[],
 ): number | undefined {
   const newest = sets.at(-1)?.stored.manifest.value.protocol;
-  return newest === undefined ? undefined : maxGapHours?.(newest);
+  const ofLedger = newest === undefined ? undefined : maxGapHours?.(newest);
+  const own = findPruningWindowHours(pruningWindows, node);
+  return own === undefined ? ofLedger : Math.min(own, ofLedger ?? own);
 }
 
 function toLiveSet({ stored, snapshots }: SetWithSnapshots): LiveSet {

@@ -19,7 +19,7 @@ import { NotADocument, putSigned } from '../documents.ts';
 import { getManifestKey, getReceiptKey } from '../layout.ts';
 import { findSlotManifest, readHeadManifest, SETS } from '../manifest-log.ts';
 import { readReceipts, type StoredManifest, type StoredReceipts, toRecordedPosition } from '../manifests.ts';
-import { recordRollbackIfPositionFell } from '../rollbacks.ts';
+import { recordRollbacks } from '../rollbacks.ts';
 import { readNewestTakeover } from '../takeovers.ts';
 import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 import { readManifestsNewestFirst } from './newest.ts';
@@ -99,7 +99,7 @@ async function appendManifestUnlessSlotSealed(
     if (existing !== undefined) return existing;
     const head = await readHeadManifest(vault, SETS, unnumbered.node);
     await assertContinuesLastSet(unnumbered, captured, vault);
-    await recordRollbackIfPositionFell({ vault, clock }, unnumbered, newestSeqAtClaim);
+    await recordRollbacks({ vault, clock }, unnumbered, newestSeqAtClaim);
     const facts = { ...unnumbered.facts, ...buildRecipientsChangeFact(unnumbered, head?.value) };
     const manifest = Manifest.parse({
       ...unnumbered,

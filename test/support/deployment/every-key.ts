@@ -98,6 +98,7 @@ export const DEPLOYABLE: readonly object[] = [
         every: '4 hours',
         maxSpread: '2 hours',
         maxSetAge: '20 days',
+        pruningWindow: '10 days',
         deployment: { compose: { dir: './compose' } },
       },
     ],

@@ -4,9 +4,11 @@ import { parseSetSeq } from '../../../core/names.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { Candidate } from '../../../core/restore/choose-set.ts';
 import { listFullLabels } from '../../../core/sets/pgbackrest.ts';
+import { explainUnacceptedSource } from '../../../core/sets/source-ids.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
 import { readManifest } from '../../../vault/manifests.ts';
+import { readOpenReplacements } from '../../../vault/rollbacks.ts';
 import { listRecordedDamage, toDamageFinding } from '../../../vault/verify/recorded-damage.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
@@ -16,12 +18,15 @@ interface EvidenceOptions extends VerifySetOptions {
   readonly now: Date;
   /** The backups that are read again if damage is on record. So are those whose damaged files were all replaced. */
   readonly rereads?: (id: string) => boolean;
+  /** The backup that the user has named. Only so can one of a replaced source be accepted. */
+  readonly named?: string | undefined;
 }
 
 /** Adds what earlier reads and restore tests have found to the reports on a node's backups. */
 export async function addEvidence(node: string, reports: readonly SetReport[], options: EvidenceOptions) {
   const { vault, now, rereads } = options;
   const evidence = await readEvidenceWithKeys(vault, options.publicKeys, node, now);
+  const replacements = await readOpenReplacements(vault, node);
   const isReplaced = async ({ file, at }: Damage) => ((await vault.stat(file))?.modifiedAt ?? 0) > new Date(at);
   const addDamage = async (report: SetReport): Promise<SetReport> => {
     const damage = await listRecordedDamage(vault, evidence, report);
@@ -35,10 +40,17 @@ export async function addEvidence(node: string, reports: readonly SetReport[], o
     const candidate = toCandidate(report);
     const { seq, damage } = candidate;
     const followsFailure = evidence.restores.some((test) => test.failure !== undefined && test.seq < seq);
-    const manifest = followsFailure && damage === undefined ? await readManifest(vault, node, seq) : undefined;
+    const followsReplacement = replacements.some((each) => each.seq < seq);
+    const manifest =
+      (followsFailure || followsReplacement) && damage === undefined ? await readManifest(vault, node, seq) : undefined;
     const failure = explainFailedTest(evidence, seq, manifest ? listFullLabels(manifest.value) : []);
-    const doubts = failure === undefined ? [] : [failure];
-    return { report, candidate: { ...candidate, doubts } satisfies Candidate };
+    const unaccepted = manifest && explainUnacceptedSource(manifest.value, replacements);
+    const doubts = [failure, unaccepted].filter((each) => each !== undefined);
+    const isRuledOut = unaccepted !== undefined && report.set !== options.named;
+    return {
+      report,
+      candidate: { ...candidate, doubts, ...(isRuledOut && { damage: unaccepted }) } satisfies Candidate,
+    };
   });
 }
 

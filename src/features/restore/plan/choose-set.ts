@@ -67,7 +67,7 @@ export async function chooseStoredSet(
     reports.unshift(...(await verifySets({ ...options, sets: [criteria.set], depth: 'structure' })));
   const policy = await readAgePolicy(node, reports, options);
   const rereads = (id: string) => options.full || id === criteria.set;
-  const known = await addEvidence(node, reports, { ...options, now, rereads });
+  const known = await addEvidence(node, reports, { ...options, now, rereads, named: criteria.set });
   const candidates = new Map<string, Candidate>(known.map(({ candidate }) => [candidate.id, candidate]));
   // Each iteration verifies the best remaining set in detail, until one passes or none is left.
   for (;;) {

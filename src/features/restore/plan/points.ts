@@ -16,8 +16,11 @@ import {
 } from '../../../core/restore/points.ts';
 import type { SelfHostedServer } from '../../../core/restore/server-steps.ts';
 import type { Invariant } from '../../../core/sets/positions.ts';
+import { explainUnacceptedSource } from '../../../core/sets/source-ids.ts';
 import { SourceUnusable } from '../../../core/snapshots/rds.ts';
 import { measureClockOffset } from '../../../io/postgres/wal/clock.ts';
+import { readOpenReplacements } from '../../../vault/rollbacks.ts';
+import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
 import { listSnapshotSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
 import type { Context } from '../../shared/context.ts';
@@ -151,13 +154,24 @@ async function inspectSharedTransactionLog(
     return { id, parts, source: getServerKey(archived), planServer: planServerRecovery, window, clock };
   }
   const source = part && listSnapshotSources(part.config).find(({ component }) => component === part.component);
-  if (source === undefined) return { id, why: 'neither RDS nor pgBackRest has its log' };
+  if (part === undefined || source === undefined) return { id, why: 'neither RDS nor pgBackRest has its log' };
+  const replaced = await explainReplacedLog(ctx, part);
+  if (replaced !== undefined) return { id, why: replaced };
   const window = await readRdsLogWindowOrReason(source, ctx.config.aws?.region);
   if (typeof window === 'string') return { id, why: window };
   const answered = ctx.clock.now().getTime();
   assertClockMatchesRds(answered, window);
   const clock = { least: window.now - answered, most: window.now - now };
   return { id, parts, source: source.id, window, clock };
+}
+
+/** The config's name leads to the log of a replacement, which has nothing from before. */
+async function explainReplacedLog(ctx: Context, { node, component }: ConfiguredPart): Promise<string | undefined> {
+  const vault = await ctx.openVault();
+  const open = await readOpenReplacements(vault, node);
+  const newest = open.length === 0 ? undefined : await findNewestManifest(vault, node);
+  const components = newest?.components.filter((each) => each.component === component) ?? [];
+  return newest && explainUnacceptedSource({ ...newest, components }, open);
 }
 
 /** Measures the clock offset of a self-hosted server. Undefined if it is unreachable, as when it is lost. */

@@ -1,5 +1,6 @@
 import { getIntervalSeconds } from '../../../config/every.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
+import { getPruningWindows } from '../../../config/restore-policy.ts';
 import { ForeignVault } from '../../../core/deletion-gate.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { describeOutgrownDump, OUTGROWN_REMEDY } from '../../../core/sets/outgrown-dumps.ts';
@@ -112,6 +113,7 @@ export async function previewRetention(
       publicKeys,
       now,
       maxGapHours: getMaxRestorableAgeHours,
+      pruningWindows: getPruningWindows(ctx.config.nodes),
       ...(snapshots && { snapshots }),
       ...(volumes && { volumes }),
     });
