@@ -1,6 +1,14 @@
 import { defineError } from './errors.ts';
-import { findFailureOnFullBackup, findKeyTest, findRestoreTest, getReadAt } from './evidence/queries.ts';
+import {
+  findFailureOnFullBackup,
+  findKeyTest,
+  findRepositoryDamage,
+  findRestoreTest,
+  getDataReadAt,
+  getRepositoryReadAt,
+} from './evidence/queries.ts';
 import { type Evidence, NO_EVIDENCE, type VaultRole } from './evidence/record.ts';
+import type { OutsidePlace } from './sets/data-places.ts';
 
 /** The vault belongs to another network. */
 export const ForeignVault = defineError('ForeignVault', 'usage');
@@ -20,6 +28,8 @@ export interface StoredBackup {
   readonly isWhole: boolean;
   /** Whether its order is verified, and its data is known to exist. Default: true. */
   readonly isVerified?: boolean;
+  /** As `listOutsidePlaces` returns them. */
+  readonly outside?: readonly OutsidePlace[];
   /** As `listFullLabels` returns them. */
   readonly fullLabels?: readonly string[];
   /** As `listIdentities` returns them. */
@@ -40,6 +50,8 @@ export interface DeletionRequest {
   readonly evidence?: Evidence & { readonly unreadable?: string };
 }
 
+export const NO_NEWER_READ = 'the data of no newer backup was read';
+
 /**
  * The gate that every deletion of a backup must pass. Returns the reasons for each backup that must stay, by its number.
  * Throws `ForeignVault` if nothing at all may be deleted in the store.
@@ -56,14 +68,26 @@ export function listDeletionRefusals(request: DeletionRequest): ReadonlyMap<numb
   // A test that failed on a later incremental backup may have met damage in any backup before it.
   const usable = whole.filter(
     ({ seq, isVerified = true, fullLabels = [] }) =>
-      isVerified && !(findRestoreTest(evidence, seq) ?? findFailureOnFullBackup(evidence, fullLabels))?.failure,
+      isVerified &&
+      !findRepositoryDamage(evidence, seq) &&
+      !(findRestoreTest(evidence, seq) ?? findFailureOnFullBackup(evidence, fullLabels))?.failure,
   );
   const opened = usable.find((backup) => findKeyTest(evidence, backup)?.opened);
-  const read = usable.find(({ seq }) => getReadAt(evidence, { seq }, store.role));
+  const readInRepository = usable.find(({ seq }) => getRepositoryReadAt(evidence, seq));
+  // Only a restore reads a snapshot.
+  const read = usable.find(({ seq, outside = [] }) =>
+    outside.includes('snapshot')
+      ? findRestoreTest(evidence, seq)
+      : getDataReadAt(evidence, { seq }, outside, store.role),
+  );
   const restored = usable.find(({ seq }) => findRestoreTest(evidence, seq));
   refuse(usable[0] ?? whole[0], 'the newest whole backup');
   refuse(opened, 'the newest backup that a confirmed key opens');
-  refuse(read, 'the newest backup that was read');
+  if (read?.outside?.includes('pgbackrest') !== true) refuse(read, 'the newest backup that was read');
+  // A listing shows a dump that has lost its files, but not a pgBackRest backup.
+  const newestRead = Math.max(read?.seq ?? 0, readInRepository?.seq ?? 0);
+  for (const backup of backups)
+    if (backup.outside?.includes('pgbackrest') === true && backup.seq >= newestRead) refuse(backup, NO_NEWER_READ);
   refuse(restored, 'the newest backup that was restored');
   for (const backup of listLastForEarlierRecipients(usable.filter(({ seq }) => seq > (opened?.seq ?? 0))))
     refuse(backup, 'the newest backup for earlier recipients, until a key has opened a later one');

@@ -1,4 +1,5 @@
 import type { Instant } from '../names.ts';
+import { isPgBackRestId } from '../sets/pgbackrest.ts';
 import { DAY_SECONDS } from '../time/schedule.ts';
 import { getBytesReadToday } from './due.ts';
 import { type Evidence, NO_EVIDENCE, type ReadRange, type Result } from './record.ts';
@@ -15,7 +16,14 @@ const FORGET_READS_MS = 60 * DAY_SECONDS * 1000;
 
 /** The evidence after these results. A later result about the same thing replaces an earlier one, good or bad. */
 export function addResults(before: Evidence, results: readonly Result[], at: Instant): Evidence {
-  const { read, damage, keys, restores, ...rest } = results.reduce((each, result) => add(each, result, at), before);
+  const {
+    read,
+    repositoryRead = [],
+    damage,
+    keys,
+    restores,
+    ...rest
+  } = results.reduce((each, result) => add(each, result, at), before);
   const byBackup = Map.groupBy(damage, ({ vault, seq, file }) => `${vault} ${seq ?? file}`);
   const { passed = [], failed = [] } = Object.groupBy(restores, ({ failure }) =>
     failure === undefined ? 'passed' : 'failed',
@@ -24,6 +32,7 @@ export function addResults(before: Evidence, results: readonly Result[], at: Ins
   const marked = failed.slice(-MAX_FAILED_TESTS, -MAX_TESTS).map((test) => ({ ...test, failure: 'it did not load' }));
   return {
     read: { first: compactRanges(read.first, at), second: compactRanges(read.second, at) },
+    ...(repositoryRead.length > 0 && { repositoryRead: compactRanges(repositoryRead, at) }),
     damage: [...byBackup.values()].flatMap((files) => files.slice(0, MAX_DAMAGE_PER_BACKUP)).slice(-MAX_DAMAGE),
     keys: keys.slice(-2 * MAX_TESTS),
     restores: [...passed.slice(-MAX_TESTS), ...marked, ...failed.slice(-MAX_TESTS)].sort((a, b) => a.seq - b.seq),
@@ -32,7 +41,7 @@ export function addResults(before: Evidence, results: readonly Result[], at: Ins
 }
 
 function add(evidence: Evidence, result: Result, at: Instant): Evidence {
-  const { read, damage, keys, restores, failures } = evidence;
+  const { read, repositoryRead = [], damage, keys, restores, failures } = evidence;
   switch (result.kind) {
     case 'read':
     case 'deleted': {
@@ -44,8 +53,19 @@ function add(evidence: Evidence, result: Result, at: Instant): Evidence {
         ...evidence,
         read: { ...read, [vault]: ranges },
         damage: damage.filter(
-          (each) => each.vault !== vault || !(files.has(each.file) || ('seq' in result && each.seq === result.seq)),
+          (each) =>
+            each.vault !== vault ||
+            (result.kind === 'read' && isPgBackRestId(each.file)) ||
+            !(files.has(each.file) || ('seq' in result && each.seq === result.seq)),
         ),
+      };
+    }
+    case 'repository-read': {
+      const { seq } = result;
+      return {
+        ...evidence,
+        repositoryRead: [...cutOut(repositoryRead, seq, seq), { from: seq, to: seq, at }],
+        damage: damage.filter((each) => each.seq !== seq || !isPgBackRestId(each.file)),
       };
     }
     case 'damaged': {
@@ -53,12 +73,21 @@ function add(evidence: Evidence, result: Result, at: Instant): Evidence {
       if (damage.some((each) => each.vault === vault && each.seq === seq && each.file === file)) return evidence;
       return {
         ...evidence,
-        read: seq === undefined ? read : { ...read, [vault]: cutOut(read[vault], seq, seq) },
+        ...(seq !== undefined &&
+          (isPgBackRestId(file)
+            ? { repositoryRead: cutOut(repositoryRead, seq, seq) }
+            : { read: { ...read, [vault]: cutOut(read[vault], seq, seq) } })),
         damage: [...damage, { vault, ...(seq !== undefined && { seq }), file, text: shorten(text), at }],
       };
     }
     case 'renumbered':
-      return { ...evidence, ...NO_EVIDENCE, keys: keys.filter(({ recipients }) => recipients !== undefined), failures };
+      return {
+        ...evidence,
+        ...NO_EVIDENCE,
+        repositoryRead: [],
+        keys: keys.filter(({ recipients }) => recipients !== undefined),
+        failures,
+      };
     case 'key': {
       const { seq, recipients, opened } = result;
       const others = keys.filter((each) => (each.recipients ?? each.seq) !== (recipients ?? seq));

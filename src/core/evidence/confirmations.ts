@@ -1,9 +1,10 @@
 import type { Confirmation } from '../findings.ts';
 import { formatSetId } from '../names.ts';
+import type { OutsidePlace } from '../sets/data-places.ts';
 import type { Manifest } from '../sets/manifest.ts';
 import { getAgeSeconds } from '../time/age.ts';
 import { formatSeconds } from '../time/format-seconds.ts';
-import { findKeyTest, findLastGoodRestore, getReadAt, STALE_SECONDS } from './queries.ts';
+import { findKeyTest, findLastGoodRestore, getDataReadAt, STALE_SECONDS } from './queries.ts';
 import { getRecipients, RECIPIENTS_CHANGED_IN } from './recipients.ts';
 import type { Evidence, Extent } from './record.ts';
 
@@ -15,8 +16,18 @@ const confirm = (what: string, at: string, now: Date, staleSeconds: number): Con
   at,
 });
 
-export function judgeRead(evidence: Evidence, extent: Extent, now: Date): Confirmation {
-  const at = getReadAt(evidence, extent)?.toISOString();
+/** No command changes these two, so they are said, but are no warnings. */
+export const CANNOT_BE_READ: Confirmation = { state: 'never', text: 'snapshots cannot be read back' };
+export const KEY_OPENS_NO_DATA: Confirmation = { state: 'never', text: 'the key opens only the reference to the data' };
+
+export function judgeRead(
+  evidence: Evidence,
+  extent: Extent,
+  now: Date,
+  outside: readonly OutsidePlace[] = [],
+): Confirmation {
+  if (outside.includes('snapshot')) return CANNOT_BE_READ;
+  const at = getDataReadAt(evidence, extent, outside)?.toISOString();
   if (at === undefined)
     return { state: 'never', text: 'seq' in extent ? 'backup not verified yet' : 'not all files verified yet' };
   return confirm('read', at, now, 'seq' in extent ? STALE_SECONDS.read : STALE_SECONDS.chainRead);

@@ -1,6 +1,6 @@
 import { getAgeSeconds } from '../time/age.ts';
 import { DAY_SECONDS } from '../time/schedule.ts';
-import { getReadAt, STALE_SECONDS } from './queries.ts';
+import { findRepositoryDamage, getReadAt, getRepositoryReadAt, STALE_SECONDS } from './queries.ts';
 import type { Evidence, Extent, VaultRole } from './record.ts';
 
 /** For each node. At 100 MB/s this is 17 minutes; out of a bucket on AWS it costs at most $9. */
@@ -19,6 +19,23 @@ const toDayNumber = (time: Date): number => Math.floor(time.getTime() / 1000 / D
 export function isReadDue(evidence: Evidence, extent: Extent, vault: VaultRole, now: Date): boolean {
   const at = getReadAt(evidence, extent, vault);
   return at === undefined || toDayNumber(now) - toDayNumber(at) >= READ_AGAIN_DAYS['seq' in extent ? 'sets' : 'chain'];
+}
+
+/**
+ * Whether pgBackRest should verify a node's repositories for these backups. It reads all their `bytes` at once, so those
+ * that exceed a day's budget wait for as many days as they have used. Damaged backups are read again with the others.
+ */
+export function isRepositoryReadDue(
+  evidence: Evidence,
+  seqs: readonly number[],
+  { bytes, bytesPerDay }: { readonly bytes: number; readonly bytesPerDay: number },
+  now: Date,
+): boolean {
+  const getDaysSince = (at: Date | undefined) => (at === undefined ? Infinity : toDayNumber(now) - toDayNumber(at));
+  const days = seqs
+    .filter((seq) => !findRepositoryDamage(evidence, seq))
+    .map((seq) => getDaysSince(getRepositoryReadAt(evidence, seq)));
+  return days.some((each) => each >= READ_AGAIN_DAYS.sets) && Math.min(...days) >= Math.floor(bytes / bytesPerDay);
 }
 
 /** The bytes that the read-back has read on the day of `now`. */

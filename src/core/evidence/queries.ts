@@ -1,3 +1,5 @@
+import type { OutsidePlace } from '../sets/data-places.ts';
+import { isPgBackRestId } from '../sets/pgbackrest.ts';
 import { isInFuture } from '../time/future.ts';
 import { DAY_SECONDS } from '../time/schedule.ts';
 import type { Damage, Evidence, Extent, KeyTest, RestoreTest, VaultRole } from './record.ts';
@@ -12,23 +14,45 @@ export const STALE_SECONDS = {
 
 /** Leaves out good results that are dated in the future. Bad ones count whatever their date. */
 export function omitFutureResults(evidence: Evidence, now: Date): Evidence {
-  const { read, keys, restores } = evidence;
+  const { read, repositoryRead, keys, restores } = evidence;
   const isPast = ({ at }: { readonly at: string }) => !isInFuture(new Date(at), now);
   return {
     ...evidence,
     read: { first: read.first.filter(isPast), second: read.second.filter(isPast) },
+    ...(repositoryRead && { repositoryRead: repositoryRead.filter(isPast) }),
     keys: keys.filter((test) => !test.opened || isPast(test)),
     restores: restores.filter((test) => test.failure !== undefined || isPast(test)),
   };
 }
 
-/** When a backup was read, or the least recently read of these blocks. Undefined if any part was not read. */
+/** When a backup's files were read, or the least recently read of these blocks. Undefined if any part was not read. */
 export function getReadAt({ read }: Evidence, extent: Extent, vault: VaultRole = 'first'): Date | undefined {
   const [from, to] = 'seq' in extent ? [extent.seq, extent.seq] : extent.blocks;
   const ranges = read[vault].filter((range) => range.from <= to && range.to >= from);
   const covered = ranges.reduce((sum, range) => sum + Math.min(range.to, to) - Math.max(range.from, from) + 1, 0);
   return covered > to - from ? new Date(Math.min(...ranges.map(({ at }) => Date.parse(at)))) : undefined;
 }
+
+export function getRepositoryReadAt({ repositoryRead = [] }: Evidence, seq: number): Date | undefined {
+  const range = repositoryRead.find(({ from, to }) => from <= seq && seq <= to);
+  return range && new Date(range.at);
+}
+
+/** Like `getReadAt`, but for all data: reading the file that refers to it says nothing about data outside the vault. */
+export function getDataReadAt(
+  evidence: Evidence,
+  extent: Extent,
+  outside: readonly OutsidePlace[],
+  vault: VaultRole = 'first',
+): Date | undefined {
+  const files = getReadAt(evidence, extent, vault);
+  if (outside.length === 0 || !('seq' in extent)) return files;
+  const data = outside.includes('snapshot') ? undefined : getRepositoryReadAt(evidence, extent.seq);
+  return files && data && (files < data ? files : data);
+}
+
+export const findRepositoryDamage = ({ damage }: Evidence, seq: number): Damage | undefined =>
+  damage.find((each) => each.seq === seq && isPgBackRestId(each.file));
 
 /** The damage of a backup. `files` finds that of the chunks which it shares with other backups. */
 export const listDamage = (

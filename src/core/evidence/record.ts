@@ -9,7 +9,7 @@ export type VaultRole = z.infer<typeof VaultRole>;
 export const ReadRange = z.strictObject({ from: z.int().min(0), to: z.int().min(0), at: Instant });
 export type ReadRange = z.infer<typeof ReadRange>;
 
-/** A file that was missing or had changed. `seq` is its backup; a chain's file has none. */
+/** A file or pgBackRest backup that was missing or had changed. `seq` is its backup; a chain's file has none. */
 export const Damage = z.strictObject({
   vault: VaultRole,
   seq: z.int().min(1).optional(),
@@ -55,6 +55,8 @@ export const SNAPSHOT_MISSING = 'SnapshotMissing';
 export const Evidence = z.strictObject({
   /** Ascending, without overlap. */
   read: z.strictObject({ first: z.array(ReadRange), second: z.array(ReadRange) }),
+  /** The backups whose data pgBackRest has verified. `read` covers only their files in the vault. */
+  repositoryRead: z.array(ReadRange).optional(),
   damage: z.array(Damage),
   /** These three have the newest result for each subject. Restores are in the order of their backups. */
   keys: z.array(KeyTest),
@@ -95,6 +97,8 @@ export type Result =
   /** Every byte of the backup, or of these blocks, had its digest. Ends the damage of the backup and of `files`. */
   | ({ readonly kind: 'read'; readonly vault?: VaultRole; readonly files: readonly string[] } & Extent)
   | ({ readonly kind: 'damaged'; readonly vault?: VaultRole } & Pick<Damage, 'seq' | 'file' | 'text'>)
+  /** pgBackRest has verified all that it has of the backup. Only this ends damage there. */
+  | { readonly kind: 'repository-read'; readonly seq: number }
   /** The backup was deleted from this vault. A tombstone says the same for the first. */
   | { readonly kind: 'deleted'; readonly vault: VaultRole; readonly seq: number }
   /** A catch-up has given numbers to other backups, so all that names a number or a block is void. */

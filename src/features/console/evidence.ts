@@ -1,6 +1,7 @@
 import { judgeRead } from '../../core/evidence/confirmations.ts';
 import type { Damage, Extent } from '../../core/evidence/record.ts';
 import type { Confirmation } from '../../core/findings.ts';
+import type { OutsidePlace } from '../../core/sets/data-places.ts';
 import { readEvidence, type StoredEvidence } from '../../vault/evidence.ts';
 import type { VaultReader } from './vault-reader.ts';
 
@@ -13,8 +14,9 @@ export function describeRead(
   evidence: StoredEvidence,
   extent: Extent,
   [damage]: readonly Damage[],
+  outside: readonly OutsidePlace[] = [],
 ): Confirmation {
   if (damage !== undefined) return { state: 'bad', text: `damaged: ${damage.text}`, at: damage.at };
   if (evidence.unreadable !== undefined) return { state: 'never', text: 'its record cannot be verified' };
-  return judgeRead(evidence, extent, ctx.clock.now());
+  return judgeRead(evidence, extent, ctx.clock.now(), outside);
 }

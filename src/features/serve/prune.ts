@@ -85,11 +85,7 @@ export async function pruneBackups(base: Context, request: PruneRequest): Promis
 }
 
 /** Leaves a record, because retention on AWS and in the second vault must learn of it too. Resolves to the backup's node. */
-async function giveUpBackup(
-  ctx: Context & ServeContext,
-  selector: string,
-  { node, dryRun }: PruneRequest,
-): Promise<string> {
+async function giveUpBackup(ctx: ServeContext, selector: string, { node, dryRun }: PruneRequest): Promise<string> {
   if (dryRun === true) throw new UsageError('--give-up cannot be used with --dry-run', 'Leave one of them out.');
   const { id, manifest } = await requireSetBySelector(ctx.vault, selector, node);
   if (node !== undefined && node !== manifest.value.node)
@@ -127,9 +123,8 @@ async function pruneNode(ctx: ServeContext, { name, node }: SelectedNode, reques
   }
   if (node !== undefined && runsOnAws(ctx.config, node)) return { node: name, skipped: 'aws', ...NOTHING };
   logProgress(ctx, `${name}: reading its backups`);
-  const usual = await prepareNodeRetention(ctx, name);
-  const { plan, damaged, apply } =
-    request.damaged === true ? await prepareNodeRetention(ctx, name, await findDamage(ctx, usual.plan, dryRun)) : usual;
+  const inspect = request.damaged === true ? (usual: RetentionPlan) => findDamage(ctx, usual, dryRun) : undefined;
+  const { plan, damaged, apply } = await prepareNodeRetention(ctx, name, { inspect });
   const planned = {
     node: name,
     ...summarizePlan(plan),

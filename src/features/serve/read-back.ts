@@ -9,6 +9,7 @@ import { readVaultFormat } from '../../vault/format.ts';
 import { type ReadBackReport, type ReadBackRequest, readBackNode } from '../../vault/read-back/read-back.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { openSigner, selectNamedOrEnabledNodes } from '../shared/config.ts';
+import { openRepositoryReader } from '../shared/repository-reads.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
@@ -33,7 +34,8 @@ export async function readBackServedNode(
         return { whole: 0, bytes: 0, repaired: [], damaged: [], failure: error };
       },
     );
-    if (whole > 0) logProgress(ctx, `${node}: ${formatBytes(bytes)} of its backups read back and found intact`);
+    if (whole > 0 && damaged.length === 0)
+      logProgress(ctx, `${node}: ${formatBytes(bytes)} of its backups read back and found intact`);
     for (const line of [...repaired, ...damaged]) logWarning(ctx, `${node}: damaged: ${line}`);
     if (failure !== undefined) logWarning(ctx, `${node}: not read back: ${failure.message}. ${failure.remedy}`);
     if (damaged.length > 0) recordFailure?.({ step: 'read-back', subject: node, error: new BackupDamaged(damaged) });
@@ -52,7 +54,8 @@ async function readBothVaults(
   const signer = await openSigner(ctx);
   const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(ctx, signer));
   const janitor = await openJanitor(config.vault, ctx);
-  const ports = { vault, janitor, network: config.network, trust, signer, clock, signal };
+  const repositories = openRepositoryReader({ ...ctx, signal }, config, vault, request.node);
+  const ports = { vault, janitor, repositories, network: config.network, trust, signer, clock, signal };
   const { secondVault } = config;
   if (secondVault === undefined) return readBackNode(ports, request);
   const second = { vault: await openVault(secondVault, ctx) };

@@ -16,9 +16,11 @@ import { readVaultFormat } from '../../vault/format.ts';
 import type { InspectedFiles } from '../../vault/inspect-files.ts';
 import {
   applyRetention,
+  dependsOnRepositoryRead,
   type KeepCounts,
   planRetention,
   type RetentionPlan,
+  type RetentionRequest,
   type RetentionResult,
 } from '../../vault/sets/retain.ts';
 import { toRetentionFailure, toRetentionResults } from '../../vault/sets/retention-results.ts';
@@ -27,9 +29,10 @@ import { openSigner } from '../shared/config.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
 import { getMaxRestorableAgeHours, openRdsJanitor } from '../shared/node-snapshots.ts';
 import { openPhysicalBackupJanitor } from '../shared/pgbackrest.ts';
+import { openRepositoryReader } from '../shared/repository-reads.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
-import { type ServeContext } from './context.ts';
+import { logWarning, type ServeContext } from './context.ts';
 import type { RetentionOutcome } from './slot-work.ts';
 
 /** What retention would remove. Nothing is written before `apply`. */
@@ -39,6 +42,9 @@ export interface PreparedRetention {
   apply(signal: AbortSignal): Promise<RetentionResult>;
 }
 
+/** The next backup waits for retention. At 100 MB/s this takes 200 s; larger repositories are left to the read-back. */
+const MAX_BYTES_READ_BETWEEN_RUNS = 20e9;
+
 /** Applies retention to a node in the first vault, and to its snapshots. */
 export async function applyNodeRetention(
   ctx: ServeContext,
@@ -46,7 +52,9 @@ export async function applyNodeRetention(
   signal: AbortSignal,
 ): Promise<RetentionOutcome> {
   try {
-    const { damaged, apply } = await prepareNodeRetention(ctx, node);
+    const { damaged, apply } = await prepareNodeRetention({ ...ctx, signal }, node, {
+      maxReadBytes: MAX_BYTES_READ_BETWEEN_RUNS,
+    });
     return { done: describeRetention(await apply(signal)), damaged };
   } catch (error) {
     if (!signal.aborted && !(error instanceof ForeignVault))
@@ -55,11 +63,18 @@ export async function applyNodeRetention(
   }
 }
 
-/** `node` may have left the config. With `inspected`, damaged backups expire too. */
+interface RetentionOptions {
+  /** Reads the backups of the usual plan. If given, damaged backups expire too. */
+  readonly inspect?: ((plan: RetentionPlan) => Promise<ReadonlyMap<number, InspectedFiles>>) | undefined;
+  /** Larger pgBackRest repositories are judged by their recorded reads. Default: no limit. */
+  readonly maxReadBytes?: number;
+}
+
+/** `node` may have left the config. pgBackRest verifies its repositories before a full or damaged backup expires. */
 export async function prepareNodeRetention(
   ctx: ServeContext,
   node: string,
-  inspected?: ReadonlyMap<number, InspectedFiles>,
+  { inspect, maxReadBytes = Infinity }: RetentionOptions = {},
 ): Promise<PreparedRetention> {
   const { config } = ctx;
   await assertCatchUpFinished(ctx.vault, node);
@@ -69,7 +84,15 @@ export async function prepareNodeRetention(
     rds: await openRdsJanitor(config, node),
     volumes: await openPhysicalBackupJanitor(ctx, config, node),
   };
-  return prepareRetention(ctx, first, node, getKeepCounts(config, node), inspected);
+  const prepare = (reads?: FreshReads) => prepareRetention(ctx, first, node, getKeepCounts(config, node), reads);
+  const usual = await prepare();
+  const inspected = inspect && { inspected: await inspect(usual.plan) };
+  const reader =
+    inspected || dependsOnRepositoryRead(usual.plan) ? openRepositoryReader(ctx, config, ctx.vault, node) : undefined;
+  if (reader === undefined || (await reader.list()).bytes > maxReadBytes) return inspected ? prepare(inspected) : usual;
+  const { results, failure } = await reader.read();
+  if (failure !== undefined) logWarning(ctx, `${node}: not read: ${failure.message}. ${failure.remedy}`);
+  return prepare({ ...inspected, repositoryResults: results });
 }
 
 function getKeepCounts(config: Config, name: string): KeepCounts {
@@ -119,6 +142,8 @@ export async function sweepUnfinishedFiles(ctx: ServeContext, location: VaultLoc
   return swept === 0 ? [] : [`${formatCount(swept, 'unfinished file')} removed`];
 }
 
+type FreshReads = Pick<RetentionRequest, 'inspected' | 'repositoryResults'>;
+
 interface RetentionTarget {
   readonly vault: Vault;
   /** Present only for the second vault. */
@@ -134,7 +159,7 @@ async function prepareRetention(
   { vault, firstVault, location, rds, volumes }: RetentionTarget,
   node: string,
   keep: KeepCounts,
-  inspected?: ReadonlyMap<number, InspectedFiles>,
+  reads: FreshReads = {},
 ): Promise<PreparedRetention> {
   const { clock } = ctx;
   const signer = await openSigner(ctx);
@@ -143,7 +168,7 @@ async function prepareRetention(
   const plan = await planRetention({
     vault,
     ...(firstVault && { firstVault }),
-    ...(inspected && { inspected }),
+    ...reads,
     network,
     node,
     keep,
@@ -170,7 +195,8 @@ async function prepareRetention(
     plan,
     apply: async (signal) => {
       const result = await applyRetention(plan, ports, signal);
-      if (firstVault === undefined) await tryRecordResults(ctx, 'prune', new Map([[node, toRetentionResults(plan)]]));
+      const learned = [...(reads.repositoryResults ?? []), ...toRetentionResults(plan)];
+      if (firstVault === undefined) await tryRecordResults(ctx, 'prune', new Map([[node, learned]]));
       if (folder !== undefined) await refillReserveFile(folder);
       return result;
     },

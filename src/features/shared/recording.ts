@@ -42,7 +42,8 @@ export function startRecording<Ctx extends VaultContext>(ctx: Ctx, by: string): 
     hasChecked,
     add: (node, result) => void added.push([node, result]),
     finish: async () => {
-      if (!hasChecked() || ctx.access.record === false) return undefined;
+      const hasResults = hasChecked() || added.some(([, { kind }]) => kind === 'repository-read' || kind === 'damaged');
+      if (!hasResults || ctx.access.record === false) return undefined;
       if (ctx.access.vault !== undefined) return refuseRecord(by, 'a vault that is named with --vault is only read');
       try {
         return await tryRecordResults(ctx, by, await collectResults());

@@ -1,11 +1,13 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { getPhysicalBackupId, isPgBackRestId } from '../../core/sets/pgbackrest.ts';
+import { getPhysicalBackupId, isPgBackRestId, listPhysicalBackupIds } from '../../core/sets/pgbackrest.ts';
 import { getLocation, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { openPhysicalBackupJanitors } from '../shared/pgbackrest.ts';
+import type { Recording } from '../shared/recording.ts';
+import { openRepositoryReader } from '../shared/repository-reads.ts';
 
 /** What one place has, or why that is not known. */
 type Answer = VolumeListing | string;
@@ -27,6 +29,38 @@ export function createPhysicalBackupVerifier(ctx: VaultContext): (set: Manifest)
     return [...needed].flatMap(
       ([id = '', parts]) => findProblem(id, parts.map(({ component }) => component).join(' and '), answers) ?? [],
     );
+  };
+}
+
+/**
+ * Extends a check that a set's data exists: pgBackRest reads it too, once for each node. What that shows about any kept
+ * backup goes into the recording.
+ */
+export function withRepositoryReads(
+  recording: Recording<VaultContext>,
+  verifyExistence: (set: Manifest) => Promise<readonly Finding[]>,
+): (set: Manifest) => Promise<readonly Finding[]> {
+  const { ctx } = recording;
+  const read = memoize(async (node: string) => {
+    const config = ctx.findConfig()?.config;
+    const found = config && (await openRepositoryReader(ctx, config, await ctx.openVault(), node)?.read());
+    for (const result of found?.results ?? []) recording.add(node, result);
+    return found;
+  });
+  return async (set) => {
+    const findings = await verifyExistence(set);
+    const id = listPhysicalBackupIds(set).find(isPgBackRestId);
+    if (id === undefined || findings.some(({ about }) => isPgBackRestId(about))) return findings;
+    const { results = [], failure } = (await read(set.node)) ?? {};
+    const own = results.filter((each) => 'seq' in each && each.seq === set.seq);
+    const text = `its data in pgBackRest was not read: ${failure?.message ?? 'the backup is not among the kept ones'}`;
+    if (own.length === 0) return [...findings, { level: 'unknown', code: 'REPOSITORY_UNREAD', about: id, text }];
+    return [
+      ...findings,
+      ...own.flatMap((each) =>
+        each.kind === 'damaged' ? createViolation('REPOSITORY_DAMAGED', each.file, each.text) : [],
+      ),
+    ];
   };
 }
 

@@ -1,9 +1,11 @@
-import { judgeKey, judgeRead, judgeRestore } from '../../core/evidence/confirmations.ts';
+import { judgeKey, judgeRead, judgeRestore, KEY_OPENS_NO_DATA } from '../../core/evidence/confirmations.ts';
 import { toRestoreResults } from '../../core/evidence/drill-results.ts';
 import { STALE_SECONDS } from '../../core/evidence/queries.ts';
 import { getRecipients } from '../../core/evidence/recipients.ts';
 import type { Recovery } from '../../core/findings.ts';
 import { formatSetId, parseSetSeq } from '../../core/names.ts';
+import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
+import { listOutsidePlaces } from '../../core/sets/data-places.ts';
 import { type CopyDrillRecord } from '../../core/sets/drill.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import { isInFuture } from '../../core/time/future.ts';
@@ -39,7 +41,11 @@ export function addConfirmations(
   const { manifest } = set ?? {};
   const needsKey =
     manifest && (getRecipients(manifest) ?? artifacts.find(({ encodings }) => encodings.includes('age')));
-  const keyConfirmed = needsKey ? judgeKey(evidence, manifest, now) : undefined;
+  const key = needsKey ? judgeKey(evidence, manifest, now) : undefined;
+  const outside = manifest ? listOutsidePlaces(manifest) : [];
+  const hasOnlyReferences =
+    outside.length > 0 && outside.length === artifacts.filter((each) => !isAbsentIdentitiesArtifact(each)).length;
+  const keyConfirmed = key?.state === 'good' && hasOnlyReferences ? KEY_OPENS_NO_DATA : key;
   // Snapshots in RDS are not in the vault: only a restore reads them.
   const extent = set
     ? !artifacts.every(isSnapshotReferenceKey) && { seq: set.seq }
@@ -53,7 +59,7 @@ export function addConfirmations(
   return {
     ...recovery,
     ...(doubt !== undefined && recovery.restorable === 'yes' && { restorable: 'unknown', reason: doubt }),
-    ...(extent && { read: judgeRead(evidence, extent, now) }),
+    ...(extent && { read: judgeRead(evidence, extent, now, outside) }),
     restoreTested,
     ...(keyConfirmed && { keyConfirmed }),
   };

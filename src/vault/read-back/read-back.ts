@@ -1,5 +1,5 @@
 import { defineError, LedgerholdError } from '../../core/errors.ts';
-import { getBytesReadToday } from '../../core/evidence/due.ts';
+import { getBytesReadToday, isRepositoryReadDue } from '../../core/evidence/due.ts';
 import { getReadAt } from '../../core/evidence/queries.ts';
 import type { Evidence, Result, VaultRole } from '../../core/evidence/record.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
@@ -12,8 +12,22 @@ import { compareLog, getNodeLogs, isBehindOrForked } from '../members/compare-lo
 import { putBackFile, type RepairedVault } from './put-back.ts';
 import { listDueChainFiles, listDueSets, type ReadUnit, type UnitSource } from './units.ts';
 
+/** Reads the data that a node's kept backups have in pgBackRest. */
+export interface RepositoryReader {
+  /** The backups that are there, and the size of all backups in the repositories. Rejects if one does not answer. */
+  list(): Promise<{ readonly seqs: readonly number[]; readonly bytes: number }>;
+  read(): Promise<RepositoryRead>;
+}
+
+export interface RepositoryRead {
+  /** A backup that could not be read has none. */
+  readonly results: readonly Result[];
+  readonly failure: LedgerholdError | undefined;
+}
+
 export interface ReadBackPorts extends Omit<EvidenceWriter, 'by'>, RepairedVault {
   readonly second?: RepairedVault | undefined;
+  readonly repositories?: RepositoryReader | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -27,7 +41,7 @@ export interface ReadBackRequest {
 }
 
 export interface ReadBackReport {
-  /** The backups, or files of a chain, that are whole. Each vault counts. */
+  /** The backups, or files of a chain, that are whole. Each vault counts, and so does pgBackRest. */
   readonly whole: number;
   readonly bytes: number;
   /** A sentence for each file that was put back, and for each that stays damaged. */
@@ -63,16 +77,28 @@ export async function readBackNode(ports: ReadBackPorts, request: ReadBackReques
       if (pass.errors.filter(({ role }) => role === unit.role).length < MAX_ERRORS)
         await attempt(pass, unit.role, () => readUnit(pass, unit, bytesPerPass));
     }
+    if (pass.bytes < budget) await attempt(pass, 'first', () => readRepositoriesIfDue(pass, evidence, bytesPerDay));
   } finally {
     await attempt(pass, 'first', () => recordPass(pass));
   }
   return {
-    whole: pass.results.filter((each) => each.kind === 'read').length,
+    whole: pass.results.filter((each) => each.kind === 'read' || each.kind === 'repository-read').length,
     bytes: pass.bytes,
     repaired: pass.repaired,
     damaged: [...new Set(pass.results.flatMap((each) => (each.kind === 'damaged' ? each.text : [])))],
     ...(pass.errors[0] && { failure: pass.errors[0].error }),
   };
+}
+
+async function readRepositoriesIfDue(pass: Pass, evidence: Evidence, bytesPerDay: number): Promise<void> {
+  const { repositories, clock } = pass.ports;
+  if (repositories === undefined) return;
+  const { seqs, bytes } = await repositories.list();
+  if (!isRepositoryReadDue(evidence, seqs, { bytes, bytesPerDay }, clock.now())) return;
+  const { results, failure } = await repositories.read();
+  pass.results.push(...results);
+  pass.bytes += bytes;
+  if (failure !== undefined) throw failure;
 }
 
 /** Before the first backup of this network and key, nobody would trust a record. The disk may also be unmounted. */

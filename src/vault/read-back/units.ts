@@ -4,6 +4,7 @@ import { getReadAt, listDamage } from '../../core/evidence/queries.ts';
 import type { Evidence, Extent, VaultRole } from '../../core/evidence/record.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import { isPgBackRestId } from '../../core/sets/pgbackrest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { HISTORY } from '../chain/history.ts';
@@ -46,7 +47,7 @@ export async function listDueSets(source: UnitSource): Promise<ReadUnit[]> {
   const { vault, node, trust, evidence, now } = source;
   return (await listKeptSeqs(vault, node, { trust })).toReversed().flatMap((seq) =>
     listRoles(source, seq).flatMap((role) => {
-      const isDamaged = listDamage(evidence, { seq }, role).length > 0;
+      const isDamaged = listDamage(evidence, { seq }, role).some(({ file }) => !isPgBackRestId(file));
       if (!isDamaged && !isReadDue(evidence, { seq }, role, now)) return [];
       const listFiles = async (from: Vault) => {
         const manifest = await readVerifiedManifest(source, SETS, seq);

@@ -1,12 +1,15 @@
-import { getReadAt } from '../../core/evidence/queries.ts';
+import { getDataReadAt, getReadAt } from '../../core/evidence/queries.ts';
 import type { Evidence } from '../../core/evidence/record.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { parseSetSeq } from '../../core/names.ts';
 import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { buildControl, buildRow, type Control, type Row, type RowParts } from '../../core/report/report.ts';
+import { listOutsidePlaces } from '../../core/sets/data-places.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readEvidenceWithKeys } from '../evidence.ts';
+import { readManifest } from '../manifests.ts';
 import { toDamageFinding } from '../verify/recorded-damage.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 import { citeEnds, listProblems, type ReportedNode, type ReportFacts } from './backups.ts';
 
 const HEADING = {
@@ -54,7 +57,7 @@ async function buildNodeRow(facts: ReportFacts, backups: ReportedNode): Promise<
   const damaged = isChain ? [] : inPeriod.filter(({ status }) => status === 'violated');
   return buildRow(node, {
     ...judgeFindings(findings),
-    text: `${counts} ${outcome} ${describeReads(facts, node, evidence)}`,
+    text: `${counts} ${outcome} ${await describeReads(facts, node, evidence)}`,
     figures: { inPeriod: inPeriod.length, total: manifests.length, problems: findings.length },
     evidence: [manifests.at(-1), ...damaged, ...citeEnds(inPeriod)],
   });
@@ -68,7 +71,11 @@ const toUnreadableFinding = (key: string): Finding => ({
 });
 
 /** Says next to the verdict how much of it rests on the bytes themselves. */
-function describeReads({ verified, formatTime }: ReportFacts, node: string, evidence: Evidence): string {
+async function describeReads(
+  { vault, verified, formatTime }: ReportFacts,
+  node: string,
+  evidence: Evidence,
+): Promise<string> {
   const { head } = verified.chains.find((chain) => chain.node === node) ?? {};
   if (head) {
     const at = getReadAt(evidence, { blocks: [0, head.number] });
@@ -77,7 +84,13 @@ function describeReads({ verified, formatTime }: ReportFacts, node: string, evid
       : 'Not all files were read back.';
   }
   const kept = verified.sets.filter(({ set, expired }) => set.startsWith(`${node}/`) && !expired);
-  const times = kept.flatMap(({ set }) => getReadAt(evidence, { seq: parseSetSeq(set) })?.toISOString() ?? []).sort();
+  const reads = await mapConcurrent(kept, async ({ set }) => {
+    const seq = parseSetSeq(set);
+    const manifest =
+      getReadAt(evidence, { seq }) && (await readOrAddFinding([], set, () => readManifest(vault, node, seq)));
+    return manifest && getDataReadAt(evidence, { seq }, listOutsidePlaces(manifest.value));
+  });
+  const times = reads.flatMap((at) => at?.toISOString() ?? []).sort();
   const since = times[0] === undefined ? '' : `, on or after ${formatTime(times[0])}`;
   return `Read back: ${times.length} of ${kept.length} kept${since}.`;
 }

@@ -1,12 +1,14 @@
-import { type BackupStore, listDeletionRefusals } from '../../core/deletion-gate.ts';
+import { type BackupStore, listDeletionRefusals, NO_NEWER_READ } from '../../core/deletion-gate.ts';
 import { buildSnapshotId } from '../../core/deployed-names.ts';
 import { defineError } from '../../core/errors.ts';
-import { listDamage } from '../../core/evidence/queries.ts';
+import { addResults } from '../../core/evidence/add-results.ts';
+import { findRepositoryDamage, listDamage } from '../../core/evidence/queries.ts';
 import { getRecipients } from '../../core/evidence/recipients.ts';
-import { SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
-import { formatSetId } from '../../core/names.ts';
+import { type Result, SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
+import { formatSetId, toInstant } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
+import { listOutsidePlaces } from '../../core/sets/data-places.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import { listIdentities } from '../../core/sets/node-identities.ts';
 import {
@@ -64,7 +66,7 @@ import { deleteUnreferencedChunks, getChunkRunPrefix } from './sweep-chunks.ts';
 /** How many sets to keep of each node, from the config. Without any count, all are kept. */
 export type KeepCounts = Pick<RetentionPolicy, 'keepLast' | 'daily' | 'weekly'>;
 
-interface RetentionRequest {
+export interface RetentionRequest {
   readonly vault: Vault;
   /** Given if `vault` is the second vault. There a set goes only once it has expired in the first, and by `keep`. */
   readonly firstVault?: Vault;
@@ -73,6 +75,8 @@ interface RetentionRequest {
   readonly keep: KeepCounts;
   /** By set number: what reading every byte has shown. If given, damaged sets expire too, as far as the gate allows. */
   readonly inspected?: ReadonlyMap<number, InspectedFiles>;
+  /** What pgBackRest has just verified. If given, its earlier good results do not count. */
+  readonly repositoryResults?: readonly Result[];
   readonly timeZone: string;
   /** PEM. Only manifests signed by these keys count, so nobody can make us delete sets with a forged manifest. */
   readonly publicKeys: readonly string[];
@@ -102,7 +106,7 @@ export interface RetentionPlan {
    * Sets with missing or changed artifacts, or snapshots of volumes (`key` is then `ManagedVolumeSnapshot.id`). They stay: a tombstone
    * would hide the damage.
    */
-  readonly damaged: readonly { readonly set: LiveSet; readonly key: string }[];
+  readonly damaged: readonly { readonly set: LiveSet; readonly key: string; readonly isRecorded?: boolean }[];
   /** Sets that expired in an interrupted run, and still have artifacts. */
   readonly unfinished: readonly SetWithSnapshots[];
   readonly leftovers: readonly Leftover<AttemptContents>[];
@@ -136,6 +140,16 @@ export async function planRetention(request: RetentionRequest): Promise<Retentio
     plan.leftovers.some(mayBelongToExpiredSet) ||
     (plan.nextSummary !== undefined && !(await areExpiredDocumentsUntouched(vault, summary)));
   return isStale ? planRetentionSinceSummary(request, trust, undefined) : plan;
+}
+
+/** Whether a plan would give up a full pgBackRest backup if the newer ones are sound. */
+export function dependsOnRepositoryRead({ sets }: RetentionPlan): boolean {
+  const { going = [], staying = [] } = Object.groupBy(sets, ({ keep, reasons }) =>
+    !keep || reasons.every((each) => each === NO_NEWER_READ) ? 'going' : 'staying',
+  );
+  const listLabels = ({ set }: KeptSet<LiveSet>) => listFullLabels(set.stored.manifest.value);
+  const needed = new Set(staying.flatMap(listLabels));
+  return going.flatMap(listLabels).some((label) => !needed.has(label));
 }
 
 /** Files or snapshots of a sealed attempt that no kept set cites: they may have come back after their set expired. */
@@ -227,18 +241,26 @@ interface StoredSets {
 async function decideSets(request: RetentionRequest, { all, sizes, store, trust, summary }: StoredSets) {
   const { vault, firstVault, network, node, keep, timeZone, now, inspected } = request;
   const role = firstVault === undefined ? 'first' : 'second';
-  const evidence = await readEvidence({ vault: firstVault ?? vault, network, trust }, node, now);
+  const recorded = await readEvidence({ vault: firstVault ?? vault, network, trust }, node, now);
+  const { repositoryResults } = request;
+  const evidence =
+    repositoryResults === undefined
+      ? recorded
+      : addResults({ ...recorded, repositoryRead: [] }, repositoryResults, toInstant(now));
   // A chunk that is recorded as damaged for one set is damaged for all that share it.
   const trustedSizes = new Map(sizes);
   for (const damage of evidence.damage) if (damage.vault === role) trustedSizes.delete(damage.file);
   const intact: LiveSet[] = [];
-  const damaged: { readonly set: LiveSet; readonly key: string }[] = [];
+  const damaged: RetentionPlan['damaged'][number][] = [];
   for (const set of all.filter(({ stored }) => !hasLeftVault(stored)).map(toLiveSet)) {
     const files = inspected?.get(set.seq);
     const changed = files === undefined ? listDamage(evidence, set, role)[0]?.file : files.damaged[0]?.key;
-    const key = (await findMissingKey(request, set, files === undefined ? trustedSizes : sizes)) ?? changed;
+    const inRepository = role === 'first' ? findRepositoryDamage(evidence, set.seq)?.file : undefined;
+    const key =
+      (await findMissingKey(request, set, files === undefined ? trustedSizes : sizes)) ?? changed ?? inRepository;
     if (key === undefined) intact.push(set);
-    else if (set.stored.tombstone === undefined) damaged.push({ set, key });
+    else if (set.stored.tombstone === undefined)
+      damaged.push({ set, key, ...(key === inRepository && { isRecorded: true }) });
   }
   const live = [...intact, ...damaged.map(({ set }) => set)];
   const inUse = await findReasonsBlockingSetDeletion(request, live, summary);
@@ -261,6 +283,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
     seq: set.seq,
     isWhole: index < intact.length,
     isVerified: set.verdict === 'proven' && (isTakenOnTrust || findUnlistedBackup(set.stored, request) === undefined),
+    outside: listOutsidePlaces(set.stored.manifest.value),
     fullLabels: listFullLabels(set.stored.manifest.value),
     identities: listIdentities(set.stored.manifest.value, givenUp),
     recipients: getRecipients(set.stored.manifest.value),

@@ -8,7 +8,8 @@ import type { RetentionPlan } from './retain.ts';
  * A missing snapshot is no damaged file, because reading the backup's files must not end it. The next retention does.
  */
 export function toRetentionResults({ damaged }: RetentionPlan): Result[] {
-  const { files = [], snapshots = [] } = Object.groupBy(damaged, ({ key }) =>
+  const news = damaged.filter(({ isRecorded }) => isRecorded !== true);
+  const { files = [], snapshots = [] } = Object.groupBy(news, ({ key }) =>
     key.startsWith('sets/') && !isSnapshotReferenceKey({ key }) ? 'files' : 'snapshots',
   );
   const message = snapshots.map(({ set, key }) => `${set.stored.id}: the snapshot ${key} is missing`).join('; ');

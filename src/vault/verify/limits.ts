@@ -65,7 +65,7 @@ export function listUnverifiableClaims(
     [
       unexpiredManifests.some((set) => set.components.some(({ component }) => findPgBackRestReference(set, component))),
       'PGBACKREST',
-      'what pgBackRest’s backups hold: a restore test reads them',
+      'that pgBackRest’s backups load, which a restore test shows. Their files are read only with the config',
     ],
     [chains.length > 0, 'VALIDATORS', 'who the validators are, and what they answered: they have not signed it'],
     [chains.length > 0, 'RUNS', 'the records of each chain export, such as its first block'],

@@ -42,7 +42,9 @@ export function createPgBackRestCaptures(prepared: PreparedNode, ports: CaptureP
     const now = clock.now();
     const evidence = await readEvidenceWithKeys(ports.vault, [], first.node, now);
     const canBuildOn = (full: Backup) =>
-      full.timestamp.stop + fullEvery > now.getTime() / 1000 && !findFailureOnFullBackup(evidence, [full.label]);
+      full.timestamp.stop + fullEvery > now.getTime() / 1000 &&
+      !findFailureOnFullBackup(evidence, [full.label]) &&
+      !evidence.damage.some(({ file }) => file.startsWith(formatPgBackRestId({ stanza, repo, label: full.label })));
     const options = { environment, signal };
     const logPositions = new Map<PostgresSource, string>();
     for (const [component, source] of prepared.databases)

@@ -4,6 +4,7 @@ import { listDamage } from '../../../core/evidence/queries.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { getIdentitiesState } from '../../../core/sets/absent-identities.ts';
 import { getComponentBytes, getSetBytes } from '../../../core/sets/chunks.ts';
+import { listOutsidePlaces } from '../../../core/sets/data-places.ts';
 import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
 import { NoSuchKey, type Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
@@ -123,7 +124,13 @@ async function summarizeBackup(
     signature,
     read: gone
       ? { state: 'bad' as const, text: gone.text }
-      : describeRead(reader, evidence, { seq }, listDamage(evidence, { seq, files })),
+      : describeRead(
+          reader,
+          evidence,
+          { seq },
+          listDamage(evidence, { seq, files }),
+          listOutsidePlaces(manifest.value),
+        ),
   };
 }
 

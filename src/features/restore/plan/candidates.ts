@@ -3,7 +3,7 @@ import type { Damage } from '../../../core/evidence/record.ts';
 import { parseSetSeq } from '../../../core/names.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { Candidate } from '../../../core/restore/choose-set.ts';
-import { listFullLabels } from '../../../core/sets/pgbackrest.ts';
+import { isPgBackRestId, listFullLabels } from '../../../core/sets/pgbackrest.ts';
 import { explainUnacceptedSource } from '../../../core/sets/source-ids.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
@@ -31,7 +31,9 @@ export async function addEvidence(node: string, reports: readonly SetReport[], o
   const addDamage = async (report: SetReport): Promise<SetReport> => {
     const damage = await listRecordedDamage(vault, evidence, report);
     if (damage.length === 0) return report;
-    if (rereads?.(report.set) === true || (await Promise.all(damage.map(isReplaced))).every(Boolean))
+    // Only `verify` reads pgBackRest's repository again.
+    const isInVault = !damage.some(({ file }) => isPgBackRestId(file));
+    if (isInVault && (rereads?.(report.set) === true || (await Promise.all(damage.map(isReplaced))).every(Boolean)))
       return (await verifySets({ ...options, sets: [report.set], depth: 'bytes' }))[0] ?? report;
     return { ...report, status: 'violated', findings: [...report.findings, ...damage.map(toDamageFinding)] };
   };
