@@ -115,7 +115,7 @@ export function explainIfPgBackRestTooOld(version: string, postgresMajor: number
 const MAX_LAG_SECONDS = 900;
 
 interface ArchiveState {
-  readonly archive: Omit<Archive, 'planRecovery'>;
+  readonly archive: Omit<Archive, 'planRecovery' | 'listRivals'>;
   readonly archiver: WalArchiverStatus;
   readonly now: number;
 }

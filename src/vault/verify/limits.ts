@@ -65,7 +65,7 @@ export function listUnverifiableClaims(
     [
       unexpiredManifests.some((set) => set.components.some(({ component }) => findPgBackRestReference(set, component))),
       'PGBACKREST',
-      'that pgBackRest’s backups load, which a restore test shows. Their files are read only with the config',
+      'that PostgreSQL starts on pgBackRest’s backups: a restore test shows it',
     ],
     [chains.length > 0, 'VALIDATORS', 'who the validators are, and what they answered: they have not signed it'],
     [chains.length > 0, 'RUNS', 'the records of each chain export, such as its first block'],

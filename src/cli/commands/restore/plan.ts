@@ -30,6 +30,10 @@ export function definePlan(command: Command, act: HandlerFactory): void {
       'for databases in RDS or archived by pgBackRest: restore them to this time by their transaction logs, or `latest`; a database that another one reads from is restored to a slightly later time',
     )
     .option('--apart <seconds>', 'with --at: how much later that database is restored; default: 60', parseSeconds)
+    .option(
+      '--timeline <choice...>',
+      'with --at: the timeline to follow where pgBackRest’s log has branched, as node/component=number',
+    )
     .option('--with-repairs', 'with --lost: plan the others even if some have no usable backup')
     .option(
       '--out <file>',
@@ -66,6 +70,11 @@ export async function runRestorePlan(
       'Add --at latest, or leave --apart out.',
     );
   }
+  if (request.timeline !== undefined && request.at === undefined)
+    throw new UsageError(
+      '--timeline needs --at, which restores by transaction logs',
+      'Add --at latest, or leave --timeline out.',
+    );
   const access = { ...(vault !== undefined && { vault }), ...(publicKey !== undefined && { publicKey }), record };
   const needsConfig = request.at !== undefined || (request.lost !== undefined && vault === undefined);
   const ctx = needsConfig ? await loadContext(cli, access) : await loadVaultContext(cli, access);

@@ -29,11 +29,14 @@ import { parseRequestTime } from '../../shared/request-time.ts';
 import type { ConfiguredPart } from './parts.ts';
 import { readRdsWindow } from './rds.ts';
 import { findPgBackRestConfig, getServerKey, readServerArchive } from './wal/servers.ts';
+import { assertNoRivalTimeline, parseTimelineChoices } from './wal/timelines.ts';
 
 export interface PointOptions {
   /** The point in time to restore to, or `latest`. */
   readonly at?: string;
   readonly apart?: number;
+  /** The timelines to follow in pgBackRest's archives, each as `node/component=number`. */
+  readonly timeline?: readonly string[];
 }
 
 export interface Points {
@@ -60,17 +63,18 @@ interface Log extends Omit<ComponentLogWindow, 'role'> {
  */
 export async function resolveRestorePoints(
   ctx: Context,
-  { at = 'latest', apart = SOURCE_MARGIN_SECONDS }: PointOptions,
+  { at = 'latest', apart = SOURCE_MARGIN_SECONDS, timeline = [] }: PointOptions,
   parts: readonly ConfiguredPart[],
   invariants: readonly Invariant[],
 ): Promise<Points> {
   const time = at === 'latest' ? at : parseRequestTime(at, ctx.config.timeZone).getTime();
   const servers = mapPartIdsToWalArchiveServers(parts);
+  const timelines = parseTimelineChoices(timeline, servers);
   const instances = mapPartIdsToRdsInstances(parts);
   const getTransactionLogKey = (partId: string): string => servers.get(partId) ?? instances.get(partId) ?? partId;
   const responses = await Promise.all(
-    [...Map.groupBy(parts, ({ id }) => getTransactionLogKey(id)).values()].map((same) =>
-      inspectSharedTransactionLog(ctx, same),
+    [...Map.groupBy(parts, ({ id }) => getTransactionLogKey(id))].map(([key, same]) =>
+      inspectSharedTransactionLog(ctx, same, timelines.get(key)),
     ),
   );
   const logs = responses.filter((each) => 'window' in each);
@@ -133,13 +137,18 @@ function mapPartIdsToRdsInstances(parts: readonly ConfiguredPart[]): ReadonlyMap
 async function inspectSharedTransactionLog(
   ctx: Context,
   parts: readonly ConfiguredPart[],
+  timeline: number | undefined,
 ): Promise<Log | { readonly id: string; readonly why: string }> {
   const id = parts.map((part) => part.id).join(' and ');
   const [part] = parts;
   const now = ctx.clock.now().getTime();
   const archived = part && findPgBackRestConfig(part.config.components, part.component);
   if (part !== undefined && archived !== undefined) {
-    const [archive, clock] = await Promise.all([readServerArchive(ctx, archived), measureServerClockOffset(ctx, part)]);
+    const [archive, clock] = await Promise.all([
+      readServerArchive(ctx, archived, timeline),
+      measureServerClockOffset(ctx, part),
+    ]);
+    if (timeline === undefined) await assertNoRivalTimeline(ctx, part, archive);
     for (const repo of archive.unusable)
       ctx.report({ type: 'warning', message: `${id}: pgBackRest cannot restore from ${repo}, so it is left out` });
     const planServerRecovery = async (targetTimeMs: number): Promise<SelfHostedServer> => ({

@@ -1,7 +1,14 @@
 import type { ServerRecovery } from '../../../core/restore/server-steps.ts';
 import { ArchiveUnusable, type Backrest, type Info, type LogFolder } from './backrest.ts';
 import { type SegmentTimes, scanTimestamps } from './records.ts';
-import { findContiguousSegmentRuns, formatLsn, parseLsn, parseTimelineHistory, parseTimelineId } from './timelines.ts';
+import {
+  findContiguousSegmentRuns,
+  formatLsn,
+  parseLsn,
+  parseTimelineHistory,
+  parseTimelineId,
+  type WalTimeline,
+} from './timelines.ts';
 
 /** A range of restorable times: from the end of a base backup, for as long as the WAL has no gap. */
 export interface Span {
@@ -13,7 +20,7 @@ export interface Span {
   readonly missing?: string | undefined;
 }
 
-/** A server's pgBackRest archive, along its newest timeline. */
+/** A server's pgBackRest archive, along one timeline. */
 export interface Archive {
   /** Major version of the server. */
   readonly major: number;
@@ -26,8 +33,19 @@ export interface Archive {
   readonly newest: string;
   /** Each repository that pgBackRest cannot use, with its reason. */
   readonly unusable: readonly string[];
+  /**
+   * The other timelines with commits that this one lacks. Leaves out those that ended before this one's newest base
+   * backup, which shows that the server has left them.
+   */
+  listRivals(): Promise<RivalTimeline[]>;
   /** Chooses the base backup and the recovery target that restore the server to a time within a span. */
   planRecovery(targetEpochMs: number): Promise<ServerRecovery>;
+}
+
+export interface RivalTimeline {
+  readonly timeline: number;
+  /** Milliseconds since 1970. */
+  readonly lastCommit: number;
 }
 
 interface BaseBackup {
@@ -48,8 +66,8 @@ interface RepositorySpan extends Span {
   readBackwards(oldestSegmentName: string): AsyncGenerator<SegmentTimes, void>;
 }
 
-/** Rejects with `ArchiveUnusable`. */
-export async function readArchiveRecoverableSpans(backrest: Backrest): Promise<Archive> {
+/** Follows `chosenTimeline`, or else the newest. Rejects with `ArchiveUnusable`. */
+export async function readArchiveRecoverableSpans(backrest: Backrest, chosenTimeline?: number): Promise<Archive> {
   const info = await backrest.readInfo();
   // After a server upgrade a repository has several WAL archives, of which the last is in use.
   const logs = info.archive.filter(({ max }) => max !== null).toSorted((a, b) => a.database.id - b.database.id);
@@ -57,13 +75,19 @@ export async function readArchiveRecoverableSpans(backrest: Backrest): Promise<A
   if (current.length === 0) throw new ArchiveUnusable(backrest.stanza, 'it has no logs');
   const major = Math.max(...current.map(({ id }) => Number.parseInt(id, 10)));
   const inUse = current.filter(({ id }) => Number.parseInt(id, 10) === major);
-  const repositories = await Promise.all(inUse.map((log) => readRepositoryRecoverableSpans(backrest, info, log)));
+  const repositories = await Promise.all(
+    inUse.map((log) => readRepositoryRecoverableSpans(backrest, info, log, chosenTimeline)),
+  );
   const timeline = Math.max(...repositories.map((each) => each.timeline));
   const spans = repositories.flatMap((each) => (each.timeline === timeline ? each.spans : [])).toSorted(compareByEnd);
   const last = spans.at(-1);
   if (last === undefined) {
     const which = timeline === 1 ? 'of this server' : `that leads to timeline ${timeline}`;
-    throw new ArchiveUnusable(backrest.stanza, `it has no base backup ${which} with all the log that it needs`);
+    const other =
+      timeline === 1
+        ? ''
+        : '. If the node ran on another timeline, give `restore plan --at` the option `--timeline NODE/COMPONENT=NUMBER`';
+    throw new ArchiveUnusable(backrest.stanza, `it has no base backup ${which} with all the log that it needs${other}`);
   }
   return {
     major,
@@ -72,6 +96,12 @@ export async function readArchiveRecoverableSpans(backrest: Backrest): Promise<A
     timeline,
     newest: repositories.reduce((all, { newest }) => (newest > all ? newest : all), ''),
     unusable: info.repo.flatMap(({ key, status }) => (status.code === 0 ? [] : `repo${key} (${status.message})`)),
+    listRivals: async () => {
+      // `from` is the second after the one in which the backup ended.
+      const since = Math.max(...spans.flatMap(({ backups }) => backups.map(({ from }) => from))) - 1000;
+      const own = repositories.filter((each) => each.timeline === timeline);
+      return (await Promise.all(own.map((each) => each.listRivals(since)))).flat();
+    },
     planRecovery: (targetEpochMs) =>
       planRecovery(
         spans.findLast(({ from, to }) => from <= targetEpochMs && targetEpochMs <= to) ?? last,
@@ -90,12 +120,14 @@ interface Repository {
   readonly timeline: number;
   readonly newest: string;
   readonly spans: readonly RepositorySpan[];
+  listRivals(sinceEpochMs: number): Promise<RivalTimeline[]>;
 }
 
 async function readRepositoryRecoverableSpans(
   backrest: Backrest,
   info: Info,
   walArchiveInfo: Info['archive'][number],
+  chosenTimeline: number | undefined,
 ): Promise<Repository> {
   const folder: LogFolder = { repo: walArchiveInfo.database['repo-key'], id: walArchiveInfo.id };
   const files = await backrest.listFiles(folder);
@@ -103,14 +135,14 @@ async function readRepositoryRecoverableSpans(
     ({ error, database }) =>
       error !== true && database.id === walArchiveInfo.database.id && database['repo-key'] === folder.repo,
   );
-  const timeline = findNewestActiveTimeline(files, made);
+  const timeline = chosenTimeline ?? findNewestActiveTimeline(files, made);
   const paths = new Map<string, string>();
   for (const path of files.keys()) {
     const name = SEGMENT.exec(path)?.[1];
     if (name !== undefined && parseTimelineId(name) <= timeline) paths.set(name, path);
   }
   const newest = [...paths.keys()].toSorted().at(-1);
-  if (newest === undefined) return { timeline, newest: '', spans: [] };
+  if (newest === undefined) return { timeline, newest: '', spans: [], listRivals: async () => [] };
   // Without its history file, PostgreSQL cannot get to a timeline from an older one.
   const history = [...files.keys()].find((path) => HISTORY.test(path) && parseTimelineId(path) === timeline);
   const timelines = parseTimelineHistory(
@@ -130,7 +162,31 @@ async function readRepositoryRecoverableSpans(
     const to = await findLatestRecoverableTime(backups.at(-1) ?? first, readBackwards);
     spans.push({ from: first.from, to, missing, repo: folder.repo, timeline, backups, readBackwards });
   }
-  return { timeline, newest, spans };
+  const readSegment = (path: string) => backrest.readSegment(folder, path);
+  return { timeline, newest, spans, listRivals: (since) => listRivalTimelines(files, timelines, since, readSegment) };
+}
+
+/** Finds the timelines whose last commit is from `sinceEpochMs` or later, and is not on the way along `followed`. */
+async function listRivalTimelines(
+  storedEpochSecondsByPath: ReadonlyMap<string, number>,
+  followed: readonly WalTimeline[],
+  sinceEpochMs: number,
+  readSegment: (path: string) => Promise<Buffer>,
+): Promise<RivalTimeline[]> {
+  const recent = [...storedEpochSecondsByPath].flatMap(([path, stored]) =>
+    SEGMENT.test(path) && stored * 1000 >= sinceEpochMs ? path : [],
+  );
+  const rivals: RivalTimeline[] = [];
+  for (const [timeline, paths] of Map.groupBy(recent.toSorted().toReversed(), parseTimelineId)) {
+    if (timeline === followed.at(-1)?.id) continue;
+    const leftAtLsn = followed.find((_, index) => followed[index - 1]?.id === timeline)?.lsn ?? 0;
+    for await (const { commit } of readSegmentTimesNewestFirst(paths, readSegment)) {
+      if (commit === undefined) continue;
+      if (commit.lsn >= leftAtLsn && commit.time >= sinceEpochMs) rivals.push({ timeline, lastCommit: commit.time });
+      break;
+    }
+  }
+  return rivals;
 }
 
 /**

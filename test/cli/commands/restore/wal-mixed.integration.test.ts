@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { formatIsoSeconds } from '../../../../src/core/names.ts';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
@@ -39,20 +39,37 @@ describe('databases in RDS and on self-hosted servers', () => {
       ]),
     );
 
+  const writeArchive = (segments = {}, files = {}) =>
+    writeFakeBackrest(join(network.folder, 'bin'), {
+      backups: [{ segment: '1:1', stop: archived - 24 * HOUR }],
+      segments: { '1:1': [], '1:2': [archived - 1], ...segments },
+      files,
+    });
+
   beforeAll(async () => {
     network = await startRdsNetwork();
     const { clock, folder } = network;
     archived = Math.ceil((clock.now - 900_000) / 1000) * 1000 - 1000;
-    await writeFakeBackrest(join(folder, 'bin'), {
-      backups: [{ segment: '1:1', stop: archived - 24 * HOUR }],
-      segments: { '1:1': [], '1:2': [archived - 1] },
-    });
     process.env['PATH'] = `${join(folder, 'bin')}:${process.env['PATH']}`;
     await network.backup('bank', clock.now - 4 * HOUR);
     await network.backup('sync', clock.now - 3 * HOUR);
     await network.backup('bank', clock.now - 2 * HOUR);
   });
   afterAll(async () => network[Symbol.asyncDispose]());
+  beforeEach(() => writeArchive());
+
+  test('a plan refuses a log whose two timelines both went on, until one is named', async () => {
+    await writeArchive({ '2:2': [archived - HOUR] }, { '00000002.history': '1\t0/200000\ta test copy\n' });
+    await configure([inRds('mediator'), inRds('sequencer')], [logged('app', 'b'), logged('participant', 'b')]);
+    const planLatest = (...more: string[]) => plan('--node', 'bank', '--at', 'latest', '--out', randomUUID(), ...more);
+    expect(await planLatest()).toMatchObject({ exit: 5, json: { error: { name: 'TimelinesDiverged' } } });
+    for (const wrong of ['1', 'bank/app=0', 'sync/mediator=1'])
+      expect((await planLatest('--timeline', wrong)).exit).toBe(2);
+    const original = await planLatest('--timeline', 'bank/app=1');
+    expect(partsIn(original.json)).toMatchObject({ app: 0, participant: 0 });
+    expect(original.stdout).toContain('--target-timeline=current');
+    expect((await planLatest('--timeline', 'bank/app=2')).stdout).toContain('--target-timeline=2');
+  });
 
   test('one restore plan rolls RDS and self-hosted databases back to points in time, in order', async () => {
     await configure([logged('mediator'), logged('sequencer')], [inRds('app'), inRds('participant')]);

@@ -59,6 +59,19 @@ describe('an archive of pgBackRest', () => {
       expect(await archive.planRecovery(at(65))).toEqual({ repo: 1, backup: 'backup-1:1', timeline: 2, stop: 'time' });
     });
 
+    test.each<[string, Partial<FakeArchive>, number[]]>([
+      ['is a rival if it has commits after the branch', {}, [1]],
+      ['is no rival after a newer base backup', { backups: [...backups, backup('2:3', 61)] }, []],
+      [
+        'is no rival if it ends at the branch',
+        { segments: { '1:1': [], '1:2': [], '1:3': [at(30)], '2:3': [at(60)] } },
+        [],
+      ],
+    ])('the older timeline %s', async (_, change, rivals) => {
+      const archive = await read({ backups, files, segments: { ...abandoned, '2:3': [at(60)] }, ...change });
+      expect((await archive.listRivals()).map(({ timeline }) => timeline)).toEqual(rivals);
+    });
+
     test('after a database failover, recovery never fills a WAL gap with a file from the old primary', async () => {
       const archive = await read({ backups, files, segments: { ...abandoned, '2:3': [at(60)], '2:5': [at(80)] } });
       expect(archive.spans).toEqual([{ from: at(11), to: at(60), missing: formatSegmentName('2:4') }]);

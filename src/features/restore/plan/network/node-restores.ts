@@ -58,7 +58,7 @@ async function planSetRestore(
   const verified = await loadVerifiedSet(report, options);
   const fitting = parts.map(({ component }) => component);
   const accepted = [...(surveyed.accepted.get(set) ?? [])];
-  const { plan: setPlan } = await buildSetPlan(ctx, { fitting, identity }, ctx, {
+  const { plan: setPlan } = await buildSetPlan(ctx, { fitting, identity, usesLogs: logs !== undefined }, ctx, {
     set: verified,
     accepted,
     vault,

@@ -76,7 +76,12 @@ async function createNodePlan(
 ): Promise<PlannedNode> {
   const { configured, verify, set, points, network, vault, now } = chosen;
   const { identity, accept = [] } = request;
-  const { plan: setPlan, names } = await buildSetPlan(ctx, request, configured, chosen);
+  const { plan: setPlan, names } = await buildSetPlan(
+    ctx,
+    { ...request, usesLogs: points !== undefined },
+    configured,
+    chosen,
+  );
   const decided = points === undefined ? setPlan : toPointInTimePlan(setPlan, points, sha256);
   const sameNetwork = configured?.config.network === decided.network ? configured : undefined;
   const outside = await readMembersOutsidePlan(vault, sameNetwork, decided, set);

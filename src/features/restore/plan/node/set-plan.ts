@@ -32,6 +32,7 @@ import { prepareNodeWithCapturedNameFallback } from '../prepare-stopped.ts';
 import { resolveSourcesWithSuperuserLogin } from '../sources.ts';
 import { addVolumeReplacementSteps } from '../volumes/steps.ts';
 import { addPgBackRestSteps } from '../wal/backup-steps.ts';
+import { describeUnusedLog } from '../wal/unused-log.ts';
 import { findChangesSinceBackup } from './changes.ts';
 import { findCrossRegionSnapshotCopies, type RegionCopies } from './other-region.ts';
 import { addSharedServerSteps } from './shared-servers.ts';
@@ -39,6 +40,8 @@ import { addSharedServerSteps } from './shared-servers.ts';
 /** The parts of a request that affect the plan for a chosen set. */
 export interface SetPlanOptions {
   readonly only?: string;
+  /** Whether the user has asked for the transaction logs. */
+  readonly usesLogs?: boolean;
   /** The components to restore, already found consistent with all databases that are not restored. */
   readonly fitting?: readonly string[];
   readonly identity?: string | undefined;
@@ -112,11 +115,18 @@ export async function buildSetPlan(
   };
   const formatVolumeClaimExtractCommand = (component: string, file: string) =>
     formatExtractCommand(component, file, input.artifacts[component]?.encodings ?? []);
+  const noteUnusedLog = (plan: RestorePlan): RestorePlan => {
+    const unused =
+      request.usesLogs !== true ? describeUnusedLog(plan, set.manifest.value, found?.node.node) : undefined;
+    if (unused === undefined) return plan;
+    ctx.report({ type: 'warning', message: `the plan for ${name} leaves out ${unused}` });
+    return { ...plan, loses: [...plan.loses, unused] };
+  };
   if (configured === undefined || found === undefined) {
     return {
       plan: addVolumeReplacementSteps(
         addPgBackRestSteps(
-          buildRestorePlan({ ...input, ...pickComponentSelection(request) }),
+          noteUnusedLog(buildRestorePlan({ ...input, ...pickComponentSelection(request) })),
           set.manifest.value,
           undefined,
         ),
@@ -139,7 +149,7 @@ export async function buildSetPlan(
     formatVolumeClaimExtractCommand,
   );
   return {
-    plan,
+    plan: noteUnusedLog(plan),
     names: await readNamesIfReachable(async () => querySwapNames(plan, set, await loadDestinationOptions())),
   };
 }

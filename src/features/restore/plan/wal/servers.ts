@@ -23,5 +23,5 @@ export function findPgBackRestConfig(
 export const getServerKey = ({ stanza, via }: Stanza): string => [...via, stanza].join(' ');
 
 /** Reads what pgBackRest has archived of a server. Rejects with `ArchiveUnusable`. */
-export const readServerArchive = (ctx: Context, server: Stanza): Promise<Archive> =>
-  readArchiveRecoverableSpans(createPgBackRestClient(server, ctx.childEnv));
+export const readServerArchive = (ctx: Context, server: Stanza, timeline?: number): Promise<Archive> =>
+  readArchiveRecoverableSpans(createPgBackRestClient(server, ctx.childEnv), timeline);
