@@ -1,10 +1,11 @@
 import { exec } from 'node:child_process';
-import { appendFile, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { appendFile, mkdtemp, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { Assessment } from '../../src/core/findings.ts';
 import { Slot } from '../../src/core/names.ts';
 import { RestorePlan } from '../../src/core/restore/plan.ts';
 import { runSetBackupLocally } from '../../src/features/backup/run-backup.ts';
@@ -196,6 +197,7 @@ nodes:
     await succeed('restore', 'plan', '--out', 'first.json');
     const plan = RestorePlan.parse(JSON.parse(await readFile(join(cwd, 'first.json'), 'utf8')));
     expect(plan.set).toBe('bank/1');
+    expect(plan.loses).toContainEqual(expect.stringContaining('--at latest'));
     const folders = new Map<string, string>();
     const startRestored = async (role: (typeof ROLES)[number], stanza?: string) => {
       await restored.get(role)?.stop();
@@ -255,6 +257,36 @@ nodes:
     await succeed('backup', '--slot', 'repaired');
     expect((await listLabels('app')).at(-1)).toMatch(/F$/);
     expect((await run('status', '--json')).text).toMatch(/"backup": ?"bank\/4"/);
+  });
+
+  test('retention keeps the only sound full backup, also if the newer one was whole when it was last read', async () => {
+    const readRecovery = async () =>
+      Assessment.parse((await runCli(['status', '--json'], { cwd, env })).json()['assessment']).recovery;
+    await rm(join(cwd, 'vault'), { recursive: true });
+    await succeed('backup', '--slot', 'sound');
+    await configure('app', VIA, 'backup: true, fullEvery: 1 second');
+    await sleep(1100);
+    await succeed('backup', '--slot', 'rotting');
+    await configure();
+    await succeed('verify');
+    expect(await readRecovery()).toMatchObject([{ backup: 'bank/2', read: { state: 'good' } }]);
+
+    const bundle = join(getBackupFolder('app'), (await listLabels('app')).at(-1) ?? '', 'bundle');
+    await rename(bundle, `${bundle}.away`);
+    expect((await runCli(['prune', '--json'], { cwd, env })).json()).toMatchObject({
+      ok: false,
+      nodes: [{ expired: [] }],
+    });
+    expect(await readRecovery()).toMatchObject([{ backup: 'bank/1' }]);
+    expect((await run('verify')).exit).toBe(1);
+    await succeed('backup', '--slot', 'anew');
+    expect((await listLabels('app')).at(-1)).toMatch(/F$/);
+
+    await rename(`${bundle}.away`, bundle);
+    expect((await runCli(['prune', '--json'], { cwd, env })).json()).toMatchObject({
+      ok: true,
+      nodes: [{ expired: ['bank/1', 'bank/2'] }],
+    });
   });
 };
 

@@ -61,6 +61,15 @@ async function taken(address?: RdsSource) {
 }
 
 describe('an RDS snapshot', () => {
+  test.each([
+    ['instance', 'db-A'],
+    ['cluster', 'cluster-A'],
+  ] as const)('the receipt notes the resource id of the %s', async (kind, resourceId) => {
+    rds.addInstance('ledger', { DbiResourceId: 'db-A' });
+    rds.addCluster('ledger', { DbClusterResourceId: 'cluster-A' });
+    expect((await taken({ kind, id: 'ledger' })).notes).toMatchObject({ resourceId });
+  });
+
   test('an RDS snapshot gets the config’s and the database’s tags, within the limits of RDS', async () => {
     const many = Array.from({ length: 48 }, (_, n) => ({ Key: `tag-${n}`, Value: '' }));
     rds.addInstance('ledger', { TagList: [{ Key: 'team', Value: 'db' }, { Key: 'aws:stack', Value: 'x' }, ...many] });

@@ -111,6 +111,7 @@ function buildInstanceSnapshot(state: RdsState, id: string, { shape: source }: I
   const { DBInstanceIdentifier, Engine, EngineVersion, AllocatedStorage, StorageEncrypted, KmsKeyId } = source;
   return {
     ...buildSnapshotNames(state, id),
+    DbiResourceId: source.DbiResourceId,
     DBInstanceIdentifier,
     Engine,
     EngineVersion,
@@ -132,6 +133,7 @@ function buildClusterSnapshot(
   const { DBClusterIdentifier, Engine, EngineVersion, AllocatedStorage, StorageEncrypted, KmsKeyId } = source;
   return {
     ...buildClusterSnapshotNames(state, id),
+    DbClusterResourceId: source.DbClusterResourceId,
     DBClusterIdentifier,
     Engine,
     EngineVersion,

@@ -54,7 +54,7 @@ async function liveDays(...reasons: Reason[]): Promise<void> {
   }
 }
 
-const prune = (keep: object = { keepLast: 1 }, network = 'toy-net') =>
+const prune = (keep: object = { keepLast: 1 }, network = 'toy-net', pruningWindows = {}) =>
   pruneCopies(
     {},
     {
@@ -62,7 +62,7 @@ const prune = (keep: object = { keepLast: 1 }, network = 'toy-net') =>
       vault: fixture.second,
       janitor: fixture.second,
       copies: createCopyStore(fixture.there.client({ maxAttempts: 1 }), network),
-      policy: { keep, timeZone: 'UTC' },
+      policy: { keep, timeZone: 'UTC', pruningWindows },
       fetchChosenAt: async () => deployedAt,
       clock: fixture,
       journal: { note: () => {}, failure: () => {} },
@@ -83,6 +83,12 @@ async function expireInFirstVault(seq: number): Promise<void> {
 }
 
 describe('retention in the second account', () => {
+  test('off-site retention makes no gap longer than the node’s pruning window', async () => {
+    await liveDays('pre-upgrade', 'manual', 'manual', 'manual', 'manual');
+    await prune({ keepLast: 1 }, 'toy-net', { 'toy-1': 60 });
+    expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/3', 'toy-1/5']);
+  });
+
   test('off-site retention deletes the copies of expired backups, and nothing else', async () => {
     await liveDays('manual', 'manual');
     fixture.there.addInstance('theirs');

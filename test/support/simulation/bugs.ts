@@ -10,7 +10,7 @@ import { withTimeLimit } from '../../../src/io/async/time-limit.ts';
 import { getLossSeconds } from '../../../src/vault/checks/inspect.ts';
 import { compareLog } from '../../../src/vault/members/compare-logs.ts';
 import { detectSignedManifestOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
-import { acceptOpenRollbacks, recordRollbackIfPositionFell } from '../../../src/vault/rollbacks.ts';
+import { acceptOpenRollbacks, recordRollbacks } from '../../../src/vault/rollbacks.ts';
 import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
 import { verifySize } from '../../../src/vault/verify-size.ts';
 import { replaceFunction } from './replace-function.ts';
@@ -28,7 +28,7 @@ export const BUGS = {
   'a failed restore test is forgotten': () => replaceFunction(toRestoreResults, () => () => []),
   'a source that stands still is taken for fresh': () => replaceFunction(findStandstill, () => () => undefined),
   'retention ignores the hold of a rollback': () => replaceFunction(readActiveHolds, () => async () => new Map()),
-  'a node that went back is not noticed': () => replaceFunction(recordRollbackIfPositionFell, () => async () => {}),
+  'a node that went back is not noticed': () => replaceFunction(recordRollbacks, () => async () => {}),
   'accept-rollback does not end the alarm': () => replaceFunction(acceptOpenRollbacks, () => async () => []),
   'a copy writes into a second vault that is ahead': () =>
     replaceFunction(compareLog, (real) => async (...args) => ({ ...(await real(...args)), state: 'contained' })),

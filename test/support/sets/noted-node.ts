@@ -1,0 +1,85 @@
+import { toAssessment } from '../../../src/core/checks/results.ts';
+import { NetworkName } from '../../../src/core/names.ts';
+import type { CaptureOrder } from '../../../src/core/ports.ts';
+import type { Reason } from '../../../src/core/sets/manifest.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
+import { chooseStoredSet, type SetCriteria } from '../../../src/features/restore/plan/choose-set.ts';
+import { createInspector } from '../../../src/vault/checks/inspect.ts';
+import { createVaultCheckJobs } from '../../../src/vault/checks/node-checks.ts';
+import { runCheckJob } from '../../../src/vault/checks/run.ts';
+import { planRetention, type RetentionRequest } from '../../../src/vault/sets/retain.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { buildToyRun, createToyCaptures, createToySteps, generateKeys, healthy, toyProtocol } from './toy-sets.ts';
+
+const keys = generateKeys();
+const node = { name: 'toy-1', kind: 'sets' } as const;
+
+/** A toy node with one backup a day, whose component `ledger` gets the notes that a test gives. */
+export function createNotedNode() {
+  const vault = new MemoryVault();
+  let day = 0;
+  const now = () => new Date(Date.UTC(2026, 10, day));
+  const common = {
+    vault,
+    network: NetworkName.parse('toy-net'),
+    publicKeys: [keys.publicKey],
+    lookupProtocol: () => toyProtocol,
+  };
+  const readTrust = () => resolveTrustedKeys(vault, common.publicKeys);
+  const inspect = () =>
+    createInspector([node], {
+      ...common,
+      now: now(),
+      readTrust,
+      verifySnapshots: async () => [],
+      inspectSecret: async () => ({}),
+    });
+  return {
+    ...common,
+    readTrust,
+    signer: keys.signer,
+    clock: { now },
+    signal: new AbortController().signal,
+    backUp: async (notes: Record<string, string>, reason: Reason = 'manual') => {
+      day += 1;
+      const steps = createToySteps({ vault, keys, now }, buildToyRun(toSlot(now()), { reason }));
+      const toys = createToyCaptures(vault, healthy, now);
+      Object.assign(steps.ports.captures, {
+        source: ({ component }: CaptureOrder) => ({
+          kind: 'toy',
+          at: `${'resourceId' in notes ? 'rds:instance' : 'toy'}:${component}`,
+        }),
+        finish: async (handle: string) => ({
+          ...(await toys.finish(handle)),
+          notes: (JSON.parse(handle) as CaptureOrder).component === 'ledger' ? notes : {},
+        }),
+      });
+      await steps.claim();
+      await steps.capture();
+      await steps.seal();
+    },
+    /** The numbers of the backups that `keepLast: 1` would keep. */
+    listKept: async (more: Partial<RetentionRequest> = {}) => {
+      const { sets } = await planRetention({
+        ...common,
+        node: node.name,
+        keep: { keepLast: 1 },
+        timeZone: 'UTC',
+        now: now(),
+        ...more,
+      });
+      return sets.flatMap(({ set, keep }) => (keep ? set.seq : [])).toReversed();
+    },
+    choose: async (criteria: Partial<SetCriteria> = {}) =>
+      (await chooseStoredSet(node.name, { accept: [], ...criteria }, now(), { ...common, full: false, note: () => {} }))
+        .chosen.seq,
+    readRecovery: () => inspect().readRecovery(node),
+    listAlarms: async () => {
+      const options = { clock: { now }, timeoutSeconds: 600 };
+      const results = await Promise.all(createVaultCheckJobs(node, inspect()).map((job) => runCheckJob(job, options)));
+      const { findings } = toAssessment({ now: now(), results, skipped: [], recovery: [] });
+      return [...new Set(findings.flatMap(({ alarm }) => alarm ?? []))];
+    },
+  };
+}

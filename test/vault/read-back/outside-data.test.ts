@@ -1,0 +1,95 @@
+import { describe, expect, test } from '@jest/globals';
+import type { Result } from '../../../src/core/evidence/record.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { recordResults } from '../../../src/vault/evidence.ts';
+import { readManifest } from '../../../src/vault/manifests.ts';
+import { type RepositoryReader, readBackNode } from '../../../src/vault/read-back/read-back.ts';
+import { createNotedNode } from '../../support/sets/noted-node.ts';
+
+const REPOSITORY = 'pgbackrest:main:repo1';
+const whole = (seq: number): Result => ({ kind: 'repository-read', seq });
+const damaged = (seq: number): Result => ({ kind: 'damaged', seq, file: `${REPOSITORY}/${seq}F`, text: 'gone' });
+const inRepository = (seq: number) => ({
+  pgbackrest: JSON.stringify({
+    stanza: 'main',
+    repo: 1,
+    label: `${seq}F`,
+    data: '/d',
+    database: 'd',
+    user: 'u',
+    bytes: 1,
+  }),
+});
+const answering = (results: Result[], bytes = 1): RepositoryReader => ({
+  list: async () => ({ seqs: [1, 2, 3], bytes }),
+  read: async () => ({ results, failure: undefined }),
+});
+const readBack = async (node: ReturnType<typeof createNotedNode>, repositories?: RepositoryReader) =>
+  readBackNode(
+    { ...node, trust: await node.readTrust(), repositories },
+    { node: 'toy-1', kind: 'sets', bytesPerDay: 1e6 },
+  );
+
+async function createThreeBackups() {
+  const node = createNotedNode();
+  const snapshots = [];
+  for (const seq of [1, 2, 3]) {
+    await node.backUp(inRepository(seq));
+    const { slot = '', fence = 0 } = (await readManifest(node.vault, 'toy-1', seq))?.value ?? {};
+    snapshots.push({ kind: 'volume' as const, id: `${REPOSITORY}/${seq}F`, isReady: true, slot, fence });
+  }
+  return { node, volumes: { snapshots, places: new Set([REPOSITORY]) } };
+}
+
+describe('data outside the vault', () => {
+  test('reading the reference to a volume snapshot does not count as reading the backup, and raises no alarm', async () => {
+    const node = createNotedNode();
+    await node.backUp({ volumeSnapshot: 'toys/one' });
+    expect(await readBack(node)).toMatchObject({ whole: 1 });
+    expect(await node.readRecovery()).toMatchObject({ restorable: 'yes', read: { state: 'never' } });
+    expect(await node.listAlarms()).toEqual([]);
+  });
+
+  test('a repository that does not answer is not read, raises no alarm and lets nothing expire', async () => {
+    const { node, volumes } = await createThreeBackups();
+    const failure = new VaultUnavailable('no answer', 'Wait.');
+    expect(await readBack(node, { ...answering([]), list: () => Promise.reject(failure) })).toMatchObject({
+      whole: 3,
+      failure,
+    });
+    expect(await node.readRecovery()).toMatchObject({ backup: 'toy-1/3', read: { state: 'never' } });
+    expect([await node.listAlarms(), await node.listKept({ volumes })]).toEqual([[], [1, 2, 3]]);
+  });
+
+  test('damage in pgBackRest makes status, plan and retention use the older backup, also after the vault is read again', async () => {
+    const { node, volumes } = await createThreeBackups();
+    await readBack(node, answering([whole(1), whole(2), damaged(3)]));
+    await recordResults({ ...node, trust: await node.readTrust(), by: 'verify' }, 'toy-1', [
+      { kind: 'read', seq: 3, files: [] },
+    ]);
+    expect(await node.readRecovery()).toMatchObject({ backup: 'toy-1/2', read: { state: 'good' } });
+    expect([await node.listAlarms(), await node.choose(), await node.listKept({ volumes })]).toEqual([
+      ['SET_DAMAGED'],
+      2,
+      [2, 3],
+    ]);
+    await expect(node.choose({ set: 'toy-1/3' })).rejects.toMatchObject({ name: 'NoSafeSet' });
+  });
+
+  test('an earlier read lets nothing expire if the read before the deletion has no result', async () => {
+    const { node, volumes } = await createThreeBackups();
+    await readBack(node, answering([1, 2, 3].map(whole)));
+    expect(await node.listKept({ volumes })).toEqual([3]);
+    expect(await node.listKept({ volumes, repositoryResults: [] })).toEqual([1, 2, 3]);
+  });
+
+  test('a repository of twice the daily budget is read every second day', async () => {
+    const node = createNotedNode();
+    const wasRead = [];
+    for (const seq of [1, 2, 3]) {
+      await node.backUp(inRepository(seq));
+      wasRead.push((await readBack(node, answering([whole(seq)], 2e6))).bytes > 2e6);
+    }
+    expect(wasRead).toEqual([true, false, true]);
+  });
+});
