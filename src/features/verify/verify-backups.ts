@@ -20,7 +20,7 @@ import {
   verifyAgainstBaselines,
 } from './comparison.ts';
 import { readGenesisFiles } from './genesis.ts';
-import { createPhysicalBackupVerifier } from './physical-backups.ts';
+import { createPhysicalBackupVerifier, withRepositoryReads } from './physical-backups.ts';
 import { type SecondVaultReport, verifySecondVault } from './second-vault.ts';
 import { createSnapshotExistenceVerifier } from './snapshots.ts';
 import type { TrackFiles } from './threads.ts';
@@ -85,6 +85,7 @@ async function verifyBothVaults(recording: Recording<VaultContext>, request: Ver
   const opening = { ...common, ...(decrypt && { decrypt }) };
   const verdicts: BlocksVerdict[] = [];
   const deepChain = createChainVerifier(ctx, vault, geneses, request.trackFiles, (each) => verdicts.push(each));
+  const verifyExistence = mode === 'deep' ? createSnapshotExistenceVerifier(ctx) : createLenientVerifier(ctx);
   const options: VerifyOptions = {
     ...common,
     publicKeys,
@@ -92,8 +93,8 @@ async function verifyBothVaults(recording: Recording<VaultContext>, request: Ver
     depth: mode === 'structure' ? 'structure' : 'bytes',
     chainFiles: mode !== 'without-chain-files',
     ...(mode === 'deep' && { deep: (set, manifest) => verifySetContents(set, manifest, opening) }),
-    findOutsideData: mode === 'deep' ? createSnapshotExistenceVerifier(ctx) : createLenientVerifier(ctx),
     ...(mode !== 'structure' && { deepChain }),
+    findOutsideData: mode === 'structure' ? verifyExistence : withRepositoryReads(recording, verifyExistence),
     ...(expectHead !== undefined && { expectHead }),
   };
   const resume = sets === 'newest' && mode !== 'deep' && request.checkpoint !== false;

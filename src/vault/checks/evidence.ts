@@ -1,11 +1,13 @@
 import type { CheckFinding } from '../../core/checks/results.ts';
 import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { CANNOT_BE_READ, KEY_OPENS_NO_DATA } from '../../core/evidence/confirmations.ts';
 import { findLastGoodRestore } from '../../core/evidence/queries.ts';
 import { type Damage, type Evidence, SNAPSHOT_MISSING, type TaskFailure } from '../../core/evidence/record.ts';
 import type { Recovery } from '../../core/findings.ts';
 import { formatSetId } from '../../core/names.ts';
 import { findDecidingStep } from '../../core/sets/drill.ts';
 import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
+import { isPgBackRestId } from '../../core/sets/pgbackrest.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isBlockDamage } from '../chain/block-evidence.ts';
@@ -42,7 +44,7 @@ function toDamageFinding(node: string, { vault, seq, file, text }: Damage): Chec
     seq === undefined ? '' : ' If there is none, take a newer backup and run `ledgerhold prune --damaged`.';
   const remedy = isBlockDamage(file)
     ? 'Check that the genesis is the one that the nodes run with, and run `ledgerhold verify --all`. If that fails again, export the chain from another node under another name.'
-    : `Put the file back from another copy of the vault, and run \`ledgerhold verify --all\`.${otherwise}`;
+    : `Put the file back from another copy of the ${isPgBackRestId(file) ? 'repository' : 'vault'}, and run \`ledgerhold verify --all\`.${otherwise}`;
   return { ...toFailFinding(`${what}: ${text}`, remedy), code: `${vault} ${file}` };
 }
 
@@ -78,7 +80,9 @@ export const confirmationsCheck: VaultCheck = {
     const recovery = await inspector.readRecovery(node);
     const { read, restoreTested, keyConfirmed } = recovery;
     const known = [read, restoreTested, keyConfirmed].flatMap((each) => each ?? []);
-    const open = known.filter(({ state }) => state === 'never' || state === 'stale');
+    const open = known
+      .filter((each) => each !== CANNOT_BE_READ && each !== KEY_OPENS_NO_DATA)
+      .filter(({ state }) => state === 'never' || state === 'stale');
     const describe = (some: typeof known) => `${node.name}: ${some.map(({ text }) => text).join(', ')}`;
     if (open.length === 0) return known.some(({ state }) => state === 'good') ? [toOkFinding(describe(known))] : [];
     const command = open.some((each) => each === restoreTested)

@@ -39,7 +39,9 @@ export async function runPgBackRest(
   timeoutSeconds = 120,
 ): Promise<string> {
   const argv = [...via, 'pgbackrest', `--stanza=${stanza}`, `--repo=${repo}`, ...args];
-  const { status, stdout, stderr } = await runProgram({ argv, environment }, { signal, timeoutSeconds });
+  // A restore that outlived us would go on writing decrypted data.
+  const options = { signal, timeoutSeconds, endsWithProcess: args.at(-1) === 'restore' };
+  const { status, stdout, stderr } = await runProgram({ argv, environment }, options);
   if (status === 0) return stdout.toString();
   const why = /ERROR: .*/.exec(`${stderr}\n${stdout.toString()}`)?.[0] ?? (stderr || `it exited with ${status}`);
   throw new PgBackRestFailed(stanza, why, status === 127 ? 'Install pgbackrest here, or behind `via`.' : undefined);
