@@ -5,6 +5,7 @@ import {
   findRepositoryDamage,
   findRestoreTest,
   getDataReadAt,
+  getReadAt,
   getRepositoryReadAt,
 } from './evidence/queries.ts';
 import { type Evidence, NO_EVIDENCE, type VaultRole } from './evidence/record.ts';
@@ -84,6 +85,9 @@ export function listDeletionRefusals(request: DeletionRequest): ReadonlyMap<numb
   refuse(usable[0] ?? whole[0], 'the newest whole backup');
   refuse(opened, 'the newest backup that a confirmed key opens');
   if (read?.outside?.includes('pgbackrest') !== true) refuse(read, 'the newest backup that was read');
+  const withFilesRead = usable.find(({ seq }) => getReadAt(evidence, { seq }, store.role));
+  if (withFilesRead?.outside?.includes('snapshot') === true)
+    refuse(withFilesRead, 'the newest backup whose files in the vault were read');
   // A listing shows a dump that has lost its files, but not a pgBackRest backup.
   const newestRead = Math.max(read?.seq ?? 0, readInRepository?.seq ?? 0);
   for (const backup of backups)
