@@ -198,7 +198,7 @@ groups:
           alarm: NODE_WENT_BACK
         annotations:
           summary: NODE_WENT_BACK for {{ $labels.subject }} ({{ $labels.network }})
-          description: "a node’s position has fallen, and no restore is recorded: the node has lost data that an older backup has"
+          description: "a node’s position has fallen or its database was replaced, and no restore is recorded: the node has lost data that an older backup has"
           runbook: docs/runbooks/node-went-back.md
       - alert: LedgerholdVaultBehind
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="VAULT_BEHIND"}) == 1
