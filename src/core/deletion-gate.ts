@@ -9,7 +9,7 @@ import {
   getRepositoryReadAt,
 } from './evidence/queries.ts';
 import { type Evidence, NO_EVIDENCE, type VaultRole } from './evidence/record.ts';
-import type { OutsidePlace } from './sets/data-places.ts';
+import type { OutsidePlace } from './snapshots/data-places.ts';
 
 /** The vault belongs to another network. */
 export const ForeignVault = defineError('ForeignVault', 'usage');

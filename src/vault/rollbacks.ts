@@ -1,6 +1,7 @@
 import { toInstant } from '../core/names.ts';
 import type { Clock } from '../core/ports.ts';
 import type { RestoreEntry } from '../core/restore/restore-log.ts';
+import { explainUnacceptedSource, getSourceIds, isReplacementRecorded } from '../core/restore/source-ids.ts';
 import type { Manifest } from '../core/sets/manifest.ts';
 import { listEarlierIdentities, listIdentities } from '../core/sets/node-identities.ts';
 import { getReadingIfKnown, type Reading } from '../core/sets/positions.ts';
@@ -13,7 +14,6 @@ import {
   Rollback,
   SOURCE_COUNTER,
 } from '../core/sets/rollback.ts';
-import { explainUnacceptedSource, getSourceIds, isReplacementRecorded } from '../core/sets/source-ids.ts';
 import { isInFuture } from '../core/time/future.ts';
 import type { Vault } from '../core/vault.ts';
 import { putDocumentIfAbsent, readDocument } from './documents.ts';

@@ -4,8 +4,8 @@ import { toCanonicalBytes } from '../../core/canonical.ts';
 import { buildSnapshotName } from '../../core/deployed-names.ts';
 import { Instant, toInstant } from '../../core/names.ts';
 import type { CaptureOrder, Polled } from '../../core/ports.ts';
+import { RESOURCE_ID_FACT } from '../../core/restore/source-ids.ts';
 import { type Artifact, Captured, type EndReceipt, PredecessorNotEnded } from '../../core/sets/receipts.ts';
-import { RESOURCE_ID_FACT } from '../../core/sets/source-ids.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import {
   assertSnapshotWithinTimeLimit,

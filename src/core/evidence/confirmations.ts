@@ -1,7 +1,7 @@
 import type { Confirmation } from '../findings.ts';
 import { formatSetId } from '../names.ts';
-import type { OutsidePlace } from '../sets/data-places.ts';
 import type { Manifest } from '../sets/manifest.ts';
+import type { OutsidePlace } from '../snapshots/data-places.ts';
 import { getAgeSeconds } from '../time/age.ts';
 import { formatSeconds } from '../time/format-seconds.ts';
 import { findKeyTest, findLastGoodRestore, getDataReadAt, STALE_SECONDS } from './queries.ts';

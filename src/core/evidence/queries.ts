@@ -1,5 +1,5 @@
-import type { OutsidePlace } from '../sets/data-places.ts';
 import { isPgBackRestId } from '../sets/pgbackrest.ts';
+import type { OutsidePlace } from '../snapshots/data-places.ts';
 import { isInFuture } from '../time/future.ts';
 import { DAY_SECONDS } from '../time/schedule.ts';
 import type { Damage, Evidence, Extent, KeyTest, RestoreTest, VaultRole } from './record.ts';

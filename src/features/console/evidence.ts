@@ -1,7 +1,7 @@
 import { judgeRead } from '../../core/evidence/confirmations.ts';
 import type { Damage, Extent } from '../../core/evidence/record.ts';
 import type { Confirmation } from '../../core/findings.ts';
-import type { OutsidePlace } from '../../core/sets/data-places.ts';
+import type { OutsidePlace } from '../../core/snapshots/data-places.ts';
 import { readEvidence, type StoredEvidence } from '../../vault/evidence.ts';
 import type { VaultReader } from './vault-reader.ts';
 

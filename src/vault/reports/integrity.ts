@@ -4,7 +4,7 @@ import { formatCount } from '../../core/format-count.ts';
 import { parseSetSeq } from '../../core/names.ts';
 import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { buildControl, buildRow, type Control, type Row, type RowParts } from '../../core/report/report.ts';
-import { listOutsidePlaces } from '../../core/sets/data-places.ts';
+import { listOutsidePlaces } from '../../core/snapshots/data-places.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readEvidenceWithKeys } from '../evidence.ts';
 import { readManifest } from '../manifests.ts';

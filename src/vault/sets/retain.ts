@@ -8,7 +8,6 @@ import { type Result, SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
 import { formatSetId, toInstant } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
-import { listOutsidePlaces } from '../../core/sets/data-places.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import { listIdentities } from '../../core/sets/node-identities.ts';
 import {
@@ -28,6 +27,7 @@ import {
 } from '../../core/sets/retention.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { type ManagedVolumeSnapshot, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
+import { listOutsidePlaces } from '../../core/snapshots/data-places.ts';
 import {
   isSnapshotAvailable,
   isSnapshotReferenceKey,

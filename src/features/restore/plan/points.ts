@@ -15,8 +15,8 @@ import {
   SOURCE_MARGIN_SECONDS,
 } from '../../../core/restore/points.ts';
 import type { SelfHostedServer } from '../../../core/restore/server-steps.ts';
+import { explainUnacceptedSource } from '../../../core/restore/source-ids.ts';
 import type { Invariant } from '../../../core/sets/positions.ts';
-import { explainUnacceptedSource } from '../../../core/sets/source-ids.ts';
 import { SourceUnusable } from '../../../core/snapshots/rds.ts';
 import { measureClockOffset } from '../../../io/postgres/wal/clock.ts';
 import { readOpenReplacements } from '../../../vault/rollbacks.ts';

@@ -1,6 +1,6 @@
-import { isSnapshotReferenceKey } from '../snapshots/janitor.ts';
-import type { Manifest } from './manifest.ts';
-import { getPhysicalBackupId, isPgBackRestId } from './pgbackrest.ts';
+import type { Manifest } from '../sets/manifest.ts';
+import { getPhysicalBackupId, isPgBackRestId } from '../sets/pgbackrest.ts';
+import { isSnapshotReferenceKey } from './janitor.ts';
 
 /** Where data is that the vault only refers to. Nothing but a restore reads a snapshot of RDS or of a volume. */
 export type OutsidePlace = 'pgbackrest' | 'snapshot';

@@ -1,7 +1,7 @@
-import type { RestoreEntry } from '../restore/restore-log.ts';
-import type { Manifest } from './manifest.ts';
-import { formatPositionDrop, type Rollback, SOURCE_COUNTER } from './rollback.ts';
-import { findEbsVolume } from './volumes-ebs.ts';
+import type { Manifest } from '../sets/manifest.ts';
+import { formatPositionDrop, type Rollback, SOURCE_COUNTER } from '../sets/rollback.ts';
+import { findEbsVolume } from '../sets/volumes-ebs.ts';
+import type { RestoreEntry } from './restore-log.ts';
 
 /** The receipt note with RDS's resource id. A rename keeps it, and a new database under the old name has another. */
 export const RESOURCE_ID_FACT = 'resourceId';
