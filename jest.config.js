@@ -19,11 +19,15 @@ const shared = {
   transform: {
     '^.+\\.ts$': [
       '@swc/jest',
-      { jsc: { target: 'es2023', parser: { syntax: 'typescript' } }, module: { type: 'es6' } },
+      // Inline source maps would treble the text that each test file loads.
+      { sourceMaps: true, jsc: { target: 'es2023', parser: { syntax: 'typescript' } }, module: { type: 'es6' } },
     ],
   },
   setupFilesAfterEnv: ['<rootDir>/test/runner/setup.js'],
-  moduleNameMapper: { '^fast-check$': '<rootDir>/test/runner/fast-check.js' },
+  moduleNameMapper: {
+    '^fast-check$': '<rootDir>/test/runner/fast-check.js',
+    '^\\.\\./locales/index\\.js$': '<rootDir>/test/runner/no-locales.js',
+  },
   clearMocks: true,
 };
 

@@ -335,11 +335,17 @@ describe('with the construct’s grants and the stack’s name', () => {
     ['backup', 'backup --node consortium', 0],
     ['backup', 'restore test --node validator', 3],
     ['restore', extract, 0],
-    ['restore', 'restore plan --node validator --identity kms --out plan.json', 0],
-    ['restore', 'restore apply plan.json --fenced --identity kms', 3],
-    ['restore', 'restore apply plan.json --undo --fenced', 0],
   ])('the CDK construct’s `%s` grant allows the command `%s`', async (role, command, exit) => {
     expect(await runAs(role, command)).toEqual({ exit, denials: [] });
+  });
+
+  test('the CDK construct’s `restore` grant allows to plan, apply and undo a restore', async () => {
+    for (const [command, exit] of [
+      ['restore plan --node validator --identity kms --out plan.json', 0],
+      ['restore apply plan.json --fenced --identity kms', 3],
+      ['restore apply plan.json --undo --fenced', 0],
+    ] as const)
+      expect({ command, ...(await runAs('restore', command)) }).toEqual({ command, exit, denials: [] });
   });
 
   test.each([
