@@ -3,7 +3,6 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { FactRow } from '../../../../src/core/sets/facts.ts';
 import type { Manifest } from '../../../../src/core/sets/manifest.ts';
 import { type DumpedRow, readDumpRows } from '../../../../src/io/postgres/dumped-rows.ts';
 import type { DumpCommandPorts } from '../../../../src/protocols/ledger-command.ts';
@@ -13,6 +12,20 @@ import type { IdentitiesDump } from '../../../../src/protocols/splice/identities
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
 import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/command-fixture.ts';
 import { captureRejection, dumpError } from '../../../support/errors.ts';
+import {
+  bytea,
+  DELEGATION,
+  KEYS,
+  keyOf,
+  NAMESPACE,
+  OWN_KEYS,
+  OWNER_TO_KEY,
+  PARTICIPANT,
+  participant,
+  type Rows,
+  transaction,
+  VETTED_PACKAGES,
+} from '../../../support/sets/participant-rows.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const testRecorded = fixtures === undefined ? test.skip : test;
@@ -25,55 +38,6 @@ const nodeWith = (more: object = {}): SpliceNode =>
     components: { participant: { postgres: { url: { env: 'DB' } } } },
     ...more,
   });
-
-const NAMESPACE = `1220${'ab'.repeat(32)}`;
-const PARTICIPANT = `PAR::alice::${NAMESPACE}`;
-const KEYS = ['namespace', 'signing', 'encryption'] as const;
-
-const bytea = (bytes: Uint8Array | string): string => `\\x${Buffer.from(bytes).toString('hex')}`;
-/** The stored bytes of a key, without Canton's wrapper. */
-const keyOf = (kind: 'public' | 'secret', name: string): string => `${kind} key for ${name}`.padEnd(100, '.');
-
-/** A transaction in the participant's own store. Its bytes are not a real one: nothing may depend on them but the names. */
-const transaction = (id: number, type: string, more: FactRow = {}): [string, FactRow] => [
-  'common_topology_transactions',
-  {
-    id: String(id),
-    store_id: '7',
-    transaction_type: type,
-    namespace: NAMESPACE,
-    is_proposal: 'f',
-    rejection_reason: null,
-    sequenced: '1000001',
-    valid_from: '1000001',
-    valid_until: null,
-    instance: bytea(`<${id} ${PARTICIPANT}>`),
-    ...more,
-  },
-];
-
-const DELEGATION = '1';
-const OWNER_TO_KEY = '4';
-const VETTED_PACKAGES = '8';
-const OWN_KEYS = transaction(2, OWNER_TO_KEY);
-
-type Rows = readonly (readonly [string, FactRow])[];
-
-/** The tables of a participant that has these keys and transactions. */
-const participant = (transactions: Rows = [OWN_KEYS], key: FactRow = {}): Rows => [
-  ['common_node_id', { identifier: 'alice', namespace: NAMESPACE }],
-  ['common_static_strings', { id: '7', string: 'Authorized', source: '3' }],
-  ...KEYS.flatMap((name): Rows => {
-    const key_id = `fingerprint-of-${name}`;
-    const purpose = name === 'encryption' ? '1' : '0';
-    const data = (kind: 'public' | 'secret') => bytea(`\n\x64${keyOf(kind, name)}\x10\x1e`);
-    return [
-      ['common_crypto_public_keys', { key_id, purpose, name, data: data('public') }],
-      ['common_crypto_private_keys', { key_id, purpose, name, data: data('secret'), wrapper_key_id: null, ...key }],
-    ];
-  }),
-  ...transactions,
-];
 
 async function* rowsOf(databases: Readonly<Record<string, Rows>>): AsyncGenerator<DumpedRow> {
   for (const [database, rows] of Object.entries(databases))

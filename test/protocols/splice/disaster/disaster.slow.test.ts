@@ -6,10 +6,11 @@ import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { buildDataSnapshot, startSpliceValidator } from '../../../fakes/splice-validator.ts';
-import { type CliFixture, PROGRAM, startCliFixture, waitForResult } from '../../../support/cli/fixture.ts';
+import { type CliFixture, PROGRAM, readText, startCliFixture, waitForResult } from '../../../support/cli/fixture.ts';
 import { readFileMode } from '../../../support/command-fixture.ts';
 import { measurePeakMemory } from '../../../support/memory.ts';
 import { buildIdentitiesDump } from '../../../support/sets/identities.ts';
+import { participant } from '../../../support/sets/participant-rows.ts';
 
 const run = promisify(execFile);
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
@@ -73,25 +74,53 @@ describe('recovering a lost Splice validator', () => {
     expect((await fixture.run([...args, '--public-key', 'public-key.pem'])).status).toBe(0);
   });
 
+  async function createDatabase(name: string): Promise<string> {
+    await run('psql', [fixture.network.participantUrl, '-c', `CREATE DATABASE ${name}`]);
+    return fixture.network.server.url(name);
+  }
+
+  /** The database and its dump give the same identities, and `splice recover` takes them. */
+  async function expectKeysFrom(name: string, dump: string): Promise<void> {
+    const env = { PARTICIPANT_DB_URL: fixture.network.server.url(name) };
+    const [running, dumped] = [`${name}-running.json`, `${name}-dumped.json`];
+    const derive = ['splice', 'derive-identities', '--to'];
+    const read = await fixture.run([...derive, running, '--from', 'database'], env);
+    expect(read).toMatchObject({ status: 0, json: { code: 'IDENTITIES_WRITTEN', keys: 'plaintext' } });
+    expect((await fixture.run([...derive, dumped, '--from', dump])).status).toBe(0);
+    expect(JSON.parse(await readText(fixture, running))).toEqual(JSON.parse(await readText(fixture, dumped)));
+    const recovered = await fixture.run([
+      'splice',
+      'recover',
+      '--from',
+      running,
+      '--party-hint',
+      'acme-1',
+      '--to',
+      `${name}.json`,
+    ]);
+    expect(recovered).toMatchObject({ status: 0, json: { from: read.json['participant'] } });
+  }
+
+  test('a Splice validator’s keys can be extracted from its database, and from a dump of it', async () => {
+    const url = await createDatabase('made');
+    const statements = participant().flatMap(([table, row]) => [
+      `CREATE TABLE IF NOT EXISTS ${table} (${Object.keys(row)
+        .map((column) => `${column} text`)
+        .join()})`,
+      `INSERT INTO ${table} SELECT * FROM json_populate_record(NULL::${table}, '${JSON.stringify(row)}')`,
+    ]);
+    await run('psql', [url, '-c', statements.join(';')]);
+    const dump = join(fixture.folder, 'made.dump');
+    await run(join(fixture.network.server.tools, 'pg_dump'), ['-Fc', `--file=${dump}`, url]);
+    await expectKeysFrom('made', dump);
+  });
+
   testRecorded(
     'a Splice validator’s keys can be extracted from a real Canton node’s database (needs LEDGERHOLD_FIXTURES)',
     async () => {
-      const url = new URL(fixture.network.participantUrl);
-      await run('psql', [url.href, '-c', 'CREATE DATABASE recorded']);
-      url.pathname = '/recorded';
       const dump = join(fixtures ?? '', 'canton/a-participant.dump');
-      await run('pg_restore', ['--no-owner', '--no-privileges', `--dbname=${url.href}`, dump]);
-      const env = { PARTICIPANT_DB_URL: url.href };
-      const derive = ['splice', 'derive-identities', '--to'];
-      const read = await fixture.run([...derive, 'running.json', '--from', 'database'], env);
-      expect(read).toMatchObject({ status: 0, json: { code: 'IDENTITIES_WRITTEN', keys: 'plaintext' } });
-      expect((await fixture.run([...derive, 'dumped.json', '--from', dump])).status).toBe(0);
-      const [running, dumped] = ['running.json', 'dumped.json'].map((name) =>
-        readFile(join(fixture.folder, name), 'utf8'),
-      );
-      expect(JSON.parse((await running) ?? '')).toEqual(JSON.parse((await dumped) ?? ''));
-      const recovered = await fixture.run(['splice', 'recover', '--from', 'running.json', '--party-hint', 'acme-1']);
-      expect(recovered).toMatchObject({ status: 0, json: { from: read.json['participant'] } });
+      await run('pg_restore', ['--no-owner', '--no-privileges', `--dbname=${await createDatabase('recorded')}`, dump]);
+      await expectKeysFrom('recorded', dump);
     },
   );
 
