@@ -73,6 +73,7 @@ nodes:
     enabled: true
     monitor: { rpc: https://rpc.example.com }
     validators: [ { name: bank-a, rpc: https://rpc.bank-a.example.com } ]
+    restore: { genesis: ./genesis.json }
 `;
 
 interface Resource {
@@ -117,6 +118,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     run('npm', ['install', '--no-fund', '--no-audit', '--ignore-scripts', '--prefer-offline', ...wanted]);
     for (const [name, text] of Object.entries({
       'ledgerhold.yaml': CONFIG,
+      'genesis.json': JSON.stringify({ config: { chainId: 1337 }, gasLimit: '0x1c9c380', alloc: {} }),
       'lib/stacks.ts': STACKS,
       'bin/my.ts': MAIN,
       'test/my.test.ts': TEST,
@@ -150,8 +152,8 @@ describe('the project that `cdk init` writes, with the package as it is publishe
       (name) => !/^(drill-|write-report|prune-copies|watch-copies)/.test(name),
     );
     expect(ours).toHaveLength(exported.length);
-    // The one member lies beside the code of those that go by the list.
-    expect(ours.filter((name) => readdirSync(join(out, name)).includes('list.json'))).toHaveLength(3);
+    // The one member lies beside the code of the three that go by the list, and the genesis beside two more.
+    expect(ours.filter((name) => readdirSync(join(out, name)).includes('list.json'))).toHaveLength(5);
     for (const name of ours) expect(statSync(join(out, name, 'index.mjs')).size).toBeGreaterThan(1000);
     const functions = ofType('AWS::Lambda::Function').map(({ Properties }) => Properties);
     expect(functions.filter(({ Runtime }) => Runtime === 'nodejs22.x').length).toBeGreaterThanOrEqual(ours.length);
