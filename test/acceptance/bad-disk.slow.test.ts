@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { type CliFixture, readText, startCliFixture } from '../support/cli/fixture.ts';
+import { type CliFixture, readText, startCliFixture, waitForResult } from '../support/cli/fixture.ts';
 import { expectFailure, expectNothingVisible, readVaultState, type VaultState } from '../support/cli/vault-state.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 
@@ -74,7 +74,8 @@ describeWithMounts('a vault on a disk of its own', () => {
       const slot = `room-${room}`;
       const empty = await fill(room);
       try {
-        const result = await backup(slot);
+        // A run that has no room to release its lock holds it until its process ends.
+        const result = await waitForResult(fixture.start(['backup', '--slot', slot, '--config', config]));
         expectFailure(result, 4, 'VaultUnavailable');
         expect(result.json.error?.message).toMatch(/ENOSPC/);
       } finally {

@@ -67,7 +67,8 @@ nodes:
 
   beforeAll(async () => {
     repository = await createBackrestRepository();
-    network = await startToySynchronizer(repository.settings);
+    // A segment of the log has 16 MB however little it holds, and two of the servers archive none.
+    network = await startToySynchronizer({ ...repository.settings, archive_timeout: '10' });
     await repository.archive(new Map(ROLES.map((role) => [role, network.server(role)])));
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-physical-'));
     await promisify(exec)(`chmod 755 ${cwd}`);

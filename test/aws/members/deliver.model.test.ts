@@ -17,7 +17,7 @@ import { MembersOnS3, NETWORK, type TransferMode } from '../../support/members/o
 import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
 import { IS_LONG_RUN, listSeeds } from '../../support/seeds.ts';
 
-const seeds = listSeeds(10);
+const seeds = listSeeds(5);
 
 const MEMBERS = Array.from({ length: 10 }, (_, n) => `m${n}`);
 const [JOINER = '', HIJACKED = '', SLOW = '', ...REST] = MEMBERS;

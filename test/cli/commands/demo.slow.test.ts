@@ -168,18 +168,18 @@ const hasPostgres = () =>
     expect(String(firstOutput)).toContain('The console is running');
   });
 
-  test.each([['— history'], ['bank-b stopped']])(
-    'the demo ends cleanly when it is interrupted at "%s"',
-    async (moment) => {
-      const child = start(['demo', '--json', '--pglite', '--verbose']);
-      child.stderr.on('data', (text: Buffer) => {
-        if (text.includes(moment)) child.kill('SIGINT');
-      });
-      expect(await waitForResult(child)).toMatchObject({ status: 130, json: { ok: false, code: 'INTERRUPTED' } });
-      expect(await running()).toEqual([]);
-      expect(await leftovers()).toEqual([]);
-    },
-  );
+  test.each([
+    ['— history', ['--pglite']],
+    ['bank-b stopped', []],
+  ])('the demo ends cleanly when it is interrupted at "%s"', async (moment, engine) => {
+    const child = start(['demo', '--json', '--verbose', ...engine]);
+    child.stderr.on('data', (text: Buffer) => {
+      if (text.includes(moment)) child.kill('SIGINT');
+    });
+    expect(await waitForResult(child)).toMatchObject({ status: 130, json: { ok: false, code: 'INTERRUPTED' } });
+    expect(await running()).toEqual([]);
+    expect(await leftovers()).toEqual([]);
+  });
 });
 
 /** Leaves room for npm's 4 lines, the chain's 2 further rows, and the 5 lines of the result. */

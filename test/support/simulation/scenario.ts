@@ -44,9 +44,14 @@ export async function runScenario(
   }
 }
 
+/** A catch-up is possible only while a copy is ahead, which is seldom. So it is drawn more often than the others. */
+const DRAWN_EVENTS = Object.entries(EVENTS).flatMap((event) =>
+  Array.from({ length: event[0] === 'a catch-up is killed' ? 12 : 1 }, () => event),
+);
+
 async function causeEvent(sim: Simulation): Promise<void> {
   for (;;) {
-    const [name, cause] = sim.random.one(Object.entries(EVENTS));
+    const [name, cause] = sim.random.one(DRAWN_EVENTS);
     if ((await cause(sim)) !== false) return sim.count(`event: ${name}`);
   }
 }
