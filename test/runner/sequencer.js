@@ -7,7 +7,7 @@ const LONGEST = [
   /\/test\/emulators\/|\/own-cdk-app\./,
   /\/(disasters|bad-database|one-backup-per-time|restore|state|killed|apply|demo)\.slow\./,
   /\/test\/acceptance\/|\.model\./,
-  /\/(volumes|quiesce|members|every-version|dump-file|memory|points|disaster|backup|serve|recordings)\.slow\./,
+  /\/(volumes|quiesce|members|every-version|dump-file|memory|points|disaster|backup|serve|recordings|every-check|stacks|release)\.slow\./,
   /\/test\/(cli|stories)\/.*\.slow\./,
 ];
 
