@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { build } from 'esbuild';
 import { restorePlannedDatabases } from '../../../src/features/restore/apply/apply-plan.ts';
 import { undoDatabaseRestores } from '../../../src/features/restore/apply/undo.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -9,6 +10,9 @@ import { pollUntilDefined } from '../../support/processes.ts';
 import type { CrashRequest } from '../../support/restore/apply-and-die.ts';
 import { type RestoreFixture, startRestoreFixture } from '../../support/restore/fixture.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
+
+/** Bundled once, because each test starts it. Below node_modules it finds the packages that it imports. */
+const PROGRAM = join(import.meta.dirname, '../../../node_modules/.cache/apply-and-die.mjs');
 
 /** Every point that a restore passes, and how far it is then. */
 const POINTS = [
@@ -24,6 +28,8 @@ const POINTS = [
 describeWithPostgres('a restore that is killed', () => {
   let fixture: RestoreFixture;
   beforeAll(async () => {
+    const entryPoints = [join(import.meta.dirname, '../../support/restore/apply-and-die.ts')];
+    await build({ entryPoints, outfile: PROGRAM, bundle: true, platform: 'node', format: 'esm', packages: 'external' });
     fixture = await startRestoreFixture();
     // What is restored has been stopped: its load, and who carried it.
     await fixture.network.load.stop();
@@ -47,7 +53,7 @@ describeWithPostgres('a restore that is killed', () => {
       publicKey: fixture.keys.publicKey,
       identity: fixture.identity,
     };
-    const child = spawn(process.execPath, [join(import.meta.dirname, '../../support/restore/apply-and-die.ts')], {
+    const child = spawn(process.execPath, [PROGRAM], {
       stdio: ['pipe', 'inherit', 'inherit'],
     });
     child.stdin.end(JSON.stringify(doom));
