@@ -82,7 +82,8 @@ describe('recovering a lost Splice validator', () => {
   /** The database and its dump give the same identities, and `splice recover` takes them. */
   async function expectKeysFrom(name: string, dump: string): Promise<void> {
     const env = { PARTICIPANT_DB_URL: fixture.network.server.url(name) };
-    const [running, dumped] = [`${name}-running.json`, `${name}-dumped.json`];
+    const running = `${name}-running.json`;
+    const dumped = `${name}-dumped.json`;
     const derive = ['splice', 'derive-identities', '--to'];
     const read = await fixture.run([...derive, running, '--from', 'database'], env);
     expect(read).toMatchObject({ status: 0, json: { code: 'IDENTITIES_WRITTEN', keys: 'plaintext' } });
