@@ -56,7 +56,7 @@ export default {
       displayName: 'model',
       testMatch: ['<rootDir>/test/**/*.model.test.ts'],
     },
-    // More of what the gate tests: further versions and sizes. `npm run test:long` runs them.
+    // The benchmarks, at a tiny size. Only `npm run test:long` runs them.
     { ...shared, displayName: 'long', testMatch: ['<rootDir>/test/**/*.long.test.ts'] },
     // The stories of test/stories on real nodes, which the user names in the environment. Not part of the gate.
     { ...shared, displayName: 'live', testMatch: ['<rootDir>/test/**/*.live.test.ts'] },

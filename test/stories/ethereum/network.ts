@@ -78,10 +78,11 @@ export async function startNetwork(driver: Driver, clock: Clock, spec: NetworkSp
     }
   }
 
+  let lastValue = 0n;
   async function send(node: Node, call?: { readonly to: string; readonly data: string }): Promise<Payment> {
     const nonce = Number(await node.call('eth_getTransactionCount', payer.address, 'latest'));
     // No two payments are equal, so a lost one cannot be replaced by a later one.
-    const value = call === undefined ? BigInt(1 + Math.floor(Math.random() * 1e9)) : 0n;
+    const value = call === undefined ? ++lastValue : 0n;
     const raw = signTransfer({ nonce, value, to: PAYEE, data: '0x', ...call }, CHAIN_ID, payer);
     const hash = await node.call<string>('eth_sendRawTransaction', raw);
     const receipt = await waitUntil(`a receipt from ${node.name}`, () => readReceipt(node, hash));

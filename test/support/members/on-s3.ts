@@ -19,6 +19,7 @@ import type { Vault } from '../../../src/core/vault.ts';
 import { startVersitygw, type Versitygw } from '../emulators/versitygw.ts';
 import { type FaultyProxy, startFaultyProxy } from '../faulty-proxy.ts';
 import { withSameRealmErrors } from '../same-realm-errors.ts';
+import { createSeededRandom } from '../seeded-random.ts';
 import { buildVersitygwPolicy } from './versitygw-policy.ts';
 
 export const NETWORK = NetworkName.parse('acme');
@@ -35,7 +36,7 @@ export interface Versions {
 }
 
 /** Retries wait a fiftieth of their usual time. */
-const pace = { wait: (ms: number) => sleep(ms / 50), random: Math.random };
+const pace = { wait: (ms: number) => sleep(ms / 50), random: createSeededRandom(1).next };
 
 /** A real S3 server with accounts for us, the members and a thief, and a proxy that injects faults. */
 export class MembersOnS3 implements AsyncDisposable {
