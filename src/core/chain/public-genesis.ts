@@ -2,7 +2,9 @@ import { isObject } from '../json.ts';
 
 /** The fields of an account that decide its state. Tutorials and generators put keys and notes beside them. */
 const ACCOUNT_FIELD = /^(?:balance|nonce|code|storage|version)$/i;
-const PRIVATE_FIELD = /priv(?:ate)?[-_]?key|secret|mnemonic|pass(?:word|phrase)|comment/i;
+/** Outside the accounts, other fields stay: one that a newer client reads may decide the hash of block 0. */
+const PRIVATE_FIELD =
+  /priv(?:ate)?[-_]?key|keys?$|secret|mnemonic|pass(?:word|phrase)|comment|^(?:_|\/\/|notes?$|accounts$)/i;
 
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 

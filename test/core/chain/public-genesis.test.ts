@@ -14,3 +14,8 @@ test('large numbers, and digits in strings, stay as they were written', () => {
   const text = String.raw`{"config":{"terminalTotalDifficulty":58750000000000000000001,"name":"a\"1\\","list":[-1.5e3,"2"]}}`;
   expect(toPublicGenesis(text).replaceAll(/\s/g, '')).toBe(text);
 });
+
+test.each(['private key', 'nodeKey', 'keys', 'accounts', '_note', '//'])('a field named "%s" is left out', (name) => {
+  const text = JSON.stringify({ config: { chainId: 1 }, [name]: 'hidden', alloc: { [name]: 'hidden' } });
+  expect(JSON.parse(toPublicGenesis(text))).toEqual({ config: { chainId: 1 }, alloc: {} });
+});
