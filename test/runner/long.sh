@@ -1,6 +1,7 @@
 #!/bin/sh
 # More of what the gate tests: a new seed, five times the seeded runs, further PostgreSQL versions and larger sizes.
 set -eu
+unset SEED
 export LEDGERHOLD_SEED="${LEDGERHOLD_SEED:-$(node -p 'String(crypto.randomInt(2 ** 30))')}"
 export LEDGERHOLD_TIMES="${LEDGERHOLD_TIMES:-5}"
 echo "To repeat this run: LEDGERHOLD_SEED=$LEDGERHOLD_SEED LEDGERHOLD_TIMES=$LEDGERHOLD_TIMES npm run test:long"

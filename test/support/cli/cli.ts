@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ExitCode } from '../../../src/cli/exit-codes.ts';
 import { type CliDeps, runCommandLine } from '../../../src/cli/run.ts';
 import type { TerminationSignal } from '../../../src/features/shared/interrupted.ts';
@@ -19,6 +20,19 @@ export interface CliOptions {
   readonly onStart?: (send: (signal: TerminationSignal) => void) => void;
   /** Is handed what appears on stderr, when it does. */
   readonly onStderr?: (text: string) => void;
+}
+
+/** By folder: when the second in which its last manual backup ended is over. */
+const nextBackupAt = new Map<string, number>();
+
+/** A manual backup is named after its second, so on a fast machine the next one would count as the same. */
+async function runInNewSecond<T>(cwd: string, run: () => Promise<T>): Promise<T> {
+  const waitMs = (nextBackupAt.get(cwd) ?? 0) - Date.now();
+  // A timer can fire a millisecond early.
+  if (waitMs > 0) await sleep(Math.min(waitMs, 1000) + 5);
+  const result = await run();
+  nextBackupAt.set(cwd, (Math.floor(Date.now() / 1000) + 1) * 1000);
+  return result;
 }
 
 /** Runs a command line in this process, and checks its result against the result's schema. */
@@ -44,6 +58,8 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
       return () => {};
     },
   };
-  const exit = await runCommandLine(args, fixture);
+  const run = () => runCommandLine(args, fixture);
+  const isNamedByRealTime = args.includes('backup') && !args.includes('--slot') && options.now === undefined;
+  const exit = await (isNamedByRealTime ? runInNewSecond(options.cwd, run) : run());
   return { exit, ...written, json: () => JSON.parse(written.stdout.trimEnd().split('\n').at(-1) ?? '') };
 }
