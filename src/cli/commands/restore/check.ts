@@ -4,6 +4,7 @@ import { checkRestoredNetwork } from '../../../features/restore/check.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/plan/check/json.ts';
 import { readCheckableOrChainPlan } from '../../../features/restore/plan-file.ts';
 import { checkRecoverySteps } from '../../../features/restore/run/check-steps.ts';
+import { LEDGER_RECOVERIES } from '../../../features/restore/steps/by-ledger.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';
@@ -46,12 +47,26 @@ async function runRestoreCheck(
   const toleranceSeconds = parseTolerance(tolerance);
   const plan = await readCheckableOrChainPlan(createBaseContext(cli), file);
   if (plan.format === 'ledgerhold/chain-restore-plan/1') {
-    const data = await checkRestoredChain(await loadVaultContext(cli, { vault: plan.vault }), { plan, rpc, wait });
-    return { ...OUTCOMES[data.status], data, schema: ChainCheckJson, text: formatChainCheck(data, plan) };
+    const ctx = await loadVaultContext(cli, { vault: plan.vault });
+    const result = await checkRestoredChain(ctx, { plan, rpc, wait });
+    const steps = rpc === undefined ? await checkRecoverySteps(ctx, file) : [];
+    const text = [...formatChainCheck(result, plan), ...formatCheckedSteps(steps)];
+    return { ...OUTCOMES[result.status], data: { ...result, steps }, schema: ChainCheckJson, text };
   }
   if (rpc !== undefined)
     throw new UsageError(`--rpc is for a chain, but ${file} is not a chain’s plan`, 'Leave it out.');
   const ctx = await loadContext(cli, access);
+  // These ledgers have no positions to compare, so their steps give the verdict.
+  const own = 'protocol' in plan && plan.protocol in LEDGER_RECOVERIES ? await checkRecoverySteps(ctx, file) : [];
+  if (own.length > 0) {
+    const isDone = own.every(({ state }) => state === 'done');
+    const text = [
+      isDone ? 'The node is recovered.' : 'Not every step is known to be done.',
+      ...formatCheckedSteps(own),
+    ];
+    const schema = RestoreCheckJson.pick({ steps: true });
+    return { ...OUTCOMES[isDone ? 'fits' : 'not-compared'], data: { steps: own }, schema, text };
+  }
   const result = await checkRestoredNetwork(ctx, {
     plan,
     file,
