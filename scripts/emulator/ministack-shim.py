@@ -7,7 +7,7 @@ The log of a call is whole: the worker marks its end, where MiniStack takes a pa
 And what RDS has nothing to say about it leaves out, where MiniStack says it with an empty text: no cluster is called "".
 It tells how much of the account's snapshot quotas is used, of 100 each.
 Its CloudFormation gives a bucket the locks of objects that the template asks for, and refers to a secret by its ARN.
-Where IAM decides, a call that names a snapshot is about that snapshot, and one that lists them about all
+Where IAM decides, a call that names a snapshot or a subnet group is about that one, and one that lists snapshots about all
 snapshots, and not about everything.
 Its scheduler says to a target at which time it was due; MiniStack leaves the placeholder of that time as it is.
 Of the cron schedules only those of every minute fire, so that no test depends on the time of day.
@@ -18,6 +18,8 @@ role; and a copy that may not replace anything does not.
 A running execution that is started again, by the same name with the same input, is that execution, and no error.
 A stack cannot create a secret, role or alarm whose name is taken, where MiniStack writes over it; and a list of secrets
 says with which key each is encrypted.
+A restored instance has the tags and groups that were asked for and the key of its snapshot, and an instance can be renamed.
+RDS copies a snapshot within its account, and knows of no automated backups.
 
 It also adds each call that IAM denies to `denials.log` in its folder.
 """
@@ -104,7 +106,49 @@ def describe_account_attributes(_parameters):
 
 rds._ACTION_MAP["DescribeAccountAttributes"] = describe_account_attributes
 
-SNAPSHOTS = {"DBSnapshotIdentifier": "snapshot", "DBClusterSnapshotIdentifier": "cluster-snapshot"}
+restore_instance = rds._ACTION_MAP["RestoreDBInstanceFromDBSnapshot"]
+modify_instance = rds._ACTION_MAP["ModifyDBInstance"]
+
+
+def restore_as_asked(parameters):
+    answered = restore_instance(parameters)
+    if answered[0] == 200:
+        instance = rds._instances[rds._p(parameters, "DBInstanceIdentifier")]
+        instance["TagList"] = rds._tags[instance["DBInstanceArn"]] = rds._parse_tags(parameters)
+        instance["KmsKeyId"] = rds._snapshots[rds._p(parameters, "DBSnapshotIdentifier")]["KmsKeyId"]
+        modify_instance({**parameters, "ApplyImmediately": ["true"]})
+    return answered
+
+
+def modify_or_rename(parameters):
+    old, new = rds._p(parameters, "DBInstanceIdentifier"), rds._p(parameters, "NewDBInstanceIdentifier")
+    if new and new in rds._instances:
+        return rds._error("DBInstanceAlreadyExists", f"DBInstance {new} already exists.", 400)
+    answered = modify_instance(parameters)
+    if new and answered[0] == 200:
+        instance = rds._instances[new] = rds._instances.pop(old)
+        arn = instance["DBInstanceArn"].removesuffix(old) + new
+        rds._tags[arn] = rds._tags.pop(instance["DBInstanceArn"], [])
+        instance.update(DBInstanceIdentifier=new, DBInstanceArn=arn)
+    return answered
+
+
+def copy_snapshot(parameters):
+    old, new = (rds._p(parameters, f"{end}DBSnapshotIdentifier") for end in ("Source", "Target"))
+    if old not in rds._snapshots:
+        return rds._error("DBSnapshotNotFound", f"DBSnapshot {old} not found.", 404)
+    copy = rds._snapshots[new] = dict(rds._snapshots[old], DBSnapshotIdentifier=new, KmsKeyId=rds._p(parameters, "KmsKeyId"))
+    copy["DBSnapshotArn"] = copy["DBSnapshotArn"].removesuffix(old) + new
+    copy["TagList"] = rds._tags[copy["DBSnapshotArn"]] = rds._parse_tags(parameters)
+    return rds._xml(200, "CopyDBSnapshotResponse", "<CopyDBSnapshotResult></CopyDBSnapshotResult>")
+
+
+rds._ACTION_MAP["CopyDBSnapshot"] = copy_snapshot
+rds._ACTION_MAP["RestoreDBInstanceFromDBSnapshot"] = restore_as_asked
+rds._ACTION_MAP["ModifyDBInstance"] = modify_or_rename
+rds._ACTION_MAP["DescribeDBInstanceAutomatedBackups"] = lambda _: rds._error("DBInstanceAutomatedBackupNotFound", "None.", 404)
+
+SNAPSHOTS = {"DBSnapshotIdentifier": "snapshot", "TargetDBSnapshotIdentifier": "snapshot", "DBClusterSnapshotIdentifier": "cluster-snapshot"}
 LISTED = {"DescribeDBSnapshots": "snapshot", "DescribeDBClusterSnapshots": "cluster-snapshot"}
 resource_of = iam_actions.extract_resource_arn
 
@@ -113,7 +157,7 @@ def resource_or_snapshot(service, method, path, headers, body, query, region, ac
     arn = resource_of(service, method, path, headers, body, query, region, account)
     if service != "rds" or arn != "*":
         return arn
-    for parameter, kind in SNAPSHOTS.items():
+    for parameter, kind in {**SNAPSHOTS, "DBSubnetGroupName": "subgrp"}.items():
         name = iam_actions._query_param(query, parameter)
         if name:
             return f"arn:aws:rds:{region}:{account}:{kind}:{name}"

@@ -3,6 +3,7 @@ import { run } from '../../../lambdas/watchdog/run.ts';
 import { createKeyInspector, findKeyUnusableReason } from '../../../src/aws/key-states.ts';
 import { inspectSecret } from '../../../src/aws/secret-states.ts';
 import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
+import { openRestoreNeeds } from '../../../src/aws/snapshots/open.ts';
 import { fetchHighestSnapshotQuotaPercent } from '../../../src/aws/snapshots/quotas.ts';
 import { toEnabledWatchedNodes } from '../../../src/config/aws/watched-nodes.ts';
 import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
@@ -53,6 +54,7 @@ export async function runWatchdog(site: Site) {
       findKeyProblem: (arn) => findKeyUnusableReason(new KMSClient({}), arn),
       inspectKey: createKeyInspector({}),
       secretState: (id) => inspectSecret(id, undefined),
+      openRestoreNeeds,
       fetchSnapshotInventory: (name) => readSnapshotInventory(rds, name),
       snapshotQuotaUsed: () => fetchHighestSnapshotQuotaPercent(rds),
     },
