@@ -215,7 +215,7 @@ export interface NodeProps extends CommonNodeProps {
    */
   readonly every?: Duration;
   /**
-   * How much history the node keeps when it prunes. Retention leaves no longer gap between two backups.
+   * How much history the node keeps when it prunes. Retention leaves no gap longer than this between two backups.
    * @default - gaps of up to 30 days
    */
   readonly pruningWindow?: Duration;

@@ -64,6 +64,8 @@ interface AlarmSubject {
   readonly about: readonly string[];
   readonly dimensions: Readonly<Record<string, string>>;
   readonly everySeconds?: number;
+  /** Default: the rule's. */
+  readonly gauge?: 'WatchdogRuns';
 }
 
 /** Creates every alarm of `ALARMS` that applies to the given nodes, workflows and network. */
@@ -160,6 +162,9 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
     return value === undefined ? [] : [{ about, dimensions: { [metric.of]: value } }];
   }
   if (each === 'members') return props.members === true ? [{ about: [], dimensions: { network } }] : [];
+  // Each further stack has its own schedule for the watchdog, which can stop by itself.
+  if (name === 'WATCHDOG_SILENT' && ofNetwork === undefined && nodes[0] !== undefined)
+    return [{ about, dimensions: { network, node: nodes[0].node }, gauge: 'WatchdogRuns' }];
   if (ofNetwork === undefined || (name === 'SNAPSHOT_QUOTA' && !ofNetwork.snapshots)) return [];
   return [{ about: [], dimensions: { network } }];
 }
@@ -181,7 +186,7 @@ function findMetricDimensionValue(
 /** One alarm for each metric, because an expression over several fails if one has no value. */
 function buildMetrics(
   { metric, periodSeconds }: AwsRule,
-  { dimensions }: AlarmSubject,
+  { dimensions, gauge }: AlarmSubject,
 ): { metric: IMetric; suffix: string[] }[] {
   const common = {
     namespace: metric.namespace,
@@ -190,7 +195,7 @@ function buildMetrics(
   };
   if (metric.namespace === 'Ledgerhold') {
     const statistic = metric.statistic === 'Maximum' ? Stats.MAXIMUM : Stats.MINIMUM;
-    return [{ metric: new Metric({ ...common, metricName: metric.name, statistic }), suffix: [] }];
+    return [{ metric: new Metric({ ...common, metricName: gauge ?? metric.name, statistic }), suffix: [] }];
   }
   const statistic = metric.namespace === 'AWS/SQS' ? Stats.MAXIMUM : Stats.SUM;
   return metric.names.map((metricName) => ({

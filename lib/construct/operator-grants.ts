@@ -1,4 +1,4 @@
-import { type IResource, Resource, Stack } from 'aws-cdk-lib';
+import { type IResource, Resource, Stack, Token } from 'aws-cdk-lib';
 import { Grant, Group, type IGrantable, Policy, Role, User } from 'aws-cdk-lib/aws-iam';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
@@ -50,7 +50,10 @@ export function grantOperator(
     .reduce((all, each) => all.combine(each));
 }
 
-function listPermissions(storage: Storage, { logins }: GrantContext): Record<(typeof LEVELS)[number], Permission[]> {
+function listPermissions(
+  storage: Storage,
+  { logins, used }: GrantContext,
+): Record<(typeof LEVELS)[number], Permission[]> {
   const { network, bucket, bucketKey, envelopeKey, signingKey } = storage;
   const { partition, region, account, stackId, stackName } = Stack.of(storage);
   const arn = (service: string, resource: string) => `arn:${partition}:${service}:${region}:${account}:${resource}`;
@@ -66,6 +69,9 @@ function listPermissions(storage: Storage, { logins }: GrantContext): Record<(ty
   const groups = ['subgrp', 'pg', 'cluster-pg', 'og', 'auto-backup', 'cluster-auto-backup'];
   // A call by name may be judged before the stack's id is known.
   const stacks = [stackId, arn('cloudformation', `stack/${stackName}/*`)];
+  const usedStacks = [...new Set(used.flatMap((each) => each?.stack.stackName ?? []))]
+    .filter((name) => name !== stackName && !Token.isUnresolved(name))
+    .map((name) => arn('cloudformation', `stack/${name}/*`));
   return {
     read: [
       [['cloudformation:DescribeStacks'], stacks],
@@ -89,7 +95,7 @@ function listPermissions(storage: Storage, { logins }: GrantContext): Record<(ty
       [['kms:Decrypt'], [envelopeKey.keyArn]],
       [['secretsmanager:GetSecretValue'], [...logins].map(({ secretArn }) => secretArn)],
       [['kms:Decrypt'], [...logins].flatMap(({ encryptionKey }) => encryptionKey?.keyArn ?? []), via('secretsmanager')],
-      [['cloudformation:GetTemplate'], stacks],
+      [['cloudformation:GetTemplate'], [...stacks, ...usedStacks]],
       // A restore leaves signed records.
       [['kms:Sign'], [signingKey.keyArn]],
       [['s3:PutObject', 's3:PutObjectRetention'], [objects]],

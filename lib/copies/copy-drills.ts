@@ -28,7 +28,7 @@ export class CopyDrills extends Construct {
     super(scope, 'CopyDrills');
     const network = NetworkName.parse(vault.network);
     const { account, region } = Stack.of(this);
-    const { reader, databases } = new TaskNetwork(this, 'Network');
+    const { reader, databases } = new TaskNetwork(this, 'Network', plan.nodes.some((each) => each.hasClusters) ? 3 : 2);
     const getSecret = ({ hasEncryptedFiles }: TaskNode) => (hasEncryptedFiles ? identitySecret : undefined);
     const machine = createTaskWorkflow(this, {
       ...plan,

@@ -84,8 +84,8 @@ export class IsolatedNetwork extends Construct {
 
 /** The same for a task, which calls AWS from a public address. Unlike endpoints, that costs nothing between tests. */
 export class TaskNetwork extends IsolatedNetwork {
-  constructor(scope: Construct, id: string) {
-    super(scope, id, { zones: 2, callsAws: true });
+  constructor(scope: Construct, id: string, zones: 2 | 3 = 2) {
+    super(scope, id, { zones, callsAws: true });
     const { id: vpcId, subnets } = this.reader;
     const gatewayId = new CfnInternetGateway(this, 'Gateway').ref;
     const attached = new CfnVPCGatewayAttachment(this, 'Attachment', { vpcId, internetGatewayId: gatewayId });

@@ -26,6 +26,8 @@ export interface RdsSourceFacts {
   /** The cluster that this instance belongs to, if any. */
   readonly memberOf: string | undefined;
   readonly settings: SourceSettings;
+  /** The size of an instance's disk. */
+  readonly gibibytes?: number | undefined;
   /** What is tied to the database itself, and not to its name. */
   readonly attached?: readonly string[];
 }
@@ -62,6 +64,7 @@ async function fetchInstanceFacts(client: RDSClient, id: string): Promise<RdsSou
     replicaOf: found.ReadReplicaSourceDBInstanceIdentifier ?? found.ReadReplicaSourceDBClusterIdentifier,
     memberOf: found.DBClusterIdentifier,
     settings: extractInstanceSettings(found),
+    gibibytes: found.AllocatedStorage,
     attached: listAttached(found, found.ReadReplicaDBInstanceIdentifiers),
   };
 }

@@ -192,6 +192,7 @@ async function restoreInstance(
     VpcSecurityGroupIds: settings.securityGroups,
     Port: settings.port,
     MultiAZ: settings.multiAz,
+    AllocatedStorage: target.gibibytes,
     StorageThroughput: selectRequestableStorageSettings(target.snapshot).storageThroughput,
     PubliclyAccessible: false,
     ...buildCommonRestoreParams(target, tags),

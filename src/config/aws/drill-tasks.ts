@@ -12,6 +12,7 @@ export interface TaskNode {
   readonly image?: string;
   readonly vpc?: VpcPlacement | undefined;
   readonly hasSnapshots?: boolean;
+  readonly hasClusters?: boolean;
   readonly hasEncryptedFiles?: boolean;
 }
 
@@ -31,7 +32,8 @@ function listTaskNodes(config: Config): TaskNode[] {
     const sources = Object.values(captured[node] ?? {});
     if (!each.enabled || sources.some((source) => 'elsewhere' in source)) return [];
     const hasEncryptedFiles = sources.some((source) => !('rds' in source || 'keptIdentities' in source));
-    return [{ node, vpc, hasSnapshots: sources.some((source) => 'rds' in source), hasEncryptedFiles }];
+    const kinds = sources.flatMap((source) => ('rds' in source ? source.rds.kind : []));
+    return [{ node, vpc, hasSnapshots: kinds.length > 0, hasClusters: kinds.includes('cluster'), hasEncryptedFiles }];
   });
 }
 

@@ -51,6 +51,8 @@ export const Target = z.discriminatedUnion('kind', [
     beside: z.string(),
     /** The KMS key of the new database, if that is not the backup's. */
     key: z.string().optional(),
+    /** The size of the new instance's disk, if the stack's has grown since the backup. */
+    gibibytes: z.int().optional(),
     /** The secret whose password the master user gets. */
     secret: z.string().optional(),
     /** The stack's database, whose name `restore run` gives to the new one. */

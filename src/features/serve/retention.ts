@@ -3,7 +3,6 @@ import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { getPruningWindows } from '../../config/restore-policy.ts';
 import type { Config, VaultLocation } from '../../config/schema.ts';
 import { assertStoreOfNetwork, ForeignVault } from '../../core/deletion-gate.ts';
-import type { Result } from '../../core/evidence/record.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
@@ -127,13 +126,7 @@ export async function expireBackupsInSecondVault(
   for (const { name } of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
     if (nodes?.includes(name) === false) continue;
     const keep = config.secondVault?.retention ?? (isFull ? { keepLast: 1 } : getKeepCounts(config, name));
-    const { plan, apply } = await prepareRetention(ctx, { vault: second, firstVault: ctx.vault, location }, name, keep);
-    const gone = [...plan.unfinished, ...plan.sets.flatMap((each) => (each.keep ? [] : each.set))];
-    const results = gone.map(
-      ({ stored }): Result => ({ kind: 'deleted', vault: 'second', seq: stored.manifest.value.seq }),
-    );
-    // Like a tombstone, the record comes first, so that nobody takes the missing files for a loss.
-    if (results.length > 0) await tryRecordResults(ctx, 'serve', new Map([[name, results]]));
+    const { apply } = await prepareRetention(ctx, { vault: second, firstVault: ctx.vault, location }, name, keep);
     lines.push(...describeRetention(await apply(signal)));
   }
   return lines;
@@ -198,6 +191,10 @@ async function prepareRetention(
     clock,
     ...(rds && { snapshots: rds }),
     ...(volumes && { volumes }),
+    // Like a tombstone, the record comes first, so that nobody takes the missing files for a loss.
+    beforeExpiry:
+      firstVault &&
+      ((seq: number) => tryRecordResults(ctx, 'serve', new Map([[node, [{ kind: 'deleted', vault: 'second', seq }]]]))),
   };
   return {
     plan,

@@ -36,15 +36,23 @@ export interface StoredDrill {
   readonly record: CopyDrillRecord | undefined;
 }
 
-/** The newest drill's record. Undefined if there is none, or no trusted key has signed it. */
-export async function readNewestDrillIfTrusted(
+/** Undefined if the node has no drill. */
+export async function readNewestDrill(
   vault: Vault,
   node: string,
   trust: Trust,
-): Promise<DrillRecord | undefined> {
+): Promise<{ readonly key: string; readonly record: DrillRecord | undefined } | undefined> {
   const n = await findNewestDrillNumber(vault, node);
-  return n === 0 ? undefined : readDrillIfTrusted(vault, getDrillKey(node, n), trust);
+  const key = getDrillKey(node, n);
+  return n === 0 ? undefined : { key, record: await readDrillIfTrusted(vault, key, trust) };
 }
+
+/** The newest drill's record. Undefined if there is none, or no trusted key has signed it. */
+export const readNewestDrillIfTrusted = async (
+  vault: Vault,
+  node: string,
+  trust: Trust,
+): Promise<DrillRecord | undefined> => (await readNewestDrill(vault, node, trust))?.record;
 
 /** Limits the search for a passed drill. Nobody lets this many drills fail in a row. */
 const MAX_DRILLS_SEARCHED = 50;

@@ -22,6 +22,8 @@ export interface ExpirePorts {
   readonly snapshots?: SnapshotJanitor;
   /** Absent if the node has no snapshots of volumes. */
   readonly volumes?: VolumeJanitor;
+  /** Called when nothing holds a set any more, before its first file goes. */
+  readonly beforeExpiry?: ((seq: number) => Promise<unknown>) | undefined;
 }
 
 /** A snapshot in RDS, or of a volume. */
@@ -53,6 +55,7 @@ export async function expireSet(
   ports: ExpirePorts,
 ): Promise<Expired> {
   const removed = await ensureTombstone(stored, reasons, ports);
+  await ports.beforeExpiry?.(stored.manifest.value.seq);
   let bytes = 0;
   const gone: string[] = [];
   const busy: string[] = [];

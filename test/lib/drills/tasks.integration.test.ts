@@ -72,6 +72,13 @@ test('the second account’s task may restore its copies of snapshots, only into
   expect(await listDenials(resources, needs)).toEqual([expect.stringContaining('subgrp:live')]);
 });
 
+test('the second account’s network has the three zones that a Multi-AZ cluster needs', () => {
+  const nodes = [
+    { name: 'in-rds', protocol: 'canton', settings: { components: { participant: { rdsCluster: 'one' } } } },
+  ];
+  expect(define({ nodes, secondVault: { ...second, testRestore: { every } } }).list('::Subnet')).toHaveLength(3);
+});
+
 test.each<[string, Partial<LedgerholdProps>, Partial<ChainProps>]>([
   ['has no schedule', { testRestoreInFargate: {} }, {}],
   ['of 16384 to 61440 MiB', { ...ON, testRestoreInFargate: { cpu: 8192 } }, {}],

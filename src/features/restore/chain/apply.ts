@@ -18,11 +18,12 @@ import {
   type RestoreStepRunner,
   restoreChain,
 } from './restore.ts';
-import { assertHistoryVerified, type HistoryOptions, readValidHistory, type ValidHistory } from './valid-history.ts';
+import { assertHistoryVerified, type HistoryOptions, readSoundHistory, type ValidHistory } from './valid-history.ts';
 
 export interface ChainApplyOptions
   extends HistoryOptions,
     Pick<ChainRestore, 'saved' | 'hasTessera' | 'acceptsNoPrivateState'> {
+  readonly now: Date;
   readonly places: ClientPaths;
   /** The environment of the client's programs. */
   readonly environment: NodeJS.ProcessEnv;
@@ -121,9 +122,9 @@ async function emptyFolder(folder: string): Promise<void> {
 /** The plan's files. Rejects if one is no longer part of the chain; newer files do not matter. */
 async function readPlannedRecords(
   plan: ChainRestorePlan,
-  options: HistoryOptions,
+  options: ChainApplyOptions,
 ): Promise<Omit<CheckedPlan, 'binary'>> {
-  const history = await readValidHistory(plan.node, options, plan.earlierBranch && plan.seq);
+  const history = await readSoundHistory(plan.node, options, options.now, plan.earlierBranch && plan.seq);
   if (plan.accepted.length === 0) assertHistoryVerified(history);
   const records = history.records.slice(0, plan.files.length);
   if (!doesPlanMatchHistory(plan, history, records)) {

@@ -30,7 +30,7 @@ import { findOwnNode, NO_DATADIR } from './job.ts';
 import { type ClientOverrides, type ClientSettings, provideGenesisFile, resolveClientSettings } from './settings.ts';
 import { listChainSteps, toStartCommands } from './steps.ts';
 import { compareLiveNodesWithBackup, compareVaultCopiesWithBackup, findChainConfig } from './survey.ts';
-import { assertHistoryVerified, hasPayloadSets, readValidHistory, type ValidHistory } from './valid-history.ts';
+import { assertHistoryVerified, hasPayloadSets, readSoundHistory, type ValidHistory } from './valid-history.ts';
 
 export interface ChainPlanResult {
   readonly kind: 'chain';
@@ -59,7 +59,7 @@ export async function planChainRestore(
 ): Promise<ChainPlanResult> {
   const configured = ctx.findConfig();
   const publicKeys = await ctx.readTrustedKeys();
-  const history = await readValidHistory(node, { vault, publicKeys, signal: ctx.signal }, set?.seq);
+  const history = await readSoundHistory(node, { vault, publicKeys, signal: ctx.signal }, ctx.clock.now(), set?.seq);
   if (request.accept?.includes('unproven') !== true) assertHistoryVerified(history);
   const { seq } = history.head.value;
   const file = request.out ?? `restore-${node}-${seq}.json`;

@@ -118,6 +118,7 @@ async function prepareApplyOptions(job: ChainJob, loaded: LoadedConfig | undefin
   return {
     vault,
     publicKeys: await ctx.readTrustedKeys(),
+    now: ctx.clock.now(),
     places: { datadir, binary, genesis, args: plan.args },
     environment: ctx.childEnv,
     hasTessera:

@@ -73,6 +73,8 @@ export async function withSnapshotCopies<T>(
       const names = [...new Set([...targets.values()].map(({ beside }) => beside))].join(', ');
       const message = `${names} may be left in RDS (${getErrorMessage(error)}): delete them, or run this test again`;
       ctx.report({ type: 'warning', message });
+      // Nobody reads a task's warnings.
+      if (ctx.drillNetwork) throw error;
     });
   }
 }

@@ -149,6 +149,11 @@ export async function checkReplicaLost(run: RunState, target: LightningTarget): 
     return cannotTell(`the replica answers, and has version ${version}. Go on only if you know that this is old`);
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
+    // Silence is confirmed only once, so that a repeated `--done` does not hide a replica that has come back.
+    if (error instanceof TargetAway && run.notes['replica'] !== 'silent') {
+      run.notes['replica'] = 'silent';
+      return cannotTell(`${error.message}. Go on only if it is lost for good`);
+    }
     return error instanceof WriteRefused ? cannotTell(`${error.message}. ${error.remedy}`) : DONE;
   }
 }

@@ -52,12 +52,14 @@ export function buildRdsSteps(ctx: Context | undefined, node: RecoveredNode): Re
   const edit =
     ctx?.stack === undefined
       ? 'write the new names into the config'
-      : 'import them by name in the CDK app, and give them in `components`';
+      : 'import them by name in the CDK app, give them in `components` with `positions: { secret }`';
+  // The databases' stack cannot drop the exports that ours still uses.
+  const stacks = ctx?.stack === undefined ? '--all' : `--exclusively ${ctx.stack}`;
   const sources: Step = {
     id: `sources-${node.name}`,
     title: `Point the backups of ${node.name} at its new databases`,
     action: 'person',
-    directions: [byHand(isDeployed ? `${edit}, and run \`npx cdk deploy --all\`` : edit, names)],
+    directions: [byHand(isDeployed ? `${edit}, and run \`npx cdk deploy ${stacks}\`` : edit, names)],
     check: async (run) => {
       const { busy, other } = await compareNames(run.ctx, beside);
       if ((busy ?? other) !== undefined) return notDone(busy ?? other);
@@ -194,10 +196,13 @@ async function renameDatabases(
 function buildRetainStep(stack: string, { name }: RecoveredNode, restored: readonly Restored[]): Step {
   const check = async (ctx: Context): Promise<StepCheck> => {
     const stacks = new Set([stack]);
+    const unplaced: string[] = [];
     for (const { plan, component } of restored) {
       const old = listRdsComponents(ctx.config).find((each) => each.node === name && each.component === component);
       const found = old && (await (await openRdsClientInPlanRegion(plan)).find({ beside: old.id, snapshot: old }));
-      stacks.add(found?.tags['aws:cloudformation:stack-name'] ?? stack);
+      const owner = found?.tags['aws:cloudformation:stack-name'];
+      if (owner === undefined) unplaced.push(component);
+      else stacks.add(owner);
     }
     const { listDeletableResources } = await import('../../../aws/stack-config.ts');
     const read = await Promise.all(
@@ -205,6 +210,10 @@ function buildRetainStep(stack: string, { name }: RecoveredNode, restored: reado
     );
     const deletable = read.flatMap(({ answer }) => answer);
     if (deletable.length > 0) return notDone(`a deployment could delete ${deletable.join(', ')}`);
+    if (unplaced.length > 0)
+      return cannotTell(
+        `no tag names the stack of ${unplaced.join(', ')}, so check the stacks besides ${stack} yourself`,
+      );
     const unread = read.find(({ unasked }) => unasked !== undefined);
     return unread === undefined ? DONE : cannotTell(unread.unasked);
   };

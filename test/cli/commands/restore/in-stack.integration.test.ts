@@ -16,10 +16,10 @@ const listDatabases = ({ rds: { state } }: TestStack): string[] =>
 const listPasswords = (stack: TestStack) => stack.rds.log.flatMap(({ params }) => params['MasterUserPassword'] ?? []);
 
 describe('`restore run --stack` with databases in RDS', () => {
-  test('a rebuilt database is restored from its backup, with the stack’s name, groups, key and password', async () => {
+  test('a rebuilt database is restored from its backup, with the stack’s name, groups, size, key and password', async () => {
     await using stack = await startStack();
     const now = { KmsKeyId: OTHER_KEY, DBSubnetGroup: { DBSubnetGroupName: 'rebuilt' } };
-    stack.rds.addInstance('ledger', { ...now, DbiResourceId: 'db-EMPTY' });
+    stack.rds.addInstance('ledger', { ...now, DbiResourceId: 'db-EMPTY', AllocatedStorage: 900 });
     // The empty database has a log by now, and no backup has seen it.
     stack.shiftClock(3_600_000);
     expect(await stack.json('restore', 'run', '--fenced')).toMatchObject({
@@ -30,6 +30,7 @@ describe('`restore run --stack` with databases in RDS', () => {
     expect(stack.listCalls('RestoreDBInstanceToPointInTime')).toEqual([]);
     expect(listDatabases(stack)).toEqual(['ledger restored', 'ledger-old']);
     expect(stack.rds.state.instances.get('ledger')?.shape).toMatchObject(now);
+    expect(stack.listCalls('RestoreDBInstanceFromDBSnapshot')).toMatchObject([{ AllocatedStorage: '900' }]);
     expect(listPasswords(stack)).toEqual([stack.password]);
     expect(JSON.stringify(result)).not.toContain(stack.password);
     expect(await stack.json('status')).toMatchObject({ assessment: { recovery: [{ backup: 'bank/2' }] } });
@@ -150,6 +151,8 @@ describe('`restore run --stack` with databases in RDS', () => {
     });
     expect(await stack.run('--skip', 'retain-bank')).toMatchObject(refusal('UsageError'));
     stack.deployed.policy = 'Retain';
+    // Without its tag, the database may be in a stack that was not read.
+    expect(await stack.run()).toMatchObject({ step: { id: 'retain-bank', state: 'unknown' } });
     expect(await stack.run(...early)).toMatchObject({ step: { id: 'sources-bank', state: 'not-done' } });
     await stack.editConfig('rds: ledger', `rds: ${[...stack.rds.state.instances.keys()].at(-1)}`);
     stack.deploy();

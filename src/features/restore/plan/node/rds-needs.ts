@@ -100,7 +100,14 @@ async function planDatabase(planning: Planning, components: readonly string[], o
     if (typeof reason === 'string') notes.push(`its positions will not be checked: ${reason}`);
   }
   const replaces = takesName && (await describeReplaced(planning, id, facts));
-  return { settings: groups.settings, ...(key && { key }), ...(secret && { secret }), ...(replaces && { replaces }) };
+  const { gibibytes = 0 } = inStack ?? {};
+  return {
+    settings: groups.settings,
+    ...(gibibytes > snapshot.allocatedGibibytes && { gibibytes }),
+    ...(key && { key }),
+    ...(secret && { secret }),
+    ...(replaces && { replaces }),
+  };
 }
 
 /** A rename moves every component that has the name, so all of them must come from this one restore. */
