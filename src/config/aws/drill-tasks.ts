@@ -32,8 +32,16 @@ function listTaskNodes(config: Config): TaskNode[] {
     const sources = Object.values(captured[node] ?? {});
     if (!each.enabled || sources.some((source) => 'elsewhere' in source)) return [];
     const hasEncryptedFiles = sources.some((source) => !('rds' in source || 'keptIdentities' in source));
-    const kinds = sources.flatMap((source) => ('rds' in source ? source.rds.kind : []));
-    return [{ node, vpc, hasSnapshots: kinds.length > 0, hasClusters: kinds.includes('cluster'), hasEncryptedFiles }];
+    const inRds = sources.flatMap((source) => ('rds' in source ? source.rds : []));
+    return [
+      {
+        node,
+        vpc,
+        hasSnapshots: inRds.length > 0,
+        hasClusters: inRds.some((rds) => 'cluster' in rds),
+        hasEncryptedFiles,
+      },
+    ];
   });
 }
 

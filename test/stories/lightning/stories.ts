@@ -85,9 +85,8 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
   /** The operator begins to close the channels, and the replica comes back before the node has started. */
   async function giveUpClosing(): Promise<void> {
     await operator.killReplica();
-    await expect(operator.recover('new', {}, '--accept', 'close-channels')).rejects.toThrow('"id":"replica-lost"');
-    await expect(operator.recover('new', {})).rejects.toThrow('"id":"replica-lost"');
-    await expect(operator.recover('new', {}, '--done', 'replica-lost')).rejects.toThrow('"id":"start-shop"');
+    await expect(operator.recover('new', {}, '--accept', 'close-channels')).rejects.toThrow('"id":"replica-silent"');
+    await expect(operator.recover('new', {}, '--done', 'replica-silent')).rejects.toThrow('"id":"start-shop"');
     await operator.restartReplica();
     await expect(operator.recover('new', {})).rejects.toThrow(/--abandon.*the replica answers/);
     expect(await operator.type('ledgerhold restore run --abandon --config new/ledgerhold.yaml')).toMatchObject({

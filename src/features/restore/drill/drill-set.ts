@@ -86,7 +86,7 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
   });
   const restoreProtocol = await runStep('prove the set', runSetValidationStep, { kind: 'verify', began });
   if (restoreProtocol !== undefined) await drillInTemporaryServers(set, restoreProtocol, runStep, options);
-  await runReplicaStep(set, runStep, options);
+  await runReplicaStep(set, steps, options);
   const timed = steps.filter(({ name }) => name !== STAY_HEALTHY_STEP);
   return buildDrillRecord(set.manifest, { startedAt, endedAt: toInstant(options.clock.now()), steps }, timed);
 }

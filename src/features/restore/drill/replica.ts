@@ -5,12 +5,9 @@ import { TargetAway } from '../../lightning/errors.ts';
 import { PluginSettings, readSettingsIfPresent } from '../../lightning/plugin/settings.ts';
 import { testReplica } from '../../lightning/use-cases/replica-copy.ts';
 import { openArtifactForRestore } from '../open-artifact.ts';
-import type { RunStep } from './steps.ts';
+import { createTimedStepRunner, type DrillStep, getOverallOutcome, type StepOptions } from './steps.ts';
 
-type Options = Parameters<typeof openArtifactForRestore>[0] & {
-  readonly dir?: string | undefined;
-  readonly signal?: AbortSignal;
-};
+type Options = Parameters<typeof openArtifactForRestore>[0] & StepOptions & { readonly dir?: string | undefined };
 
 /**
  * Tests the replica that a Lightning backup names. Its failure fails the test, but not the backup, which is then the only
@@ -18,7 +15,7 @@ type Options = Parameters<typeof openArtifactForRestore>[0] & {
  */
 export async function runReplicaStep(
   { proof, manifest }: VerifiedSet,
-  runStep: RunStep,
+  steps: DrillStep[],
   options: Options,
 ): Promise<void> {
   const { dir, signal = new AbortController().signal } = options;
@@ -41,5 +38,8 @@ export async function runReplicaStep(
       text: await testReplica({ ...settings, ...settings.replica }, facts['hsm-secret.node'], dir, signal),
     };
   };
-  await runStep('rebuild the database from the replica', rebuild, { kind: 'rebuild' });
+  const [name, kind] = ['rebuild the database from the replica', 'rebuild'] as const;
+  if (getOverallOutcome(steps) === 'passed') await createTimedStepRunner(steps, options)(name, rebuild, { kind });
+  // Without this entry, the test would clear an earlier failure of the replica.
+  else steps.push({ name, kind, milliseconds: 0, outcome: 'unknown', text: 'an earlier step has not passed' });
 }

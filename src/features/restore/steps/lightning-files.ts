@@ -140,6 +140,17 @@ export async function prepareClosing(run: RunState, target: LightningTarget): Pr
   await setPluginLine(config, 'off');
 }
 
+/** Only a person can know that a replica which does not answer will not come back. */
+export async function checkReplicaSilence(run: RunState, target: LightningTarget): Promise<StepCheck> {
+  try {
+    await readStatusOnce(await (await loadConfiguredNode(run.ctx, getArgs(run, target))).connect());
+    return DONE;
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return error instanceof TargetAway ? cannotTell(`${error.message}. Go on only if it is lost for good`) : DONE;
+  }
+}
+
 /** Only a person can know that a replica which looks whole has an old state. */
 export async function checkReplicaLost(run: RunState, target: LightningTarget): Promise<StepCheck> {
   try {
@@ -149,11 +160,6 @@ export async function checkReplicaLost(run: RunState, target: LightningTarget): 
     return cannotTell(`the replica answers, and has version ${version}. Go on only if you know that this is old`);
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    // Silence is confirmed only once, so that a repeated `--done` does not hide a replica that has come back.
-    if (error instanceof TargetAway && run.notes['replica'] !== 'silent') {
-      run.notes['replica'] = 'silent';
-      return cannotTell(`${error.message}. Go on only if it is lost for good`);
-    }
     return error instanceof WriteRefused ? cannotTell(`${error.message}. ${error.remedy}`) : DONE;
   }
 }

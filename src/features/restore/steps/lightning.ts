@@ -15,6 +15,7 @@ import {
   CLOSE_CHANNELS,
   checkReplica,
   checkReplicaLost,
+  checkReplicaSilence,
   fetchDatabase,
   forgetReplica,
   hasDatabase,
@@ -183,6 +184,13 @@ const buildClosingSteps = (target: LightningTarget, start: Step): Step[] => [
         : DONE,
     alwaysActs: true,
     isMilestone: true,
+  },
+  {
+    id: 'replica-silent',
+    title: 'Make sure that the replica is not just down',
+    action: 'person',
+    directions: [byHand('bring it back if you can', 'with its database, the channels stay open')],
+    check: (run) => checkReplicaSilence(run, target),
   },
   {
     id: 'replica-lost',
