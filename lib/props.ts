@@ -137,15 +137,26 @@ export interface SecondVaultProps {
    */
   readonly retention?: LedgerholdProps['retention'];
   /**
-   * Restore tests of the copies, in Fargate. `identitySecret` is the full ARN of a secret in the second account with the
-   * private key of one of `recipients`. Dumps and identities need it.
+   * Restore tests of the copies, in Fargate.
    * @default - none
    */
-  readonly testRestore?: {
-    readonly every: Duration;
-    readonly identitySecret?: string;
-    readonly fargate?: TaskSizeProps;
-  };
+  readonly testRestore?: CopyTestProps;
+}
+
+/** The second account's restore tests. */
+export interface CopyTestProps {
+  /** How often each node is tested, in whole days. */
+  readonly every: Duration;
+  /**
+   * The full ARN of a secret in the second account with the private key of one of `recipients`.
+   * @default - none, which is refused for dumps and identities
+   */
+  readonly identitySecret?: string;
+  /**
+   * The size of the tasks.
+   * @default - 2048 CPU units, 8192 MiB of memory and 200 GiB of disk
+   */
+  readonly fargate?: TaskSizeProps;
 }
 
 /** CPU units, MiB of memory and GiB of disk. The defaults are 2048, 8192 and 200. */

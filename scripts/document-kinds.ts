@@ -11,7 +11,7 @@ const READ: Record<BackupKind['readBy'], string> = {
   nobody: 'no; it is only looked up',
 };
 const TEST: Record<BackupKind['test'], string> = {
-  load: 'loaded into a server; on AWS only opened',
+  load: 'loaded into a server; on AWS with `aws.drills.fargate`',
   open: 'decrypted and parsed',
   recover: 'a server recovers from it',
   aws: 'restored on AWS, with `aws.drills`',
@@ -19,7 +19,7 @@ const TEST: Record<BackupKind['test'], string> = {
 };
 const COPY: Record<BackupKind['copy'], string> = {
   files: 'yes',
-  aws: 'a copy of the snapshot, tested on request',
+  aws: 'a copy of the snapshot, tested with `secondVault.drills`',
   none: 'only the reference',
 };
 
@@ -29,7 +29,7 @@ const CHAIN = [
   'all its earlier files',
   'no key',
   READ.vault,
-  'imported into a client, given a genesis; not on AWS',
+  'imported into a client, given a genesis; on AWS with `aws.drills.fargate`',
   COPY.files,
 ];
 

@@ -279,7 +279,7 @@ test('no AWS request of the deployed app is denied by its own policies', async (
 test('the deployed monitoring Lambda measures every node, and the age of each verified backup', () => {
   const lines = deployment.state.log.split('\n').filter((line) => line.includes('"RpoAge":'));
   const nodes = new Set(lines.map((line) => JSON.parse(line).node));
-  expect([...nodes].sort()).toEqual(['consortium', 'master', 'sv', 'users', 'validator']);
+  expect([...nodes].sort()).toEqual(['consortium', 'dumped', 'master', 'sv', 'users', 'validator']);
   expect(deployment.state.log).not.toMatch(/"NodesUnreadable":[1-9]/);
 });
 
