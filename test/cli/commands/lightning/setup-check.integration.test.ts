@@ -56,6 +56,7 @@ describe('lightning setup and check', () => {
     const act: HandlerFactory = (verb) => async () => {
       const shell = {
         cwd: home,
+        flags: {},
         env: { HOME: home, PATH: join(home, 'bin') },
         signal: AbortSignal.any([]),
       } as unknown as CliContext;
