@@ -10,7 +10,7 @@ const abort = new AbortController();
 process.on('SIGTERM', () => abort.abort(new Interrupted('SIGTERM')));
 
 const stdout = createFlushableOutput(process.stdout);
-const log = (line: object): void => void stdout.write(`${JSON.stringify(line)}\n`);
+const log = (line: object): void => stdout.write(`${JSON.stringify(line)}\n`);
 const base: BaseContext = {
   actor: 'Fargate',
   clock: { now: () => new Date() },

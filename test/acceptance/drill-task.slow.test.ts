@@ -83,7 +83,11 @@ describeWithPostgres('the Fargate task that tests the restore of a dump', () => 
     const network = await startPostgresDemoNetwork();
     Object.assign(secrets, { [DATABASE]: network.participantUrl, [IDENTITY]: identity });
     const slot = toSlot(new Date(Date.now() - (Date.now() % DAY_MS)));
-    await deployment.fireSchedules(slot, (path) => /LedgerBackup.*dumped/.test(path)).finally(() => network.stop());
+    try {
+      await deployment.fireSchedules(slot, (path) => /LedgerBackup.*dumped/.test(path));
+    } finally {
+      await network.stop();
+    }
     await deployment.fireSchedules(slot, (path) => path.includes('LedgerBackup/SecondVault'));
   });
   afterAll(async () => {

@@ -154,7 +154,8 @@ function tellStory(python: string, geth: string): void {
 
   test('only those of the operator whom IAM allows it change the schedule and download files', async () => {
     const assume = (path: string) => assumeNewRole(aws, ACCOUNT, path, `arn:aws:execute-api:*:*:*/v1/*/${path}/*`);
-    const [allowed, other] = [await assume('nodes'), await assume('members')];
+    const allowed = await assume('nodes');
+    const other = await assume('members');
     const change = (who: Ministack) => operator.call(who, 'PATCH', '/nodes/chain/backup', { timesADay: 2 });
     expect(await change(other)).toMatchObject({ status: 403 });
     expect(await change(allowed)).toMatchObject({ status: 200, json: { timesADay: 2, version: 1 } });

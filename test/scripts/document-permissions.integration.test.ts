@@ -37,7 +37,7 @@ describe('the permissions of a deployed network', () => {
     expect(
       anything.filter(
         (action) =>
-          !/^(logs|xray):|^rds:DescribeAccountAttributes$|^ec2:Describe(NetworkInterfaces|Subnets)$|^ecr:GetAuthorizationToken$|^lambda:GetAccountSettings$/.test(
+          !/^(logs|xray):|^rds:DescribeAccountAttributes$|^ec2:Describe(NetworkInterfaces|SecurityGroups|Subnets)$|^ecr:GetAuthorizationToken$|^lambda:GetAccountSettings$/.test(
             action,
           ),
       ),

@@ -56,7 +56,8 @@ test('a document that changes without a new size or date is found within an hour
 test('a chain’s idle check does not grow, and misses its newest file at once and an older one within a day', async () => {
   await using young = await startServedChain(7);
   await using old = await startServedChain(30);
-  const [first, last] = [await young.measureIdle(1), await old.measureIdle(1)];
+  const first = await young.measureIdle(1);
+  const last = await old.measureIdle(1);
   expect(Math.max(last.bytes / first.bytes, last.requests / first.requests)).toBeLessThanOrEqual(1.5);
   const isDamaged = async (minutes: number) =>
     (await young.check(minutes)).findings.some(({ alarm }) => alarm === 'SET_DAMAGED');

@@ -198,7 +198,8 @@ describe('a Core Lightning node', () => {
     );
     await using own = await startLightningRpc({ ...node.answers, listconfigs: { result: { configs } } });
     const config = (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8')).replace('./signing', `${cwd}/signing`);
-    const [file, fresh] = [join(own.folder, 'ledgerhold.yaml'), join(own.folder, 'new/regtest')];
+    const file = join(own.folder, 'ledgerhold.yaml');
+    const fresh = join(own.folder, 'new/regtest');
     await writeFile(file, config.replace(node.folder, own.folder));
     await writeFile(join(own.folder, 'hsm_secret'), secret);
     await json('backup', '--config', file);
@@ -211,7 +212,8 @@ describe('a Core Lightning node', () => {
         file,
         ...'--identity identity.txt --fenced --accept close-channels'.split(' '),
       );
-    const [database, script] = [join(fresh, 'lightningd.sqlite3'), join(fresh, 'ledgerhold-start.sh')];
+    const database = join(fresh, 'lightningd.sqlite3');
+    const script = join(fresh, 'ledgerhold-start.sh');
 
     await mkdir(fresh, { recursive: true });
     await writeFile(database, 'old');

@@ -38,7 +38,8 @@ export async function runReplicaStep(
       text: await testReplica({ ...settings, ...settings.replica }, facts['hsm-secret.node'], dir, signal),
     };
   };
-  const [name, kind] = ['rebuild the database from the replica', 'rebuild'] as const;
+  const name = 'rebuild the database from the replica';
+  const kind = 'rebuild';
   if (getOverallOutcome(steps) === 'passed') await createTimedStepRunner(steps, options)(name, rebuild, { kind });
   // Without this entry, the test would clear an earlier failure of the replica.
   else steps.push({ name, kind, milliseconds: 0, outcome: 'unknown', text: 'an earlier step has not passed' });

@@ -22,6 +22,7 @@ async function started(args: readonly string[]) {
   const { promise: address, resolve } = Promise.withResolvers<string>();
   const shell: Partial<CliContext> = {
     cwd,
+    flags: { config: 'ledgerhold.yaml' },
     signal: end.signal,
     note: resolve,
     warn: () => undefined,
