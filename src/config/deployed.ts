@@ -57,6 +57,7 @@ export function countDeployedResources(config: Config): Deployed {
       countGaugesWithDimension('network') +
       countGaugesWithDimension('node') * nodes.length +
       nodes.filter(({ replicated }) => replicated === true).length +
+      stacks.slice(1).filter((stack) => stack.nodes.length > 0).length +
       stacks.flatMap((stack) => (stack.chain === true ? stack.nodes : [])).length +
       sumCounts(nodes.map(({ components: count }) => ({ count }))),
     // One KMS key each for the bucket, data keys, signatures and alarms, and a fifth if there are secrets.
@@ -105,6 +106,7 @@ function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Monitor
     if (name === 'IDENTITIES_MISSING') return hasIdentitiesSecret;
     return name !== 'IDENTITY_UNREADABLE' || secrets;
   });
+  if (name === 'WATCHDOG_SILENT' && nodes.length > 0) return 1;
   if (each === 'component') return sumCounts(watched.map(({ components: count }) => ({ count })));
   if (each === 'node') return watched.length;
   if (each === 'drilled node') return drilled;
@@ -114,12 +116,13 @@ function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Monitor
 }
 
 /**
- * Counts the gauges that are emitted once per value of `dimension`, such as once per node. Excludes `ReplicationFaults`
- * and `Replacements`, which only some nodes emit.
+ * Counts the gauges that are emitted once per value of `dimension`, such as once per node. Excludes those
+ * that only some nodes emit.
  */
 const countGaugesWithDimension = (dimension: Dimension): number =>
   Object.entries(GAUGES).filter(
-    ([name, { of }]) => of.at(-1) === dimension && !['ReplicationFaults', 'Replacements'].includes(name),
+    ([name, { of }]) =>
+      of.at(-1) === dimension && !['ReplicationFaults', 'Replacements', 'WatchdogRuns'].includes(name),
   ).length;
 
 const sumCounts = (items: readonly { readonly count: number }[]): number =>

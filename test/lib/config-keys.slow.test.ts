@@ -135,7 +135,7 @@ test('CDK synthesis reports config settings that have no effect on AWS', () => {
 
 test('`cdk synth` does not warn that vault, signing or encryption is unused if the config omits them', () => {
   const { network, aws, nodes } = example;
-  expect(synthesize({ network, aws, nodes: [nodes[1]] }).printed).not.toMatch(
+  expect(synthesize({ network, aws: { ...aws, drills: undefined }, nodes: [nodes[1]] }).printed).not.toMatch(
     /does not use .*(vault|signing|encryption)/,
   );
 });

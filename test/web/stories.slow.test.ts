@@ -129,12 +129,12 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
 
     await view.open('Recovery');
     const [plan = '', recover = ''] = await panel('To restore').locator('.command code').allInnerTexts();
-    const type = (line: string) =>
-      consortium.validator.run(line.replace('IDENTITY_FILE', 'identity.txt').split(' ').slice(1));
+    const type = (line: string, variables?: typeof env) =>
+      consortium.validator.run(line.replace('IDENTITY_FILE', 'identity.txt').split(' ').slice(1), variables);
     const shown = panel('Steps of the recovery').locator('li');
     await shown.first().waitFor();
     const steps = (await shown.allInnerTexts()).map((text) => ({ title: text.replace('(you)', '').trim() }));
-    expect((await type(plan)).json).toMatchObject({ code: 'PLANNED', steps });
+    expect((await type(plan, env)).json).toMatchObject({ code: 'PLANNED', steps });
     expect(await readdir(consortium.cwd)).toContain('restore-validator-1.json');
     expect((await type(recover)).json.error?.name).toBe('FenceMissing');
 

@@ -209,3 +209,12 @@ describe('the roles of a chain', () => {
     },
   );
 });
+
+test('a chain’s stack pages when the watchdog no longer runs for it', () => {
+  template.hasResourceProperties('AWS::CloudWatch::Alarm', {
+    AlarmName: Match.stringLikeRegexp('consortium.WATCHDOG_SILENT'),
+    MetricName: 'WatchdogRuns',
+    Dimensions: Match.arrayWith([{ Name: 'node', Value: 'consortium' }]),
+    TreatMissingData: 'breaching',
+  });
+});
