@@ -4,9 +4,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import { generateAgeIdentity } from '../../src/io/age.ts';
+import { splitShellWords } from '../../src/io/postgres/shell-words.ts';
 import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
+import { recover } from '../support/restore/recover.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
 
 const postgres = (role: ToyRole) => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } } }`;
@@ -235,5 +237,30 @@ nodes:
       exit: 3,
       json: { code: 'POSITION_UNREAD' },
     });
+  });
+
+  test('the whole network comes back from the recovery page and the key, after the loss of our machine too', async () => {
+    await cli('init', '--page');
+    const page = await readFile(join(folder, 'ledgerhold-recovery.txt'), 'utf8');
+    for (const role of ['app', 'mediator', 'sequencer'] as const) await network.lose(role);
+    for (const name of await readdir(folder))
+      if (!['vault', 'identity.txt'].includes(name)) await rm(join(folder, name), { recursive: true });
+    const [init = ''] = page.match(/(?<=^ {2}ledgerhold ).*/m) ?? [];
+    expect(await cli(...splitShellWords(init))).toMatchObject({ exit: 0 });
+    expect(page).toContain('--lost');
+    const run = (args: string[]) => runCli(args, { cwd: folder, env });
+    const { nodes } = await recover(run, ['--lost', 'sync', 'bank', '--identity', 'identity.txt'], {
+      'outside-members': () => {},
+      'start-sync': async () => {
+        expect(await network.forks()).toEqual([]);
+        network.start();
+        await network.oneEvent();
+      },
+      'additions-sync': () => {},
+      'additions-bank': () => {},
+    });
+    expect(nodes).toEqual(['sync', 'bank']);
+    const { json } = await cli('status');
+    expect(json['assessment']).toMatchObject({ recovery: [{ backup: 'sync/5' }, { backup: 'bank/7' }] });
   });
 });

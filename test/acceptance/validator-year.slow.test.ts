@@ -9,6 +9,7 @@ import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/pos
 import { createTempFolder } from '../support/chain/geth.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
+import { type Operator, recover } from '../support/restore/recover.ts';
 import { startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
 
 const KEYS = 'wallet_gateway_signing_store';
@@ -38,6 +39,11 @@ describeWithPostgres('a year of a validator with other apps', () => {
     await writeFile(file, (await readFile(file, 'utf8')).replaceAll(from, to));
   };
   const addToNode = (line: string) => editConfig('    components:', `    ${line}\n    components:`);
+  const operator: Operator = {
+    'version-validator-1': () => {},
+    'additions-validator-1': () => {},
+    'start-validator-1': () => inParticipant('UPDATE lapi_parameters SET ledger_end = ledger_end + 9'),
+  };
   const followManual = async (heading: string, block = 0): Promise<void> => {
     const page = await readFile('docs/protocols/splice-operations.md', 'utf8');
     const commands = page
@@ -45,7 +51,8 @@ describeWithPostgres('a year of a validator with other apps', () => {
       ?.split('```')
       [2 * block + 1]?.match(/(?<=^ledgerhold ).*/gm);
     if (!commands) throw new Error(`the manual has no commands under ${heading}`);
-    for (const command of commands) await succeed(...command.split(' '));
+    for (const args of commands.map((command) => command.split(' ')))
+      await (args[1] === 'run' ? recover((all) => runCli(all, { cwd }), args.slice(2), operator) : succeed(...args));
   };
 
   beforeAll(async () => {
@@ -151,7 +158,7 @@ describeWithPostgres('a year of a validator with other apps', () => {
     await followManual('A network reset');
     await succeed('backup');
     expect((await runCli(['status', '--json'], { cwd })).json()).toMatchObject({
-      assessment: { recovery: [{ restorable: 'yes', backup: 'validator-1/7' }] },
+      assessment: { recovery: [{ restorable: 'yes', backup: 'validator-1/9' }] },
     });
   }
 });

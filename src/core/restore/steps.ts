@@ -35,6 +35,8 @@ export interface RecoveryStep<Reader = unknown, Actor = Reader> {
   readonly runsCommands?: boolean;
   /** The action runs once even if the check says done, because the check sees only a part of its work. */
   readonly alwaysActs?: boolean;
+  /** For commands that must not run twice. Once they have run, or if this is true, the rest is left to a person. */
+  readonly isBegun?: ((reader: Reader) => Promise<boolean>) | undefined;
   /** Each run that continues does it again, until a milestone is reached. */
   readonly isRepeated?: boolean;
   /** Later steps undo earlier ones, so a run that continues starts after this one. Its own check must stay done. */

@@ -1,10 +1,13 @@
+import { existsSync } from 'node:fs';
 import { toInstant } from '../../core/names.ts';
 import type { RecoveryOptions, RunRecord } from '../../core/restore/run-record.ts';
+import { describeChanges } from '../../core/rotation/inventory.ts';
 import { quoteShellPath } from '../../core/shell-quote.ts';
 import { isHolderProcessCertainlyDead, isHolderVisible } from '../../local/holder.ts';
 import { queryWithFallback } from '../backup/in-progress.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
+import { openDecryption } from '../shared/decryption.ts';
 import { refuseOptions, UsageError } from '../shared/usage-error.ts';
 import { openPlanVault } from '../shared/vaults.ts';
 import type { ApplyResult } from './apply/targets/results.ts';
@@ -49,6 +52,8 @@ export interface RunResult {
 
 /** Plans a recovery and carries it out, or continues the one that is unfinished. */
 export async function runRecovery(ctx: Context, request: RunRequest): Promise<RunResult> {
+  // A mistyped key must not show only after the plan and the question.
+  await openDecryption(ctx, request.identity);
   const loaded = await choosePlan(ctx, request);
   const { plan, file, nodePlans, digest } = loaded;
   if (plan.network !== ctx.config.network)
@@ -136,6 +141,8 @@ async function choosePlan(
 ): Promise<LoadedPlan> {
   const { set, to, at, only, lost, out, timeline, survivor, compare, use, newNames } = choice;
   if (planFile !== undefined) {
+    if (ctx.config.nodes.some(({ name }) => name === planFile) && !existsSync(ctx.resolvePath(planFile)))
+      throw new UsageError(`${planFile} is a node, not a plan`, `Write --node ${planFile}.`);
     refuseOptions(
       { set, to, at, only, lost, out, timeline, survivor, compare, use, newNames },
       'does not change what a plan restores',
@@ -206,5 +213,15 @@ export async function abandonRecovery(
   assertNotRunning(open, takeOver);
   const journal = openJournal(ctx, open);
   await journal.save({ state: 'abandoned' });
+  await queryWithFallback(async () => warnOfAdditions(ctx, await loadPlan(ctx, open.run.file)), undefined);
   return journal.record;
+}
+
+/** A later plan reads the restored database, which no longer shows them. */
+function warnOfAdditions({ report }: Context, { plan, nodePlans }: LoadedPlan): void {
+  for (const { set, changes = {} } of plan.format === 'ledgerhold/restore-plan/1' ? [plan] : nodePlans) {
+    const added = Object.values(changes).flatMap(describeChanges).join(', ');
+    if (added !== '')
+      report({ type: 'warning', message: `${set} lacks ${added}. Note that: a new plan may not see it` });
+  }
 }

@@ -45,6 +45,9 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     `  ledgerhold init --vault ${quoteShellArg(address)} --public-key ${fingerprint}${identity}`,
     `  ledgerhold restore run${source.config.nodes.length > 1 ? ' --node NAME' : ''}${identity || (kms === undefined ? '' : ' --identity kms')}`,
     '',
+    ...(source.config.nodes.length > 1
+      ? ['If several nodes of a Canton network are lost, name them all with --lost instead of --node.']
+      : []),
     ...(secondVault === undefined ? [] : ['If the vault is lost, give the address of the second vault.']),
     'Do not run `ledgerhold init` without --vault: it makes a new key, which opens none of your backups.',
     '',

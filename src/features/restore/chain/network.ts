@@ -89,6 +89,10 @@ export async function checkAllHaveLastBlock(job: Job, last: BlockRef): Promise<S
     return notDone(
       `a survivor has block ${top}, and the restored one only ${last.number}. Unless the network makes a new block, give this recovery up with --abandon, move the data directory aside, and begin again`,
     );
+  if (others.length === 0)
+    return cannotTell(
+      `the config names no other node. Confirm only if each has block ${last.number}, or stays stopped`,
+    );
   const silent = describe('unknown');
   if (silent === '') return DONE;
   return cannotTell(`${silent}. Confirm only if each of these has block ${last.number}, or stays stopped`);

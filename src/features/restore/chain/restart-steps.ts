@@ -175,7 +175,7 @@ const buildResumeStep = (job: Job, direction: Command): Step => ({
   action: 'person',
   directions: [direction],
   check: async () =>
-    job.others?.length === 0 || (await isRunning(job, job.plan.saved?.last ?? job.plan.head))
+    (await isRunning(job, job.plan.saved?.last ?? job.plan.head))
       ? DONE
       : cannotTell(`${job.own?.name} starts next, so confirm this without delay`),
 });

@@ -13,6 +13,7 @@ import { prepareSetJob } from '../apply/targets/set-job.ts';
 import type { ApplyRequest } from '../apply/targets/target.ts';
 import { applyRestore } from '../apply.ts';
 import type { FenceConfirmation } from '../fence-statement.ts';
+import { assertNoChangesSincePlan } from '../plan/node/changes.ts';
 import { assertNotTooOld } from '../shared/age.ts';
 import { assertSameDatabase } from '../shared/destinations.ts';
 import type { Run } from '../steps/recovery.ts';
@@ -71,9 +72,10 @@ export function createRun(ctx: Context, options: ActionOptions, fenced: FenceCon
   };
 }
 
-async function verifyJob({ plan, options }: SetJob): Promise<void> {
+async function verifyJob({ ctx, plan, prepared, options }: SetJob): Promise<void> {
   const set = await verifyPlannedSet(plan, options);
   await assertNoNewerSet(plan, options);
+  await assertNoChangesSincePlan(ctx, plan, prepared);
   assertNotTooOld(plan, set, options.clock.now());
   for (const { component, artifact, target } of plan.components) {
     if (target.kind === 'database' || target.kind === 'volume')

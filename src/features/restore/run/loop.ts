@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { toInstant } from '../../../core/names.ts';
 import type { RunRecord, StepOutcome } from '../../../core/restore/run-record.ts';
 import type { ListedStep, StepCheck } from '../../../core/restore/steps.ts';
-import { cannotTell, notDone, toListedStep } from '../../../core/restore/steps.ts';
+import { byHand, cannotTell, notDone, toListedStep } from '../../../core/restore/steps.ts';
 import { pause } from '../../../local/timers.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Run, RunState, Step } from '../steps/recovery.ts';
@@ -90,7 +90,7 @@ async function runStep(
   journal: Journal,
   options: LoopOptions,
   place: Place,
-): Promise<StepOutcome | 'earlier' | StepCheck> {
+): Promise<StepOutcome | 'earlier' | StepCheck | PendingStep> {
   const { id, action } = step;
   const earlier = step.isRepeated === true ? undefined : journal.record.steps.find((each) => each.id === id)?.how;
   if (earlier === 'skipped') return 'earlier';
@@ -102,12 +102,37 @@ async function runStep(
   if (earlier !== undefined && before.state !== 'not-done') return 'earlier';
   if (before.state === 'done') return 'seen';
   if (!acts) return waitForStep(step, run, before, options, place);
+  if (step.isBegun !== undefined && (getRanNote(step) in run.notes || (await step.isBegun(run)))) {
+    const own: Step = { ...step, action: 'person', directions: [BEGUN, ...(step.directions ?? [])] };
+    const seen = await waitForStep(own, run, before, options, { ...place, step: toListedStep(own) });
+    return typeof seen === 'object' ? { ...seen, step: own } : seen;
+  }
   await journal.assertOwn();
   options.onStep?.({ ...place, type: 'acting' });
-  await (typeof action === 'function' ? action(run) : run.execute(step.directions ?? [], id));
+  await (typeof action === 'function' ? action(run) : runCommands(step, run, journal));
   const after =
     step.check === undefined ? 'seen' : await waitForStep(step, run, await checkStep(step, run), options, place);
   return after === 'seen' ? 'ran' : after;
+}
+
+const BEGUN = byHand(
+  'wait if it is still starting, or else start what does not run',
+  'it was started before, so its command could start a second copy',
+);
+
+const getRanNote = ({ id }: Step): string => `ran ${id}`;
+
+async function runCommands(step: Step, run: Run, journal: Journal): Promise<void> {
+  if (step.isBegun !== undefined) {
+    run.notes[getRanNote(step)] = 'yes';
+    await journal.save();
+  }
+  try {
+    await run.execute(step.directions ?? [], step.id);
+  } catch (error) {
+    if (!run.ctx.signal.aborted) Reflect.deleteProperty(run.notes, getRanNote(step));
+    throw error;
+  }
 }
 
 /** Polls start quickly, for a node that is up at once, and slow down to this. */

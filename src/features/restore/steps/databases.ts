@@ -12,6 +12,7 @@ import type { Context } from '../../shared/context.ts';
 import { formatTimeAgo } from '../../shared/format.ts';
 import { formatExtractComponentCommand } from '../plan/commands.ts';
 import { findConfiguredContext } from '../plan/configured-context.ts';
+import { assertNoChangesSincePlan } from '../plan/node/changes.ts';
 import { buildSharedServerSteps } from '../plan/node/shared-servers.ts';
 import { listConfiguredDatabasesWithInvariants, listIdsSourcesFirst } from '../plan/parts.ts';
 import {
@@ -142,9 +143,9 @@ function buildStopStep(node: RecoveredNode): Step {
       const sources = parts.flatMap(({ component }) => prepared?.databases.get(component) ?? []);
       const found = await mapConcurrent(sources, (source) => queryWithFallback(() => listClients(ctx, source), []));
       const clients = found.flatMap(({ answer }) => answer.map(({ text }) => text));
-      return clients.length === 0
-        ? checkRdsUnused(ctx, node)
-        : notDone(`its databases are in use by ${clients.join(', ')}`);
+      if (clients.length > 0) return notDone(`its databases are in use by ${clients.join(', ')}`);
+      for (const { plan } of node.sets) await assertNoChangesSincePlan(ctx, plan, prepared);
+      return checkRdsUnused(ctx, node);
     },
   };
 }

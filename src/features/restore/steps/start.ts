@@ -7,6 +7,7 @@ import type { Changes } from '../../../core/rotation/inventory.ts';
 import { describeChanges, findChanges, getBackupInventory, isKnown } from '../../../core/rotation/inventory.ts';
 import { queryInventory } from '../../../protocols/canton/inventory.ts';
 import { deduplicationWaits } from '../../../protocols/canton/waits.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
 import { withDatabaseSnapshot } from '../plan/parts.ts';
 import { commandsOrPerson } from './control.ts';
 import type { ReachedDatabase, RecoveredNode } from './node.ts';
@@ -64,6 +65,7 @@ export function buildStartSteps(node: RecoveredNode, plan: RestorePlan | Network
     phase: 'start',
     ...commandsOrPerson(commands, ...directions),
     alwaysActs: control?.isRepeatable === true,
+    isBegun: control?.isRepeatable === false ? (run) => isPartlyRunning(run, node) : undefined,
     check: listReadableParts(node).length === 0 ? undefined : (run) => checkRunning(run, node, id === 'start'),
     isSkippable: true,
   });
@@ -101,13 +103,24 @@ export function buildStartSteps(node: RecoveredNode, plan: RestorePlan | Network
   ];
 }
 
+/** The programs with which a person looks into a restored database. */
+const SQL_CONSOLE = /^(psql|pgcli|pgAdmin|DBeaver|DataGrip|TablePlus)/;
+
+const isInUse = async ({ ctx }: RunState, { source }: ReachedDatabase): Promise<boolean> =>
+  (await listClients(ctx, source)).some(({ mayWrite, text }) => mayWrite && !SQL_CONSOLE.test(text));
+
+async function isPartlyRunning(run: RunState, node: RecoveredNode): Promise<boolean> {
+  for (const each of (await reachDatabases(run.ctx, node)).filter(isCantonNode))
+    if ((await queryWithFallback(() => isInUse(run, each), false)).answer) return true;
+  return false;
+}
+
 /** A node that runs holds connections. Apps of others may run elsewhere, so they do not count. */
 async function checkRunning(run: RunState, node: RecoveredNode, withApps: boolean): Promise<StepCheck> {
   const databases = await reachDatabases(run.ctx, node);
   const own = databases.filter((each) => isCantonNode(each) || (withApps && each.role.endsWith('-app')));
   const idle: ReachedDatabase[] = [];
-  for (const each of own.length > 0 ? own : databases)
-    if (!(await listClients(run.ctx, each.source)).some(({ mayWrite }) => mayWrite)) idle.push(each);
+  for (const each of own.length > 0 ? own : databases) if (!(await isInUse(run, each))) idle.push(each);
   if (databases.length === 0) return cannotTell('its databases cannot be reached');
   // Without any connection, only progress shows that it has run. With some, the others are missing.
   if (idle.length === 0 || (idle.length >= own.length && (await checkMoving(run, node)).state === 'done')) return DONE;

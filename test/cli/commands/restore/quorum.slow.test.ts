@@ -449,10 +449,21 @@ describe('restore run', () => {
     expect(stdout.match(/^\d+\. .*/gm)).toEqual(planned.map(({ title }) => expect.stringContaining(title)));
     const listOpenSteps = async () =>
       ((await check()).json()['steps'] as CheckedStep[]).flatMap(({ id, state }) => (state === 'done' ? [] : id));
-    expect(await listOpenSteps()).toEqual(['node-files', 'new-block', 'backup-consortium']);
+    expect(await listOpenSteps()).toEqual([
+      'node-files',
+      'align-nodes',
+      'restart-validators',
+      'new-block',
+      'backup-consortium',
+    ]);
 
     await loseNodes();
-    await run('plan.json', '--datadir', 'data', '--done', 'find-survivors', 'node-files');
+    // The config names no other node, so only a person knows about them.
+    expect(await run('plan.json', '--datadir', 'data', '--done', 'find-survivors', 'node-files')).toMatchObject({
+      step: { id: 'align-nodes', state: 'unknown' },
+    });
+    expect(await run('--done', 'align-nodes')).toMatchObject({ step: { id: 'restart-validators' } });
+    await run('--done', 'restart-validators');
     expect(await listOpenSteps()).toEqual(['start-node', 'new-block', 'backup-consortium']);
     await backUp(QBFT, await extendChain(chain, 10, buildBranch(2, 1)));
     expect(await run()).toMatchObject({ code: 'RECOVERED', steps: planned.map(({ id }) => ({ id })) });

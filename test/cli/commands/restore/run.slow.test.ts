@@ -80,6 +80,8 @@ describeWithPostgres('`restore run` of a Splice validator in Kubernetes', () => 
     expect(await run(['restore', 'run', ...KEY], { ask: async () => 'yes' })).toMatchObject({ exit: 5 });
     await writeFile(join(fixture.folder, 'other.txt'), (await generateAgeIdentity()).identity);
     expect(await run(['restore', 'run', '--fenced', '--identity', 'other.txt'])).toMatchObject({ exit: 2 });
+    expect(await run(['restore', 'run', '--identity', 'typo.txt'])).toMatchObject({ exit: 2 });
+    expect((await run(['restore', 'run', 'validator-1'])).stderr).toContain('--node validator-1');
     expect(await restore(['--skip', 'compare'])).toMatchObject({ exit: 2 });
     expect(await restore(['--done', 'version-validator-1'], { env: { INSTALLED: '0.5.0' } })).toMatchObject({
       exit: 3,
@@ -164,6 +166,24 @@ describeWithPostgres('`restore run` of a Splice validator in Kubernetes', () => 
     ]);
   });
 
+  test('runs a plain start command once, and takes no psql for the node', async () => {
+    const commands = `{ stop: 'true', start: 'echo start >> calls' }`;
+    const config = await fixture.config('commands.yaml', `${fixture.yaml}    deployment: { commands: ${commands} }\n`);
+    const args = ['restore', 'run', '--config', config, ...KEY, '--fenced', '--json', '--timeout', '1s'];
+    const goOn = async () => (await run([...args, ...NOTHING_ADDED])).json();
+    expect((await run(args)).json()).toMatchObject({ step: { id: 'additions-validator-1' } });
+    await using stack = new AsyncDisposableStack();
+    const client = stack.adopt(await connectPostgres(fixture.network.server.url('participant')), (each) => each.end());
+    // A person has started only the participant.
+    expect(await goOn()).toMatchObject({ step: { id: 'start-validator-1', by: 'person' } });
+    await client.query(`SET application_name = 'psql'`);
+    expect(await goOn()).toMatchObject({ step: { id: 'start-validator-1', by: 'commands' } });
+    expect(await goOn()).toMatchObject({ step: { id: 'start-validator-1', by: 'person' } });
+    await startNode();
+    expect(await restore(['--config', config])).toMatchObject({ exit: 0 });
+    expect(await readFile(calls, 'utf8')).toBe('start\n');
+  });
+
   test('on a terminal it asks, refuses a second person, and starts the participant before its app', async () => {
     let second: unknown;
     const ask = async (question: string) => {
@@ -187,8 +207,12 @@ describeWithPostgres('`restore run` of a Splice validator in Kubernetes', () => 
     await query('participant', 'CREATE TABLE par_daml_packages (package_id text, name text, version text)');
     await add('1');
     await run(['backup', '--slot', 'with-packages']);
-    expect((await run(['restore', 'plan', '--json'])).stdout).not.toContain('additions-validator-1');
+    expect((await run(['restore', 'plan', '--out', 'early.json', '--json'])).stdout).not.toContain(
+      'additions-validator-1',
+    );
     await add('2');
+    expect(await restore(['early.json'])).toMatchObject({ code: 'PLAN_OUTDATED' });
+    expect(await readCalls()).toEqual([]);
     expect(await restore()).toMatchObject({ step: { id: 'offline-validator-1' } });
     await startNode();
     expect(await restore([...NOTHING_ADDED, 'offline-validator-1'])).toMatchObject({
@@ -197,6 +221,22 @@ describeWithPostgres('`restore run` of a Splice validator in Kubernetes', () => 
     expect(await readCalls()).not.toContain('--replicas=1 deployment/validator-app');
     await add('2');
     expect(await restore(['--done', 'connect-validator-1'])).toMatchObject({ exit: 0 });
+  });
+
+  test('refuses its plan if the node adds a package before it stops, and `restore apply` warns of that', async () => {
+    const sql = `INSERT INTO par_daml_packages VALUES (repeat('3', 64), 'loans', '1.3')`;
+    const stop = `psql -Xc "${sql}" '${fixture.network.server.url('participant')}'`;
+    const deployment = JSON.stringify({ commands: { stop, start: 'false' } });
+    const config = await fixture.config('late.yaml', `${fixture.yaml}    deployment: ${deployment}\n`);
+    expect(await restore(['--config', config, '--out', 'late.json'])).toMatchObject({
+      code: 'RECOVERY_CONFLICT',
+      error: { message: expect.stringContaining('loans-1.3') },
+    });
+    await restore(['--abandon']);
+    await run(['restore', 'plan', '--out', 'again.json']);
+    expect((await run(['restore', 'apply', 'late.json', '--fenced', ...KEY])).stderr).toContain('loans-1.3');
+    expect(await restore(['again.json'])).toMatchObject({ step: { id: 'offline-validator-1' } });
+    expect((await run(['restore', 'run', '--abandon'])).stderr).toContain('loans-1.3');
   });
 
   test('comes back from the recovery page and the key, after the loss of the databases and of our machine', async () => {

@@ -10,10 +10,11 @@ import {
   queryClientsOfReplacedInstances,
   type ReplacedInstanceClients,
 } from '../../plan/old-clients.ts';
-import { createSnapshotPorts, openRdsClientInPlanRegion } from '../../plan/rds.ts';
+import { openRdsClientInPlanRegion } from '../../plan/rds.ts';
 import { tryRecordRestore } from '../../plan/record.ts';
 import { type RestoredDatabase, restorePlannedDatabases } from '../apply-plan.ts';
 import { previewDatabaseRestores } from '../preview.ts';
+import { createSnapshotPorts } from '../snapshot-ports.ts';
 import { previewSnapshotRestores, type RestoredCopy, restoreSnapshots } from '../snapshots.ts';
 import {
   addFollowUpCommands,

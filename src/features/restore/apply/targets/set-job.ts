@@ -12,6 +12,7 @@ import { openPlanVault } from '../../../shared/vaults.ts';
 import { createFenceStatement } from '../../fence-statement.ts';
 import type { GuardContext } from '../../plan/guard/entries.ts';
 import { blockBackupsForNetworkRestore } from '../../plan/guard/markers.ts';
+import { describeChangesSincePlan } from '../../plan/node/changes.ts';
 import { findConflictsWithUnrestoredDatabases, NetworkWouldFork } from '../../plan/other-nodes.ts';
 import { resolveSourcesWithSuperuserLogin } from '../../plan/sources.ts';
 import type { ApplyOptions } from '../apply-plan.ts';
@@ -57,7 +58,11 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
     jobs: request.jobs,
     signal: ctx.signal,
     assertNoFork: () => assertNoFork(ctx, plan, { vault, publicKeys }),
-    onBegin: () => blockBackupsForNetworkRestore(guard, plan, request.planFile),
+    onBegin: async () => {
+      const added = await describeChangesSincePlan(ctx, plan, prepared);
+      if (added !== undefined) ctx.report({ type: 'warning', message: `${added}. Add that again before it connects` });
+      await blockBackupsForNetworkRestore(guard, plan, request.planFile);
+    },
     ...(decrypt !== undefined && { decrypt }),
     ...(statement !== undefined && { fencedBy: formatStatement(statement) }),
   };

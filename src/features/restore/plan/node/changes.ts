@@ -1,13 +1,16 @@
 import { formatSetId } from '../../../../core/names.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import type { Inventory } from '../../../../core/rotation/inventory.ts';
+import type { Changes, Inventory } from '../../../../core/rotation/inventory.ts';
 import { describeChanges, findChanges, getBackupInventory, isKnown } from '../../../../core/rotation/inventory.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import { readManifest } from '../../../../vault/manifests.ts';
 import { findNewestRestoreOrUndo } from '../../../../vault/restores.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
+import { openPlanVault } from '../../../shared/vaults.ts';
+import { PlanOutdated } from '../../shared/errors.ts';
 import { queryLiveInventories } from '../inventories.ts';
 
 export interface ChangedPart {
@@ -47,6 +50,31 @@ export async function findChangesSinceBackup(
     return { component, changes, warning: keys.length === 0 ? undefined : warning };
   });
 }
+
+/** What the node has added since a plan that claims to list all additions. Undefined if nothing. */
+export async function describeChangesSincePlan(
+  ctx: VaultContext,
+  plan: RestorePlan,
+  prepared: PreparedNode | undefined,
+): Promise<string | undefined> {
+  if (!Object.values(plan.changes ?? {}).some(({ isComplete }) => isComplete)) return undefined;
+  const vault = await openPlanVault(ctx, plan);
+  const backup = await readManifest(vault, plan.node, plan.seq);
+  const parts = backup === undefined ? [] : await findChangesSinceBackup(ctx, vault, backup.value, prepared);
+  const added = parts.flatMap(({ component, changes }) => {
+    const planned = plan.changes?.[component];
+    return planned?.isComplete === true ? describeChanges(findChanges(toInventory(planned), toInventory(changes))) : [];
+  });
+  return added.length === 0 ? undefined : `${plan.node} has got ${added.join(', ')} since the plan was made`;
+}
+
+/** Rejects with `PlanOutdated`, because the plan's steps would start the node without those additions. */
+export async function assertNoChangesSincePlan(...args: Parameters<typeof describeChangesSincePlan>): Promise<void> {
+  const text = await describeChangesSincePlan(...args);
+  if (text !== undefined) throw new PlanOutdated(text);
+}
+
+const toInventory = ({ keys, packages, keyChanges }: Changes): Inventory => ({ keys, packages, keySerial: keyChanges });
 
 /** A damaged or newly initialized database lacks something that the backup has. */
 const isContinuationOf = (saved: Inventory, live: Inventory): boolean =>
