@@ -151,6 +151,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await wipeServer('sequencer');
     await runOk('ledgerhold restore plan --lost sync/sequencer --identity identity.txt --out night');
     const runbook = await readFile(join(folder, 'night/runbook.md'), 'utf8');
+    expect(runbook).toContain('every transaction after their restored state');
     const [beforeStart = ''] = runbook.split(/## \d+\. Start/);
     let output = '';
     for (const [, language, text = ''] of beforeStart.matchAll(/```(sh|sql)\n(.*?)\n```/gs)) {
