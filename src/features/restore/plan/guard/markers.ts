@@ -111,7 +111,7 @@ async function recordRestoreEndedForNodes(
     const { unfinished } = await buildBackupGuardFromRestoreLog(vault, node);
     if (unfinished === undefined || !shouldEndRestore(unfinished.planned ?? unfinished.at)) continue;
     await appendSignedBackupGuardEntry(context, { node, act: 'ended', plan: unfinished.plan });
-    ctx.report({ type: 'progress', message: `${node}: the restore has ended, so its backups can run again` });
+    ctx.report({ type: 'progress', message: `${node}: the restore of the network’s data has ended` });
   }
 }
 
