@@ -22,7 +22,7 @@ async function started(args: readonly string[]) {
   const { promise: address, resolve } = Promise.withResolvers<string>();
   const shell: Partial<CliContext> = {
     cwd,
-    flags: { config: 'ledgerhold.yaml' },
+    flags: { config: 'ledgerhold.yaml', json: false, quiet: false },
     signal: end.signal,
     note: resolve,
     warn: () => undefined,
