@@ -69,13 +69,21 @@ export async function compareLog(vault: Vault, copy: Vault, log: NumberedKeys): 
         (await isAsSigned(copy, key, other)) ||
         (own !== undefined && isManifest(other) && !(await isAsSigned(copy, key, own)));
       if (!isOtherBranch) return result('copy-damaged', common);
-      return result((await isAsSigned(vault, key, own)) ? 'forked' : 'vault-damaged', common);
+      return result((await hasOtherEntry(vault, key, own, other)) ? 'forked' : 'vault-damaged', common);
     }
   }
   if (theirs <= ours) return result('contained', common);
   const newest = log.keyOf(theirs);
   const bytes = await copy.get(newest);
   return result(isManifest(bytes) || (await isAsSigned(copy, newest, bytes)) ? 'behind' : 'copy-damaged', theirs);
+}
+
+/** Also if the vault's entry is damaged: a repair would otherwise mix the two branches. */
+async function hasOtherEntry(vault: Vault, key: string, own?: Uint8Array, copied?: Uint8Array): Promise<boolean> {
+  if (await isAsSigned(vault, key, own)) return true;
+  if (!isManifest(copied) || (await isAsSigned(vault, key, copied))) return false;
+  // What is left of our entry is its bytes or its signature.
+  return (await Array.fromAsync(vault.list(key.replace(/\.json$/, '')))).length > 0;
 }
 
 /** A manifest whose signature is lost still shows that the copy has a backup that the vault lacks. */

@@ -81,7 +81,7 @@ async function serve(sim: Simulation, killAfterChanges?: number): Promise<Proble
   const result = await runCheckedCommand(sim, 'serve', serveOnce, killAfterChanges);
   sim.schedulerSeenAt = sim.latestClockTime;
   const deleted = sim.deleted.filter(({ store }) => store === sim.vault);
-  sim.images.push({ entries: sim.vault.takeImage(), deleted });
+  sim.images.push({ entries: sim.vault.takeImage(), deleted, trueTime: sim.trueTime });
   if (result === undefined) return undefined;
   sim.servedAt = clockTime;
   for (const capture of sim.captures.values()) if (capture.trueTime >= trueTime) sim.testable.add(capture);

@@ -119,7 +119,11 @@ export class Simulation {
   readonly snapshots = new Map<string, ManagedVolumeSnapshot & { readonly node: string }>();
   readonly stateFiles = new Map<string, unknown>();
   /** Earlier contents of the vault, to which it can be rolled back. */
-  readonly images: { readonly entries: ReadonlyMap<string, Entry>; readonly deleted: Simulation['deleted'] }[] = [];
+  readonly images: {
+    readonly trueTime: number;
+    readonly entries: ReadonlyMap<string, Entry>;
+    readonly deleted: Simulation['deleted'];
+  }[] = [];
   /** Deleted or corrupted files, whose original bytes the operator can put back. */
   deleted: { readonly store: Store; readonly key: string; readonly entry: Entry }[] = [];
 
