@@ -474,6 +474,8 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       await writeSettings(folder, { node: 'shop', key: generatePrivateKey(), lease: 1, replica });
     },
     message: /shop waits for it/,
+    // A second fault: this replica is on the node's machine, and no backup has seen it elsewhere.
+    follows: ['ledger-copy'],
     alarm: 'REPLICA_FAILING',
   },
   'canton-users': {
