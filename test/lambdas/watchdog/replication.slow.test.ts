@@ -119,7 +119,7 @@ describe('the alarm for RDS replication that differs from the config', () => {
       ([id, resource]) => JSON.stringify(declared[id]) !== JSON.stringify(resource),
     );
     expect(new Set(changed.map(([, { Type }]) => Type))).toEqual(
-      new Set(['AWS::CloudWatch::Dashboard', 'AWS::IAM::Policy', 'AWS::Scheduler::Schedule']),
+      new Set(['AWS::CloudWatch::Dashboard', 'AWS::Scheduler::Schedule']),
     );
   });
 });
