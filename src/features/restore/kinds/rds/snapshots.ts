@@ -46,6 +46,8 @@ export interface SnapshotRestoreOptions extends VerifySetOptions {
   readonly readPassword?: (secret: string, user: string | undefined) => Promise<string | undefined>;
   readonly fencedBy?: string;
   readonly onStep?: (component: string, text: string) => void;
+  /** Rejects if the node would conflict with other nodes. */
+  readonly assertNoFork?: () => Promise<void>;
   /** Called once all checks have passed, before anything is created. */
   readonly onBegin?: () => Promise<void>;
 }
@@ -95,8 +97,7 @@ export async function restoreSnapshots(plan: RestorePlan, options: SnapshotResto
   if (options.fencedBy === undefined) throw new FenceMissing(plan.node);
   const targets = listDistinctRdsTargets(plan);
   // All targets are checked before the first one is created.
-  for (const [, target] of targets) await assertSourceAvailable(target, options);
-  for (const [component, target] of targets) await queryNextCopyStepOrThrow(plan, component, target, options);
+  await checkTargets(plan, targets, options);
   await options.onBegin?.();
   const endpoints = await provisionInstances(plan, targets, options);
   const dropped: string[] = [];
@@ -122,12 +123,22 @@ export async function previewSnapshotRestores(
   const set = await verifyPlannedSet(plan, options);
   assertNotTooOld(plan, set, options.clock.now());
   await assertNoNewerSet(plan, options);
+  return checkTargets(plan, listRdsTargets(plan), options);
+}
+
+async function checkTargets(
+  plan: RestorePlan,
+  targets: readonly [string, RdsTarget][],
+  options: Sources & Pick<SnapshotRestoreOptions, 'assertNoFork'>,
+): Promise<CopyPreview[]> {
   const previews: CopyPreview[] = [];
-  for (const [component, target] of listRdsTargets(plan)) {
+  for (const [component, target] of targets) {
     await assertSourceAvailable(target, options);
     const step = await queryNextCopyStepOrThrow(plan, component, target, options);
     previews.push({ component, identifier: target.beside, step });
   }
+  // Once every instance exists, the node may be running again.
+  if (previews.some(({ step }) => step.next === 'restore')) await options.assertNoFork?.();
   return previews;
 }
 

@@ -25,6 +25,7 @@ export const volumesTarget: RestoreTarget<SetJob> = {
 async function previewVolumes(job: SetJob): Promise<ApplyResult> {
   const { plan, options } = job;
   const volumes = await compareVolumeDatabasesWithSet(plan, options);
+  await options.assertNoFork?.();
   if (hasOnlyVolumeOrFileTargets(plan)) return { kind: 'volumes-previewed', status: 'previewed', plan, volumes };
   return continueWithDumps(job, volumes, databasesTarget.preview);
 }
