@@ -177,13 +177,13 @@ function buildCommandControl({ dir, postgres, ...node }: NonNullable<Deployment[
 const CANTON_SERVICE = /participant|sequencer|mediator|cometbft/;
 const APP_SERVICE = /\b(?:app|pqs|query|ui|web)\b/;
 
+export const isAppService = (name: string): boolean => !CANTON_SERVICE.test(name) || APP_SERVICE.test(name);
+
 function controlServices(
   names: readonly string[],
   control: (names: readonly string[], what: string) => ServiceControl,
 ): NodeControl {
-  const { nodes, apps } = Object.groupBy(names, (name) =>
-    CANTON_SERVICE.test(name) && !APP_SERVICE.test(name) ? 'nodes' : 'apps',
-  );
+  const { nodes, apps } = Object.groupBy(names, (name) => (isAppService(name) ? 'apps' : 'nodes'));
   const split = nodes &&
     apps && { nodes: control(nodes, 'the node without its apps').start, apps: control(apps, 'its apps').start };
   return { ...control(names, 'the node'), isRepeatable: true, split };

@@ -1,4 +1,5 @@
 import { defineError } from '../../../core/errors.ts';
+import { isAppService } from '../../../core/restore/deployments.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import type { Context } from '../../shared/context.ts';
@@ -45,13 +46,21 @@ export const checkDeploymentDown = (ctx: Context, node: string): Promise<StepChe
 export const checkDeploymentUp = (ctx: Context, node: string): Promise<StepCheck | undefined> =>
   checkServices(ctx, node, 'up');
 
+export const checkAppsDown = (ctx: Context, node: string): Promise<StepCheck | undefined> =>
+  checkServices(ctx, node, 'down', isAppService);
+
 const STATES = { up: 'runs', changing: 'is starting or stopping', down: 'does not run' };
 
-async function checkServices(ctx: Context, node: string, wanted: 'up' | 'down'): Promise<StepCheck | undefined> {
+async function checkServices(
+  ctx: Context,
+  node: string,
+  wanted: 'up' | 'down',
+  counts: (service: string) => boolean = () => true,
+): Promise<StepCheck | undefined> {
   try {
     const services = (await openDeployment(ctx, node)?.listServices()) ?? [];
     if (services.length === 0) return undefined;
-    const others = services.filter(({ state }) => state !== wanted);
+    const others = services.filter(({ name, state }) => counts(name) && state !== wanted);
     return others.length === 0 ? DONE : notDone(others.map(({ name, state }) => `${name} ${STATES[state]}`).join(', '));
   } catch (error) {
     if (error instanceof DeploymentUnreadable) return cannotTell(error.message);

@@ -4,6 +4,7 @@ import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { listPostRollbackWaits } from '../../plan/failover/follow-ups.ts';
 import { listConfiguredDatabasesWithInvariants } from '../../plan/parts.ts';
 import { isWaitPending, queryWaitProgress, type WaitState } from '../../plan/waits.ts';
+import { checkAppsDown } from '../../steps/control.ts';
 import { type RecoveredNode, reachDatabases } from '../../steps/node.ts';
 import { getRanNote, type RunCondition, type RunState, type Step } from '../../steps/recovery.ts';
 
@@ -28,7 +29,7 @@ export function buildCatchUpSteps(node: RecoveredNode, { createdAt }: Pick<Resto
           'it gets one from any transaction, and whenever it connects',
         ),
       ],
-      requires: node.control?.split === undefined ? [] : [requireLateEvent(node, getStopTime)],
+      requires: node.control?.split === undefined ? [] : [requireAppsDown(node), requireLateEvent(node, getStopTime)],
       check,
       isSkippable: true,
     },
@@ -48,6 +49,15 @@ async function readWaits({ ctx, notes }: RunState, node: RecoveredNode, since: n
 
 const formatProgress = (waits: readonly WaitState[]): string =>
   waits.flatMap(({ progress }) => progress.map(({ reached }) => reached)).join();
+
+const requireAppsDown = ({ name }: RecoveredNode): RunCondition => ({
+  id: `apps-down-${name}`,
+  title: `no app of ${name} runs while it could accept a command twice`,
+  read: async ({ ctx }) => (await checkAppsDown(ctx, name)) ?? DONE,
+  remedy: `Turn off what starts that app, and run this again. If no app sends a command again, add --skip catch-up-${name} instead.`,
+  restoredBy: [`stop-${name}`, `start-nodes-${name}`],
+  answeredBy: `stop-${name}`,
+});
 
 /** Also allows for a synchronizer whose clock is behind ours. */
 const QUIET_MS = 10_000;
