@@ -1,8 +1,8 @@
-import { fileURLToPath } from 'node:url';
-import { jest } from '@jest/globals';
 import type { Run } from '../../../src/features/restore/steps/recovery.ts';
 import { type PostgresSource, parseConnection } from '../../../src/io/postgres/connection.ts';
 import type { Address, CantonWorld } from './canton-world.ts';
+import type { FailoverWorld } from './failover-world.ts';
+import { mockSource, replaceExports as replace } from './replace-exports.ts';
 import type { VolumeWorld } from './volume-world.ts';
 
 /**
@@ -11,15 +11,9 @@ import type { VolumeWorld } from './volume-world.ts';
  */
 export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   const world = () => loaded.CantonWorld.current;
-  const toPath = (file: string) => fileURLToPath(new URL(`../../../src/${file}.ts`, import.meta.url));
-  const replace = async (file: string, fakes: object) => {
-    const path = toPath(file);
-    const real: object = await import(path);
-    jest.unstable_mockModule(path, () => ({ ...real, ...fakes }));
-  };
   const close = async () => {};
   const openVault = async () => world().vault;
-  jest.unstable_mockModule(toPath('aws/snapshots/open'), () => ({ openSnapshotRestorer: world }));
+  mockSource('aws/snapshots/open', { openSnapshotRestorer: world });
   // Each module comes after those that it imports.
   await replace('io/postgres/sessions/session', { openSession: async () => ({ close }) });
   await replace('io/postgres/sessions/snapshot', {
@@ -31,6 +25,24 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   await replace('io/postgres/servers/database-server', {
     withDatabaseServer: async (source: PostgresSource, _tools: unknown, work: (server: unknown) => unknown) =>
       work(world().connect(parseConnection(source))),
+  });
+  const failover = () => world() as FailoverWorld;
+  await replace('io/postgres/replication/standby', {
+    queryIdlePrimary: async () => failover().idlePrimary,
+    withStandbySnapshot: async (
+      source: PostgresSource,
+      _end: unknown,
+      _tools: unknown,
+      work: (query: unknown) => unknown,
+    ) => ({
+      state: failover().standby,
+      result: await work(async () => world().readFacts(parseConnection(source))),
+    }),
+  });
+  await replace('io/postgres/replication/promotion', {
+    isSuperuser: async () => failover().isSuperuser,
+    promoteStandby: async () => failover().promote(),
+    queryPromotionTime: async () => (failover().standby.isPrimary ? world().now : undefined),
   });
   await replace('io/postgres/wal/archiver', { readArchiver: async () => ({ isOn: world().isArchiving }) });
   await replace('io/postgres/wal/restored', {

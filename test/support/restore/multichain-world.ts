@@ -21,6 +21,8 @@ export const PORTS = { node: 1, peer: 2, old: 3 };
 type Place = keyof typeof PORTS;
 
 const { parameters } = makeNetwork(0).chain;
+// Blocks are so slow that the chain counts as idle only where a test says so.
+Object.assign(parameters, { 'mine-empty-rounds': 10, 'target-block-time': 3600 });
 const makeKey = (): WalletKey => deriveKey(randomBytes(32), parameters);
 const MINER = makeKey();
 const USER = makeKey();

@@ -1,8 +1,12 @@
-import { rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { markRestored } from '../../../../src/features/restore/ledgers/chain/datadir.ts';
 import type { Job } from '../../../../src/features/restore/ledgers/chain/job.ts';
-import type { NodeIdentity } from '../../../../src/features/restore/ledgers/chain/node-files.ts';
+import {
+  checkNodeFiles,
+  type NodeIdentity,
+  putBackNodeFiles,
+} from '../../../../src/features/restore/ledgers/chain/node-files.ts';
 import { listChainSteps } from '../../../../src/features/restore/ledgers/chain/steps.ts';
 import { listVaultSubfolderNames } from '../../../../src/vault/manifests.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
@@ -113,4 +117,39 @@ test('each act on a validator is guarded', async () => {
       'backup-chain': `${always} node-alive own-identity`,
     }),
   ).toEqual([]);
+});
+
+/** The vault has the key, which was not root's. */
+function withStoredKey(keyPath: string): NodeIdentity {
+  const stored = {
+    path: 'nodekey',
+    encoding: 'age',
+    isOwnedByRoot: false,
+    data: btoa(JSON.stringify({ '': btoa('key') })),
+  };
+  return { id: KEYS.own.id, isListed: true, keyPath, files: new Map([[keyPath, stored as never]]) };
+}
+
+// Only root can make a file of root's.
+(process.getuid?.() === 0 ? test : test.skip)('a key that has become root’s holds the start for a person', async () => {
+  await using world = new ChainWorld('halted');
+  await world.importBlocks();
+  world.writeKey('own');
+  expect(await checkNodeFiles(withStoredKey(world.keyFile))).toMatchObject({
+    state: 'unknown',
+    detail: expect.stringContaining('belongs to root'),
+  });
+});
+
+test('a stored key that cannot be decrypted or written ends the run', async () => {
+  await using world = new ChainWorld('halted');
+  await world.importBlocks();
+  world.writeKey('fresh');
+  const run = { ctx: world.ctx, identity: undefined, notes: {} };
+  await expect(putBackNodeFiles(run, withStoredKey(world.keyFile))).rejects.toThrow('nodekey is encrypted');
+  expect(existsSync(world.keyFile)).toBe(true);
+  const ctx = { ...world.ctx, testKey: (bytes: AsyncIterable<Uint8Array>) => bytes };
+  await expect(putBackNodeFiles({ ...run, ctx }, withStoredKey(`${world.keyFile}/below-a-file`))).rejects.toMatchObject(
+    { name: 'FileNotWritten' },
+  );
 });

@@ -231,3 +231,6 @@ test('a replica that has failed its restore test is not cleared by a test that s
   const passed = await drill();
   expect(passed).toMatchObject({ outcome: 'passed', deciding: passed.record });
 });
+
+test('--datadir is refused, because the files would still go into the config’s folder', () =>
+  expect(build({ datadir: 'elsewhere' })).rejects.toThrow('--datadir is not for Lightning'));

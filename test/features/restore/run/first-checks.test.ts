@@ -1,13 +1,15 @@
 import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { beforeEach, expect, jest, test } from '@jest/globals';
+import { beforeEach, describe, expect, test } from '@jest/globals';
 import { NodeName, toInstant } from '../../../../src/core/names.ts';
 import { buildRestorePlan } from '../../../../src/core/restore/plan.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
 import type { Context } from '../../../../src/features/shared/context.ts';
 import { sha256 } from '../../../../src/io/digest.ts';
+import { LoginRefused } from '../../../../src/io/postgres/errors.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { loadCheckedSet } from '../../../../src/vault/verify/verified-set.ts';
 import { readGuard } from '../../../support/restore/guards.ts';
+import { mockSource, replaceExports } from '../../../support/restore/replace-exports.ts';
 import { buildReading, generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
 import { BACKED_UP_AT, useStatusFolder } from '../../../support/status-folder.ts';
 
@@ -15,11 +17,7 @@ import { BACKED_UP_AT, useStatusFolder } from '../../../support/status-folder.ts
 const WELL = { free: 111, asOwner: true, fails: '', conflicts: [] as object[], obstacles: [] as object[] };
 let seen = WELL;
 
-async function replace(file: string, fakes: object): Promise<void> {
-  const path = `../../../../src/features/restore/${file}.ts`;
-  const real: object = await import(path);
-  jest.unstable_mockModule(path, () => ({ ...real, ...fakes }));
-}
+const replace = (file: string, fakes: object) => replaceExports(`features/restore/${file}`, fakes);
 const failAs = (name: string) => async () => {
   if (seen.fails === name) throw Object.assign(new Error(name), { name });
 };
@@ -29,12 +27,45 @@ const server = {
   listDatabases: async () => [],
   queryOwnership: async () => ({ asOwner: seen.asOwner, owner: 'other', user: 'u' }),
 };
+const HOST = {
+  settings: [] as object[],
+  folder: '',
+  user: '999',
+  canSetAside: true,
+  free: 100,
+  files: [] as object[],
+  log: '',
+};
+let host = HOST;
+let chosen = { points: new Map<string, object>(), staying: new Set<string>() };
+const LOG_END = 60_000;
+let lastEvent = 0;
+mockSource('aws/snapshots/open', { fetchRdsRestoreWindow: async () => ({ from: 0, to: LOG_END, now: LOG_END }) });
 // Each module comes after those that it imports.
+await replaceExports('io/postgres/wal/server-shell', {
+  openServerShell: () => async (script: string) => {
+    host.log += script;
+    return script === 'id -u' ? host.user : host.folder;
+  },
+  readServerFiles: async () => new Map(),
+});
+await replaceExports('io/postgres/wal/needs', { readSettings: async () => host.settings });
+await replaceExports('io/postgres/wal/data-folder', {
+  readServerLayout: async () => ({ bytes: 100 }),
+  findPgCtl: async () => 'pg_ctl',
+  canSetAside: async () => host.canSetAside,
+  readFreeBytes: async () => host.free,
+  formatSetAsideScript: () => 'set aside',
+  writeConfigFiles: async () => {},
+});
 await replace('../backup/back-up-node', { backUpNode: async () => ({ status: 'SLOT_BUSY' }) });
 await replace('steps/query-deployment', { findLedgerholdSystemdUnit: async () => {} });
 await replace('deployment/open', { listDeploymentObstacles: async () => seen.obstacles });
 await replace('kinds/dump/load/destinations', {
-  openDestinations: async (planned: object) => ({ plan: planned, all: [], close: async () => {} }),
+  openDestinations: async (planned: object) => {
+    if (seen.fails === 'login') throw new LoginRefused('there is no such role', 'Create it.');
+    return { plan: planned, all: [], close: async () => {} };
+  },
 });
 await replace('kinds/dump/load/other-node', { assertNoForeignDatabases: failAs('ForeignDatabase') });
 await replace('kinds/dump/load/readiness', {
@@ -42,16 +73,29 @@ await replace('kinds/dump/load/readiness', {
   measureRoom: async () => ({ free: seen.free, usual: 100 }),
   requireRestoreReadiness: failAs('NotReadyToRestore'),
 });
+await replace('kinds/pgbackrest/needs', {
+  addMissingStanza: async () => {},
+  readStoredNeeds: async () => ({ command: ['postgres'], files: host.files }),
+});
 await replace('kinds/pgbackrest/plan/sound-archive', { readSoundArchive: async () => ({ to: 2000 }) });
 await replace('kinds/pgbackrest/server', { isPromoted: async () => false, readFolderState: async () => ({}) });
 await replace('plan/node/changes', { assertNoChangesSincePlan: failAs('PlanOutdated') });
 await replace('plan/check/network', { compareNetworkPositions: async () => ({ forks: [], open: [] }) });
 await replace('plan/other-nodes', { findConflictsWithUnrestoredDatabases: async () => seen.conflicts });
+await replace('plan/survivors', {
+  readLiveDatabase: async () => ({ reading: { counters: [], eventTime: `${lastEvent}000` } }),
+});
+await replace('plan/points', { resolveRestorePoints: async () => chosen });
 await replace('plan/plan', { planRestore: async () => ({ kind: 'network', folder: null, plan: { parts: [] } }) });
 const { pruneBackups } = await import('../../../../src/features/serve/prune.ts');
 const { buildLogEndSteps } = await import('../../../../src/features/restore/kinds/pgbackrest/steps.ts');
 const { appendSignedBackupGuardEntry } = await import('../../../../src/features/restore/plan/guard/entries.ts');
 const { takeClosingBackup } = await import('../../../../src/features/restore/run/closing-backup.ts');
+const { catchUpVault } = await import('../../../../src/features/restore/apply/catch-up.ts');
+const { buildPointSteps } = await import('../../../../src/features/restore/steps/points.ts');
+const { prepareServer, restoreServer, waitForPromotion } = await import(
+  '../../../../src/features/restore/kinds/pgbackrest/server.ts'
+);
 const { runRecovery } = await import('../../../../src/features/restore/run/run.ts');
 const { chooseRecoveryVault } = await import('../../../../src/features/restore/run/vaults.ts');
 
@@ -145,6 +189,17 @@ test.each<[string, string, () => unknown]>([
   await expect(run()).rejects.toMatchObject({ name });
 });
 
+test('a refused login ends a run before its first change, with the plan’s statement that creates it', async () => {
+  seen = { ...WELL, fails: 'login' };
+  await expect(run()).rejects.toMatchObject({ name: 'LoginRefused' });
+  const foreseen = [{ component: 'participant', when: 'before', what: 'a role', why: '', make: 'CREATE ROLE u;' }];
+  editPlan(/}$/, `,"foreseen":${JSON.stringify(foreseen)}}`)();
+  await expect(run()).rejects.toMatchObject({
+    name: 'NotReadyToRestore',
+    remedy: expect.stringContaining('CREATE ROLE u;'),
+  });
+});
+
 test('positions that fit do not hide that a source was restored to an earlier state since the plan', async () => {
   ctx = await folder.load([
     NODE,
@@ -204,4 +259,86 @@ test('no closing backup goes into a first vault that could not be filled from it
   rmSync(folder.resolve('copy/sets/toy-1/runs'), { recursive: true });
   const { adapt } = await chooseRecoveryVault({ ...ctx, access: { vault: folder.resolve('copy') } }, {});
   expect(() => adapt(ctx)).toThrow('would start another history');
+});
+
+test('`catch-up` needs a copy that is a vault', async () => {
+  renameSync(folder.resolve('vault'), folder.resolve('copy'));
+  await expect(catchUpVault(ctx, {})).rejects.toThrow('has no copy');
+  await expect(catchUpVault(ctx, { from: ['copy/sets'] })).rejects.toThrow('is not a vault');
+});
+
+describe('a server that pgBackRest restores', () => {
+  const planned = {
+    stanza: 'main',
+    data: '/data',
+    at: 0,
+    recovery: { repo: 1, backup: 'F', stop: 'immediate' },
+  } as never;
+  const withHost = (change: Partial<typeof HOST>) => {
+    host = { ...HOST, ...change };
+    return { ctx, notes: {} } as never;
+  };
+
+  test('is refused, or left to a person, unless it could start again', async () => {
+    const cases: [Partial<typeof HOST>, string][] = [
+      [{ settings: [{ name: 'pg1-host' }] }, 'the repository’s host'],
+      [{ settings: [{ name: 'pg1-path', value: '/other' }] }, 'its pg1-path is /other'],
+      [{ folder: 'pid=1' }, 'its container ends'],
+      [{ user: '0' }, 'as root'],
+      [{ canSetAside: false }, 'cannot rename'],
+      [{ free: 99 }, 'NoRoomToRestore'],
+      [{ files: [{ path: '/server.key' }] }, 'KeptSettingMissing'],
+    ];
+    expect(await prepareServer(planned, withHost({}))).toBeUndefined();
+    for (const [change, text] of cases)
+      expect(await prepareServer(planned, withHost(change)).catch(String)).toContain(text);
+  });
+
+  test('has its files set aside first, but not while it runs or once it is restored', async () => {
+    await restoreServer(planned, withHost({}));
+    expect(host.log).toMatch(/set aside.*--no-delta/s);
+    await expect(restoreServer(planned, withHost({ folder: 'running' }))).rejects.toThrow('has started PostgreSQL');
+    expect(host.log).not.toContain('set aside');
+    await restoreServer(planned, withHost({ folder: 'planned\nglobal/pg_control' }));
+    expect(host.log).not.toContain('set aside');
+  });
+
+  test('does not count as promoted if it has ended', () =>
+    expect(waitForPromotion(planned, withHost({}))).rejects.toThrow('PostgreSQL has ended'));
+});
+
+describe('the points of a sequencer in RDS, whose participant survives,', () => {
+  async function buildSteps(isBegun = false) {
+    ctx = await folder.load([NODE, '{ name: sync, protocol: canton, components: { sequencer: { rds: db } } }']);
+    const parts = [{ node: 'sync', component: 'sequencer', choice: { kind: 'time', at: toInstant(new Date(0)) } }];
+    const source = { ctx, options: { points: { at: 'latest' } } };
+    return Object.values(
+      buildPointSteps(source as never, { restores: [], recoveries: [], parts } as never, async () => isBegun),
+    ).flat();
+  }
+
+  async function review(id: string, at: number, { stays = true, isBegun = false, notes = {} } = {}) {
+    chosen = { points: new Map([['sync/sequencer', { at }]]), staying: new Set(stays ? ['toy-1/participant'] : []) };
+    const { action } = (await buildSteps(isBegun)).find((step) => step.id === id) ?? {};
+    return typeof action === 'function' && action({ ctx, notes } as never).then(() => 'kept', String);
+  }
+
+  test('move once if the log has grown, unless the restore has begun', async () => {
+    expect(await review('points', 0)).toBe('kept');
+    expect(await review('points', 1000)).toContain('can be restored to');
+    expect(await review('points', 1000, { isBegun: true })).toBe('kept');
+    expect(await review('points', 1000, { notes: { points: 'sync/sequencer' } })).toBe('kept');
+  });
+
+  test('are planned again if the participant may be ahead', async () => {
+    for (const id of ['points', 'survivors']) expect(await review(id, 0, { stays: false })).toContain('may be ahead');
+  });
+
+  test('are not chosen before the log has the last event', async () => {
+    const steps = await buildSteps();
+    for (const [state, age] of Object.entries({ done: 1001, 'not-done': 1000 })) {
+      lastEvent = LOG_END - age;
+      expect(await readGuard(steps, 'last-commits', { ctx, identity: undefined, notes: {} })).toMatchObject({ state });
+    }
+  });
 });

@@ -1,11 +1,16 @@
-import { expect, jest, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { defineError } from '../../../../src/core/errors.ts';
+import { NetworkName } from '../../../../src/core/names.ts';
 import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../src/core/restore/steps.ts';
+import { createTestContext, type TestOptions, testSteps } from '../../../../src/features/restore/drill/run-list.ts';
+import { type DrillStep, getOverallOutcome } from '../../../../src/features/restore/drill/steps.ts';
 import { checkWithoutChange } from '../../../../src/features/restore/run/dry-run.ts';
 import { type LoopOptions, runSteps } from '../../../../src/features/restore/run/loop.ts';
 import { requireStillDone } from '../../../../src/features/restore/steps/conditions.ts';
 import type { Recovery, Run, RunCondition, Step } from '../../../../src/features/restore/steps/recovery.ts';
+import { UsageError } from '../../../../src/features/shared/usage-error.ts';
+import { MemoryVault } from '../../../fakes/memory-vault.ts';
 
 const Away = defineError('Away', 'external');
 const Unclear = defineError('Unclear', 'unknown');
@@ -133,4 +138,75 @@ test('a process that has lost its run does not act', async () => {
   journal.assertOwn = () => Promise.reject(new Error('taken'));
   await expect(run()).rejects.toThrow('taken');
   expect(act).not.toHaveBeenCalled();
+});
+
+describe('a restore test', () => {
+  const options: TestOptions = {
+    vault: new MemoryVault(),
+    publicKeys: [],
+    environment: {},
+    clock: { now: () => new Date(0) },
+    dir: '/test',
+    elapsed: () => 0,
+  };
+  const ctx = createTestContext(options, NetworkName.parse('acme'));
+  const tested = (seen: StepCheck | Error): RunCondition => ({ ...answer(seen), test: true });
+
+  async function play(steps: Step[], needs: RunCondition[] = []) {
+    act.mockClear();
+    const recorded: DrillStep[] = [];
+    await testSteps(
+      steps,
+      { ctx, recorded, target: { apply: () => Promise.reject(new Error('no data')) } },
+      { ...options, needs },
+    );
+    return {
+      outcome: getOverallOutcome(recorded),
+      acts: act.mock.calls.length,
+      ...JSON.parse(recorded[0]?.data ?? '{}'),
+    };
+  }
+
+  test.each<[string, StepCheck | Error, object]>([
+    ['passes if a condition holds', DONE, { outcome: 'passed', acts: 1, ran: ['act'], leftOut: [] }],
+    ['fails if a condition does not hold', notDone(), { outcome: 'failed', acts: 0 }],
+    ['fails if a stored file cannot be used', new UsageError('no genesis', 'Add it.'), { outcome: 'failed', acts: 0 }],
+    ['does not pass during an outage', new Away('no answer', 'Wait.'), { outcome: 'unknown', acts: 0 }],
+    ['records a condition that it cannot read', cannotTell(), { leftOut: ['safe'] }],
+  ])('%s', async (_, seen, result) => {
+    expect(await play([{ ...guard(tested(seen)), test: {} }])).toMatchObject(result);
+  });
+
+  test('leaves out a step for the live node, but fails if that could not begin', async () => {
+    expect(await play([guard(answer(notDone()))])).toMatchObject({ outcome: 'passed', acts: 0, leftOut: ['act'] });
+    expect(await play([guard(tested(notDone()))])).toMatchObject({ outcome: 'failed' });
+  });
+
+  test('tests the data, and then fails for what a new machine would lack', async () => {
+    expect(await play([{ ...guard(), test: {} }], [answer(notDone())])).toMatchObject({ outcome: 'failed', acts: 1 });
+  });
+
+  test('ends at a step that has failed', async () => {
+    const action = () => Promise.reject(new Away('no answer', 'Wait.'));
+    const steps = [
+      { id: 'load', title: 'Load', action, test: { name: 'load' } },
+      { ...guard(), test: {} },
+    ];
+    expect(await play(steps)).toMatchObject({ outcome: 'unknown', acts: 0 });
+  });
+
+  test.each<[string, (run: Run) => Promise<unknown>]>([
+    ['run a command', (run) => run.execute([])],
+    ['replace a claim', (run) => run.replaceClaims({} as never, '')],
+    ['take a backup', (run) => run.backUp('bank')],
+    ['read a secret', (run) => run.ctx.secrets.readFile('key')],
+  ])('cannot %s', async (_, work) => {
+    const action = async (run: Run) => void (await work(run));
+    await expect(play([{ ...guard(), action, test: {} }])).rejects.toThrow('has no live node');
+  });
+
+  test('cannot write to the vault', async () => {
+    await Promise.allSettled([ctx.openVault().then((vault) => vault.putOnce('key', new Uint8Array(1)))]);
+    expect(await options.vault.get('key')).toBeUndefined();
+  });
 });

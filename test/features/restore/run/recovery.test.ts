@@ -8,6 +8,8 @@ const World = await loadCantonWorld();
 const { listLastRuns, openJournal } = await import('../../../../src/features/restore/run/journal.ts');
 const { appendSignedBackupGuardEntry } = await import('../../../../src/features/restore/plan/guard/entries.ts');
 const { buildMovingSteps } = await import('../../../../src/features/restore/steps/moving.ts');
+const { toRecoveryRunJson } = await import('../../../../src/features/restore/run/json.ts');
+const { formatRunResult } = await import('../../../../src/cli/render/restore/run.ts');
 const { canton } = await import('../../../../src/protocols/canton/canton.ts');
 
 const RECOVERED = { status: 'RECOVERED' };
@@ -132,6 +134,36 @@ describe('the conditions of a Canton recovery', () => {
     world.now += 31_000;
     expect(await world.run()).toMatchObject(RECOVERED);
     expect(world.acts.slice(2)).toEqual(['start-nodes-bank', 'stop-bank', 'start-nodes-bank', 'start-bank', 'backup']);
+  });
+
+  test('an app that a supervisor starts during that wait is stopped until the wait is over', async () => {
+    await using world = await World.create({ isSplit: true });
+    const onStep = ({ type, step }: StepEvent) => {
+      if (type !== 'waiting' || step.id !== 'catch-up-bank') return;
+      if (world.acts.length > 3) throw new Error('killed');
+      world.doByHand('start-bank');
+    };
+    await expect(world.run({ onStep, timeoutSeconds: 600 })).rejects.toThrow('killed');
+    expect(world.listServices()).toMatchObject([{ state: 'up' }, { name: 'app', state: 'down' }]);
+    world.doByHand('catch-up-bank');
+    expect(await world.run()).toMatchObject(RECOVERED);
+  });
+
+  test('an app that always starts with the participant is named, and a person can give up the wait', async () => {
+    await using world = await World.create({ isSplit: true });
+    await expect(world.run(after('start-nodes-bank', () => world.doByHand('start-bank')))).rejects.toMatchObject({
+      message: expect.stringContaining('app runs'),
+      remedy: expect.stringContaining('--skip catch-up-bank'),
+    });
+    expect(await world.run({ skip: ['catch-up-bank'] })).toMatchObject(RECOVERED);
+  });
+
+  test('after a skipped wait for the ledger, neither the text nor the JSON says that it has moved', async () => {
+    await using world = await World.create();
+    world.staysOffline = true;
+    const json = toRecoveryRunJson({ ...(await world.run({ skip: ['moving-bank'] })), applied: [] });
+    expect(json.recoveryMilliseconds).toBeNull();
+    expect(formatRunResult(json)[0]).toMatch(/^Restored and started bank. The ledger was not seen to move/);
   });
 
   test('time alone does not end that wait for a participant that is not connected', async () => {

@@ -9,15 +9,19 @@ import { STACK_TAG } from '../../../../src/core/restore/rds.ts';
 import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
 import type { Manifest } from '../../../../src/core/sets/manifest.ts';
 import type { RunRequest } from '../../../../src/features/restore/run/run.ts';
+import type { Step } from '../../../../src/features/restore/steps/recovery.ts';
 import { getManifestKey } from '../../../../src/vault/layout.ts';
 import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
 import type { CantonSetup, CantonWorld } from '../../../support/restore/canton-world.ts';
 import { after, listMissingGuards, readGuard } from '../../../support/restore/guards.ts';
 
 const listDeletableResources = jest.fn<() => Promise<string[]>>();
-jest.unstable_mockModule('../../../../src/aws/stack-config.ts', () => ({ listDeletableResources }));
+const readStackConfig = jest.fn<() => Promise<object>>();
+jest.unstable_mockModule('../../../../src/aws/stack-config.ts', () => ({ listDeletableResources, readStackConfig }));
 const World = await loadCantonWorld();
 const { RdsWorld } = await import('../../../support/restore/rds-world.ts');
+const { FailoverWorld } = await import('../../../support/restore/failover-world.ts');
+const { buildBackupGuardFromRestoreLog } = await import('../../../../src/vault/sets/backup-guard.ts');
 const { NetworkWorld } = await import('../../../support/restore/network-world.ts');
 const { VolumeWorld } = await import('../../../support/restore/volume-world.ts');
 const { generateKeys } = await import('../../../support/sets/toy-sets.ts');
@@ -236,6 +240,25 @@ test.each<[Route, string, string, string, string, (notes: RunRecord['notes']) =>
     'a unit is starting',
     () => (world.listServices = () => [{ name: 'app', state: 'changing' }]),
   ],
+  ['systemd', 'start-nodes-bank', 'apps-down-bank', 'unknown', 'its units cannot be read', hideServices],
+  ['dump', 'start-bank', 'moving-bank', 'unknown', 'its tables are missing', () => (world.readFacts = () => ({}))],
+  [
+    'dump',
+    'start-bank',
+    'moving-bank',
+    'unknown',
+    'its first position is not known',
+    (notes) => Reflect.deleteProperty(notes, 'position bank/participant'),
+  ],
+  ['dump', 'start-bank', 'moving-bank', 'not-done', 'it only replays old events', () => (world.database.at -= 60_000)],
+  [
+    'dump',
+    'start-bank',
+    'moving-bank',
+    'not-done',
+    'a unit has failed',
+    () => (world.listServices = () => [{ name: 'app', state: 'down' }]),
+  ],
   ['systemd', 'verify', 'down-bank', 'unknown', 'its units cannot be read', hideServices],
   [
     'pgBackRest',
@@ -338,6 +361,18 @@ test('a network’s plan is refused if the file of a node has another plan', asy
   await expect(world.run({ planFile })).rejects.toThrow('is not the plan for');
 });
 
+test('a network’s backups stay paused after the comparison, while its nodes are not up', async () => {
+  world = await NetworkWorld.create();
+  await killAfter('compare');
+  expect(await world.isPaused()).toBe(true);
+});
+
+test('the wait for deduplication does not end while the participant’s instance cannot be found', async () => {
+  world = await RdsWorld.create({ isSplit: true });
+  const { steps } = (await world.run({ dryRun: true })).recovery;
+  expect(await readNow(steps, 'catch-up-bank')).toBe('unknown');
+});
+
 test('a node that has all known additions connects only on a person’s word if more may exist', async () => {
   const { planFile } = await planRoute('DAR');
   writeFileSync(planFile, readFileSync(planFile, 'utf8').replace('"isComplete":true', '"isComplete":false'));
@@ -395,6 +430,148 @@ test.each<[string, string, object, () => Promise<string[]>]>([
   });
 });
 
+const AWS = { account: '111111111111', region: 'eu-central-1' };
+const readNow = async (steps: readonly Step[], id: string, more = {}) =>
+  (await readGuard(steps, id, { ctx: { ...world.ctx, ...more }, identity: undefined, notes: {} })).state;
+
+test.each<[Route, string]>([
+  ['RDS', 'stack-bank'],
+  ['RDS with new names', 'sources-bank'],
+])('%s: %s waits while the stack is being deployed', async (route, id) => {
+  const { steps } = await planRoute(route);
+  await Promise.resolve(world.doByHand(id));
+  for (const [status, state] of Object.entries({ UPDATE_IN_PROGRESS: 'not-done', UPDATE_COMPLETE: 'done' })) {
+    readStackConfig.mockResolvedValue({ status, text: world.ctx.configText, deployedAt: new Date(0) });
+    expect(await readNow(steps, id, { stack: 'Backup', configFile: world.ctx.path('ledgerhold.yaml') })).toBe(state);
+  }
+});
+
+test('RDS with new names: a config with the new names does not show that it is deployed', async () => {
+  const rds = (world = await RdsWorld.create({ hasNewNames: true }));
+  Object.assign(rds.ctx.config, { aws: AWS });
+  const { steps } = (await rds.run({ dryRun: true })).recovery;
+  await rds.doByHand('sources-bank');
+  expect(await readNow(steps, 'sources-bank')).toBe('unknown');
+});
+
+describe('a failover', () => {
+  let lost: InstanceType<typeof FailoverWorld>;
+  let planFile: string;
+  beforeEach(async () => {
+    world = lost = await FailoverWorld.create();
+    planFile = await lost.writePlan();
+  });
+  const run = (request: Partial<RunRequest> = {}) =>
+    lost.run({ planFile, choice: {}, done: ['endpoints', 'additions-bank'], ...request });
+  const setStandby = (change: object) => () => Object.assign(lost.standby, change);
+  const statement = { by: 'on-call', because: 'it is off' };
+
+  test.each<[string, typeof lost.old, object, string]>([
+    ['the old server has a client', 'used', {}, 'is in use by canton'],
+    ['the old server refuses only the login', '28P01', {}, 'may still be active'],
+    ['the standby still receives', 'ETIMEDOUT', { isReceiving: true }, 'still receives'],
+    ['the standby is the old server', 'idle', { server: 'system primary' }, 'the old server itself'],
+    ['the standby is another server’s', 'idle', { server: 'other standby' }, 'no copy of the old server'],
+  ])('is not planned, whatever a person says, if %s', async (_, old, standby, text) => {
+    lost.old = old;
+    setStandby(standby)();
+    await expect(lost.planFailover({ statement })).rejects.toThrow(text);
+  });
+
+  test('from a silent server needs a person’s word', async () => {
+    lost.old = 'ETIMEDOUT';
+    await expect(lost.planFailover()).rejects.toThrow('behind a cut network');
+    expect(await lost.planFailover({ statement })).toMatchObject({ status: 'planned' });
+  });
+
+  test.each<[string, string, () => unknown]>([
+    ['would-fork', 'the standby is ahead of its sequencer', () => lost.takeSequencerBack()],
+    ['not-compared', 'the sequencer cannot be read', () => (lost.sequencerAt = undefined)],
+    ['not-compared', 'the standby has more to replay', setStandby({ unreplayed: 1n })],
+  ])('gets no plan (%s), and an earlier plan stops no node, if %s', async (status, _, happen) => {
+    happen();
+    expect(await lost.planFailover()).toMatchObject({ status, file: null, partial: null });
+    await expect(run()).rejects.toMatchObject({ name: 'ConditionFailed' });
+    expect(lost.acts).toEqual([]);
+  });
+
+  test('needs the standby in the config', async () => {
+    await lost.useHosts('old');
+    await expect(lost.planFailover()).rejects.toThrow('names no standby');
+    await expect(lost.planFailover({ lost: ['bank'] })).rejects.toThrow('has no standby for');
+    await expect(run()).rejects.toThrow('the config does not have');
+  });
+
+  test('is not run with a plan that leaves a node ahead', async () => {
+    writeFileSync(planFile, JSON.stringify({ ...readPlan(planFile), ahead: ['other/participant'] }));
+    await expect(run()).rejects.toThrow('would fork the network');
+  });
+
+  test.each<[string, () => unknown]>([
+    ['is in use by canton', () => (lost.old = 'used')],
+    ['has changed since the plan', () => (lost.database.at -= 1)],
+  ])('promotes nothing if, after the stop, a server %s', async (text, happen) => {
+    await expect(run(after('stop-bank', happen))).rejects.toThrow(text);
+    expect(lost.acts).toEqual(['stop-bank']);
+  });
+
+  test.each<[string, () => unknown]>([
+    ['the config asks for two people', () => Object.assign(lost.ctx.config, { restore: { people: 2 } })],
+    ['it has no superuser', () => (lost.isSuperuser = false)],
+  ])('leaves the promotion to a person if %s', async (_, happen) => {
+    happen();
+    expect((await run({ done: ['promote'] })).pending?.step).toMatchObject({ id: 'promote', action: 'person' });
+    expect(lost.acts).toEqual(['stop-bank']);
+  });
+
+  test.each<[string, string, () => unknown]>([
+    ['a copy uses the old server', 'is in use', () => (lost.old = 'used')],
+    ['the sequencer goes back', 'would fork', () => lost.takeSequencerBack()],
+  ])('starts no node if %s', async (_, text, happen) => {
+    await expect(run(after('endpoints', happen))).rejects.toThrow(text);
+    expect(lost.acts).toEqual(['stop-bank', 'promote']);
+  });
+
+  test('does not count as compared before the promotion, or without its standby', async () => {
+    const { steps } = (await run({ dryRun: true })).recovery;
+    expect(await readNow(steps, 'positions')).toBe('unknown');
+    lost.promote();
+    expect(await readNow(steps, 'positions')).toBe('done');
+    await lost.useHosts('old');
+    expect(await readNow(steps, 'positions')).toBe('unknown');
+  });
+
+  test('makes backups refuse the old server, and takes one only when the config has the new one', async () => {
+    expect((await run({ done: ['endpoints', 'additions-bank', 'sources'] })).pending?.step.id).toBe('sources');
+    expect((await buildBackupGuardFromRestoreLog(lost.vault, 'bank')).moves).toMatchObject([
+      { replaces: [expect.stringContaining('old.localhost')] },
+    ]);
+    await lost.useHosts('standby');
+    const { status, recovery } = await run();
+    expect([status, lost.acts]).toEqual(['RECOVERED', ['stop-bank', 'promote', 'start-bank', 'backup']]);
+    writeFileSync(lost.ctx.path('ledgerhold.yaml'), JSON.stringify({ ...JSON.parse(lost.ctx.configText), aws: AWS }));
+    expect(await readNow(recovery.steps, 'sources')).toBe('unknown');
+  });
+
+  test('that is continued stops the node again before the promotion', async () => {
+    await killAfter('stop-bank', { planFile });
+    await run();
+    expect(lost.acts.slice(0, 3)).toEqual(['stop-bank', 'stop-bank', 'promote']);
+  });
+
+  test('has each act guarded', async () => {
+    expect(
+      listMissingGuards((await run({ dryRun: true })).recovery.steps, {
+        promote: 'down-bank may-promote standbys',
+        compare: 'down-bank',
+        'start-bank': 'old-unused identity-bank positions',
+        'moving-bank': 'identity-bank positions up-bank',
+        'resume-backups': 'old-unused identity-bank positions up-bank',
+      }),
+    ).toEqual([]);
+  });
+});
+
 const READY = 'answers-postgres-bank data-bank-2 identity-bank positions';
 const SERVING = `after-restore-${SERVER} after-start-${SERVER}`;
 
@@ -426,6 +603,7 @@ test.each<[Route, Record<string, string>]>([
       [`archive-${SERVER}`]: SERVING,
     },
   ],
+  ['systemd', { 'catch-up-bank': 'up-bank apps-down-bank event-bank' }],
   ['RDS', { 'rename-bank': 'down-bank', 'start-bank': 'still-rename-bank still-answers-bank' }],
   ['RDS with new names', { 'endpoints-bank': 'old-unused-bank' }],
   ['volume', { 'volumes-bank-2': 'down-bank still-release-bank-2' }],

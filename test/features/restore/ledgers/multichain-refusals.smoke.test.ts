@@ -1,0 +1,138 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { after, listMissingGuards, readGuard } from '../../../support/restore/guards.ts';
+import {
+  build,
+  createWorld,
+  ctx,
+  folder,
+  isLocked,
+  PORTS,
+  recovery,
+  world,
+} from '../../../support/restore/multichain-lab.ts';
+
+const { applyRestore } = await import('../../../../src/features/restore/apply/apply.ts');
+const { NEW_WALLET_NOTE } = await import('../../../../src/features/restore/ledgers/multichain/folder.ts');
+
+test('a MultiChain node that still waits for a grant is set aside only after a yes, and is kept', async () => {
+  const { commands } = createWorld();
+  const run = () => commands.run({ timeoutSeconds: 0, staySeconds: 0 });
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, 'params.dat'), 'chain-name = chain-1\ngenesis-hash = [null]\n');
+  writeFileSync(join(folder, 'wallet.dat'), 'fresh');
+  await expect(run()).rejects.toMatchObject({ name: 'FreshIdentity' });
+  expect(readdirSync(dirname(folder))).toEqual(['chain-1']);
+  world.maySetAside = true;
+  expect(await run()).toMatchObject({ step: { id: 'new-block' } });
+  const [, kept = ''] = readdirSync(dirname(folder)).sort();
+  expect(readFileSync(join(dirname(folder), kept, 'wallet.dat'), 'utf8')).toBe('fresh');
+});
+
+test('a MultiChain node stops mining if the old master returns, and mines again when that is gone', async () => {
+  const { commands } = createWorld();
+  const run = () => commands.run({ timeoutSeconds: 0, staySeconds: 0 });
+  expect(await run()).toMatchObject({ step: { id: 'new-block' } });
+  world.startOldMaster();
+  await expect(run()).rejects.toThrow('no other node can act');
+  world.stop('old');
+  expect(world.explainNotRecovered()).toBe('it does not mine');
+  await run();
+  expect(world.explainNotRecovered()).toBeUndefined();
+});
+
+const startEmpty = () => [world.loseFolder(), world.start()];
+const startOlder = () => [world.goBack(), world.start()];
+
+test.each<[string, string, string, string, (notes: Record<string, string>) => unknown]>([
+  ['folder', 'down-node', 'not-done', 'the node starts', () => world.start()],
+  ['folder', 'down-node', 'not-done', 'an empty node starts', startEmpty],
+  [
+    'folder',
+    'down-node',
+    'unknown',
+    'its lock cannot be read',
+    () => isLocked.mockRejectedValueOnce(new Error('denied')),
+  ],
+  ['folder', 'folder-prepared', 'not-done', 'an empty node starts', startEmpty],
+  ['folder', 'old-node-gone', 'OldNodeActive', 'the old master returns', () => world.startOldMaster()],
+  ['start-node', 'alive-node', 'not-done', 'the node dies', () => world.stop()],
+  ['start-node', 'alive-node', 'not-done', 'an empty node starts', startEmpty],
+  ['mine', 'own-keys', 'not-done', 'its wallet goes back', startOlder],
+  ['mine', 'own-keys', 'not-done', 'its wallet is new', (notes) => (notes[NEW_WALLET_NOTE] = 'yes')],
+  ['mine', 'survivors', 'unknown', 'the peer is away', () => world.stop('peer')],
+  ['mine', 'survivors', 'not-done', 'a peer has more blocks', () => world.fallBehind()],
+  ['mine', 'mining', 'not-done', 'it restarts paused', () => [world.stop(), world.start(true)]],
+  ['mine', 'only-master', 'not-done', 'the old master returns', () => world.startOldMaster()],
+])('after %s, %s becomes %s if %s', async (last, id, outcome, _, happen) => {
+  const kill = after(last, () => Promise.reject(new Error('killed')));
+  await expect(createWorld().commands.run({ timeoutSeconds: 0, ...kill })).rejects.toThrow('killed');
+  const notes = {};
+  const read = () =>
+    readGuard(recovery.steps, id, { ctx, identity: undefined, notes }).then(
+      ({ state }) => state,
+      ({ name }: Error) => name,
+    );
+  expect(await read()).toBe('done');
+  happen(notes);
+  expect(await read()).toBe(outcome);
+});
+
+test('an old master that only `replaces` shows is a second master', async () => {
+  await createWorld().commands.run({ timeoutSeconds: 0 });
+  world.startOldMasterAlone();
+  const replaces = { rpc: `http://127.0.0.1:${PORTS.old}`, auth: { password: { env: 'PASSWORD' } } };
+  const config = { ...ctx.config, nodes: ctx.config.nodes.map((node) => ({ ...node, replaces })) };
+  expect(
+    await readGuard(recovery.steps, 'only-master', { ctx: { ...ctx, config }, identity: undefined, notes: {} }),
+  ).toMatchObject({ state: 'not-done' });
+});
+
+test('each act on a MultiChain node is guarded', async () => {
+  const master = 'alive-node own-keys only-master';
+  expect(
+    listMissingGuards((await build()).steps, {
+      folder: 'down-node old-node-gone',
+      'start-node': 'folder-prepared old-node-gone',
+      'catch-up': 'alive-node',
+      'restore-node-1': 'alive-node',
+      survivors: 'alive-node',
+      mine: `${master} survivors`,
+      'new-block': `${master} mining`,
+      'resume-backups': `${master} mining`,
+    }),
+  ).toEqual([]);
+});
+
+test.each([
+  [0, 'unknown'],
+  [1, 'not-done'],
+])('with %i pending transactions and no block for long, the wait for one is %s', async (size, state) => {
+  await createWorld().commands.run({ timeoutSeconds: 0 });
+  const answer = world.answer.bind(world);
+  world.answer = (url, call) => (call.method === 'getmempoolinfo' ? { result: { size } } : answer(url, call));
+  const notes = { height: '99', resumedAt: new Date(0).toISOString() };
+  expect(await readGuard(recovery.steps, 'new-block', { ctx, identity: undefined, notes })).toMatchObject({ state });
+});
+
+function apply(dryRun: boolean, port = PORTS.node) {
+  const text = readFileSync(ctx.path('plan.json'), 'utf8').replaceAll(`127.0.0.1:${PORTS.node}`, `127.0.0.1:${port}`);
+  return applyRestore(ctx, { plan: JSON.parse(text), planFile: 'plan.json', fenced: {}, dryRun });
+}
+
+test('no keys go to another address than the plan’s', () =>
+  expect(apply(false, PORTS.old)).rejects.toThrow('the plan is for the node at'));
+
+test('no keys go to a node that lacks a survivor’s block', async () => {
+  await createWorld().commands.run({ timeoutSeconds: 0 });
+  world.fallBehind();
+  for (const dryRun of [true, false]) await expect(apply(dryRun)).rejects.toMatchObject({ name: 'SurvivorAhead' });
+});
+
+test('beside the old master no keys are imported', async () => {
+  await createWorld().commands.run({ timeoutSeconds: 0 });
+  world.startOldMaster();
+  expect(await apply(true)).toMatchObject({ status: 'blocked' });
+  await expect(apply(false)).rejects.toMatchObject({ name: 'OldNodeActive' });
+});
