@@ -189,7 +189,7 @@ nodes:
     await site.backUp();
     expect((await site.run('restore', 'test', '--json')).json()).toMatchObject({
       outcome: 'failed',
-      steps: [{ kind: 'verify' }, { kind: 'load', error: 'PgBackRestDamaged' }],
+      steps: [{ kind: 'verify' }, {}, {}, { kind: 'load', error: 'PgBackRestDamaged' }],
     });
     expect(await site.readRecovery()).toMatchObject({ backup: 'bank/1', restoreTested: { state: 'bad' } });
     expect([...(await site.plan()), await site.planFromLog(), await site.listExpiring()]).toEqual([1, 1, []]);

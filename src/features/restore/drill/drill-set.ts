@@ -53,21 +53,25 @@ async function testRecovery(set: RestorableSet, recorded: DrillStep[], options: 
   // Stored files name each other by their old paths, so the folder keeps its own below the root.
   const sources = [...set.proof.receipts.values()].map(({ start }) => start?.value.source.at ?? '');
   const testFolder = join(getTestRoot(options), resolve(sources.find(isAbsolute) ?? '/node/data'));
-  const { steps } = await buildRecovery({ ctx, vault: await ctx.openVault(), testFolder }, plan, 'plan.json');
   const runStep = createTimedStepRunner(recorded, options);
   const conditions = [...(options.needs ?? [])];
-  const test: SetTest = { conditions, set, plan, options, runStep, logins: new Map(), started: [] };
+  const test: SetTest = { conditions, set, plan, options, runStep, logins: new Map(), copies: new Map(), started: [] };
+  const kinds = openKinds(test);
+  const source = { ctx, vault: await ctx.openVault(), testFolder, testCopies: test.copies };
+  const { steps } = await buildRecovery(source, plan, 'plan.json');
   const hasDataStep = steps.some((step) => step.id === getDataStepId(plan) && step.test !== undefined);
   try {
     await testSteps(
       steps,
-      { ctx, target: openTemporaryServers(test, hasDataStep), recorded },
+      { ctx, target: openTemporaryServers(test, kinds, hasDataStep), recorded },
       { ...options, needs: conditions },
     );
   } finally {
     for (const server of test.started) await server.stop();
   }
 }
+
+const openKinds = (test: SetTest) => new Map(RESTORE_KINDS.map((kind) => [kind.test?.of, kind.test?.open(test)]));
 
 const isFile = ({ protocol }: RestorableSet, { artifact }: Pick<TestPart, 'artifact'>): boolean =>
   protocol.contents?.[artifact.content] !== undefined;
@@ -90,9 +94,12 @@ function buildTestPlan(set: RestorableSet, { clock, vault }: DrillOptions): Rest
 }
 
 /** Each kind brings its parts back apart from the node. The positions are compared when the last part is there. */
-function openTemporaryServers(test: SetTest, hasDataStep: boolean): TemporaryTarget {
+function openTemporaryServers(
+  test: SetTest,
+  kinds: ReturnType<typeof openKinds>,
+  hasDataStep: boolean,
+): TemporaryTarget {
   const { set, plan, options, runStep, logins } = test;
-  const kinds = new Map(RESTORE_KINDS.map((kind) => [kind.test?.of, kind.test?.open(test)]));
   const parts = set.proof.artifacts.map((part) => {
     const end = set.proof.receipts.get(part.component)?.end?.value;
     const version = end?.versions['server'];
@@ -123,7 +130,6 @@ function openTemporaryServers(test: SetTest, hasDataStep: boolean): TemporaryTar
       await restore(parts.filter((part) => isFile(set, part) || !hasDataStep));
     },
     apply: () => restore(parts.filter((part) => !isFile(set, part))),
-    leftOut: parts.flatMap((part) => part.kind?.listLeftOut?.(part) ?? []),
     actions: start ? { [`start-${plan.node}`]: () => runNodeSteps(start, logins, runStartStep, options) } : {},
   };
 }

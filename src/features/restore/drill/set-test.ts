@@ -6,7 +6,7 @@ import type { DatabaseLogin, IsolatedServer } from '../../../io/postgres/servers
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { RestorableSet } from '../shared/planned-set.ts';
 import type { RestoredReading, RestoreProtocol } from '../shared/reading.ts';
-import type { RunCondition } from '../steps/recovery.ts';
+import type { RunCondition, TestCopy } from '../steps/recovery.ts';
 import type { TestOptions } from './run-list.ts';
 import type { StartOptions } from './start-node.ts';
 import type { RunStep, StepResult } from './steps.ts';
@@ -47,6 +47,8 @@ export interface SetTest {
   readonly logins: Map<string, DatabaseLogin>;
   /** A kind adds what the steps that it leaves out would need. They are read at the end. */
   readonly conditions: RunCondition[];
+  /** When it is opened, a kind adds where the list is to restore whole servers. */
+  readonly copies: Map<string, TestCopy>;
   /** A kind adds the servers that it starts. The test stops them. */
   readonly started: Pick<IsolatedServer, 'stop'>[];
 }
@@ -61,8 +63,6 @@ export interface TestPart {
 
 /** One kind's share of a test. All parts are prepared before the first is restored. */
 export interface KindTest {
-  /** See `TemporaryTarget.leftOut`. */
-  readonly listLeftOut?: (part: TestPart) => string[];
   readonly prepare?: (part: TestPart) => Promise<void>;
   /** Resolves to the restored positions. Undefined if it has none, or a step has failed. */
   readonly restore: (part: TestPart) => Promise<Reading | undefined>;

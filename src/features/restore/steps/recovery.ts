@@ -7,6 +7,7 @@ import type { RecoveryOptions } from '../../../core/restore/run-record.ts';
 import type { Condition, RecoveryStep } from '../../../core/restore/steps.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
+import type { ServerCopy } from '../../../io/postgres/wal/server-copy.ts';
 import type { Context, VaultContext } from '../../shared/context.ts';
 import type { ApplyResult } from '../apply/targets/results.ts';
 import type { ChainRequest } from '../apply/targets/target.ts';
@@ -27,6 +28,13 @@ export interface StepSource {
   readonly checksOnly?: boolean;
   /** For a restore test: what stands for the node's own folder. */
   readonly testFolder?: string;
+  /** For a restore test: what stands for each component's server, if the steps restore all of it. */
+  readonly testCopies?: ReadonlyMap<string, TestCopy>;
+}
+
+export interface TestCopy extends ServerCopy {
+  /** Adds the time and the outcome of `work` to the test's record. */
+  record(name: string, work: () => Promise<unknown>): Promise<void>;
 }
 
 /** A node's plan, with its file and the manifest of its backup. */

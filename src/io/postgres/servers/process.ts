@@ -17,6 +17,14 @@ export interface ServerProcess {
   stop(): Promise<void>;
 }
 
+interface StartOptions {
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal | undefined;
+  /** More arguments, which the settings override. */
+  readonly args?: readonly string[];
+  readonly environment?: NodeJS.ProcessEnv;
+}
+
 const READY_TIMEOUT_MS = 30_000;
 const MAX_SOCKET_FOLDER_BYTES = (process.platform === 'linux' ? 107 : 103) - '/.s.PGSQL.65535'.length;
 
@@ -26,10 +34,7 @@ export async function tryStartServer(
   folder: string,
   owner: Owner,
   settings: Readonly<Record<string, string>>,
-  {
-    timeoutMs = READY_TIMEOUT_MS,
-    signal,
-  }: { readonly timeoutMs?: number; readonly signal?: AbortSignal | undefined } = {},
+  { timeoutMs = READY_TIMEOUT_MS, signal, args = [], environment: env }: StartOptions = {},
 ): Promise<ServerProcess | string> {
   const [port = 0] = await reserveFreePorts(1);
   // PostgreSQL does not start if the socket's path is too long, even if it has a port.
@@ -39,11 +44,12 @@ export async function tryStartServer(
     join(binFolder, 'postgres'),
     '-D',
     join(folder, 'data'),
+    ...args,
     ...flags.flatMap(([k, v]) => ['-c', `${k}=${v}`]),
   ];
   const log = await open(join(folder, 'server.log'), 'w+', 0o600);
   const argv = wrapInStdinWatchdogShell(server, { signal: 'QUIT', target: 'program', deleteAfter: folder });
-  const supervisor = spawnDetached(argv, { ...owner, cwd: folder, stdio: ['pipe', log.fd, log.fd] });
+  const supervisor = spawnDetached(argv, { ...owner, env, cwd: folder, stdio: ['pipe', log.fd, log.fd] });
   // The server must not keep this process running.
   supervisor.unref();
   const stop = createStopper(supervisor, folder, log);

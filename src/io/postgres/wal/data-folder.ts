@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { defineError } from '../../../core/errors.ts';
 import type { PgBackRestNeeds } from '../../../core/sets/pgbackrest-needs.ts';
 import { quoteShellArg as quote } from '../../../core/shell-quote.ts';
+import { PgBackRestDamaged } from './dead-server.ts';
 import { PgBackRestFailed, type Repository, type RepositoryOptions, runPgBackRest } from './repository.ts';
 import type { ServerShell } from './server-shell.ts';
 
@@ -16,7 +17,10 @@ export const ServerVersionMissing = defineError(
 );
 
 const Links = z.array(z.object({ destination: z.string() })).nullish();
+/** The status of a repository that answers, but lacks the backup. */
+const BACKUP_MISSING = 6;
 const BackupInfo = z.object({
+  status: z.object({ code: z.number(), message: z.string() }).optional(),
   db: z.array(z.object({ id: z.number(), version: z.string() })),
   backup: z.array(
     z.object({
@@ -47,8 +51,9 @@ export async function readServerLayout(
   const [info] = z.array(BackupInfo).parse(JSON.parse(await runPgBackRest(repository, args, options)));
   const [backup] = info?.backup ?? [];
   const major = info?.db.find(({ id }) => id === backup?.database.id)?.version;
+  if (info?.status?.code === BACKUP_MISSING) throw new PgBackRestDamaged(label, 'its repository does not have it');
   if (backup === undefined || major === undefined)
-    throw new PgBackRestFailed(repository.stanza, `it has no backup ${label}`);
+    throw new PgBackRestFailed(repository.stanza, info?.status?.message ?? `it has no backup ${label}`);
   const links = (backup.link ?? []).map(({ destination }) => quote(resolve(data, destination)));
   // Servers of other versions may share a tablespace's folder. The pattern must not match what was set aside.
   const tablespaces = (backup.tablespace ?? []).map(

@@ -61,55 +61,51 @@ export async function readStartCommand(shell: ServerShell, data: string): Promis
 
 export async function readPgBackRestNeeds(shell: ServerShell, stanza: string, data: string): Promise<PgBackRestNeeds> {
   const [settings, command] = await Promise.all([readSettings(shell, stanza), readStartCommand(shell, data)]);
-  return { settings, command, ...(await readConfigFiles(shell, resolve(data), command)) };
+  const { files, folders } = await followConfigFiles(shell, resolve(data), command);
+  // pgBackRest has the others.
+  const isOutside = (path: string) => !path.startsWith(`${resolve(data)}/`);
+  return {
+    settings,
+    command,
+    files: [...files].filter(([path]) => isOutside(path)).map(([path, text]) => ({ path, text })),
+    folders: [...folders].filter(isOutside),
+  };
 }
 
 /** PostgreSQL's defaults, and the files of Debian's `pg_ctlcluster`. */
 const NEIGHBORS = ['pg_hba.conf', 'pg_ident.conf', 'start.conf', 'pg_ctl.conf', 'environment'];
-const REFERENCE = /^[ \t]*(include(?:_if_exists|_dir)?|hba_file|ident_file)[ \t=]+(?:'([^']+)'|([^\s#]+))/gm;
+const REFERENCE =
+  /^[ \t]*(?:include(?:_if_exists|(?<isFolder>_dir))?|hba_file|ident_file)[ \t=]+(?:['"](?<quoted>[^'"]+)|(?<bare>[^\s#]+))/gim;
+/** In `pg_hba.conf`, `@FILE` stands for the names in that file. */
+const NAME_LIST = /@(?<=^[ \t]*(?:local|host\w*)(?:[ \t][^#\n]*)?[ \t,]@)(?:"(?<quoted>[^"]+)|(?<bare>[^\s,#]+))/gm;
 
-/** The files that the stored config names, that PostgreSQL cannot start without, and that no backup has. */
-export function listUnstoredConfigFiles({ files, settings, command }: PgBackRestNeeds): string[] {
-  const data = settings.find(({ name }) => name === 'pg1-path')?.value;
-  if (data === undefined) return [];
-  const listNamed = (wanted: string): string[] =>
-    files.flatMap(({ path, text = '' }) =>
-      [...text.matchAll(REFERENCE)].flatMap(([, key, quoted, bare = '']) =>
-        key === wanted ? resolve(key === 'include' ? dirname(path) : data, quoted ?? bare) : [],
-      ),
-    );
-  const isMissing = (file: string): boolean =>
-    !file.startsWith(`${resolve(data)}/`) && files.every(({ path }) => path !== file);
-  // Only one `hba_file` is in force.
-  const hba = command.some((word) => /hba[_-]file=/.test(word)) ? [] : listNamed('hba_file');
-  return [...listNamed('include').filter(isMissing), ...(hba.every(isMissing) ? hba : [])];
-}
-
-/** Follows the main config file to all that it names. pgBackRest has those in the data folder. */
-async function readConfigFiles(shell: ServerShell, data: string, command: readonly string[]) {
+/** Follows the main config file to all that it names. `adapt` changes each text first. */
+export async function followConfigFiles(
+  shell: ServerShell,
+  data: string,
+  command: readonly string[],
+  adapt = (text: string): string => text,
+): Promise<{ files: Map<string, string>; folders: Set<string> }> {
   const findOption = (name: string) => command.flatMap((word) => word.split(new RegExp(`${name}[_-]file=`))[1] ?? []);
   const home = command.find((word, at) => command[at - 1] === '-D' && word.startsWith('/')) ?? data;
   const [main = resolve(home, 'postgresql.conf')] = findOption('config');
   const files = new Map<string, string>();
   const folders = new Set<string>();
-  let patterns = [main, ...findOption('hba'), ...findOption('ident'), ...NEIGHBORS].map((each) =>
-    quote(resolve(dirname(main), each)),
-  );
+  const first = [main, `${data}/postgresql.auto.conf`, ...findOption('hba'), ...findOption('ident'), ...NEIGHBORS];
+  let patterns = first.map((each) => quote(resolve(dirname(main), each)));
   while (patterns.length > 0) {
     const found = [...(await readServerFiles(shell, patterns))].filter(([path]) => !files.has(path));
     patterns = [];
-    for (const [path, text] of found) {
+    for (const [path, original] of found) {
+      const text = adapt(original);
       files.set(path, text);
-      for (const [, key, quoted, bare = ''] of text.matchAll(REFERENCE)) {
+      for (const { groups = {} } of [...text.matchAll(REFERENCE), ...text.matchAll(NAME_LIST)]) {
+        const { isFolder, quoted, bare = '' } = groups;
         const target = resolve(dirname(path), quoted ?? bare);
-        if (key === 'include_dir') folders.add(target);
-        patterns.push(`${quote(target)}${key === 'include_dir' ? '/*.conf' : ''}`);
+        if (isFolder) folders.add(target);
+        patterns.push(`${quote(target)}${isFolder ? '/*.conf' : ''}`);
       }
     }
   }
-  const isOutside = (path: string) => !path.startsWith(`${data}/`);
-  return {
-    files: [...files].filter(([path]) => isOutside(path)).map(([path, text]) => ({ path, text })),
-    folders: [...folders].filter(isOutside),
-  };
+  return { files, folders };
 }

@@ -40,9 +40,7 @@ export async function runPgBackRest(
   timeoutSeconds = 120,
 ): Promise<string> {
   const argv = [...via, 'pgbackrest', `--stanza=${stanza}`, `--repo=${repo}`, ...args];
-  // A restore that outlived us would go on writing decrypted data.
-  const options = { signal, timeoutSeconds, endsWithProcess: args.at(-1) === 'restore' };
-  const { status, stdout, stderr } = await runProgram({ argv, environment }, options);
+  const { status, stdout, stderr } = await runProgram({ argv, environment }, { signal, timeoutSeconds });
   if (status === 0) return stdout.toString();
   const why = /ERROR: .*/.exec(`${stderr}\n${stdout.toString()}`)?.[0] ?? (stderr || `it exited with ${status}`);
   throw new PgBackRestFailed(

@@ -13,15 +13,16 @@ export const ServerCommandFailed = defineCaptureFailure(
 );
 
 /** Runs a script where pgBackRest runs, and resolves to its output. Rejects with `ServerCommandFailed`. */
-export type ServerShell = (script: string, timeoutSeconds?: number) => Promise<string>;
+export type ServerShell = (script: string, timeoutSeconds?: number, endsWithProcess?: boolean) => Promise<string>;
 
-/** Scripts go through standard input, so that no list of processes shows a passphrase. */
+/** Scripts go through standard input, so that no list of processes shows a passphrase. Not so with `endsWithProcess`. */
 export const openServerShell =
   ({ stanza, via }: Stanza, { environment, signal }: RepositoryOptions): ServerShell =>
-  async (script, timeoutSeconds = 120) => {
+  async (script, timeoutSeconds = 120, endsWithProcess = false) => {
     const input = `{ cd /\n${script}\nprintf .; } </dev/null\n`;
-    const argv = [...via, 'sh', '-es'];
-    const { status, stdout, stderr } = await runProgram({ argv, environment }, { input, signal, timeoutSeconds });
+    const argv = [...via, 'sh', ...(endsWithProcess ? ['-ec', input] : ['-es'])];
+    const options = { input, signal, timeoutSeconds, endsWithProcess };
+    const { status, stdout, stderr } = await runProgram({ argv, environment }, options);
     if (status === 0 && stdout.length > 0) return stdout.toString().slice(0, -1);
     const why = status === 0 ? '`via` does not pass on its standard input' : `it exited with ${status}`;
     throw new ServerCommandFailed(stanza, stderr.trim() || why);

@@ -15,6 +15,13 @@ import { getDatabaseRepositories } from '../../../shared/pgbackrest.ts';
 import type { ConfiguredPart } from '../../plan/parts.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';
 
+/** A database of a server. A restore test has no config of it. */
+export interface ServerPart extends Partial<Pick<ConfiguredPart, 'config'>> {
+  readonly id: string;
+  readonly node: string;
+  readonly component: string;
+}
+
 /** A server that we start must not inherit the config's secrets. */
 export const getServerOptions = ({ childEnv, config, signal }: Context): RepositoryOptions => ({
   environment: omitSecretVariables(childEnv, config),
@@ -25,7 +32,7 @@ export const getServerOptions = ({ childEnv, config, signal }: Context): Reposit
 export async function readStoredNeeds(
   ctx: Context,
   identity: string | undefined,
-  { node, component }: ConfiguredPart,
+  { node, component }: ServerPart,
   seq?: number,
 ): Promise<PgBackRestNeeds | undefined> {
   const vault = await ctx.openVault();
@@ -48,12 +55,8 @@ export async function readStoredNeeds(
 }
 
 /** Gives a new server the stanza's stored settings, without which no plan can read its repository. Replaces nothing. */
-export async function addMissingStanza(
-  ctx: Context,
-  identity: string | undefined,
-  part: ConfiguredPart,
-): Promise<void> {
-  const server = getDatabaseRepositories(part.config).get(part.component);
+export async function addMissingStanza(ctx: Context, identity: string | undefined, part: ServerPart): Promise<void> {
+  const server = part.config && getDatabaseRepositories(part.config).get(part.component);
   if (server === undefined) return;
   const { stanza } = server;
   const shell = openServerShell(server, getServerOptions(ctx));

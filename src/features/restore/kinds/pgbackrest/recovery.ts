@@ -40,13 +40,20 @@ export function buildServerSteps({ source, plan, nodes, down, reviewPoints }: Re
       listBackupServers(set.plan, set.manifest, prepared?.node).map((each) => ({
         ...each,
         id: `${name}/${each.parts[0]}`,
+        node: name,
         seq: set.plan.seq,
       })),
     ),
   );
+  const findCopy = ({ id, node, ...planned }: (typeof backups)[number]): Server | undefined => {
+    const [component = ''] = planned.parts;
+    const copy = source.testCopies?.get(component);
+    const apart = { via: [], source: undefined, control: undefined, plannedAt: plan.createdAt };
+    return copy && { ...planned, ...apart, part: { id, node, component }, data: copy.data, copy };
+  };
   const { recoveries = [], servers: printed } = 'restores' in plan ? plan : {};
   const servers = [
-    ...backups.flatMap((each) => findServer(each, each.id, each.seq)),
+    ...backups.flatMap((each) => findCopy(each) ?? findServer(each, each.id, each.seq)),
     ...recoveries.flatMap((each) => findServer(each, each.parts[0])),
   ];
   const isEarlierPlan = recoveries.length === 0 && (printed?.restore.length ?? 0) > 0;
@@ -58,7 +65,7 @@ export function buildServerSteps({ source, plan, nodes, down, reviewPoints }: Re
   );
   // Where our own backups are in the repository, the last step of the recovery takes one.
   const withoutBackups = servers.filter(
-    ({ part, seq }) => seq === undefined && !getDatabaseRepositories(part.config).has(part.component),
+    ({ part, seq }) => seq === undefined && part.config && !getDatabaseRepositories(part.config).has(part.component),
   );
   return {
     check: steps.map(({ check }) => check),

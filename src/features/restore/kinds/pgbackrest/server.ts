@@ -18,17 +18,19 @@ import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import { openServerShell, readServerFiles, ServerCommandFailed } from '../../../../io/postgres/wal/server-shell.ts';
 import { pause } from '../../../../local/timers.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
-import type { ConfiguredPart } from '../../plan/parts.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
-import type { Run, RunState } from '../../steps/recovery.ts';
-import { addMissingStanza, getServerOptions, readStoredNeeds } from './needs.ts';
+import type { Run, RunState, TestCopy } from '../../steps/recovery.ts';
+import { addMissingStanza, getServerOptions, readStoredNeeds, type ServerPart } from './needs.ts';
 import type { ArchivedServer } from './plan/servers.ts';
 
 /** A server that is restored in place. Its stanza, folder and commands come from the config. */
 export interface Server extends LoggedServer, ArchivedServer {
   /** One of its databases. */
-  readonly part: ConfiguredPart;
-  readonly source: PostgresSource;
+  readonly part: ServerPart;
+  /** Undefined in a restore test, which must not know the live server. */
+  readonly source: PostgresSource | undefined;
+  /** Where a restore test restores it instead. */
+  readonly copy?: TestCopy;
   /** The planned backup. Undefined for a restore by the log. */
   readonly seq: number | undefined;
   readonly plannedAt: string;
@@ -39,17 +41,20 @@ export interface Server extends LoggedServer, ArchivedServer {
 /** A custom setting with the plan's date. It tells this restore from an earlier one of the same backup. */
 const RESTORE_PLAN = 'ledgerhold.restore_plan';
 
-const openShell = (server: Server, { ctx }: RunState) => openServerShell(server, getServerOptions(ctx));
+const getOptions = ({ copy }: Server, { ctx }: RunState) => copy?.options ?? getServerOptions(ctx);
 
-const readNeeds = ({ part, seq }: Server, { ctx, identity }: RunState) => readStoredNeeds(ctx, identity, part, seq);
+const openShell = (server: Server, run: RunState) => openServerShell(server, getOptions(server, run));
 
-const readLayout = (server: Server, { ctx }: RunState) =>
-  readServerLayout(
-    { ...server, repo: server.recovery.repo },
-    server.recovery.backup,
-    server.data,
-    getServerOptions(ctx),
-  );
+const readNeeds = ({ part, seq, copy }: Server, { ctx, identity }: RunState) =>
+  copy?.prepare() ?? readStoredNeeds(ctx, identity, part, seq);
+
+async function readLayout(server: Server, run: RunState) {
+  const { recovery, data, copy } = server;
+  const repository = { ...server, repo: recovery.repo };
+  const layout = await readServerLayout(repository, recovery.backup, data, getOptions(server, run));
+  // The targets of the links and tablespaces are the live server's.
+  return copy === undefined ? layout : { ...layout, places: quote(data) };
+}
 
 /** What the data folder shows. pgBackRest writes `pg_control` last, and then deletes its manifest. */
 export async function readFolderState(server: Server, run: RunState) {
@@ -73,6 +78,7 @@ fi`);
 
 /** Whether the config's address leads to a server that has reached the planned time, and was started for this plan. */
 export async function isPromoted({ source, at, plannedAt }: Server, { ctx }: RunState): Promise<boolean> {
+  if (source === undefined) return false;
   const { answer } = await queryWithFallback(
     () => readRecoveryStatus(source, formatIsoSeconds(at), ctx.childEnv),
     undefined,
@@ -84,7 +90,7 @@ export async function isPromoted({ source, at, plannedAt }: Server, { ctx }: Run
 export async function prepareServer(server: Server, run: RunState): Promise<string | undefined> {
   const { stanza, data } = server;
   const shell = openShell(server, run);
-  if (run.isDryRun !== true) await addMissingStanza(run.ctx, run.identity, server.part);
+  if (run.isDryRun !== true) await (server.copy?.prepare() ?? addMissingStanza(run.ctx, run.identity, server.part));
   const settings = await readSettings(shell, stanza);
   if (settings.some(({ name }) => name === 'pg1-host'))
     return '`via` leads to the repository’s host, not to the server';
@@ -135,7 +141,7 @@ export async function stopServer(server: Server, run: Run): Promise<void> {
 }
 
 export async function restoreServer(server: Server, run: Run): Promise<void> {
-  const { stanza, data, plannedAt } = server;
+  const { stanza, data, plannedAt, copy } = server;
   const shell = openShell(server, run);
   const { layout, needs } = await readPrograms(server, run);
   // The pgBackRest of a run that was killed may still be writing.
@@ -146,12 +152,18 @@ export async function restoreServer(server: Server, run: Run): Promise<void> {
   if (isRunning) throw new ServerCommandFailed(stanza, `something has started PostgreSQL in ${data} again`);
   if (needs !== undefined) await writeConfigFiles(shell, needs);
   if (!isInterrupted) await shell(formatSetAsideScript(layout));
+  const links =
+    copy === undefined
+      ? '--link-all --reset-tablespace-map-all'
+      : `--no-link-all --tablespace-map-all=${quote(copy.tablespaces)}`;
   // Only the files of an interrupted restore may be overwritten, and only in the places that were set aside.
-  const places = `--${isInterrupted ? '' : 'no-'}delta --link-all --reset-link-map --reset-tablespace-map --reset-tablespace-map-all`;
+  const places = `--${isInterrupted ? '' : 'no-'}delta --reset-link-map --reset-tablespace-map ${links}`;
   const options = `${formatRecoveryOptions(server)} --recovery-option=${quote(`${RESTORE_PLAN}=${plannedAt}`)} ${places}`;
   await shell(
     `mkdir -p -m 700 ${quote(data)}; ${lock}; ${formatPgBackRest(server)} ${options} --archive-mode=off restore >&2`,
     LONG_TIMEOUT_SECONDS,
+    // A test's restore that outlived us would go on writing decrypted data.
+    copy !== undefined,
   );
 }
 
@@ -169,7 +181,9 @@ export async function startServer(server: Server, run: Run): Promise<void> {
   const others = args.filter(
     (word, at) => word !== '-D' && args[at - 1] !== '-D' && !word.startsWith('--data_directory='),
   );
-  const options = quote([...others, `--data_directory=${server.data}`].map(quote).join(' '));
+  const all = [...others, `--data_directory=${server.data}`];
+  if (server.copy !== undefined) return server.copy.start(['-D', home ?? server.data, ...all]);
+  const options = quote(all.map(quote).join(' '));
   const log = getLogFile(server);
   const start = `${pgCtl} start -D ${quote(home ?? server.data)} -o ${options} -l ${log} -t ${LONG_TIMEOUT_SECONDS}`;
   await openShell(server, run)(`${start} || { tail -n 5 ${log} >&2; exit 1; }`, LONG_TIMEOUT_SECONDS);

@@ -35,10 +35,12 @@ const getLogEndId = ({ part }: Server): string => `log-end-${part.node}-${part.c
  * act, and the checks accept either.
  */
 export function buildStepsOfServer(server: Server): Readonly<Record<ServerStepName, Step>> {
-  const { stanza, data, control, seq, part } = server;
+  const { stanza, data, control, seq, part, copy } = server;
   const { restore, archive, backup } = buildPgBackRestRestoreSteps(server);
   const phase = seq === undefined ? 'restore' : 'stop';
   const getId = (name: ServerStepName) => `${name}-server-${part.node}-${part.component}`;
+  const aim = (name: string, act: (server: Server, run: Run) => Promise<unknown>): Step['test'] =>
+    copy && { action: (run) => copy.record(name, () => act(server, run)) };
   const define = (name: ServerStepName, title: string, act: Action, check: Check) => ({
     id: getId(name),
     title,
@@ -81,6 +83,7 @@ export function buildStepsOfServer(server: Server): Readonly<Record<ServerStepNa
     check: {
       id: getId('check'),
       phase: 'check',
+      test: aim(`check the repository of ${stanza}`, prepareServer),
       title: `Check the repository and PostgreSQL’s version for ${stanza}`,
       action: async (run) => {
         const needsApproval = seq === undefined && (run.ctx.config.restore?.people ?? 1) > 1;
@@ -106,17 +109,20 @@ export function buildStepsOfServer(server: Server): Readonly<Record<ServerStepNa
       phase,
       directions: restore.slice(1, 2),
       requires: [stopped],
+      test: aim(`restore the files of ${stanza}`, restoreServer),
     },
     start: {
       ...define('start', `Start the server of ${stanza}`, startServer, checkStarted),
       phase,
       directions: [...restore.slice(2), ...(control?.start ?? [])],
       requires: [restored],
+      test: aim(`start the server of ${stanza}`, startServer),
       runsCommands: true,
     },
     promote: {
       ...define('promote', `Wait until ${stanza} has read its log`, waitForPromotion, checkPromoted),
       requires: [restored, running],
+      test: aim(`wait for the log of ${stanza}`, waitForPromotion),
     },
     archive: {
       ...define('archive', `Let ${stanza} archive its log again`, resumeArchiving, checkArchiving),
@@ -198,11 +204,13 @@ const checkStarted: Check = async (server, run) => {
 };
 
 const checkPromoted: Check = async ({ source, at, part }, { ctx }) => {
+  if (source === undefined) return cannotTell();
   const { why } = await readRecoveryStatus(source, formatIsoSeconds(at), ctx.childEnv);
   return why === undefined ? DONE : notDone(`the server at the address of ${part.id} ${why}`);
 };
 
 const checkArchiving: Check = async ({ source }, { ctx }) => {
+  if (source === undefined) return cannotTell();
   const session = await openSession(parseConnection(source), { environment: ctx.childEnv });
   try {
     return (await readArchiver(session)).isOn

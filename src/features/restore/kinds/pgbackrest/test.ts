@@ -1,61 +1,92 @@
+import { buffer } from 'node:stream/consumers';
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { DONE, notDone } from '../../../../core/restore/steps.ts';
+import { cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
 import {
   findPgBackRestReference,
   formatPgBackRestId,
   type PgBackRestReference,
 } from '../../../../core/sets/pgbackrest.ts';
 import { parsePgBackRestNeeds } from '../../../../core/sets/pgbackrest-needs.ts';
-import { type RestoredServer, startServerFromPgBackRest } from '../../../../io/postgres/servers/from-pgbackrest.ts';
+import { queryDatabaseFacts } from '../../../../io/postgres/restore.ts';
+import { parseMajorVersion } from '../../../../io/postgres/tool-folder.ts';
+import { createOwnerLogin, formatSocketUrl } from '../../../../io/postgres/wal/copy-logins.ts';
 import { blameDeadServer } from '../../../../io/postgres/wal/dead-server.ts';
-import { listUnstoredConfigFiles } from '../../../../io/postgres/wal/needs.ts';
+import { openServerCopy } from '../../../../io/postgres/wal/server-copy.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import type { Recording } from '../../../shared/recording.ts';
 import { openRepositoryReader, readBudgetLeft } from '../../../shared/repository-reads.ts';
 import type { KindTest, SetTest, TestPart } from '../../drill/set-test.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';
 import { parseReadingOrThrow } from '../../shared/reading.ts';
+import type { TestCopy } from '../../steps/recovery.ts';
 
-/** Restores each server once, and reads the positions of its databases. */
-export function openPgBackRestTest({ set, options, runStep, logins, started, conditions }: SetTest): KindTest {
-  const servers = new Map<string, RestoredServer>();
-  const { environment, signal, dir } = options;
-  const listens = options.start !== undefined;
-  const restore = async ({ component, role, artifact, major }: TestPart, reference: PgBackRestReference) => {
-    const needs = parsePgBackRestNeeds(Buffer.concat(await Array.fromAsync(openArtifactForRestore(options, artifact))));
-    const id = formatPgBackRestId(reference);
-    let server = servers.get(id);
-    if (server === undefined) {
-      const known = { ...(signal && { signal }), ...(dir && { dir }), ...(major && { major }) };
-      server = await startServerFromPgBackRest(reference, { environment, listens, needs, ...known });
-      servers.set(id, server);
-      started.push(server);
-      const missing = needs === undefined ? [] : listUnstoredConfigFiles(needs);
-      conditions.push({
-        id: `config-${component}`,
-        title: `the server of ${reference.stanza} has its config files`,
-        remedy: 'Put them back, and take a backup.',
-        read: async () => (missing.length === 0 ? DONE : notDone(`the backup lacks ${missing.join(', ')}`)),
-      });
+/** Gives the recovery's steps a temporary place for each server, and reads the positions of its databases. */
+export function openPgBackRestTest(test: SetTest): KindTest {
+  const { set, options, logins, copies } = test;
+  const parts = set.proof.artifacts.flatMap((part) => {
+    const backup = findPgBackRestReference(set.manifest.value, part.component);
+    return backup === undefined ? [] : { ...part, backup };
+  });
+  for (const shared of Map.groupBy(parts, ({ backup }) => formatPgBackRestId(backup)).values()) {
+    let copy: TestCopy | undefined;
+    for (const part of shared) {
+      copy ??= openCopy(test, part, part.backup);
+      copies.set(part.component, copy);
     }
-    const facts = await server.queryFacts(reference, set.protocol.positions.queries);
-    if (listens) logins.set(component, await server.createLogin(reference));
-    return { value: parseReadingOrThrow(component, role, facts, set.protocol), text: `from ${id}` };
-  };
+  }
   return {
-    // With its own config, the copy could reach the live server's folders, archive and standbys.
-    listLeftOut: ({ component }) => [`start-server-${set.manifest.value.node}-${component}`],
-    restore: async (part) => {
-      const reference = findPgBackRestReference(set.manifest.value, part.component);
-      if (reference === undefined) return undefined;
-      return runStep(
-        `restore ${part.component}`,
-        () =>
-          restore(part, reference).catch((error: unknown) => Promise.reject(blameDeadServer(error, reference.label))),
-        { kind: 'load', data: formatPgBackRestId(reference) },
-      );
+    restore: async ({ component, role }) => {
+      const backup = findPgBackRestReference(set.manifest.value, component);
+      const address = copies.get(component)?.state.address;
+      if (backup === undefined) return undefined;
+      return recordLoad(test, backup, `restore ${component}`, async () => {
+        if (address === undefined) throw new TypeError(`no step has started the server of ${component}`);
+        const url = formatSocketUrl(address, backup.user, 'postgres');
+        const facts = await queryDatabaseFacts({ url }, backup.database, set.protocol.positions.queries, options);
+        if (options.start !== undefined) logins.set(component, await createOwnerLogin(address, backup, options));
+        return parseReadingOrThrow(component, role, facts, set.protocol);
+      });
     },
   };
+}
+
+function openCopy(
+  test: SetTest,
+  { component, artifact }: Pick<TestPart, 'component' | 'artifact'>,
+  backup: PgBackRestReference,
+): TestCopy {
+  const { set, options, started, conditions } = test;
+  const version = set.proof.receipts.get(component)?.end?.value.versions['server'];
+  const major = version && parseMajorVersion(version);
+  const copy = openServerCopy(backup, {
+    ...options,
+    ...(major && { major }),
+    name: `server-${component}`,
+    listens: options.start !== undefined,
+    readNeeds: async () => parsePgBackRestNeeds(await buffer(openArtifactForRestore(options, artifact))),
+  });
+  started.push(copy);
+  // Not a failed step: a person can correct a config, so no plan should give up the backup's data for it.
+  conditions.push({
+    id: `config-${component}`,
+    title: `the server of ${backup.stanza} starts with its stored config`,
+    remedy: 'Correct PostgreSQL’s config, and take a backup.',
+    read: async () => {
+      const { hasOwnConfig, configError } = copy.state;
+      if (hasOwnConfig !== true) return cannotTell();
+      return configError === undefined ? DONE : notDone(configError);
+    },
+  });
+  return { ...copy, record: async (name, work) => void (await recordLoad(test, backup, name, work)) };
+}
+
+function recordLoad<T>({ runStep }: SetTest, backup: PgBackRestReference, name: string, work: () => Promise<T>) {
+  const data = formatPgBackRestId(backup);
+  const blame = (error: unknown) => Promise.reject(blameDeadServer(error, backup.label));
+  return runStep(name, async () => ({ value: await work().catch(blame), text: `from ${data}` }), {
+    kind: 'load',
+    data,
+  });
 }
 
 /** A failed test casts doubt on all backups with the same base. Reading the repository shows which of them are whole. */

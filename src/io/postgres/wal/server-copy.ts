@@ -1,0 +1,138 @@
+import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import type { PgBackRestReference } from '../../../core/sets/pgbackrest.ts';
+import { formatSettings, type PgBackRestNeeds } from '../../../core/sets/pgbackrest-needs.ts';
+import { quoteShellArg as quote } from '../../../core/shell-quote.ts';
+import { memoizeFirstCall } from '../../process/child.ts';
+import { type ServerProcess, tryStartServer } from '../servers/process.ts';
+import {
+  findUnprivilegedUserIfRoot,
+  requireServerToolFolder,
+  type ThrowawayOptions,
+  ThrowawayPostgresFailed,
+} from '../servers/server.ts';
+import { confineConfig, listIsolatingSettings, moveBelow, moveConfigBelow, writeBlankConfig } from './copy-config.ts';
+import { type CopyAddress, toCopyAddress } from './copy-logins.ts';
+import { lacksResources } from './dead-server.ts';
+import { completeSettings, readSettings } from './needs.ts';
+import { LONG_TIMEOUT_SECONDS, type RepositoryOptions } from './repository.ts';
+import { openServerShell, ServerCommandFailed } from './server-shell.ts';
+
+/** A folder that stands for a new machine, on which a restore test has the recovery restore a server. */
+export interface ServerCopy {
+  readonly data: string;
+  readonly tablespaces: string;
+  /** With these, pgBackRest reads only the copy's config. */
+  readonly options: RepositoryOptions;
+  /** Makes the folder, once. Resolves to the backup's needs, with their paths in it. */
+  prepare(): Promise<PgBackRestNeeds>;
+  /** Resolves when PostgreSQL has read its log. If its own config fails, it gets a blank one, so that the data is tested. */
+  start(args: readonly string[]): Promise<void>;
+  readonly state: { address?: CopyAddress; hasOwnConfig?: boolean; configError?: string };
+  /** Stops the server and deletes its data. */
+  stop(): Promise<void>;
+}
+
+interface CopyOptions extends RepositoryOptions, Pick<ThrowawayOptions, 'major'> {
+  readonly dir: string;
+  /** Unique in `dir`. */
+  readonly name: string;
+  /** Whether it gets a port on loopback, besides its private socket. */
+  readonly listens: boolean;
+  /** Undefined for a backup of an earlier release, which is restored with this machine's pgbackrest.conf. */
+  readonly readNeeds: () => Promise<PgBackRestNeeds | undefined>;
+}
+
+export function openServerCopy(backup: PgBackRestReference, given: CopyOptions): ServerCopy {
+  const { signal, ...search } = given;
+  const root = resolve(given.dir, given.name);
+  const data = moveBelow(root, backup.data);
+  const file = join(root, '.pgbackrest.conf');
+  // A variable can still say where this machine has mounted the repository.
+  const others = Object.entries(given.environment).filter(([name]) => !/^PGBACKREST_(?!REPO\d)/.test(name));
+  const options = { environment: { ...Object.fromEntries(others), PGBACKREST_CONFIG: file }, signal };
+  const shell = openServerShell({ ...backup, via: [] }, options);
+  const findTools = memoizeFirstCall(() => requireServerToolFolder(search));
+  const state: ServerCopy['state'] = {};
+  let server: ServerProcess | undefined;
+
+  const prepare = async (): Promise<PgBackRestNeeds> => {
+    const stored = await given.readNeeds();
+    const settings = await listCopySettings(backup, stored, { root, data }, given);
+    await mkdir(root, { mode: 0o700 });
+    await writeFile(file, formatSettings(backup.stanza, settings), { mode: 0o600 });
+    const own = stored && moveConfigBelow(root, stored);
+    state.hasOwnConfig = own !== undefined;
+    const { args = [], files = [], folders = [] } = own ?? {};
+    return { settings, files, folders, command: [join((await findTools()).folder, 'postgres'), ...args] };
+  };
+
+  const launch = async (args: readonly string[]): Promise<void> => {
+    const tools = await findTools();
+    // A failed start deletes this folder, and leaves the data.
+    const folder = await mkdtemp(resolve(given.dir, 'ledgerhold-pg-'));
+    await symlink(data, join(folder, 'data'));
+    const owner = await findUnprivilegedUserIfRoot();
+    if (owner.uid !== undefined)
+      await shell(`chown -hR ${owner.uid}:${owner.gid} ${quote(root)} ${quote(folder)}`, LONG_TIMEOUT_SECONDS);
+    const apart = { data_directory: data, listen_addresses: given.listens ? '127.0.0.1' : '' };
+    const settings = { ...listIsolatingSettings(tools.major), ...apart };
+    const timeoutMs = LONG_TIMEOUT_SECONDS * 1000;
+    const started = await tryStartServer(tools.folder, folder, owner, settings, { ...options, args, timeoutMs });
+    if (typeof started === 'string')
+      throw new ThrowawayPostgresFailed(`PostgreSQL did not start on ${backup.label}: ${started}`);
+    server = started;
+    state.address = toCopyAddress(folder, started.port);
+  };
+
+  const start = async (args: readonly string[]): Promise<void> => {
+    if (state.hasOwnConfig === true)
+      try {
+        await confineConfig(shell, { root, data }, [join((await findTools()).folder, 'postgres'), ...args]);
+        return await launch(args);
+      } catch (error) {
+        const hasFailed = error instanceof ThrowawayPostgresFailed || error instanceof ServerCommandFailed;
+        if (!hasFailed || lacksResources(error.message)) throw error;
+        state.configError = error.message.replaceAll(root, '');
+      }
+    await writeBlankConfig(data);
+    return launch([]);
+  };
+
+  const stop = async (): Promise<void> => {
+    await server?.stop();
+    await rm(root, { recursive: true, force: true });
+  };
+  return {
+    data,
+    tablespaces: join(root, '.tablespaces'),
+    options,
+    state,
+    prepare: memoizeFirstCall(prepare),
+    start,
+    stop,
+  };
+}
+
+async function listCopySettings(
+  { stanza, repo }: PgBackRestReference,
+  stored: PgBackRestNeeds | undefined,
+  { root, data }: { readonly root: string; readonly data: string },
+  options: RepositoryOptions,
+): Promise<PgBackRestNeeds['settings']> {
+  const machine = openServerShell({ stanza, via: [] }, options);
+  // Other options, such as a map of tablespaces, may name the live server's folders.
+  const wanted = new RegExp(`^(repo${repo}-.*|process-max|cmd-ssh|.*-timeout)$`);
+  const found = (stored?.settings ?? (await readSettings(machine, stanza))).filter(({ name }) => wanted.test(name));
+  // The live server may be on this machine: a restore empties the spool, and leaves lock and log files.
+  const apart = {
+    'pg1-path': data,
+    'spool-path': `${root}/.spool`,
+    'lock-path': `${root}/.lock`,
+    'log-level-file': 'off',
+  };
+  return [
+    ...(await completeSettings(machine, stanza, found)),
+    ...Object.entries(apart).map(([name, value]) => ({ command: '', name, value })),
+  ];
+}
