@@ -116,7 +116,7 @@ const { loadTestContext } = await import('../context.ts');
 const { buildReading, generateKeys, runToyBackup } = await import('../sets/toy-sets.ts');
 const { buildToySnapshotReference } = await import('../snapshots/sets.ts');
 
-const toReading = ({ role, height, identity, readsFrom = ['sync::1'] }: Content) => ({
+const toReading = ({ role, height, identity, readsFrom = [identity] }: Content) => ({
   readsFrom,
   ...buildReading(role, 'height', height),
   identity,

@@ -67,7 +67,7 @@ const { CHAIN_NODE, createHistoryFixture } = await import('../../../support/chai
 const { createTestVaultContext } = await import('../../../support/context.ts');
 const { generateKeys } = await import('../../../support/sets/toy-sets.ts');
 
-const backup = await createHistoryFixture(4, { blocksPerFile: 2 });
+const backup = await createHistoryFixture(4, { blocksPerFile: 2, compression: 'gzip' });
 await backup.run('first');
 const { vault } = backup;
 const objects = new Map(vault.objects);

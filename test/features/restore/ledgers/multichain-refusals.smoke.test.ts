@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { after, listMissingGuards, readGuard } from '../../../support/restore/guards.ts';
 import {
   build,
@@ -14,6 +14,7 @@ import {
 } from '../../../support/restore/multichain-lab.ts';
 
 const { applyRestore } = await import('../../../../src/features/restore/apply/apply.ts');
+const { getSetLedger } = await import('../../../../src/protocols/registry.ts');
 const { NEW_WALLET_NOTE } = await import('../../../../src/features/restore/ledgers/multichain/folder.ts');
 
 test('a MultiChain node that still waits for a grant is set aside only after a yes, and is kept', async () => {
@@ -135,4 +136,11 @@ test('beside the old master no keys are imported', async () => {
   world.startOldMaster();
   expect(await apply(true)).toMatchObject({ status: 'blocked' });
   await expect(apply(false)).rejects.toMatchObject({ name: 'OldNodeActive' });
+});
+
+test('an import that has left something out is not reported as restored', async () => {
+  await createWorld().commands.run({ timeoutSeconds: 0 });
+  const keys = { component: 'keys', source: {}, restoreIntoNode: async () => ({ missing: 'a subscription' }) };
+  const fetched = jest.spyOn(getSetLedger('multichain'), 'fetched').mockReturnValue([keys as never]);
+  expect(await apply(false).finally(() => fetched.mockRestore())).toMatchObject({ status: 'incomplete' });
 });
