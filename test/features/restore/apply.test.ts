@@ -34,7 +34,7 @@ const { verifyPlannedSet } = await import('../../../src/features/restore/shared/
 const { assertRestoredPositions } = await import('../../../src/features/restore/shared/reading.ts');
 const { recordTakeover } = await import('../../../src/vault/takeovers.ts');
 const { VOLUME_CLAIM } = await import('../../../src/io/volumes/snapshot.ts');
-const { addAdoptionMark } = await import('../../../src/vault/sets/adoptions.ts');
+const { addAdoptionMark, readAdoptionMarks } = await import('../../../src/vault/sets/adoptions.ts');
 const { buildBackupGuardFromRestoreLog } = await import('../../../src/vault/sets/backup-guard.ts');
 
 type Request = Partial<ApplyRequest>;
@@ -86,7 +86,7 @@ const LOCKED: Case = ['another restore runs', 'RestoreRunning', setServer({ isLo
 const FRESH = toContent('participant', 0, 'bank::2');
 
 const prepareOptions = async () => (await prepareSetJob(ctx, plan, { plan, planFile: '' })).options;
-const ENTRY = { tag: 'vector', sql: '', owner: 'u', namespace: '' };
+const ENTRY = { tag: 'vector', sql: '', owner: 'u', schema: '' };
 const NEEDS_EXTENSION = [
   { ...ENTRY, id: 1, kind: 'EXTENSION', needs: [] },
   { ...ENTRY, id: 2, kind: 'TABLE DATA', section: 'rows', needs: [1] },
@@ -511,6 +511,11 @@ describe('backups', () => {
     await apply(plan);
     await apply(plan, UNDO);
     expect(await isPaused('sync')).toBe(staysPaused);
+  });
+
+  test('are not spared the pause of a later take-over by an ordinary restore', async () => {
+    await apply(plan);
+    expect((await readAdoptionMarks(lab.vault, 'bank')).size).toBe(0);
   });
 
   test('that a take-over has paused resume only while the restore is in place', async () => {

@@ -204,6 +204,7 @@ test.each<Case>([
   await happen();
   expect(await apply()).toContain(error);
   expect(readDatabase()).toMatchObject({ hash: plan.head.hash });
+  expect(globSync('replaced-*', { cwd: datadir })).toEqual([]);
 });
 
 test.each([false, true])(
