@@ -2,7 +2,7 @@ import { stringify } from 'yaml';
 import { parseWithSourceMap } from './source-map.ts';
 
 /** A placeholder, so that a config that still has it is refused with its line. */
-const MASK = 'put-your-secret-here';
+export const MASK = 'put-your-secret-here';
 
 /** The settings of a node that are commands. A test makes sure that each new setting with free text is considered. */
 const COMMAND_SETTING = /\.(?:via|command|start|stop|open|close)$/;

@@ -31,6 +31,8 @@ const StoredConfig = z.object({
       mac: z.string(),
     })
     .optional(),
+  /** Its writer also stores the genesis of each chain that names one. */
+  storesGenesis: z.literal(true).optional(),
   signer: Sha256,
 });
 export type StoredConfig = z.infer<typeof StoredConfig>;
@@ -39,18 +41,25 @@ export type StoredConfig = z.infer<typeof StoredConfig>;
 export async function storeConfig(
   vault: Vault,
   signer: Signer,
-  config: Omit<StoredConfig, 'format' | 'n' | 'signer'>,
+  config: Omit<StoredConfig, 'format' | 'n' | 'storesGenesis' | 'signer'>,
 ): Promise<boolean> {
   const keys = await listConfigKeysNewestFirst(vault);
   const trust = await resolveTrustedKeys(vault, [await signer.publicKeyPem()]);
   for (const key of keys) {
     const stored = await readTrustedConfig(vault, key, trust, []);
     if (stored === undefined || !shareNode(stored, config)) continue;
-    if (stored.text === config.text && stored.encrypted?.mac === config.encrypted?.mac) return false;
+    if (stored.storesGenesis && stored.text === config.text && stored.encrypted?.mac === config.encrypted?.mac)
+      return false;
     break;
   }
   const n = (parseConfigNumber(keys[0] ?? '') ?? 0) + 1;
-  const value = { format: 'ledgerhold/config/1', n, ...config, signer: await storeSignerPublicKey(vault, signer) };
+  const value = {
+    format: 'ledgerhold/config/1',
+    n,
+    ...config,
+    storesGenesis: true,
+    signer: await storeSignerPublicKey(vault, signer),
+  };
   await putSigned(vault, signer, getConfigKey(n, sha256(toCanonicalBytes(value))), value);
   return true;
 }

@@ -1,11 +1,12 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { startThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import { installToyClient } from '../support/chain/toy-client.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { getTimeAfterReleases, unpackRelease } from '../support/released.ts';
+import { getTimeAfterReleases, RELEASED, RELEASES, unpackRelease } from '../support/released.ts';
 import { CANTON_ROLES } from '../support/sets/canton-facts.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 
@@ -34,5 +35,44 @@ describeWithPostgres('what the fourth release stored', () => {
       await server.stop();
       rmSync(folder, { recursive: true });
     }
+  });
+});
+
+describe('a restore test passes on what a release stored', () => {
+  let folder: string;
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), 'ledgerhold-released-'));
+  });
+  afterEach(() => rmSync(folder, { recursive: true }));
+
+  async function runTest(cwd: string, ...args: string[]): Promise<unknown> {
+    // The toy client then shows the last block that it has.
+    const env = { PATH: process.env['PATH'], TOY_HEAD: '{"number":"0xffff"}' };
+    const access = ['--vault', 'vault', '--public-key', 'public-key.pem', '--no-record', '--json'];
+    return (await runCli(['restore', 'test', ...access, ...args], { cwd, env, now: getTimeAfterReleases })).json();
+  }
+
+  test.each(RELEASES)('the chain of the %s', async (release) => {
+    unpackRelease(release, folder);
+    writeFileSync(join(folder, 'genesis.json'), '{"config":{}}');
+    const client = ['--binary', (await installToyClient(folder)).binary, '--genesis', 'genesis.json'];
+    expect(await runTest(folder, '--node', 'consortium', ...client)).toMatchObject({ outcome: 'passed' });
+  });
+
+  describeWithPostgres('dumps', () => {
+    test('of a release that stored no config', async () => {
+      expect(await runTest(join(RELEASED, 'postgres-15-by-tools-17'))).toMatchObject({ outcome: 'passed' });
+    });
+
+    test.each([
+      ['fourth', 'canton'],
+      ['fifth', 'unfinished'],
+    ])('of the %s, with the steps of its stored config', async (release, site) => {
+      unpackRelease(release, folder);
+      expect(await runTest(join(folder, site))).toMatchObject({
+        outcome: 'passed',
+        coverage: { leftOut: expect.arrayContaining(['compare']) },
+      });
+    });
   });
 });

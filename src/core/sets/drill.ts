@@ -80,8 +80,12 @@ export function buildDrillRecord(
   };
 }
 
-/** The ids of the recovery's steps that a test has reached. `leftOut` also has the conditions that it could not read. */
-export const Coverage = z.object({ ran: z.array(z.string()), leftOut: z.array(z.string()) });
+/** `ran` and `leftOut` divide the ids of the recovery's steps. `unchecked`: the conditions that a test has read without a result. */
+export const Coverage = z.object({
+  ran: z.array(z.string()),
+  leftOut: z.array(z.string()),
+  unchecked: z.array(z.string()).optional(),
+});
 export type Coverage = z.infer<typeof Coverage>;
 
 const COVERAGE_STEP = 'follow the recovery';

@@ -151,7 +151,8 @@ async function exportChain(
     // A chain export always counts as `proven`, because each exported block was agreed on by the nodes and verified.
     const set = formatSetId(node.name, manifest.value.seq);
     const unfinished = hasReachedFilesPerRunLimit(manifest.value);
-    if (!unfinished && (await ctx.tests.createKeyIfDue(node))) ctx.tests.add(node.name, manifest.value.seq, {});
+    const key = unfinished ? undefined : await ctx.tests.createKeyIfDue(node);
+    if (key !== undefined) ctx.tests.add(node.name, manifest.value.seq, key);
     return { outcome, set, verdict: 'proven', unfinished };
   } catch (error) {
     if (error instanceof SlotRunning) return { outcome: 'running' };

@@ -1,11 +1,26 @@
 import { randomBytes } from 'node:crypto';
-import { cpSync, existsSync, globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import type { Coverage } from '../../../src/core/sets/drill.ts';
 import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts';
+import { drillSet } from '../../../src/features/restore/drill/drill-set.ts';
 import { createTestKey, testRestore } from '../../../src/features/restore/drill/keyless-test.ts';
+import { previewRecovery } from '../../../src/features/restore/run/preview.ts';
+import { createContext } from '../../../src/features/shared/context.ts';
 import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/age.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { indexBlocks } from '../../fakes/chain/blocks.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
@@ -19,6 +34,7 @@ import { startDebianServer } from '../../support/postgres/debian-server.ts';
 import { hasBackrest } from '../../support/postgres/pgbackrest.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { SCHEMA } from '../../support/restore/toy-synchronizer.ts';
+import { startPostgresDemoNetwork } from '../../support/sets/demo-network.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const age = await generateAgeIdentity();
@@ -55,10 +71,10 @@ beforeEach(async () => {
 });
 afterEach(() => stack.disposeAsync());
 
-async function backUp(node: object): Promise<void> {
+async function backUp(node: object, top: object = {}): Promise<void> {
   remove(at('vault'), at('state'));
   const keyed = { encryption: { recipients: [age.recipient] }, signing: { keyFile: 'signing-key.pem' } };
-  const config = { network: 'acme', vault: { folder: 'vault' }, ...keyed, nodes: [{ name: 'node', ...node }] };
+  const config = { network: 'acme', vault: { folder: 'vault' }, ...keyed, ...top, nodes: [{ name: 'node', ...node }] };
   write(at('ledgerhold.yaml'), JSON.stringify(config));
   expect(await cli('backup')).toMatchObject({ code: 'SEALED' });
 }
@@ -72,22 +88,62 @@ interface Site {
   readonly args?: readonly string[];
   /** Its backups are not encrypted for the passing key of a test. */
   readonly isChain?: boolean;
+  /** Default: all. */
+  readonly routes?: readonly (keyof typeof ROUTES)[];
 }
 
-/** The tests run while the machine still has every file, and the recoveries when it is lost. */
-async function expectSameVerdicts({ needs, loseMachine, goal, args = [], isChain }: Site): Promise<void> {
+const createKey = async (isChain = false) =>
+  isChain ? createTestKey(await loadTestContext({ cwd, env })) : { decrypt: createAgeDecryption(age.identity) };
+
+/** Each resolves to the outcome. */
+const ROUTES = {
+  serve: async (isChain?: boolean) =>
+    (await testRestore(await loadTestContext({ cwd, env }), { node: 'node', seq: 1, key: await createKey(isChain) }))
+      .outcome,
+  hand: async () => (await cli('restore', 'test', '--no-record', '--set', '1', ...IDENTITY))['outcome'],
+  /** As in Fargate, its config has no nodes, and it has none of their files. */
+  task: async (isChain?: boolean) => {
+    const ctx = await loadTestContext({ cwd, env });
+    const config = { ...ctx.config, encryption: 'none' as const, nodes: [] };
+    const { configFile, path, secrets } = ctx;
+    const task = createContext(ctx, { configFile, configText: '', config, path, secrets });
+    return (await testRestore(task, { node: 'node', seq: 1, key: await createKey(isChain) })).outcome;
+  },
+};
+
+const listCovered = ({ ran, leftOut }: Coverage): string[] => [...ran, ...leftOut].sort();
+const listIds = (steps: unknown): string[] => (steps as { id: string }[]).map(({ id }) => id).sort();
+const readCoverages = (): Coverage[] =>
+  globSync(at('vault/drills/node/*.json'))
+    .sort()
+    .map((file) => JSON.parse(JSON.parse(readFileSync(file, 'utf8')).steps[0].data));
+
+/**
+ * The tests run while the machine still has every file, and the recoveries when it is lost. Resolves to what the recorded
+ * tests of the whole backup have covered, and to the steps of its recovery.
+ */
+async function compareVerdicts({
+  needs,
+  loseMachine,
+  goal,
+  args = [],
+  isChain,
+  routes = ['serve', 'hand', 'task'],
+}: Site) {
+  let coverages: Coverage[] = [];
+  let recovery: unknown;
   const rows = Object.entries<() => unknown>({ ...needs, nothing: () => {} });
-  const verdicts: Record<string, { test: string; recovers?: boolean }> = {};
+  const verdicts: Record<string, { tests: unknown[]; recovers?: boolean }> = {};
   renameSync(at('vault'), at('whole'));
   for (const [need, takeOut] of rows) {
     cpSync(at('whole'), at('vault'), { recursive: true });
     await takeOut();
     // The recovery must not learn from the test's record.
     cpSync(at('vault'), at(`without ${need}`), { recursive: true });
-    const ctx = await loadTestContext({ cwd, env });
-    const key = isChain ? await createTestKey(ctx) : { decrypt: createAgeDecryption(age.identity) };
-    const result = await testRestore(ctx, { node: 'node', seq: 1, key });
-    verdicts[need] = { test: result.outcome };
+    const tests = [];
+    for (const route of routes) tests.push(await ROUTES[route](isChain));
+    verdicts[need] = { tests };
+    if (need === 'nothing') coverages = readCoverages();
     expect(globSync(at('vault/restores/*'))).toEqual([]);
     remove(at('vault'));
   }
@@ -100,13 +156,24 @@ async function expectSameVerdicts({ needs, loseMachine, goal, args = [], isChain
     );
     renameSync(at(`without ${need}`), at('vault'));
     await cli('init', '--vault', 'vault', '--public-key', await keys.signer.fingerprint(), ...IDENTITY);
-    const { step } = await cli('restore', 'run', '--fenced', '--set', '1', ...IDENTITY, ...args);
+    const { step, steps } = await cli('restore', 'run', '--fenced', '--set', '1', ...IDENTITY, ...args);
+    recovery = steps;
     Object.assign(verdicts[need] ?? {}, { recovers: (step as { id: string } | undefined)?.id === goal });
   }
   expect(verdicts).toEqual({
-    ...Object.fromEntries(Object.keys(needs).map((need) => [need, { test: 'failed', recovers: false }])),
-    nothing: { test: 'passed', recovers: true },
+    ...Object.fromEntries(
+      Object.keys(needs).map((need) => [need, { tests: routes.map(() => 'failed'), recovers: false }]),
+    ),
+    nothing: { tests: routes.map(() => 'passed'), recovers: true },
   });
+  return { coverages, ids: listIds(recovery) };
+}
+
+async function expectSameVerdicts(site: Site): Promise<Coverage[]> {
+  const { coverages, ids } = await compareVerdicts(site);
+  expect(coverages).not.toEqual([]);
+  for (const each of coverages) expect(listCovered(each)).toEqual(ids);
+  return coverages;
 }
 
 describe('a need that a backup lacks fails the scheduled test as it fails the recovery', () => {
@@ -115,35 +182,41 @@ describe('a need that a backup lacks fails the scheduled test as it fails the re
     const hash = (await indexBlocks(blocks)).get(8)?.hash();
     env['TOY_HEAD'] = JSON.stringify({ number: '0x8', hash, stateRoot: `0x${'00'.repeat(32)}` });
     const live = stack.use(new AsyncDisposableStack());
-    const rpc = live.use(await startFakeEthereumNode({ blocks, head: 8, nodeId: KEYS.own.id })).url;
+    const rpc = live
+      .use(await startFakeEthereumNode({ blocks, head: 8, nodeId: KEYS.own.id }))
+      .url.replace(/\/?$/, '/masked');
     write(at('machine/key'), KEYS.own.text);
     write(at('machine/keystore/account'), 'a wallet');
     write(at('machine/rules.json'), '{"config":{}}');
     const files = { keyFile: at('machine/key'), files: ['machine/keystore'], genesis: 'machine/rules.json' };
     const restore = { ...files, datadir: 'data', binary: (await installToyClient(cwd)).binary };
+    write(at('bin/geth'), readFileSync(restore.binary));
+    chmodSync(at('bin/geth'), 0o755);
+    env['PATH'] = `${at('bin')}:${env['PATH']}`;
     const nodes = { monitor: { rpc }, validators: [{ name: 'bank', rpc }] };
     await backUp({ protocol: 'ethereum', client: 'geth', enabled: true, agreement: 1, ...nodes, restore });
 
     write(at('machine/key'), KEYS.fresh.text);
     expect(await cli('restore', 'test', '--no-record', ...IDENTITY)).toMatchObject({
       outcome: 'passed',
-      coverage: {
-        ran: ['check-plan', 'import-blocks', 'stored-files'],
-        leftOut: expect.not.arrayContaining(['own-key']),
-      },
+      coverage: { ran: ['check-plan', 'import-blocks', 'stored-files'] },
     });
     expect(readFileSync(at('machine/key'), 'utf8')).toBe(KEYS.fresh.text);
+    // Another file does not open the stored key.
+    expect(await cli('restore', 'test', '--no-record')).toMatchObject({ coverage: { unchecked: ['own-key'] } });
+    write(at('machine/key'), KEYS.own.text);
 
     // A member's copy is whole without the files that the config names.
     for (const part of ['chain', 'keys']) cpSync(at(`vault/${part}`), at(`copy/${part}`), { recursive: true });
     const copy = ['--vault', 'copy', '--public-key', await keys.signer.fingerprint()];
     expect(await cli('restore', 'test', '--no-record', ...copy)).toMatchObject({
       outcome: 'passed',
-      coverage: { leftOut: expect.arrayContaining(['own-key']) },
+      coverage: { unchecked: ['own-key'] },
     });
 
-    await expectSameVerdicts({
+    const [served, inTask] = await expectSameVerdicts({
       needs: {
+        'stored config': removeFromVault('configs'),
         genesis: removeFromVault('chain/node/genesis'),
         key: removeFromVault('ledgers/ethereum/node-files/node/00000001_*'),
         keystore: removeFromVault('ledgers/ethereum/node-files/node/00000002_*'),
@@ -153,6 +226,8 @@ describe('a need that a backup lacks fails the scheduled test as it fails the re
       args: ['--done', 'find-survivors', 'align-nodes', 'restart-validators'],
       isChain: true,
     });
+    expect(served).toEqual({ ran: ['check-plan', 'import-blocks', 'stored-files'], leftOut: expect.any(Array) });
+    expect(inTask).toMatchObject({ ran: ['check-plan', 'import-blocks'], unchecked: ['own-key'] });
   });
 
   test('of a Lightning node', async () => {
@@ -192,6 +267,23 @@ describe('a need that a backup lacks fails the scheduled test as it fails the re
     });
     expect(existsSync(included)).toBe(false);
     write(included, 'alias=shop\n');
+
+    // A stack stores its config some time after the first backup.
+    renameSync(at('vault/configs'), at('configs'));
+    const ctx = await loadTestContext({ cwd, env });
+    const local = { ...ctx, config: { ...ctx.config, aws: {} as never } };
+    const ports = { vault: await ctx.openVault(), publicKeys: [keys.publicKey], lookupProtocol: getProtocol };
+    for (const [hours, outcome] of [
+      [2, 'passed'],
+      [4, 'failed'],
+    ] as const) {
+      const clock = { now: () => new Date(Date.now() + hours * 3_600_000) };
+      const machine = { environment: env, elapsed: () => 0, dir: at(outcome), startServer: () => Promise.reject() };
+      expect(await drillSet('node', 1, { ...ports, ...machine, ...(await createKey()), local, clock })).toMatchObject({
+        outcome,
+      });
+    }
+    renameSync(at('configs'), at('vault/configs'));
 
     await expectSameVerdicts({
       needs: {
@@ -237,8 +329,47 @@ describe('a need that a backup lacks fails the scheduled test as it fails the re
           return backUp(node);
         },
       },
+      routes: ['task'],
       loseMachine: () => live.disposeAsync().then(() => remove(replica.data)),
       goal: 'start-node',
+    });
+  });
+
+  describeWithPostgres('of a Splice validator', () => {
+    test('with the steps that its config adds', async () => {
+      const network = await startPostgresDemoNetwork();
+      stack.defer(() => network.stop());
+      const { clientId, audience, clientSecret } = network.client;
+      Object.assign(env, { SECRET: clientSecret, APP: network.appUrl, PARTICIPANT: network.participantUrl });
+      const auth = { tokenUrl: network.oauth.tokenUrl, clientId, audience, clientSecret: { env: 'SECRET' } };
+      const components = {
+        'validator-app': { postgres: { url: { env: 'APP' } } },
+        participant: { postgres: { url: { env: 'PARTICIPANT' } } },
+      };
+      const node = { protocol: 'splice', identities: { url: network.endpoint.url, auth }, components };
+
+      write(at('bin/kubectl'), `#!/bin/sh\ntouch '${at('asked')}'\nexit 1\n`);
+      chmodSync(at('bin/kubectl'), 0o755);
+      env['PATH'] = `${at('bin')}:${env['PATH']}`;
+      const kubernetes = {
+        namespace: 'validator',
+        deployments: ['participant', 'validator-app'],
+        postgres: ['postgres'],
+      };
+      await backUp({ ...node, deployment: { kubernetes } }, { restore: { people: 2 } });
+      expect(await ROUTES.task()).toBe('passed');
+      expect(existsSync(at('asked'))).toBe(false);
+      const { steps } = await previewRecovery(await loadTestContext({ cwd, env }), 'node');
+      expect(readCoverages().map(listCovered)).toEqual([listIds(steps)]);
+      expect(listIds(steps)).toEqual(expect.arrayContaining(['approve', 'version-node', 'cantonnet-node', 'compare']));
+
+      await backUp(node);
+      await expectSameVerdicts({
+        needs: { identities: removeFromVault('sets/**/identities*.age') },
+        loseMachine: () => {},
+        goal: 'stop-node',
+        routes: ['serve'],
+      });
     });
   });
 
@@ -257,7 +388,8 @@ describe('a need that a backup lacks fails the scheduled test as it fails the re
         server.shell('rm host/etc/pg_hba.conf');
         return backUp(node);
       };
-      await expectSameVerdicts({
+      await (kind === 'dump' ? expectSameVerdicts : compareVerdicts)({
+        routes: ['serve'],
         needs:
           kind === 'dump'
             ? { dump: removeArtifact }

@@ -2,6 +2,9 @@ import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { renderDemoConfig } from '../../../src/cli/demo/network/config.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import { toInstant } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { drillSet } from '../../../src/features/restore/drill/drill-set.ts';
 import { DrillJson, toDrillJson } from '../../../src/features/restore/drill/json.ts';
@@ -12,6 +15,7 @@ import { type IsolatedServer, startIsolatedPostgres } from '../../../src/io/post
 import { NoPostgresTools } from '../../../src/io/postgres/tool-folder.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
+import { storeConfig } from '../../../src/vault/configs.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createTestVaultContext } from '../../support/context.ts';
@@ -24,6 +28,10 @@ describeWithPostgres('a restore test', () => {
   let running = 0;
   beforeAll(async () => {
     fixture = await startRestoreFixture();
+    const text = renderDemoConfig(fixture.network, (await generateAgeIdentity()).recipient);
+    const { network, nodes } = parseConfig('ledgerhold.yaml', text);
+    const about = { network, nodes: nodes.map(({ name }) => name), storedAt: toInstant(new Date()) };
+    await storeConfig(fixture.vault, fixture.keys.signer, { ...about, text, omitted: [] });
   });
   afterAll(() => fixture.stop());
 

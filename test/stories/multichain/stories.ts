@@ -77,7 +77,12 @@ async function loseWholeMachine(lab: Lab, chainFrom: 'peer' | 'state', hasLateBl
   await writeFile(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
   await lab.pay(master, 45);
   await type('backup');
-  await type('restore', 'test', '--identity', 'identity.txt');
+  const tested = await lab.driver.ledgerhold(['restore', 'test', '--identity', 'identity.txt'], {
+    cwd,
+    env: process.env,
+  });
+  expect(tested).toMatchObject({ exit: 0 });
+  if (hasLateBlock) expect(JSON.stringify(tested)).toContain('newer than the stored folder');
   for (const peer of peers) await lab.catchUp(peer, master);
 
   const kept = [join(cwd, 'ledgerhold-recovery.txt'), join(cwd, 'identity.txt'), join(folder, 'multichain.conf')];

@@ -13,6 +13,7 @@ const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {
 /** What a test has left out although another could have tried it, by the id of the step or condition. */
 const OMISSIONS: Readonly<Record<string, string>> = {
   'stored-files': 'The node’s stored key and files were not opened: that needs their key, with --identity.',
+  database: 'The channels’ database was not tested: the backup names no replica.',
   'stored-genesis': 'The genesis did not come from the vault.',
 };
 
@@ -21,6 +22,7 @@ export function formatDrillReport({ result, record, unrecorded, execution }: Dri
   const where = execution === undefined ? 'on this machine' : 'on AWS';
   const { set, outcome, rtoMilliseconds } = result;
   const { steps, coverage } = splitCoverage(result.steps);
+  const omitted = coverage && outcome === 'passed' ? [...coverage.leftOut, ...(coverage.unchecked ?? [])] : [];
   const unopened = listUnopenedComponents(result);
   const isComplete = isVerbose || outcome !== 'passed';
   const shown = isComplete ? steps : steps.slice(-1).filter(({ name }) => name !== 'check positions and identity');
@@ -39,7 +41,7 @@ export function formatDrillReport({ result, record, unrecorded, execution }: Dri
       ]),
     ),
     ...(isVerbose && coverage ? [`Of the recovery’s steps, it ${describeCoverage(coverage)}.`] : []),
-    ...(coverage?.leftOut.flatMap((id) => OMISSIONS[id] ?? []) ?? []),
+    ...omitted.flatMap((id) => OMISSIONS[id] ?? []),
     ...(unopened.length > 0 ? [`Not opened, so not tested: ${unopened.join(' and ')}.`] : []),
     ...(outcome === 'failed' ? ['What to do: docs/runbooks/drill-failed.md'] : []),
     outcome === 'passed' ? `${formatRecoveryTime(rtoMilliseconds, where)} ${saved}` : saved,

@@ -16,8 +16,12 @@ export interface OwnNode {
   readonly stored: ReadonlyMap<string, StoredNodeFile>;
 }
 
-export async function readOwnNode(vault: Vault, chain: EthereumNode, publicKeys: readonly string[]): Promise<OwnNode> {
-  const name = getOwnNodeName(chain);
+export async function readOwnNode(
+  vault: Vault,
+  chain: EthereumNode,
+  publicKeys: readonly string[],
+  name: string = getOwnNodeName(chain),
+): Promise<OwnNode> {
   const recorded = (await readIdentityRecords(vault, NODE_IDS, chain.name, publicKeys)).at(-1)?.ids[name];
   const all = await readIdentityRecords(vault, NODE_FILES, chain.name, publicKeys);
   const own = all.filter(({ owner }) => owner === name);

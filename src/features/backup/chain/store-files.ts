@@ -3,11 +3,12 @@ import { statSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { type FileContents, formatNodeId } from '../../../core/chain/identity.ts';
+import { type FileContents, formatNodeId, type StoredNodeFile } from '../../../core/chain/identity.ts';
 import { decodeText } from '../../../core/decode-text.ts';
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { MAX_VAULT_DOCUMENT_BYTES } from '../../../core/input-limits.ts';
+import type { ByteFilter } from '../../../core/ports.ts';
 import { getFileErrorCodeOrFallback } from '../../../io/file-errors.ts';
 import { deriveNodeId } from '../../../protocols/ethereum/nodes/node-id.ts';
 import { type EthereumNode, listOwnFiles } from '../../../protocols/ethereum/schema.ts';
@@ -48,26 +49,25 @@ async function storeIfChanged(
   path: string,
   ports: Ports,
 ): Promise<void> {
-  const { network, encryption: recipients } = ctx.config;
-  const { contents, isOwnedByRoot } = await readContents(ctx.path(path)).catch((cause: unknown) => {
+  const { network } = ctx.config;
+  const isKey = path === chain.restore?.keyFile;
+  const { contents, isOwnedByRoot } = await readContents(ctx.path(path), isKey).catch((cause: unknown) => {
     if (cause instanceof LedgerholdError) throw cause;
     const remedy = 'Run `ledgerhold backup` on the node’s machine, as a user who may read it.';
     throw new NodeFileUnusable(`it cannot be read (${getFileErrorCodeOrFallback(cause)})`, remedy, { cause });
   });
-  const isKey = path === chain.restore?.keyFile;
-  // No client reads a copy of the key that an editor has saved with a byte-order mark or as UTF-16.
-  if (isKey) contents[''] = Buffer.from(decodeText(Buffer.from(contents[''] ?? '', 'base64'))).toString('base64');
   const id = isKey ? requireOwnKey(contents, own) : undefined;
   const hasKeyOf = isKey ? undefined : findOwnKey(contents, own, heldOwnKey(chain, own, path));
-  const mac = createHmac('sha256', await readMacKey(ctx))
-    .update(JSON.stringify([path, recipients, contents]))
-    .digest('hex');
+  const { mac, secret } = await deriveFromContents(ctx, path, contents);
   const stored = own.stored.get(path);
   if (stored?.mac === mac && stored.hasKeyOf === hasKeyOf) return;
   const encryption = await openEncryption(ctx);
-  const { encoding } = encryption;
+  const { encoding, recipients } = encryption;
   if (encoding === undefined) throw new TypeError('a valid config that names a node’s files has an encryption');
-  const encrypt = encryption.filter({ network, node: chain.name, content: 'node-file' });
+  const encrypt =
+    recipients === undefined
+      ? encryption.filter({ network, node: chain.name, content: 'node-file' })
+      : (await import('../../../io/age-secret.ts')).createSecretEncryption(recipients, secret);
   const chunks = await Array.fromAsync(encrypt(Readable.from([Buffer.from(JSON.stringify(contents))])), (chunk) =>
     Buffer.from(chunk),
   );
@@ -84,6 +84,27 @@ async function storeIfChanged(
     data: Buffer.concat(chunks).toString('base64'),
     mac,
   });
+}
+
+/** Only who has the contents and this machine's secret can make `secret`, so it opens nothing that they do not know. */
+async function deriveFromContents(
+  ctx: LoadedConfig,
+  path: string,
+  contents: FileContents,
+): Promise<{ mac: string; secret: Buffer }> {
+  const key = await readMacKey(ctx);
+  const text = JSON.stringify([path, ctx.config.encryption, contents]);
+  const digest = (purpose: string): Buffer => createHmac('sha256', key).update(purpose).update(text).digest();
+  return { mac: digest('').toString('hex'), secret: digest('ledgerhold/secret/1\n') };
+}
+
+/** Lets a restore test decrypt a record without a private key. Undefined unless this machine has stored it, and has that file still. */
+export async function openWithOriginal(ctx: LoadedConfig, record: StoredNodeFile): Promise<ByteFilter | undefined> {
+  const { path, id, encoding } = record;
+  const original = await readContents(ctx.path(path), id !== undefined).catch(() => undefined);
+  if (original === undefined || encoding !== 'age') return undefined;
+  const { mac, secret } = await deriveFromContents(ctx, path, original.contents);
+  return mac === record.mac ? (await import('../../../io/age-secret.ts')).createSecretDecryption(secret) : undefined;
 }
 
 /** Whether the key has its backup in the stored version of this entry of `restore.files`. */
@@ -126,7 +147,7 @@ async function listNames(folder: string): Promise<string[]> {
   return names;
 }
 
-async function readContents(path: string): Promise<{ contents: FileContents; isOwnedByRoot: boolean }> {
+async function readContents(path: string, isKey: boolean): Promise<{ contents: FileContents; isOwnedByRoot: boolean }> {
   const top = await stat(path);
   const names = top.isDirectory() ? await listNames(path) : [''];
   const contents: FileContents = {};
@@ -143,5 +164,7 @@ async function readContents(path: string): Promise<{ contents: FileContents; isO
     contents[name] = await readFile(join(path, name), 'base64');
   }
   if (bytes === 0) throw new NodeFileUnusable('it is empty', 'Put its contents back, or remove it from the config.');
+  // No client reads a copy of the key that an editor has saved with a byte-order mark or as UTF-16.
+  if (isKey) contents[''] = Buffer.from(decodeText(Buffer.from(contents[''] ?? '', 'base64'))).toString('base64');
   return { contents, isOwnedByRoot: top.uid === 0 };
 }

@@ -14,6 +14,7 @@ import { UsageError } from '../../shared/usage-error.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import { readNodeBackupStatus } from '../node-status.ts';
 import { backUpSetNodeLocally, type CaptureOptions, type SetBackup } from '../sets/backup.ts';
+import { storeConfigOrWarn } from '../store-config.ts';
 import { createWarningReporter } from '../warn.ts';
 import {
   createImportDumper,
@@ -60,7 +61,9 @@ export async function importDumps(ctx: Context, request: ImportDumpsRequest): Pr
   const ageWarning = getAgeWarning(classifySetAge(oldestAt, ctx.clock.now(), getRestoreAgeLimit(node)));
   if (ageWarning !== undefined) warn(ageWarning);
   const run = { slot: toSlot(ctx.clock.now()), reason: 'manual' } as const;
-  return backUpSetNodeLocally(ctx, node, run, { ...request, dumper: createImportDumper(dumps) });
+  const backup = await backUpSetNodeLocally(ctx, node, run, { ...request, dumper: createImportDumper(dumps) });
+  if (ctx.config.aws === undefined) await storeConfigOrWarn(ctx);
+  return backup;
 }
 
 /** Rejects dumps older than the vault's newest set. Ignores identities: an import fetches them, so they are newer. */

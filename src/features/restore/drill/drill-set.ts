@@ -11,6 +11,7 @@ import { getProtocol } from '../../../protocols/registry.ts';
 import { loadCheckedSet } from '../../../vault/verify/verified-set.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
+import { readMembersOutsidePlan } from '../plan/node/outside-members.ts';
 import type { RestorableSet } from '../shared/planned-set.ts';
 import { assertRestoredPositions, getAttestedPositions, type RestoredReading } from '../shared/reading.ts';
 import { requireProtocolOfValidSet } from '../shared/valid-set.ts';
@@ -21,6 +22,7 @@ import { createTestContext, getTestRoot, type TemporaryTarget, testSteps } from 
 import type { DrillOptions, SetTest, TestPart } from './set-test.ts';
 import { runNodeSteps, STAY_HEALTHY_STEP } from './start-node.ts';
 import { createTimedStepRunner, type DrillStep, type RunStep } from './steps.ts';
+import { readTestedConfig } from './stored-config.ts';
 
 /** The record of a drill, before it is signed. */
 export type DrillResult = Omit<DrillRecord, 'signer'>;
@@ -48,14 +50,23 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
 }
 
 async function testRecovery(set: RestorableSet, recorded: DrillStep[], options: DrillOptions): Promise<void> {
-  const plan = buildTestPlan(set, options);
-  const ctx = createTestContext(options, plan.network);
+  const ctx = createTestContext(options, set.manifest.value.network);
+  const { config, need } = await readTestedConfig(set.manifest.value, options);
+  const testConfig = config && { ...ctx, config };
+  const bare = buildTestPlan(set, options);
+  const plan = { ...bare, outside: await readMembersOutsidePlan(options.vault, testConfig, bare, set) };
   // Stored files name each other by their old paths, so the folder keeps its own below the root.
   const sources = [...set.proof.receipts.values()].map(({ start }) => start?.value.source.at ?? '');
   const testFolder = join(getTestRoot(options), resolve(sources.find(isAbsolute) ?? '/node/data'));
-  const { steps } = await buildRecovery({ ctx, vault: await ctx.openVault(), testFolder }, plan, 'plan.json');
+  const { steps } = await buildRecovery(
+    { ctx, vault: await ctx.openVault(), testFolder, testConfig },
+    plan,
+    'plan.json',
+  );
   const runStep = createTimedStepRunner(recorded, options);
-  const conditions = [...(options.needs ?? [])];
+  // Earlier releases stored no config with an import.
+  const isImport = [...set.proof.receipts.values()].some(({ start }) => start?.value.source.kind === 'import');
+  const conditions = isImport ? [] : [need];
   const test: SetTest = { conditions, set, plan, options, runStep, logins: new Map(), started: [] };
   const hasDataStep = steps.some((step) => step.id === getDataStepId(plan) && step.test !== undefined);
   try {

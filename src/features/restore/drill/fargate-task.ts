@@ -45,7 +45,12 @@ export async function runDrillTask(base: BaseContext, order: DrillOrder, isAsked
   const { identitySecret, drillNetwork } = account;
   const decrypt = identitySecret && createAgeDecryption(await readSecretValue(identitySecret));
   const inNetwork = { ...ctx, drillNetwork };
-  const { result, ...stored } = await runDrill(inNetwork, { node, ...(decrypt && { decrypt }) });
+  // A set shows by itself which release has made it.
+  const { result, ...stored } = await runDrill(inNetwork, {
+    node,
+    isFresh: order.isChain,
+    ...(decrypt && { decrypt }),
+  });
   const isReady = stored.gaps?.some(({ isBlocking }) => isBlocking) !== true;
   return { ...result, ...stored, ok: isReady && result.outcome === 'passed' && stored.record !== null };
 }

@@ -46,7 +46,7 @@ export async function testFreshBackup(ctx: Context, request: { readonly node: st
 /** Restores a backup from the vault into a temporary server, and records the result. Rejects only if the signal aborts. */
 export async function testRestore(
   ctx: Context,
-  { node, seq, key: { decrypt } }: { readonly node: string; readonly seq: number; readonly key: TestKey },
+  { node, seq, key }: { readonly node: string; readonly seq: number; readonly key: TestKey },
 ): Promise<RestoreTestResult> {
   const set = `${node}/${seq}`;
   const record = (failure?: { name: string; message: string; remedy: string }) =>
@@ -56,7 +56,7 @@ export async function testRestore(
       new Map([[node, [{ kind: 'task', task: 'restore-test', ...(failure && { failure }) }]]]),
     );
   try {
-    const { result, unrecorded } = await runDrill(ctx, { node, set, isFresh: true, ...(decrypt && { decrypt }) });
+    const { result, unrecorded } = await runDrill(ctx, { node, set, isFresh: true, ...key });
     if (unrecorded !== undefined)
       ctx.report({ type: 'warning', message: `the restore test of ${set} is not recorded: ${unrecorded.reason}` });
     // The drill's own record says why it has not passed.

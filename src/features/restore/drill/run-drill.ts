@@ -2,39 +2,37 @@ import { stat } from 'node:fs/promises';
 import { type ErrorKind, LedgerholdError } from '../../../core/errors.ts';
 import { getKindOfId, listData } from '../../../core/kinds/kinds.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
-import { DONE, notDone } from '../../../core/restore/steps.ts';
 import type { Client } from '../../../protocols/ethereum/clients.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { resolveChainManifestSelector } from '../../../vault/chain/chain-set.ts';
 import { readChainState } from '../../../vault/chain/state.ts';
-import { readStoredConfigs } from '../../../vault/configs.ts';
 import { recordCopyDrill } from '../../../vault/copies/copy-drills.ts';
 import { requireSetBySelector } from '../../../vault/manifests.ts';
 import { recordDrill } from '../../../vault/sets/drills.ts';
-import { resolveTrustedKeys } from '../../../vault/trust.ts';
 import { withSetProtectedFromRetention } from '../../backup/hold-set.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { withRecording } from '../../shared/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
+import { findValidConfig } from '../../shared/vaults.ts';
 import { getRestoreKind } from '../kinds/kinds.ts';
 import { drillChain, openStateOptions } from '../ledgers/chain/drill.ts';
-import { findNamedOrOnlyChain, requireGenesis, resolveClientSettings } from '../ledgers/chain/settings.ts';
-import { locateTestedFiles, requireStoredGenesis } from '../ledgers/chain/test-needs.ts';
+import { findNamedOrOnlyChain, resolveClientSettings } from '../ledgers/chain/settings.ts';
 import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '../plan/choose-set.ts';
-import type { RunCondition } from '../steps/recovery.ts';
 import { drillOnAwsIfConfigured } from './drill-on-aws.ts';
 import { type DrillResult, drillSet } from './drill-set.ts';
 import { estimateRestoredBytes, withDrillFolder } from './folder.ts';
 import type { RecoveryGap } from './recovery-gaps.ts';
-import { getTestRoot, type TestOptions } from './run-list.ts';
+import type { TestOptions } from './run-list.ts';
 import { findOwnSecondAccount, reportRecoveryGaps } from './second-account.ts';
 import { startDrillServer } from './servers.ts';
 import type { DrillOptions } from './set-test.ts';
 import { resolveStartOptions, type StartRequest } from './start-options.ts';
 
-export interface DrillRequest extends StartRequest, Pick<DrillOptions, 'onStep' | 'onProgress' | 'jobs' | 'decrypt'> {
+export interface DrillRequest
+  extends StartRequest,
+    Pick<DrillOptions, 'onStep' | 'onProgress' | 'jobs' | 'decrypt' | 'isFresh'> {
   /** An id, a number, a slot, or `latest`, which is the default. */
   readonly set?: string;
   readonly node?: string;
@@ -46,8 +44,8 @@ export interface DrillRequest extends StartRequest, Pick<DrillOptions, 'onStep' 
   readonly client?: Client;
   readonly binary?: string;
   readonly genesis?: string;
-  /** This release has just made the backup, so it must have stored all that a new machine needs. */
-  readonly isFresh?: boolean;
+  /** The public half of `decrypt`, if that is a passing key. */
+  readonly recipient?: string;
 }
 
 export interface DrillReport {
@@ -87,7 +85,8 @@ async function runRecordedDrill(ctx: VaultContext, request: DrillRequest): Promi
   const options = {
     vault,
     ...(decrypt && { decrypt }),
-    needs: request.isFresh === true ? listConfigNeeds(ctx, node) : [],
+    local: findValidConfig(ctx),
+    isFresh: request.isFresh,
     publicKeys: await ctx.readTrustedKeys(),
     signal: ctx.signal,
     clock: ctx.clock,
@@ -114,24 +113,6 @@ export async function resolveDrillFolder(ctx: BaseContext, dir: string): Promise
 }
 
 type CommonOptions = Omit<TestOptions, 'dir'>;
-
-/** A new machine takes its config from the vault. A stack has it in its template. */
-function listConfigNeeds(ctx: VaultContext, node: string | undefined): RunCondition[] {
-  const { aws, nodes = [] } = ctx.findConfig()?.config ?? {};
-  // A chain's payloads have no entry of their own.
-  const wanted = nodes.some(({ name }) => name === node) ? nodes.filter(({ name }) => name === node) : nodes;
-  const read: RunCondition['read'] = async (run) => {
-    const vault = await run.ctx.openVault();
-    const { current } = await readStoredConfigs(
-      vault,
-      await resolveTrustedKeys(vault, await run.ctx.readTrustedKeys()),
-    );
-    const isStored = current.some((stored) => wanted.some(({ name }) => stored.nodes.includes(name)));
-    return isStored ? DONE : notDone('none is stored with a trusted signature');
-  };
-  const need = { id: 'stored-config', title: 'the vault has the config', remedy: 'Take a backup.', read };
-  return aws === undefined && nodes.length > 0 ? [need] : [];
-}
 
 async function runSetDrill(
   ctx: VaultContext,
@@ -195,18 +176,17 @@ async function runChainDrill(
     node,
     readNewestChainRecord,
   );
-  const genesis = settings.storedGenesis === undefined ? requireGenesis(settings) : undefined;
-  const needs = [...(options.needs ?? [])];
-  if (genesis !== undefined) needs.push(requireStoredGenesis(genesis, request.isFresh === true));
-  const { decrypt } = options;
-  const chain = { ...(await openStateOptions(ctx, node, decrypt)), client, places: { ...settings, genesis }, needs };
+  const given = { mustOpen: request.identity !== undefined, isGenesisGiven: request.genesis !== undefined };
+  const chain = {
+    ...(await openStateOptions(ctx, node, options.decrypt, request.recipient)),
+    ...given,
+    client,
+    places: settings,
+  };
   // The test checks the room itself, once it has read the history.
-  return withDrillFolder(ctx, { dir: request.dir, neededBytes: 0 }, async (dir, signal) => {
-    // Only a config tells the files in use from those that an earlier key has encrypted.
-    const mustOpen = request.identity !== undefined && ctx.findConfig() !== undefined;
-    const identity = await locateTestedFiles(ctx, node, { root: getTestRoot({ dir }), decrypt, mustOpen });
-    return drillChain(node, { ...options, ...chain, identity, signal, dir, ...(seq !== undefined && { seq }) });
-  });
+  return withDrillFolder(ctx, { dir: request.dir, neededBytes: 0 }, (dir, signal) =>
+    drillChain(node, { ...options, ...chain, signal, dir, ...(seq !== undefined && { seq }) }),
+  );
 }
 
 /** Stores the result. A failure is returned, not thrown, so that the drill's result is not lost. */

@@ -6,6 +6,7 @@ import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import { toCoverageStep } from '../../../core/sets/drill.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { viewVaultReadOnly } from '../../../vault/as-of.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { runSteps } from '../run/loop.ts';
 import type { Run, RunCondition, Step } from '../steps/recovery.ts';
@@ -31,6 +32,10 @@ export interface TestOptions extends StepOptions {
   readonly environment: NodeJS.ProcessEnv;
   readonly clock: Clock;
   readonly dir: string;
+  /** This machine's config. No step gets it. */
+  readonly local?: LoadedConfig | undefined;
+  /** This release backs the node up, so it must have stored all that a new machine needs. */
+  readonly isFresh?: boolean | undefined;
   /** What a new machine needs besides the list's conditions. Read last, so that the data is tested in any case. */
   readonly needs?: readonly RunCondition[];
 }
@@ -88,7 +93,7 @@ export async function testSteps(
   const root = getTestRoot(options);
   const runStep = createTimedStepRunner(recorded, options);
   const ran = new Set<string>();
-  const leftOut = new Set(target.leftOut);
+  const unchecked = new Set<string>();
   const hasPassed = (): boolean => getOverallOutcome(recorded) === 'passed';
   const aimCondition = ({ id, title, remedy, read }: RunCondition): RunCondition => ({
     id,
@@ -100,14 +105,14 @@ export async function testSteps(
         error instanceof LedgerholdError && error.kind === 'usage' ? notDone(error.message) : Promise.reject(error),
       );
       if (state === 'not-done') throw new NeedMissing(title, detail?.replaceAll(root, ''));
-      if (state === 'unknown') leftOut.add(id);
+      if (state === 'unknown') unchecked.add(id);
       return DONE;
     },
   });
   const aimStep = ({ id, title, action, test, requires = [] }: Step): Step => {
     const act = target.actions?.[id] ?? (test && (test.action ?? action));
     const aimed = { id, title, requires: requires.filter((each) => each.test === true).map(aimCondition) };
-    if (typeof act !== 'function') return { ...aimed, action: async () => void leftOut.add(id) };
+    if (typeof act !== 'function') return { ...aimed, action: async () => {} };
     return {
       ...aimed,
       alwaysActs: true,
@@ -138,5 +143,12 @@ export async function testSteps(
     if (!(error instanceof NeedMissing)) throw error;
     await runStep('check what a recovery needs', () => Promise.reject(error));
   }
-  recorded.unshift(toCoverageStep({ ran: [...ran], leftOut: [...leftOut] }));
+  const leftOut = [...list.map(({ id }) => id), ...(target.leftOut ?? [])].filter((id) => !ran.has(id));
+  recorded.unshift(
+    toCoverageStep({
+      ran: [...ran],
+      leftOut: [...new Set(leftOut)],
+      ...(unchecked.size > 0 && { unchecked: [...unchecked] }),
+    }),
+  );
 }

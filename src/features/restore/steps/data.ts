@@ -24,8 +24,8 @@ import { START_AGAIN } from './conditions.ts';
 import { getDataStepId, getSetName } from './ids.ts';
 import type { PlannedSet, RunCondition, RunState, Step, StepSource } from './recovery.ts';
 
-const formatCommands = ({ ctx, identity }: StepSource, { plan, file }: PlannedSet): ApplyCommands =>
-  formatApplyCommands(ctx, ctx.findConfig()?.config, plan, file, identity);
+const formatCommands = ({ ctx, identity, testConfig }: StepSource, { plan, file }: PlannedSet): ApplyCommands =>
+  formatApplyCommands(ctx, (testConfig ?? ctx.findConfig())?.config, plan, file, identity);
 
 /** What must hold before the first change: the backups open, and enough people agree. */
 export function buildPlanSteps(source: StepSource, sets: readonly PlannedSet[]): Step[] {

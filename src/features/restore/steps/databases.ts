@@ -195,11 +195,11 @@ async function checkPostgres({ ctx }: RunState, node: RecoveredNode): Promise<St
 
 /** Replaces the node's volumes, and has PostgreSQL running for the data step. */
 function buildStorageSteps(kinds: readonly KindSteps[], node: RecoveredNode): Step[] {
-  const { name, prepared, control } = node;
+  const { name, config, control } = node;
   const volumes = kinds.flatMap((each) => each.buildStorage?.(node) ?? []);
   const placed = listPlacedComponents(node);
   const postgres = control?.postgres;
-  if (prepared === undefined || placed.length === 0 || (volumes.length === 0 && postgres === undefined)) return volumes;
+  if (config === undefined || placed.length === 0 || (volumes.length === 0 && postgres === undefined)) return volumes;
   const stop: Step = {
     id: `stop-postgres-${name}`,
     title: `Stop the PostgreSQL of ${name}`,

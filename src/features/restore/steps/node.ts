@@ -34,7 +34,8 @@ export interface RecoveredNode {
   readonly parts: readonly { readonly component: string; readonly role: string }[];
   /** Empty if all of it is restored from archived WAL. */
   readonly sets: readonly PlannedSet[];
-  /** Undefined without a config. */
+  readonly config?: SetNode | undefined;
+  /** Undefined without a config, and in a restore test. */
   readonly prepared: PreparedNode | undefined;
   readonly deployment: Deployment;
   /** Undefined without a `deployment`. */
@@ -61,18 +62,19 @@ export async function resolveRecoveredNode(
   node: Pick<RecoveredNode, 'name' | 'parts' | 'sets'>,
 ): Promise<RecoveredNode> {
   const ctx = findConfiguredContext(source.ctx);
-  const config = findSetNode(ctx, network, node.name);
+  const loaded = ctx ?? source.testConfig;
+  const config = findSetNode(loaded, network, node.name);
+  const deployment = loaded === undefined ? {} : resolveDeployment(loaded, config?.deployment);
   if (ctx === undefined || config === undefined) {
     const protocol = getProtocol(node.sets[0]?.plan.protocol ?? 'canton');
-    return { ...node, protocol, prepared: undefined, deployment: {}, control: undefined };
+    return { ...node, protocol, config, prepared: undefined, deployment, control: buildNodeControl(deployment) };
   }
   const names = new Map(node.sets.flatMap(({ plan }) => [...getDatabaseNamesByComponent(plan)]));
   const prepared = Object.keys(config.components).every((each) => names.has(each))
     ? await prepareSetNode(ctx, config, names)
     : await prepareNodeWithNewestSetFallback(ctx, config, source.vault);
-  const deployment = resolveDeployment(ctx, config.deployment);
   const control = buildNodeControl(deployment, await readComposeEnvironment(ctx, prepared, deployment));
-  return { ...node, protocol: prepared.protocol, prepared, deployment, control };
+  return { ...node, protocol: prepared.protocol, config, prepared, deployment, control };
 }
 
 async function readComposeEnvironment(

@@ -81,7 +81,7 @@ export function buildCompareSteps(
     ...('deployment' in plan && { phase: 'start' }),
   };
   return [
-    ...(nodes.some((node) => node.prepared !== undefined && hasPositions(node)) ? [compare] : []),
+    ...(nodes.some((node) => node.config !== undefined && hasPositions(node)) ? [compare] : []),
     ...(outside.length > 0 ? [members] : []),
   ];
 }

@@ -7,6 +7,7 @@ import type { RecoveryOptions } from '../../../core/restore/run-record.ts';
 import type { Condition, RecoveryStep } from '../../../core/restore/steps.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context, VaultContext } from '../../shared/context.ts';
 import type { ApplyResult } from '../apply/targets/results.ts';
 import type { ChainRequest } from '../apply/targets/target.ts';
@@ -27,6 +28,8 @@ export interface StepSource {
   readonly checksOnly?: boolean;
   /** For a restore test: what stands for the node's own folder. */
   readonly testFolder?: string;
+  /** For a restore test, whose `ctx` has no config: the one that decides which steps there are. It has no secrets. */
+  readonly testConfig?: LoadedConfig | undefined;
 }
 
 /** A node's plan, with its file and the manifest of its backup. */

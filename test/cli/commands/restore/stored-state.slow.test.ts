@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { zstdDecompressSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { createTestKey } from '../../../../src/features/restore/drill/keyless-test.ts';
+import { runDrill } from '../../../../src/features/restore/drill/run-drill.ts';
 import { withDatadirLock } from '../../../../src/features/restore/ledgers/chain/datadir-lock.ts';
 import { drillChain } from '../../../../src/features/restore/ledgers/chain/drill.ts';
 import { explainLackOfRoom } from '../../../../src/features/restore/ledgers/chain/room.ts';
@@ -19,6 +21,7 @@ import { buildToyChain, type ToyChain } from '../../../support/chain/toy-chain.t
 import { installToyClient } from '../../../support/chain/toy-client.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
 import { runCli } from '../../../support/cli/cli.ts';
+import { loadTestContext } from '../../../support/context.ts';
 import '../../../support/no-pauses.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
@@ -50,9 +53,11 @@ async function configure(changes: Partial<typeof settings>, rpc = 'http://127.0.
 async function backUp(blocks: Promise<ToyChain>): Promise<void> {
   chain = await blocks;
   await using node = await startFakeEthereumNode({ blocks: chain.blocks });
-  await configure({}, node.url);
-  await rm(at('genesis.json'), { force: true });
+  // The toy's blocks have no seals that fit the genesis.
+  const { restore } = settings;
+  await configure({ restore: { ...restore, genesis: undefined } }, node.url);
   expect(await cli(['backup', '--slot', `run-${++slots}`])).toMatchObject({ exit: 0 });
+  await configure({ restore }, node.url);
   await writeFile(at('genesis.json'), '{"config":{"qbft":{"blockperiodseconds":1}}}');
 }
 
@@ -246,7 +251,14 @@ describe('stored state', () => {
     const { identity, recipient } = await generateAgeIdentity();
     await writeFile(at('identity.txt'), identity);
     await configure({ top: { encryption: { recipients: [recipient] } } });
-    await runTest([], tessera);
+    // Without the operator's key, as under `serve`.
+    const ctx = await loadTestContext({ cwd, env: { ...ENV, ...tessera } });
+    const { result } = await runDrill(ctx, await createTestKey(ctx));
+    expect(result.outcome).toBe('passed');
+    expect(result.steps.at(-1)).toMatchObject({
+      name: 'restore from the new state',
+      text: expect.stringMatching(/^block 10,[^;]+$/),
+    });
     const encrypted = listArchives().find((path) => path.endsWith('.age')) ?? '';
     expect(await readFile(encrypted, 'latin1')).toMatch(/^age-encryption/);
     const restored = await apply(['--identity', 'identity.txt'], { ...tessera, TOY_REFUSES: toHex(10) });

@@ -20,8 +20,8 @@ const HELM_DATABASE = 'cantonnet';
 export async function buildSpliceNeeds({ vault }: StepSource, node: RecoveredNode): Promise<LedgerNeeds> {
   const { name, deployment } = node;
   const { answer: version } = await queryWithFallback(() => readSpliceVersion(vault, node), undefined);
-  const databases =
-    deployment.kubernetes === undefined || node.prepared?.databases.size === 0 ? [] : [buildHelmDatabaseStep(node)];
+  const hasServer = Object.values(node.config?.components ?? {}).some(({ postgres }) => postgres !== undefined);
+  const databases = deployment.kubernetes === undefined || !hasServer ? [] : [buildHelmDatabaseStep(node)];
   if (version === undefined) return { facts: [], version: [], databases };
   const step: Step = {
     id: `version-${name}`,

@@ -1,13 +1,17 @@
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isChainNode } from '../../../../config/order.ts';
 import type { ChainRecord } from '../../../../core/chain/chain.ts';
+import { UNPACK_STEP } from '../../../../core/chain/recovery-time.ts';
 import type { DrillOrder } from '../../../../core/drills/task.ts';
 import { formatCount } from '../../../../core/format-count.ts';
+import { tryParseJson } from '../../../../core/json.ts';
 import { toInstant } from '../../../../core/names.ts';
 import type { Decryption } from '../../../../core/ports.ts';
 import { buildDrillRecord } from '../../../../core/sets/drill.ts';
 import { NoRoomForTest } from '../../../../local/test-folder.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { listOwnFiles } from '../../../../protocols/ethereum/schema.ts';
 import { HISTORY } from '../../../../vault/chain/history.ts';
 import { readHeadManifest, readSealedManifest } from '../../../../vault/manifest-log.ts';
 import { NoSuchSet } from '../../../../vault/manifests.ts';
@@ -16,8 +20,9 @@ import type { VaultContext } from '../../../shared/context.ts';
 import { openJanitor, openVault } from '../../../shared/vaults.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
 import type { DrillResult } from '../../drill/drill-set.ts';
-import { createTestContext, type TestOptions, testSteps } from '../../drill/run-list.ts';
-import { createTimedStepRunner, type DrillStep, type RunStep } from '../../drill/steps.ts';
+import { createTestContext, NeedMissing, type TestOptions, testSteps } from '../../drill/run-list.ts';
+import { createTimedStepRunner, type DrillStep, type RunStep, type StepResult } from '../../drill/steps.ts';
+import { readTestedConfig } from '../../drill/stored-config.ts';
 import { type Run, TESTED } from '../../steps/recovery.ts';
 import { checkChainPlan } from './apply.ts';
 import { verifyHeadWithClient } from './check-head.ts';
@@ -25,21 +30,27 @@ import { isTesseraMissingAllPayloads } from './check-payloads.ts';
 import { markRestored, readMark } from './datadir.ts';
 import { NoRoomForChain, TestUnfinished } from './errors.ts';
 import type { BetweenBatches } from './import-blocks.ts';
+import type { ChainRestore } from './import-job.ts';
 import type { Job } from './job.ts';
 import { buildPlanFieldsFromHistory } from './plan.ts';
 import { isTesseraConnected } from './private-state.ts';
 import { restoreChain } from './restore.ts';
-import { requireGenesis } from './settings.ts';
-import { findRestoreConfig, findStates, type StateSource } from './state-source.ts';
+import { type ClientSettings, requireGenesis } from './settings.ts';
+import { type FoundState, findRestoreConfig, findStates, type StateSource } from './state-source.ts';
 import { listChainSteps } from './steps.ts';
 import { createStateWriter, type StateStore, type StateWriter } from './store-state.ts';
+import { GENESIS_NEED, locateTestedFiles, requireStoredGenesis } from './test-needs.ts';
 import { assertHistoryVerified, hasPayloadSets, readValidHistory, type ValidHistory } from './valid-history.ts';
 
 export interface ChainDrillOptions extends TestOptions {
   readonly client: Client;
-  /** Without `genesis`, the steps take the vault's. */
-  readonly places: Pick<ClientPaths, 'binary' | 'args'> & { readonly genesis: string | undefined };
-  readonly identity?: Job['identity'];
+  readonly places: Pick<ClientSettings, 'binary' | 'args' | 'genesis'> & Partial<Pick<ClientSettings, 'storedGenesis'>>;
+  /** A person has named the file, as they can for a recovery. */
+  readonly isGenesisGiven?: boolean;
+  /** `decrypt` is a person's key, so it must open the node's files. */
+  readonly mustOpen?: boolean;
+  /** `decrypt` opens the private state that this test stores, and no later test has it. */
+  readonly hasPassingKey?: boolean;
   /** The number of the manifest up to which the chain's history is restored; default: the newest. */
   readonly seq?: number;
   readonly batchBytes?: number;
@@ -63,7 +74,10 @@ export async function openStateOptions(
   ctx: StateContext,
   node: string,
   decrypt: Decryption | undefined,
-): Promise<Pick<ChainDrillOptions, 'states' | 'openStateStore' | 'maxSeconds' | 'storageArgs' | 'report'>> {
+  recipient?: string,
+): Promise<
+  Pick<ChainDrillOptions, 'states' | 'openStateStore' | 'maxSeconds' | 'storageArgs' | 'report' | 'hasPassingKey'>
+> {
   const vault = await ctx.openVault();
   const states = { found: await findStates(ctx, vault, node), decrypt };
   const options = { states, report: ctx.report, ...ctx.stateTask };
@@ -75,9 +89,9 @@ export async function openStateOptions(
     vault: folder === undefined ? vault : await openVault({ folder }, loaded),
     janitor: await openJanitor(folder === undefined ? loaded.config.vault : { folder }, loaded),
     signer: await openSigner(loaded),
-    encryption: await openEncryption(loaded),
+    encryption: await openEncryption(loaded, recipient),
   });
-  return { ...options, openStateStore };
+  return { ...options, openStateStore, hasPassingKey: recipient !== undefined };
 }
 
 /**
@@ -106,35 +120,55 @@ export async function drillChain(node: string, options: ChainDrillOptions): Prom
   const isOutdated = wanted !== undefined && found.some(({ state }) => state.seq > seq);
   const test = { ...options, manifest: head.value, steps, found };
   const writer = openStateStore === undefined || isOutdated ? undefined : createStateWriter(openStateStore, test);
-  if (history !== undefined) {
-    const ctx = createTestContext(options, head.value.network);
-    const job = buildTestJob(ctx, history, options);
-    const apply = createTemporaryImport(job, history.records, options, runStep, writer);
-    await testSteps(listChainSteps(job), { ctx, target: { apply }, recorded: steps }, options);
-  }
-  return buildDrillRecord(head, { startedAt, endedAt: toInstant(options.clock.now()), steps });
+  if (history !== undefined) await testRecovery(history, steps, options, writer);
+  const timed = steps.filter(({ name }) => name !== NEW_STATE_STEP);
+  return buildDrillRecord(head, { startedAt, endedAt: toInstant(options.clock.now()), steps }, timed);
+}
+
+async function testRecovery(
+  history: ValidHistory,
+  recorded: DrillStep[],
+  options: ChainDrillOptions,
+  writer: StateWriter | undefined,
+): Promise<void> {
+  const { network, node } = history.head.value;
+  const { places, isFresh = false, isGenesisGiven = false } = options;
+  const runStep = createTimedStepRunner(recorded, options);
+  // No person is there to name the file.
+  if (isFresh && (places.storedGenesis ?? places.genesis) === undefined)
+    return runStep('check what a recovery needs', () =>
+      Promise.reject(new NeedMissing(GENESIS_NEED, 'none is stored with a trusted signature')),
+    );
+  const { config, stored, need } = await readTestedConfig(history.head.value, options);
+  const chain = config?.nodes.filter(isChainNode).find(({ name }) => name === node);
+  const bare = await buildTestJob(history, options);
+  const { identity, ...key } = await locateTestedFiles(chain, bare.paths.datadir, options);
+  const ctx = createTestContext({ ...options, ...key }, network);
+  const hasFiles = chain !== undefined && listOwnFiles(chain).length > 0;
+  const job = { ...bare, ctx, identity, hasFiles, isReadOnly: config?.vault.readOnly === true };
+  const file = job.options?.genesis;
+  const isExpected = isFresh || (stored?.storesGenesis === true && chain?.restore?.genesis !== undefined);
+  const needs = [need, ...(file === undefined ? [] : [requireStoredGenesis(file, isExpected && !isGenesisGiven)])];
+  const apply = createTemporaryImport(job, history.records, options, runStep, writer);
+  await testSteps(listChainSteps(job), { ctx, target: { apply }, recorded }, { ...options, needs });
 }
 
 /** It names no live node. */
-function buildTestJob(ctx: Job['ctx'], history: ValidHistory, options: ChainDrillOptions): Job {
-  const {
-    client,
-    dir,
-    identity,
-    places: { binary, genesis },
-  } = options;
-  const args = [...(options.storageArgs ?? options.places.args)];
+async function buildTestJob(history: ValidHistory, options: ChainDrillOptions): Promise<Omit<Job, 'ctx'>> {
+  const { client, dir, places } = options;
+  const { binary, storedGenesis } = places;
+  const args = [...(options.storageArgs ?? places.args)];
   const stored = buildPlanFieldsFromHistory(history, options.vault, options.clock.now());
+  const file = storedGenesis === undefined ? requireGenesis(places) : undefined;
   return {
-    ctx,
     plan: { ...stored, client, binary, args, steps: [], hazards: [], notInFiles: [], after: [] },
     file: join(dir, 'plan.json'),
-    genesis: undefined,
+    // The first step says what is wrong with the file.
+    genesis:
+      file === undefined ? tryParseJson(storedGenesis ?? '') : await readGenesisJson(file).catch(() => undefined),
     paths: { binary, args, datadir: join(dir, 'datadir'), genesis: 'GENESIS' },
     needsTessera: false,
-    options: { genesis },
-    identity,
-    hasFiles: identity !== undefined,
+    options: { genesis: file },
   };
 }
 
@@ -169,10 +203,27 @@ function createTemporaryImport(
     }
     const restored = await restoreChain(job, runStep, writer && createPartialStateSaver(writer, options, runStep));
     if (restored === undefined) return TESTED;
-    await writer?.store(job, restored.head, false);
+    const found = await writer?.store(job, restored.head, false);
+    if (options.hasPassingKey === true && found?.state.archive.encodings.includes('age'))
+      if ((await runStep(NEW_STATE_STEP, () => restoreFromState(job, found))) === undefined) return TESTED;
     await markRestored(paths.datadir, plan, restored.head);
     return TESTED;
   };
+}
+
+/** It does not count toward the recovery time. */
+const NEW_STATE_STEP = 'restore from the new state';
+
+/** Fills the directory once more, as the next recovery would. */
+async function restoreFromState(job: ChainRestore, found: FoundState): Promise<StepResult<true>> {
+  await rm(job.places.datadir, { recursive: true });
+  let text = '';
+  await restoreChain({ ...job, states: { decrypt: job.states?.decrypt, found: [found] } }, async (name, work) => {
+    const result = await work();
+    if (name === UNPACK_STEP) ({ text } = result);
+    return result.value;
+  });
+  return { value: true, text };
 }
 
 const MIN_SAVE_INTERVAL_MS = 10 * 60_000;
@@ -197,7 +248,7 @@ function createPartialStateSaver(
       return { value: isDoubtful ? undefined : await verifyHeadWithClient(job, expected), text: expected.hash };
     };
     const head = await runStep(`check block ${expected.number}`, check, { kind: 'check' });
-    const isStored = head !== undefined && (await writer.store(job, head, true));
+    const isStored = head !== undefined && (await writer.store(job, head, true)) !== undefined;
     dueAt = elapsed() + Math.max(MIN_SAVE_INTERVAL_MS, WORK_PER_SAVE * (elapsed() - began));
     if (isStored && elapsed() >= deadline)
       await runStep('import the other blocks', () =>

@@ -45,7 +45,7 @@ export interface TestSoFar {
 
 export interface StateWriter extends Required<Pick<StateSource, 'onTried'>> {
   /** The client must be stopped, and have shown `head`. A failure is a warning, because the backup is not to blame. */
-  store(job: ChainRestore, head: RestoredHead, isPartial: boolean): Promise<boolean>;
+  store(job: ChainRestore, head: RestoredHead, isPartial: boolean): Promise<FoundState | undefined>;
 }
 
 export function createStateWriter(openStore: () => Promise<StateStore>, test: TestSoFar): StateWriter {
@@ -57,7 +57,7 @@ export function createStateWriter(openStore: () => Promise<StateStore>, test: Te
       else usable = usable.filter((each) => each !== tried);
     },
     store: async (job, head, isPartial) => {
-      if (head.number === (base?.state.head.number ?? 0)) return true;
+      if (head.number === (base?.state.head.number ?? 0)) return base;
       try {
         const store = await openStore();
         const earlier = await listStates(store.vault, test.manifest.node);
@@ -72,10 +72,10 @@ export function createStateWriter(openStore: () => Promise<StateStore>, test: Te
         await removeStates(store.vault, store.janitor, test.manifest.node, expired).catch((error: unknown) =>
           warnOfFailure(job, 'older stored state was not removed', error),
         );
-        return true;
+        return stored;
       } catch (error) {
         warnOfFailure(job, 'the state was not stored, so the next restore imports these blocks again', error);
-        return false;
+        return undefined;
       }
     },
   };

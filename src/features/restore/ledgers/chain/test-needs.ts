@@ -1,67 +1,68 @@
 import { join, resolve } from 'node:path';
-import { isChainNode } from '../../../../config/order.ts';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { MASK } from '../../../../config/without-secrets.ts';
 import { toPublicGenesis } from '../../../../core/chain/public-genesis.ts';
 import type { Decryption } from '../../../../core/ports.ts';
 import { cannotTell, notDone } from '../../../../core/restore/steps.ts';
 import { succeeds } from '../../../../io/async/succeeds.ts';
 import { readTextFile } from '../../../../io/text-file.ts';
-import { listOwnFiles } from '../../../../protocols/ethereum/schema.ts';
+import type { EthereumNode } from '../../../../protocols/ethereum/schema.ts';
 import { isGenesisStorable } from '../../../../vault/chain/genesis.ts';
 import { NODE_FILES, readIdentityRecords } from '../../../../vault/chain/identity.ts';
 import { isDeliveredCopy } from '../../../../vault/members/delivered-copy.ts';
 import { decryptNodeFile, readOwnNode } from '../../../backup/chain/own-node.ts';
-import type { VaultContext } from '../../../shared/context.ts';
+import { openWithOriginal } from '../../../backup/chain/store-files.ts';
+import { getTestRoot, type TestOptions } from '../../drill/run-list.ts';
 import type { RunCondition } from '../../steps/recovery.ts';
-import type { NodeIdentity } from './node-files.ts';
+import { locateNodeFiles, type NodeIdentity } from './node-files.ts';
 
 /**
- * The own node's files, with places below `root`. They are stored only when they change, so the passing key of a
- * scheduled test does not open them. Unless `mustOpen`, it is then enough that their signed records are whole.
+ * The own node's files, with places in the test's folder, and the key for them. Unless a person's key `mustOpen` them,
+ * their originals on this machine do. If nothing opens one, it is enough that its signed record is whole.
  */
 export async function locateTestedFiles(
-  ctx: VaultContext,
-  node: string,
-  { root, decrypt, mustOpen }: { root: string; decrypt: Decryption | undefined; mustOpen: boolean },
-): Promise<NodeIdentity | undefined> {
-  const { id, keyFile = 'no-key', wanted } = await readWantedFiles(ctx, node);
-  if (wanted.length === 0) return undefined;
-  const locate = (path: string): string => join(root, resolve('/', path));
-  const files = [];
-  for (const [path, record] of wanted)
-    if (record === undefined || mustOpen || (decrypt && (await succeeds(decryptNodeFile(record, decrypt)))))
-      // No node runs on them, so root may own them.
-      files.push([locate(path), record && { ...record, isOwnedByRoot: true }] as const);
-  return { id, isListed: false, keyPath: locate(keyFile), files: new Map(files) };
-}
-
-/** What the config names. Without one, the newest version of all that the vault has. */
-async function readWantedFiles(ctx: VaultContext, node: string) {
-  const vault = await ctx.openVault();
-  const keys = await ctx.readTrustedKeys();
-  const chain = ctx
-    .findConfig()
-    ?.config.nodes.filter(isChainNode)
-    .find(({ name }) => name === node);
+  chain: EthereumNode | undefined,
+  datadir: string,
+  options: TestOptions & { readonly mustOpen?: boolean },
+): Promise<{ readonly identity?: NodeIdentity; readonly decrypt?: Decryption }> {
+  const { vault, publicKeys, local, mustOpen = false } = options;
   // A member's copy never has a node's files.
-  if (chain !== undefined && !(await isDeliveredCopy(vault))) {
-    const { id, stored } = await readOwnNode(vault, chain, keys);
-    const wanted = listOwnFiles(chain).map((path) => [path, stored.get(path)] as const);
-    return { id, keyFile: chain.restore?.keyFile, wanted };
+  if (chain === undefined || (await isDeliveredCopy(vault))) return {};
+  const path = (file: string): string => join(getTestRoot(options), resolve('/', file));
+  // Masked addresses do not show which validator the monitor is.
+  const records = JSON.stringify(chain.monitor).includes(MASK)
+    ? await readIdentityRecords(vault, NODE_FILES, chain.name, publicKeys)
+    : [];
+  const own = await readOwnNode(vault, chain, publicKeys, chain.restore?.validator ?? records.at(-1)?.owner);
+  const identity = locateNodeFiles({ path }, chain, own, datadir);
+  const files = new Map(identity.files);
+  const keys = new Map<string, Decryption>();
+  for (const [place, record] of identity.files) {
+    if (record === undefined) continue;
+    const key = (mustOpen ? undefined : local && (await openWithOriginal(local, record))) ?? options.decrypt;
+    if (key !== undefined && (mustOpen || (await succeeds(decryptNodeFile(record, key))))) {
+      keys.set(record.data, key);
+      // No node runs on them, so root may own them.
+      files.set(place, { ...record, isOwnedByRoot: true });
+    } else files.delete(place);
   }
-  const records = await readIdentityRecords(vault, NODE_FILES, node, keys);
-  const key = records.findLast(({ id }) => id !== undefined);
-  // The key comes first, as in a config.
-  const newest = new Map([...(key ? [key] : []), ...records].map((each) => [each.path, each]));
-  return { id: key?.id, keyFile: key?.path, wanted: [...newest] };
+  const decrypt: Decryption = async function* (source) {
+    const bytes = await buffer(source);
+    yield* keys.get(bytes.toString('base64'))?.(Readable.from([bytes])) ?? [];
+  };
+  return { identity: { ...identity, files }, decrypt };
 }
 
-/** For a test that had to take the config's `file`. A backup of an earlier release has no genesis, but a fresh one must. */
-export const requireStoredGenesis = (file: string, isFresh: boolean): RunCondition => ({
+export const GENESIS_NEED = 'the vault has the genesis';
+
+/** For a test that has taken the genesis from `file`. */
+export const requireStoredGenesis = (file: string, isExpected: boolean): RunCondition => ({
   id: 'stored-genesis',
-  title: 'the vault has the genesis',
+  title: GENESIS_NEED,
   remedy: 'Take a backup.',
   read: async () =>
-    isFresh && isGenesisStorable(toPublicGenesis(await readTextFile(file)))
+    isExpected && isGenesisStorable(toPublicGenesis(await readTextFile(file)))
       ? notDone(`only ${file} has it`)
       : cannotTell(),
 });

@@ -7,7 +7,7 @@ import { assertMaySetAside } from '../../shared/fresh-identity.ts';
 import { commandsOrPerson } from '../../steps/control.ts';
 import { buildDataStep } from '../../steps/data.ts';
 import type { RecoveredNode } from '../../steps/node.ts';
-import type { Run, Step } from '../../steps/recovery.ts';
+import type { PlannedSet, Run, Step } from '../../steps/recovery.ts';
 import { hasPart, setAside, type WalletRecovery, withFolderOwner } from '../../steps/wallet.ts';
 import {
   requireAlive,
@@ -60,10 +60,7 @@ export const buildMultiChainSteps: WalletRecovery = (source, set, { name, prepar
       );
     },
   };
-  // The keys are read after the folder was copied. A node without peers cannot get a block from between the two.
-  const { facts } = set.manifest;
-  const mayLackBlocks =
-    hasPart(set, 'state') && facts['keys.peers'] === '0' && facts['state.block'] !== facts['keys.block'];
+  const mayLackBlocks = hasPart(set, 'state') && describeLostBlocks(set) !== undefined;
   const steps: Step[] = [
     ...(folder === undefined ? [] : buildFolderSteps(node, folder, control)),
     start,
@@ -123,6 +120,15 @@ export const buildMultiChainSteps: WalletRecovery = (source, set, { name, prepar
   return { steps, verify, recovered: [{ ...alive, mustLast: true }, ...mining] };
 };
 
+/** The keys are read after the folder was copied. A node without peers cannot get a block from between the two. */
+function describeLostBlocks(set: PlannedSet): string | undefined {
+  const { facts } = set.manifest;
+  if (facts['keys.peers'] !== '0' || facts['state.block'] === facts['keys.block']) return undefined;
+  return hasPart(set, 'state')
+    ? 'the backup’s last block is newer than the stored folder, and the node had no peer: a recovery asks to give it up'
+    : 'the backup has no blocks, and the node had no peer: a recovery needs another node of the chain';
+}
+
 /** Whether the folder is to be set aside. Rejects unless a person agrees. */
 async function confirmFreshFolder(run: Run, node: NewNode): Promise<boolean> {
   const found = await node.describeFresh(run);
@@ -153,7 +159,10 @@ function buildFolderSteps(node: NewNode, folder: string, control: RecoveredNode[
     },
     test: {
       name: 'prepare the data folder',
-      action: async (run) => prepareFolder(run, folder, { set, keys: await node.readKeys(run) }),
+      action: async (run) => {
+        await prepareFolder(run, folder, { set, keys: await node.readKeys(run) });
+        return describeLostBlocks(set) ?? 'in a temporary folder';
+      },
     },
   };
   return [
