@@ -120,16 +120,16 @@ const readCoverages = (): Coverage[] =>
 
 /**
  * The tests run while the machine still has every file, and the recoveries when it is lost. Resolves to what the recorded
- * tests of the whole backup have covered, and to the steps of its recovery.
+ * tests of the whole backup have covered, which must be the steps of its recovery.
  */
-async function compareVerdicts({
+async function expectSameVerdicts({
   needs,
   loseMachine,
   goal,
   args = [],
   isChain,
   routes = ['serve', 'hand', 'task'],
-}: Site) {
+}: Site): Promise<Coverage[]> {
   let coverages: Coverage[] = [];
   let recovery: unknown;
   const rows = Object.entries<() => unknown>({ ...needs, nothing: () => {} });
@@ -166,13 +166,8 @@ async function compareVerdicts({
     ),
     nothing: { tests: routes.map(() => 'passed'), recovers: true },
   });
-  return { coverages, ids: listIds(recovery) };
-}
-
-async function expectSameVerdicts(site: Site): Promise<Coverage[]> {
-  const { coverages, ids } = await compareVerdicts(site);
   expect(coverages).not.toEqual([]);
-  for (const each of coverages) expect(listCovered(each)).toEqual(ids);
+  for (const each of coverages) expect(listCovered(each)).toEqual(listIds(recovery));
   return coverages;
 }
 
@@ -388,7 +383,7 @@ describe('a need that a backup lacks fails the scheduled test as it fails the re
         server.shell('rm host/etc/pg_hba.conf');
         return backUp(node);
       };
-      await (kind === 'dump' ? expectSameVerdicts : compareVerdicts)({
+      await expectSameVerdicts({
         routes: ['serve'],
         needs:
           kind === 'dump'

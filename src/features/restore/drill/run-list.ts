@@ -44,8 +44,6 @@ export interface TestOptions extends StepOptions {
 export interface TemporaryTarget {
   readonly verify?: () => Promise<void>;
   readonly apply: Run['apply'];
-  /** The steps that only a config adds to the list, and whose work it does not do. */
-  readonly leftOut?: readonly string[];
   /** Actions for steps that are otherwise left out, by id. */
   readonly actions?: Readonly<Record<string, () => Promise<void>>>;
 }
@@ -143,11 +141,11 @@ export async function testSteps(
     if (!(error instanceof NeedMissing)) throw error;
     await runStep('check what a recovery needs', () => Promise.reject(error));
   }
-  const leftOut = [...list.map(({ id }) => id), ...(target.leftOut ?? [])].filter((id) => !ran.has(id));
+  const leftOut = list.map(({ id }) => id).filter((id) => !ran.has(id));
   recorded.unshift(
     toCoverageStep({
       ran: [...ran],
-      leftOut: [...new Set(leftOut)],
+      leftOut,
       ...(unchecked.size > 0 && { unchecked: [...unchecked] }),
     }),
   );

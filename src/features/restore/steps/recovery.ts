@@ -8,6 +8,7 @@ import type { Condition, RecoveryStep } from '../../../core/restore/steps.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
+import type { ServerCopy } from '../../../io/postgres/wal/server-copy.ts';
 import type { Context, VaultContext } from '../../shared/context.ts';
 import type { ApplyResult } from '../apply/targets/results.ts';
 import type { ChainRequest } from '../apply/targets/target.ts';
@@ -30,6 +31,13 @@ export interface StepSource {
   readonly testFolder?: string;
   /** For a restore test, whose `ctx` has no config: the one that decides which steps there are. It has no secrets. */
   readonly testConfig?: LoadedConfig | undefined;
+  /** For a restore test: what stands for each component's server, if the steps restore all of it. */
+  readonly testCopies?: ReadonlyMap<string, TestCopy>;
+}
+
+export interface TestCopy extends ServerCopy {
+  /** Adds the time and the outcome of `work` to the test's record. */
+  record(name: string, work: () => Promise<unknown>): Promise<void>;
 }
 
 /** A node's plan, with its file and the manifest of its backup. */
