@@ -172,7 +172,7 @@ describe('a restore test', () => {
     ['fails if a condition does not hold', notDone(), { outcome: 'failed', acts: 0 }],
     ['fails if a stored file cannot be used', new UsageError('no genesis', 'Add it.'), { outcome: 'failed', acts: 0 }],
     ['does not pass during an outage', new Away('no answer', 'Wait.'), { outcome: 'unknown', acts: 0 }],
-    ['records a condition that it cannot read', cannotTell(), { leftOut: ['safe'] }],
+    ['records a condition that it cannot read', cannotTell(), { unchecked: ['safe'] }],
   ])('%s', async (_, seen, result) => {
     expect(await play([{ ...guard(tested(seen)), test: {} }])).toMatchObject(result);
   });
