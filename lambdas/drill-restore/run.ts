@@ -38,7 +38,7 @@ export async function run(
 }
 
 /** Performs the next action in restoring one snapshot. Returns true once the database is available. */
-export async function runNextSnapshotRestoreStep(
+async function runNextSnapshotRestoreStep(
   target: RdsTarget,
   tags: Readonly<Record<string, string>>,
   { copies, clock }: Pick<DrillRestorePorts, 'copies' | 'clock'>,

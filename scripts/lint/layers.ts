@@ -74,10 +74,10 @@ const LAYERS: readonly Layer[] = [
     imports: [...listFeatureImports('backup'), 'lambdas/*/{contract,run}.ts'],
     allowsPackage: isOrdinary,
   },
-  // The second account runs the steps of a restore test on the operator's machine.
+  // The second account reads a restored database as the Lambdas do: without the node's login.
   {
-    files: 'src/features/restore/drill/snapshot-copies.ts',
-    imports: [...listFeatureImports('restore'), 'lambdas/drill-*/{evaluate,run}.ts'],
+    files: 'src/features/restore/kinds/rds/test.ts',
+    imports: [...listFeatureImports('restore'), 'lambdas/drill-{check/evaluate,read/run}.ts'],
     allowsPackage: isOrdinary,
   },
   // The plugin runs next to lightningd on small machines, so it loads little.

@@ -72,8 +72,10 @@ const noRegexInMatchObject: Rule = {
 
 /** An expression whose value is the name of a kind or a ledger. */
 const VARIANT_NAME = /(?:[tT]arget\??\.kind|[pP]rotocol(?:\??\.name)?)$/;
-/** The code of one kind or ledger. A chain has no kinds, and a plan format of its own. */
-const VARIANT_FILE = /^src\/(?:features\/restore\/(?:kinds|ledgers)\/(?!chain\/)[^/]+\/|core\/kinds\/(?!kinds?\.ts))/;
+/** The code of one kind or ledger. */
+const VARIANT_FILE = /^src\/(?:features\/restore\/(?:kinds|ledgers)\/[^/]+\/|core\/kinds\/(?!kinds?\.ts))/;
+/** The format of a ledger's own plan. */
+const VARIANT_FORMAT = /^ledgerhold\/(?!network-).+-restore-plan\//;
 
 /** Generic restore code reaches kinds and ledgers through their tables. It may import their types. */
 const noVariantNames: Rule = {
@@ -97,6 +99,13 @@ const noVariantNames: Rule = {
       CallExpression(node) {
         const [first] = node.arguments;
         if (node.callee.type === 'MemberExpression' && first !== undefined) compare(node, node.callee.object, first);
+      },
+      Literal(node) {
+        if (VARIANT_FORMAT.test(String(node.value))) report(node);
+      },
+      ExportAllDeclaration: (node) => checkFile(node, node.source.value),
+      ExportNamedDeclaration(node) {
+        if (node.source !== null) checkFile(node, node.source.value);
       },
       SwitchStatement(node) {
         if (isName(node.discriminant)) report(node);

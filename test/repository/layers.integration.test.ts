@@ -65,7 +65,13 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
     ["export const c = node.protocol.name.startsWith('splice');", 'no-variant-names'],
     ["switch (target.kind) { case 'file': break; }", 'no-variant-names'],
     ['export const d = node.protocol === plan.protocol;'],
+    ["import '../ledgers/chain/target.ts';", 'no-variant-names'],
+    ["export { planChainRestore } from '../ledgers/chain/plan.ts';", 'no-variant-names'],
+    ["export * from '../ledgers/chain/check.ts';", 'no-variant-names'],
+    ["export const e = plan.format === 'ledgerhold/chain-restore-plan/1';", 'no-variant-names'],
+    ["export const f = plan.format === 'ledgerhold/network-restore-plan/1';"],
   ],
+  'src/features/restore/drill/drill-on-aws.ts': [["import '../../../core/kinds/rds.ts';", 'no-variant-names']],
   'src/features/restore/kinds/rds/own.ts': [["export const a = target.kind === 'rds';"]],
   'test/match.ts': [
     ['expect(error).toMatchObject({ cause: { message: /older/ } });', 'no-regex-in-match-object'],

@@ -32,7 +32,7 @@ export const GroupsGone = defineError('GroupsGone', 'usage', (gone: readonly Unm
 ]);
 
 /**
- * Chooses the groups for a restore in the snapshot's own Region. Each is the `wanted` one, else the backup's while that
+ * Chooses the groups for a restore. Each is the `wanted` one, else the backup's while that
  * exists, else the one that `names` gives, else that of the present database. Rejects with `GroupsGone`.
  */
 export async function chooseGroups(
@@ -70,13 +70,4 @@ export async function chooseGroups(
   }
   if (gone.length > 0) throw new GroupsGone(gone);
   return { settings, notes };
-}
-
-/** The groups of `settings` of which AWS says that they do not exist. */
-export async function listMissingGroups(settings: SourceSettings, { exists }: RestoreNeeds): Promise<string[]> {
-  const missing: string[] = [];
-  for (const field of Object.keys(KINDS) as GroupField[])
-    for (const name of [settings[field] ?? []].flat())
-      if (!isDefaultRdsGroup(name) && (await exists(field, name)) === false) missing.push(name);
-  return missing;
 }

@@ -1,3 +1,4 @@
+import { isOwnPlan } from '../../../features/restore/ledgers/ledgers.ts';
 import { type Command, Option } from 'commander';
 import { ConfigMissing } from '../../../config/missing.ts';
 import { CHAIN_HAZARDS, type ChainHazard } from '../../../core/restore/chain-plan.ts';
@@ -77,8 +78,7 @@ export async function runApply(
   };
   const plan = await readPlanToApply(createBaseContext(cli), request);
   assertChoiceMatchesPlan(plan, { only, set, node });
-  const isChain = plan.format === 'ledgerhold/chain-restore-plan/1';
-  const ctx = isChain ? await loadContextWithOptionalConfig(cli, flags) : await loadContext(cli, flags);
+  const ctx = isOwnPlan(plan) ? await loadContextWithOptionalConfig(cli, flags) : await loadContext(cli, flags);
   const result = await applyRestore(ctx, { ...request, plan });
   return { ...OUTCOMES[result.status], data: toApplyJson(result), schema: ApplyJson, text: renderApplyResult(result) };
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { ChainCheckJson, checkRestoredChain } from '../../../features/restore/ledgers/chain/check.ts';
-import { RESTORE_LEDGERS } from '../../../features/restore/ledgers/ledgers.ts';
+import { ChainCheckJson } from '../../../features/restore/ledgers/chain/check.ts';
+import { getOwnRestore, isOwnPlan, RESTORE_LEDGERS } from '../../../features/restore/ledgers/ledgers.ts';
 import { readCheckableOrChainPlan } from '../../../features/restore/plan/plan-file.ts';
 import { checkRestoredNetwork } from '../../../features/restore/run/check.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/run/check-json.ts';
@@ -46,9 +46,9 @@ async function runRestoreCheck(
 ): Promise<CommandResult> {
   const toleranceSeconds = parseTolerance(tolerance);
   const plan = await readCheckableOrChainPlan(createBaseContext(cli), file);
-  if (plan.format === 'ledgerhold/chain-restore-plan/1') {
+  if (isOwnPlan(plan)) {
     const ctx = await loadVaultContext(cli, { vault: plan.vault });
-    const result = await checkRestoredChain(ctx, { plan, rpc, wait });
+    const result = await getOwnRestore(plan).check(ctx, { plan, rpc, wait });
     const steps = rpc === undefined ? await checkRecoverySteps(ctx, file) : [];
     const text = [...formatChainCheck(result, plan), ...formatCheckedSteps(steps)];
     return { ...OUTCOMES[result.status], data: { ...result, steps }, schema: ChainCheckJson, text };

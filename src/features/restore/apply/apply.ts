@@ -5,7 +5,7 @@ import { type BaseContext, type Context, createContext, type VaultContext } from
 import { withRecording } from '../../shared/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 import { listKindsOfPlan, RESTORE_KINDS } from '../kinds/kinds.ts';
-import { chainTarget, requireDatadir } from '../ledgers/chain/target.ts';
+import { getOwnRestore, isOwnPlan } from '../ledgers/ledgers.ts';
 import { markRestored, markUndone } from '../plan/guard/adoption.ts';
 import { type AnyPlan, readPlan } from '../plan/plan-file.ts';
 import { ApprovalMissing, assertApproved } from '../shared/approval.ts';
@@ -15,7 +15,7 @@ import type { ApplyRequest, Operation, RestoreTarget } from './targets/target.ts
 
 /**
  * Applies a restore plan, previews it, or undoes it. After an interruption, the same request continues the restore.
- * Only a chain's plan works without the config.
+ * Only a ledger's own plan works without the config.
  */
 export async function applyRestore(base: VaultContext, request: ApplyRequest): Promise<ApplyResult> {
   if (request.dryRun === true) return runRequest(base, request);
@@ -31,14 +31,7 @@ export async function applyRestore(base: VaultContext, request: ApplyRequest): P
 async function runRequest(ctx: VaultContext, request: ApplyRequest): Promise<ApplyResult> {
   const { plan } = request;
   assertRequestSuitsPlan(request);
-  if (plan.format === 'ledgerhold/chain-restore-plan/1') {
-    warnOfIgnoredOptions(
-      ctx,
-      { jobs: request.jobs, replaceClaims: request.replaceClaims },
-      'this plan restores a chain',
-    );
-    return previewOrApply(chainTarget, { ctx, plan, request });
-  }
+  if (isOwnPlan(plan)) return previewOrApply(getOwnRestore(plan).data, { ctx, plan, request });
   warnOfIgnoredOptions(ctx, request.chain ?? {}, 'this plan does not restore a chain');
   const job = await prepareSetJob(requireConfig(ctx), plan, request);
   const target = requireRestoreTarget(plan);
@@ -68,9 +61,8 @@ export function assertChoiceMatchesPlan(
   plan: AnyPlan,
   { only, set, node }: Readonly<Record<'only' | 'set' | 'node', string | undefined>>,
 ): void {
-  const isChain = plan.format === 'ledgerhold/chain-restore-plan/1';
-  const sets = ['latest', ...(isChain ? [] : [plan.set, String(plan.seq)])];
-  const replaced = isChain ? [] : listPlacedComponents(plan);
+  const sets = ['latest', ...(isOwnPlan(plan) ? [] : [plan.set, String(plan.seq)])];
+  const replaced = isOwnPlan(plan) ? [] : listPlacedComponents(plan);
   refuseOptions(
     {
       only: replaced.length === 1 && replaced[0]?.component === only ? undefined : only,
@@ -101,9 +93,10 @@ function requireUndo<Job>({ undo }: RestoreTarget<Job>): Operation<Job> {
 
 function assertRequestSuitsPlan(request: ApplyRequest): void {
   const { plan } = request;
-  if (plan.format === 'ledgerhold/chain-restore-plan/1') {
-    requireDatadir(request);
-    if (request.undo === true) requireUndo(chainTarget);
+  if (isOwnPlan(plan)) {
+    const { assertRequest, data } = getOwnRestore(plan);
+    assertRequest(request);
+    if (request.undo === true) requireUndo(data);
     return;
   }
   refuseOptions(

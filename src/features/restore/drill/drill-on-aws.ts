@@ -3,7 +3,7 @@ import { isDrilledInFargate } from '../../../config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
 import { getDrillMachineName, getDrillTaskMachineName } from '../../../core/deployed-names.ts';
 import { buildExecutionName, type Executions } from '../../../core/executions.ts';
-import { listSnapshotReferences } from '../../../core/kinds/rds.ts';
+import { listData } from '../../../core/kinds/kinds.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { DrillRecord } from '../../../core/sets/drill.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -50,7 +50,7 @@ export async function drillOnAwsIfConfigured(
     ctx.access.record === false || [start, ...Object.values(localOptions)].some((each) => each !== undefined);
   const isDeployed = isTask ? !isLocal : isDrilledOnAws(ctx, name);
   if (set !== undefined || config?.aws === undefined || name === undefined || !isDeployed) {
-    await assertNoRdsSnapshots(await ctx.openVault(), set ?? 'latest', name, isDeployed);
+    await assertTestableHere(await ctx.openVault(), set ?? 'latest', name, isDeployed);
     return undefined;
   }
   const why = `the restore test of ${name} runs on AWS, with the settings of \`aws.drills\``;
@@ -61,8 +61,8 @@ export async function drillOnAwsIfConfigured(
   return drillOnAws(ctx, name, createDeploymentExecutionsClient(config.aws, machine), isTask);
 }
 
-/** A local server cannot restore RDS snapshots. Without this check, the drill would record the set as `unknown`. */
-async function assertNoRdsSnapshots(
+/** A local server cannot restore what AWS keeps. Without this check, the drill would record the set as `unknown`. */
+async function assertTestableHere(
   vault: Vault,
   setSelector: string,
   node: string | undefined,
@@ -73,11 +73,13 @@ async function assertNoRdsSnapshots(
     if (error instanceof NoSuchSet) return undefined;
     throw error;
   });
-  const { components = [], node: owner = '', seq = 0 } = set?.manifest.value ?? {};
-  const inRds = listSnapshotReferences({ components }).map(({ component }) => component);
-  if (inRds.length === 0) return;
+  if (set === undefined) return;
+  const { node: owner, seq } = set.manifest.value;
+  const kept = listData(set.manifest.value, 'aws');
+  if (kept[0] === undefined) return;
+  const names = kept.map(({ component }) => component).join(', ');
   throw new UsageError(
-    `${formatSetId(owner, seq)} has snapshots of RDS (${inRds.join(', ')}), which only AWS can restore`,
+    `${formatSetId(owner, seq)} has snapshots of ${kept[0].kind.place} (${names}), which only AWS can restore`,
     hasAwsRestoreDrill
       ? `\`ledgerhold restore test --node ${owner}\` restores the newest backup there.`
       : 'Write `aws.drills` into the config and deploy it: docs/drills.md. To test the second vault, use its account and the config.',

@@ -6,7 +6,6 @@ import {
   mapSettingsToRegion,
   type UnmappedName,
 } from '../../../core/restore/other-region.ts';
-import { listMissingGroups } from '../../../core/restore/rds-groups.ts';
 import { listSetKmsKeys, replaceEncryptionKeys } from '../../../core/rotation/node-keys.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
@@ -20,12 +19,11 @@ export interface RecoveryGap {
   readonly isBlocking?: boolean;
 }
 
-/** Compares a node's newest backup with the config of the first account. Only with `isThere` does it ask AWS. */
+/** Compares a node's newest backup with the config of the first account. */
 export async function listRecoveryGaps(
   config: Config,
   vault: Vault,
   name: string,
-  { isThere = false } = {},
 ): Promise<RecoveryGap[]> {
   const node = config.nodes.find((each) => each.name === name);
   const components: Record<string, { inApp?: boolean | undefined }> =
@@ -37,13 +35,9 @@ export async function listRecoveryGaps(
     await Promise.all(RESTORE_KINDS.map(async (kind) => (newest && kind.listCopied?.(vault, newest)) ?? []))
   ).flat();
   const { prefix = '', region, account } = config.secondVault?.s3 ?? {};
-  const gone: string[] = [];
-  for (const { component, settings, openNeeds } of snapshots) {
+  for (const { component, settings } of snapshots) {
     if (components[component]?.inApp === true) continue;
-    const mapped = mapSettingsToRegion(settings, config.restore?.otherRegion);
-    unnamed.push(...mapped.unnamed);
-    if (isThere && region !== undefined && mapped.unnamed.length === 0)
-      gone.push(...(await listMissingGroups(mapped.settings, await openNeeds(region))));
+    unnamed.push(...mapSettingsToRegion(settings, config.restore?.otherRegion).unnamed);
     withoutPassword.push(component);
   }
   // Snapshots are copied under the second vault's key.
@@ -73,7 +67,6 @@ export async function listRecoveryGaps(
       `Create them there, and add \`${formatMissingNamesAsYaml(unnamed)}\`. If your app would create the databases there, give those \`inApp: true\` instead.`,
       true,
     ),
-    ...toGap(gone, 'the groups', 'Create them there, or correct `restore.otherRegion`.', true),
     ...toGap(
       withoutPassword,
       'the master password of',

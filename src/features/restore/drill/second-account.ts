@@ -1,3 +1,8 @@
+import { formatSetId } from '../../../core/names.ts';
+import { listUncopiedComponents } from '../../../vault/copies/usable-copy.ts';
+import type { StoredManifest } from '../../../vault/manifests.ts';
+import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
+import { UsageError } from '../../shared/usage-error.ts';
 import { parse } from 'yaml';
 import type { Config } from '../../../config/schema.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
@@ -22,19 +27,39 @@ export async function findOwnSecondAccount(ctx: VaultContext): Promise<RdsLocati
   return (await tryFetchCallerAccount(region)) === account ? { account, region } : undefined;
 }
 
+/** The number of `set`. Unless `isNamed`, falls back to the newest backup whose data is all in `place`, as a plan does. */
+export async function findCopiedBackup(ctx: VaultContext, set: StoredManifest, isNamed: boolean, place: RdsLocation) {
+  const vault = await ctx.openVault();
+  let why: string | undefined;
+  for await (const { value } of isNamed ? [set] : readManifestsNewestFirst(vault, set.value.node)) {
+    const uncopied = await listUncopiedComponents(vault, value, place);
+    if (uncopied.length === 0) {
+      if (why !== undefined) ctx.report({ type: 'warning', message: `${why}, so an earlier backup is tested` });
+      return value.seq;
+    }
+    why ??= `${formatSetId(value.node, value.seq)} has no snapshot copy of ${uncopied.join(', ')} in ${place.region}`;
+  }
+  throw new UsageError(why ?? 'there is no backup', 'Wait for the next copy: docs/runbooks/second-vault-behind.md.');
+}
+
+/** The stored config that a recovery here starts from. */
+export async function readRecoveryConfig(ctx: VaultContext, node: string): Promise<Config | undefined> {
+  const vault = await ctx.openVault();
+  const { current } = await readStoredConfigs(vault, await resolveTrustedKeys(vault, await ctx.readTrustedKeys()));
+  const stored = current.find(({ nodes }) => nodes.some((each) => each === node));
+  return stored && (parse(stored.text) as Config);
+}
+
 const NO_CONFIG: RecoveryGap = {
   text: 'the second vault has no verified config of this node, so it cannot be taken over',
   remedy: 'Deploy the first account with this version, and wait for the next copy.',
 };
 
-/** Warns of what a real recovery would lack. That starts from the stored config, and not from this machine's. */
+/** Warns of what a real recovery would lack. */
 export async function reportRecoveryGaps(ctx: VaultContext, node: string): Promise<RecoveryGap[]> {
   const { answer: gaps, unasked } = await queryWithFallback(async () => {
-    const vault = await ctx.openVault();
-    const { current } = await readStoredConfigs(vault, await resolveTrustedKeys(vault, await ctx.readTrustedKeys()));
-    const stored = current.find(({ nodes }) => nodes.some((each) => each === node));
-    if (stored === undefined) return [NO_CONFIG];
-    return listRecoveryGaps(parse(stored.text) as Config, vault, node, { isThere: true });
+    const config = await readRecoveryConfig(ctx, node);
+    return config === undefined ? [NO_CONFIG] : listRecoveryGaps(config, await ctx.openVault(), node);
   }, []);
   if (unasked !== undefined)
     ctx.report({ type: 'warning', message: `what a recovery here would lack is not known: ${unasked}` });

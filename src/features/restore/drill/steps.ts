@@ -3,6 +3,8 @@ import type { DrillRecord } from '../../../core/sets/drill.ts';
 import { PostgresToolFailed } from '../../../io/postgres/errors.ts';
 import { IdentityNeeded } from '../../../vault/artifact.ts';
 
+/** The record of a drill, before it is signed. */
+export type DrillResult = Omit<DrillRecord, 'signer'>;
 export type DrillStep = DrillRecord['steps'][number];
 
 export interface StepOptions {

@@ -3,7 +3,6 @@ import type { Config } from '../../../config/schema.ts';
 import type { BackupKind } from '../../../core/kinds/kind.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { Command, PlannedTarget, RestorePlan, Target } from '../../../core/restore/plan.ts';
-import type { RestoreNeeds } from '../../../core/restore/rds-groups.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import type { CurrentNames } from '../../../core/restore/targets.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
@@ -113,7 +112,7 @@ export interface RestoreKind {
   readonly listCopied?: (
     vault: Vault,
     set: Pick<Manifest, 'components'>,
-  ) => Promise<{ component: string; settings: SourceSettings; openNeeds(region: string): Promise<RestoreNeeds> }[]>;
+  ) => Promise<{ component: string; settings: SourceSettings }[]>;
   /** The transaction log that it has of a component. */
   readonly findLog?: (node: SetNode, component: string) => LogSource | undefined;
   /** Rejects before the node is stopped if the restore would be refused. */

@@ -1,21 +1,38 @@
+import type { RunnablePlan } from '../steps/recovery.ts';
+import { chainRestore } from './chain/ledger.ts';
 import { buildWalletRecovery } from '../steps/wallet.ts';
 import { buildCatchUpSteps } from './canton/catch-up.ts';
 import { buildSpliceNeeds } from './canton/splice.ts';
 import { describeUsersAddedSinceSet } from './canton/users/added-users.ts';
-import type { RestoreLedger } from './ledger.ts';
+import type { OwnBackup, OwnPlan, OwnRestore, RestoreLedger } from './ledger.ts';
 import { buildLightningSteps } from './lightning/steps.ts';
 import { listUnreachedReplica } from './lightning/test-replica.ts';
 import { buildMultiChainSteps } from './multichain/steps.ts';
 
-/** By protocol. A ledger whose node is only its databases needs no entry. Chains have plans of their own. */
+/** By protocol. A ledger whose node is only its databases needs no entry. */
 export const RESTORE_LEDGERS: Readonly<Record<string, RestoreLedger>> = {
   canton: { buildCatchUp: buildCatchUpSteps },
   'canton-users': { describeMissing: describeUsersAddedSinceSet },
   splice: { buildNeeds: buildSpliceNeeds },
   'splice-sv': { buildNeeds: buildSpliceNeeds },
+  ethereum: { own: chainRestore },
   lightning: {
     buildRecovery: (...args) => buildWalletRecovery(...args, buildLightningSteps),
     listUnreached: listUnreachedReplica,
   },
   multichain: { buildRecovery: (...args) => buildWalletRecovery(...args, buildMultiChainSteps) },
 };
+
+export const OWN_RESTORES: readonly OwnRestore[] = Object.values(RESTORE_LEDGERS).flatMap(({ own }) => own ?? []);
+
+export const isOwnPlan = (plan: RunnablePlan): plan is OwnPlan => OWN_RESTORES.some(({ format }) => format === plan.format);
+
+export function getOwnRestore(plan: OwnPlan): OwnRestore {
+  const own = OWN_RESTORES.find(({ format }) => format === plan.format);
+  if (own === undefined) throw new TypeError(`no ledger restores ${plan.format}`);
+  return own;
+}
+
+/** Undefined if the choice means a set. */
+export const findOwnBackup = async (...args: Parameters<OwnRestore['findBackup']>): Promise<OwnBackup | undefined> =>
+  (await Promise.all(OWN_RESTORES.map((own) => own.findBackup(...args)))).find((found) => found !== undefined);

@@ -26,7 +26,7 @@ export const ApprovalJson = z.object({ approval: RestoreEntry });
 /** Reads a plan file. Rejects with `UsageError` for a chain's plan, which needs no approval. */
 export async function readPlanToApprove(ctx: BaseContext, file: string): Promise<RestorePlan> {
   const plan = await readPlan(ctx, file);
-  if (plan.format !== 'ledgerhold/chain-restore-plan/1') return plan;
+  if (plan.format === 'ledgerhold/restore-plan/1') return plan;
   throw new UsageError('the restore of a chain needs no approval', 'It fills a new folder, and replaces nothing.');
 }
 

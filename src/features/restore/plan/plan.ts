@@ -1,5 +1,4 @@
-import { isChainNode } from '../../../config/order.ts';
-import { listVaultSubfolderNames } from '../../../vault/manifests.ts';
+import { OWN_RESTORES } from '../ledgers/ledgers.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { withRecording } from '../../shared/recording.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
@@ -25,7 +24,7 @@ export const planRestore = (base: VaultContext, request: RestorePlanRequest): Pr
     : choosePlanner(base, request);
 
 async function choosePlanner(ctx: VaultContext, originalRequest: RestorePlanRequest): Promise<RestorePlanResult> {
-  const request = await convertSingleLostChainToNode(ctx, originalRequest);
+  const request = await selectSingleLostNode(ctx, originalRequest);
   assertSetBelongsToNode(request.node, request.set);
   const configured = findConfiguredContext(ctx);
   for (const kind of RESTORE_KINDS) kind.plan.assertOptions?.(request, configured?.config);
@@ -36,15 +35,14 @@ async function choosePlanner(ctx: VaultContext, originalRequest: RestorePlanRequ
   return configured === undefined ? planLostNodesWithoutConfig(ctx, request) : planNetworkRestore(configured, request);
 }
 
-/** Treats a single lost chain as the node to restore: every plan of a chain has the steps for a lost network. */
-async function convertSingleLostChainToNode(
+/** A ledger's own plan always has the steps for a lost network, so its single lost node is the node to restore. */
+async function selectSingleLostNode(
   ctx: VaultContext,
   request: RestorePlanRequest,
 ): Promise<RestorePlanRequest> {
   const { lost = [], ...rest } = request;
   const [node, another] = lost;
   if (node === undefined || another !== undefined) return request;
-  const configured = (ctx.findConfig()?.config.nodes ?? []).filter(isChainNode).map(({ name }) => name);
-  const stored = ctx.access.vault === undefined ? [] : await listVaultSubfolderNames(await ctx.openVault(), 'chain');
-  return [...configured, ...stored].includes(node) ? { ...rest, node } : request;
+  for (const own of OWN_RESTORES) if ((await own.listNodes(ctx)).includes(node)) return { ...rest, node };
+  return request;
 }

@@ -1,8 +1,7 @@
 import type { DeploymentSteps, RestorePlan } from '../../../core/restore/plan.ts';
 import { listDirections } from '../../../core/restore/steps.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
-import { buildChainRecovery } from '../ledgers/chain/steps.ts';
-import { RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
+import { getOwnRestore, isOwnPlan, RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
 import { buildDatabaseRecovery } from './databases.ts';
 import { withDependentUnits } from './dependents.ts';
 import { buildFailoverRecovery } from './failover.ts';
@@ -19,7 +18,7 @@ function buildLedgerRecovery(
   file: string,
   nodePlans: readonly RestorePlan[] = [],
 ): Promise<Recovery> {
-  if (plan.format === 'ledgerhold/chain-restore-plan/1') return buildChainRecovery(source, plan, file);
+  if (isOwnPlan(plan)) return getOwnRestore(plan).buildRecovery(source, plan, file);
   if (plan.format === 'ledgerhold/failover-plan/1') return buildFailoverRecovery(source, plan, file, RESTORE_LEDGERS);
   if (plan.format === 'ledgerhold/restore-plan/1') {
     const build = RESTORE_LEDGERS[plan.protocol]?.buildRecovery;

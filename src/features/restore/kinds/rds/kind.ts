@@ -23,10 +23,8 @@ export const rdsKind: RestoreKind = {
   },
   listCopied: (vault, set) =>
     mapConcurrent(listSnapshotReferences(set), async ({ component, artifact }) => {
-      const { settings, kind, source } = await readSnapshotReference(vault, artifact);
-      const openNeeds = async (region: string) =>
-        (await import('../../../../aws/snapshots/open.ts')).openRestoreNeeds(region, kind, source);
-      return { component, settings, openNeeds };
+      const { settings } = await readSnapshotReference(vault, artifact);
+      return { component, settings };
     }),
   findLog: findRdsLog,
   buildSteps: buildRdsSteps,
@@ -51,12 +49,10 @@ async function chooseSnapshots({ configured, vault, set }: Planning): Promise<Pl
 }
 
 function openSnapshotTest(test: SetTest): KindTest {
-  const { readSnapshot } = test.options;
-  if (readSnapshot === undefined) return openFileTest(test);
-  return {
-    restore: ({ component, role }) =>
-      test.runStep(`restore ${component}`, () => readSnapshot({ component, role }, test.set.protocol), {
-        kind: 'load',
-      }),
-  };
+  const { secondAccount } = test.options;
+  if (secondAccount === undefined) return openFileTest(test);
+  let prepared: Promise<KindTest> | undefined;
+  // Only this test loads the AWS SDK.
+  const prepare = () => (prepared ??= import('./test.ts').then((rds) => rds.prepareCopiesTest(test, secondAccount)));
+  return { prepare: async () => void (await prepare()), restore: async (part) => (await prepare()).restore(part) };
 }

@@ -86,8 +86,6 @@ async function planDatabase(planning: Planning, components: readonly string[], o
   const masterSecret = isCopy && !isHere(config.masterSecret) ? undefined : config.masterSecret;
   if (isCopy && (use.secret ?? masterSecret) === undefined)
     notes.push('its master password is that of the lost database: to set another, add --use secret=ARN');
-  // A copy has got its groups from `placeCopy`.
-  if (isCopy && (ctx.stack ?? options.use ?? masterSecret) === undefined) return { settings: snapshot.settings };
   const id = config.rds ?? config.rdsCluster ?? snapshot.source;
   const { openRestoreNeeds } = await import('../../../../aws/snapshots/open.ts');
   const open = () => openRestoreNeeds(region, snapshot.kind, id);

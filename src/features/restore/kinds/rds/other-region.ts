@@ -24,11 +24,11 @@ export interface RegionCopies {
  * this one. Rejects with `NamesMissing`, which lists the names for all nodes.
  */
 export async function findCrossRegionSnapshotCopies(
-  ctx: LoadedConfig,
+  { config }: LoadedConfig,
   vault: Vault,
   manifest: StoredManifest,
+  chooseSettings: typeof placeCopy = placeCopy,
 ): Promise<RegionCopies> {
-  const { config } = ctx;
   const { aws } = config;
   if (aws === undefined) return { snapshots: new Map(), notes: {} };
   const listCopies = async (set: StoredManifest): Promise<UsableSnapshot[]> =>
@@ -37,11 +37,11 @@ export async function findCrossRegionSnapshotCopies(
   const copies = snapshots.filter(({ isCopy }) => isCopy);
   const settingsOf = new Map<string, SourceSettings>();
   const listUnmappedResourceNames = async (snapshotCopies: readonly UsableSnapshot[]) =>
-    (await Promise.all(snapshotCopies.map(({ snapshot }) => placeCopy(config, aws.region, snapshot)))).flatMap(
+    (await Promise.all(snapshotCopies.map(({ snapshot }) => chooseSettings(config, aws.region, snapshot)))).flatMap(
       ({ unnamed }) => unnamed,
     );
   for (const { component, snapshot } of copies) {
-    const { settings, unnamed } = await placeCopy(config, aws.region, snapshot);
+    const { settings, unnamed } = await chooseSettings(config, aws.region, snapshot);
     if (unnamed.length === 0) settingsOf.set(component, settings);
   }
   if (settingsOf.size < copies.length) {

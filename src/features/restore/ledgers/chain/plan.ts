@@ -67,6 +67,11 @@ export async function planChainRestore(
   vault: Vault,
   set?: ChainSet,
 ): Promise<ChainPlanResult> {
+  if ((request.to ?? request.only ?? request.at) !== undefined)
+    throw new UsageError(
+      `${node} is a chain, and is restored from genesis to its newest block`,
+      'Leave out --to, --only and --at: other nodes would send newer blocks again anyway.',
+    );
   const configured = ctx.findConfig();
   const publicKeys = await ctx.readTrustedKeys();
   const reading = { vault, publicKeys, signal: ctx.signal, ...allowDamageInPlan(ctx, request, node, vault) };

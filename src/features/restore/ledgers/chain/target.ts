@@ -7,7 +7,7 @@ import type { LoadedConfig } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
 import { resolveProgramPath } from '../../../shared/paths.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
+import { UsageError, warnOfIgnoredOptions } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
 import type { ChainPreviewed, ChainRestored } from '../../apply/targets/results.ts';
@@ -78,6 +78,7 @@ async function applyChain(job: ChainJob): Promise<ChainRestored> {
 /** Runs the checks that a dry run and a restore share. Rejects with `RestoreConflict`, or like `checkChainPlan`. */
 async function checkChainJob(job: ChainJob) {
   const { ctx, plan, request } = job;
+  warnOfIgnoredOptions(ctx, { jobs: request.jobs, replaceClaims: request.replaceClaims }, 'this plan restores a chain');
   const loaded = ctx.findConfig();
   const options = await prepareApplyOptions(job, loaded);
   const checked = await checkChainPlan(plan, options);

@@ -1,19 +1,17 @@
+import { findOwnBackup } from '../../ledgers/ledgers.ts';
 import { getAgeLimitDeadline } from '../../../../core/restore/choose-set.ts';
 import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { findEarliestRestorePoint, toPointInTimePlan } from '../../../../core/restore/points.ts';
 import { toListedStep } from '../../../../core/restore/steps.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import { sha256 } from '../../../../io/digest.ts';
-import { resolveChainManifestSelector } from '../../../../vault/chain/chain-set.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
 import { resolveTrustedKeys } from '../../../../vault/trust.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { VaultContext } from '../../../shared/context.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
 import { formatVaultAddress } from '../../../shared/vaults.ts';
 import { addNeeds } from '../../kinds/kinds.ts';
-import { type ChainPlanResult, planChainRestore } from '../../ledgers/chain/plan.ts';
-import { findNamedOrOnlyChain } from '../../ledgers/chain/settings.ts';
+import type { ChainPlanResult } from '../../ledgers/chain/plan.ts';
 import { getEarliestCaptureStart } from '../../shared/age.ts';
 import { buildRecovery, toDeploymentSteps } from '../../steps/build.ts';
 import { applyDefaultNode, listRestorableNodes } from '../choose-set.ts';
@@ -46,13 +44,8 @@ export async function planNodeRestore(
   const vault = withReadCache(await ctx.openVault());
   const request = await applyDefaultNode(ctx, originalRequest, await listRestorableNodes(vault, originalRequest.set));
   if (request.at !== undefined) assertSupportedRequest(ctx, request, 'point-in-time');
-  const chainSet =
-    request.set === undefined ? undefined : await resolveChainManifestSelector(vault, request.set, request.node);
-  const chain = request.set === undefined ? await findNamedOrOnlyChain(vault, request.node) : chainSet?.node;
-  if (chain !== undefined) {
-    assertNoPartialChainOptions(chain, request);
-    return planChainRestore(ctx, request, chain, vault, chainSet);
-  }
+  const own = await findOwnBackup(vault, request);
+  if (own !== undefined) return own.plan(ctx, request);
   const planned = await createNodePlan(
     ctx,
     request,
@@ -60,14 +53,6 @@ export async function planNodeRestore(
   );
   const result = { kind: 'node', status: 'planned', ...planned } as const;
   return request.runbook === true ? { ...result, runbook: await writeNodeRunbook(ctx, planned) } : result;
-}
-
-function assertNoPartialChainOptions(node: string, { to, only, at }: RestorePlanRequest): void {
-  if (to === undefined && only === undefined && at === undefined) return;
-  throw new UsageError(
-    `${node} is a chain, and is restored from genesis to its newest block`,
-    'Leave out --to, --only and --at: other nodes would send newer blocks again anyway.',
-  );
 }
 
 /** Builds the plan for the chosen set, compares it with the other nodes, and writes it. */

@@ -1,0 +1,23 @@
+import type { Client } from '../../../protocols/ethereum/clients.ts';
+import type { TestOptions } from './run-list.ts';
+import type { DrillOptions, SecondAccount } from './set-test.ts';
+import type { StartRequest } from './start-options.ts';
+
+export interface DrillRequest extends StartRequest, Pick<DrillOptions, 'onStep' | 'onProgress' | 'jobs' | 'decrypt'> {
+  /** An id, a number, a slot, or `latest`, which is the default. */
+  readonly set?: string;
+  readonly node?: string;
+  /** An age identity file, or `kms`. */
+  readonly identity?: string;
+  /** The folder for the restored data. Default: `restoreTests.dir`, or else the system's folder for temporary files. */
+  readonly dir?: string;
+  /** For a chain: `client`, `binary` and `genesis` replace the config's values. */
+  readonly client?: Client;
+  readonly binary?: string;
+  readonly genesis?: string;
+  /** This release has just made the backup, so it must have stored all that a new machine needs. */
+  readonly isFresh?: boolean;
+  readonly drillNetwork?: SecondAccount['drillNetwork'];
+}
+
+export type CommonTestOptions = Omit<TestOptions, 'dir'>;

@@ -1,0 +1,101 @@
+import { selectComponentDatabaseReading } from '../../../../../lambdas/drill-check/evaluate.ts';
+import { run as query } from '../../../../../lambdas/drill-read/run.ts';
+import { createDrillJanitor } from '../../../../aws/drills/janitor.ts';
+import { createRestoredDatabaseReader } from '../../../../aws/drills/reader.ts';
+import { createRdsClient } from '../../../../aws/snapshots/client.ts';
+import { isSetNode } from '../../../../config/order.ts';
+import { buildDrillTags, buildIsolatedRestoreTarget, DRILL_PREFIX, getDrillCopyName } from '../../../../core/drills/copies.ts';
+import { getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
+import { mapSettingsToRegion } from '../../../../core/restore/other-region.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
+import { sha256 } from '../../../../io/digest.ts';
+import { pause } from '../../../../local/timers.ts';
+import { createTestContext, NeedMissing } from '../../drill/run-list.ts';
+import type { KindTest, SecondAccount, SetTest, TestPart } from '../../drill/set-test.ts';
+import { RestoredDiffers } from '../../shared/errors.ts';
+import { planRdsNeeds } from './needs.ts';
+import { findCrossRegionSnapshotCopies, placeCopy } from './other-region.ts';
+import { openRdsClientInPlanRegion, readRdsWindow } from './plan.ts';
+import { POLL_SECONDS, provisionInstances } from './snapshots.ts';
+
+/** Plans and restores the second account's copies as a recovery does, into databases that the test deletes. */
+export async function prepareCopiesTest(test: SetTest, second: SecondAccount): Promise<KindTest> {
+  const { set, options, runStep } = test;
+  await arrangeCleanup(test, second);
+  const planned = await planCopies(test, second).catch((error: unknown) => {
+    // A person gets the refusal of the plan. A task must leave it in the record.
+    if (second.drillNetwork && error instanceof LedgerholdError && ['usage', 'refused'].includes(error.kind))
+      throw new NeedMissing('its plan is accepted', `${error.message}. ${error.remedy}`);
+    throw error;
+  });
+  const components = planned.components.map((part) =>
+    part.target.kind === 'rds' ? { ...part, target: toTemporaryTarget(part.target, second) } : part,
+  );
+  const plan = { ...planned, components };
+  const ports = {
+    clock: options.clock,
+    pause: (seconds: number) => pause(seconds, options.signal),
+    copies: await openRdsClientInPlanRegion(plan),
+    readLogWindow: readRdsWindow,
+    tags: buildDrillTags({ ...plan, began: plan.createdAt }),
+  };
+  const rds = createRdsClient(second.place.region);
+  const reader = createRestoredDatabaseReader({ rds, pause: (ms) => ports.pause(ms / 1000), query });
+  let restoring: Promise<unknown> | undefined;
+  const read = async (part: TestPart) => {
+    const target = new Map(listRdsTargets(plan)).get(part.component);
+    if (target === undefined) throw new TypeError(`${part.component} has no snapshot`);
+    await (restoring ??= provisionInstances(plan, ports));
+    const databases = await reader.read(target, set.protocol.positions.queries);
+    const { reading } = selectComponentDatabaseReading(part, set.protocol, databases);
+    if (reading.status === 'refused') throw new RestoredDiffers(part.component, reading.reason);
+    return { value: reading, text: `from ${target.snapshot.id}` };
+  };
+  return { restore: (part) => runStep(`restore ${part.component}`, () => read(part), { kind: 'load' }) };
+}
+
+async function planCopies({ set, plan, options }: SetTest, second: SecondAccount): Promise<RestorePlan> {
+  const base = createTestContext(options, plan.network);
+  const config = { ...(second.config ?? base.config), aws: second.place };
+  // A task's own network stands for the one that the app, or a config that is not stored, would bring.
+  const chooseSettings: typeof placeCopy = async (_, region, snapshot) => {
+    const node = config.nodes.filter(isSetNode).find(({ name }) => name === snapshot.node);
+    return second.drillNetwork && (node === undefined || node.components[snapshot.component]?.inApp === true)
+      ? { ...mapSettingsToRegion(snapshot.settings), unnamed: [] }
+      : placeCopy(config, region, snapshot);
+  };
+  const found = await findCrossRegionSnapshotCopies({ ...base, config }, options.vault, set.manifest, chooseSettings);
+  const components = plan.components.flatMap((part) => {
+    const snapshot = found.snapshots.get(part.component);
+    if (snapshot === undefined) return [];
+    return { ...part, target: { kind: 'rds', beside: getDrillCopyName(snapshot, sha256), snapshot } as const };
+  });
+  // The test sets a password of its own, so it gets none of the nodes' secrets.
+  return planRdsNeeds({ ...base, config: { ...config, nodes: [] } }, { ...plan, components }, {});
+}
+
+function toTemporaryTarget({ snapshot, beside }: RdsTarget, { drillNetwork }: SecondAccount): RdsTarget {
+  if (drillNetwork) return buildIsolatedRestoreTarget(snapshot, drillNetwork, sha256);
+  const settings = { ...snapshot.settings, multiAz: false, deletionProtection: false };
+  return { kind: 'rds', beside, snapshot: { ...snapshot, settings } };
+}
+
+/** Deletes what an interrupted test has left, and has the test delete its own databases however it ends. */
+async function arrangeCleanup({ plan, options, started }: SetTest, second: SecondAccount): Promise<void> {
+  const { place, report, drillNetwork } = second;
+  const janitor = createDrillJanitor(createRdsClient(place.region), plan.network, options.clock);
+  const sweep = async () => {
+    let left = await janitor.sweep(plan.node);
+    if (left.length > 0) report({ type: 'progress', message: `deleting ${left.join(', ')}` });
+    for (; left.length > 0; left = await janitor.sweep(plan.node)) await pause(POLL_SECONDS, options.signal);
+  };
+  const warn = (error: unknown) => {
+    const message = `databases named ${DRILL_PREFIX}* may be left in RDS (${getErrorMessage(error)}): delete them, or run this test again`;
+    report({ type: 'warning', message });
+    // Nobody reads a task's warnings.
+    if (drillNetwork) throw error;
+  };
+  await sweep();
+  started.push({ stop: () => sweep().catch(warn) });
+}

@@ -1,0 +1,31 @@
+import { isChainNode } from '../../../../config/order.ts';
+import { resolveChainManifestSelector } from '../../../../vault/chain/chain-set.ts';
+import { listVaultSubfolderNames } from '../../../../vault/manifests.ts';
+import type { OwnRestore } from '../ledger.ts';
+import { checkRestoredChain } from './check.ts';
+import { planChainRestore } from './plan.ts';
+import { findNamedOrOnlyChain } from './settings.ts';
+import { buildChainRecovery } from './steps.ts';
+import { chainTarget, requireDatadir } from './target.ts';
+import { testChain } from './test.ts';
+
+export const chainRestore: OwnRestore = {
+  format: 'ledgerhold/chain-restore-plan/1',
+  listNodes: async (ctx) => [
+    ...(ctx.findConfig()?.config.nodes ?? []).filter(isChainNode).map(({ name }) => name),
+    ...(ctx.access.vault === undefined ? [] : await listVaultSubfolderNames(await ctx.openVault(), 'chain')),
+  ],
+  findBackup: async (vault, { node: named, set: selector }) => {
+    const set = selector === undefined ? undefined : await resolveChainManifestSelector(vault, selector, named);
+    const node = selector === undefined ? await findNamedOrOnlyChain(vault, named) : set?.node;
+    if (node === undefined) return undefined;
+    return {
+      plan: (ctx, request) => planChainRestore(ctx, request, node, vault, set),
+      test: (ctx, request, options) => testChain(ctx, { ...request, node, seq: set?.seq }, options),
+    };
+  },
+  buildRecovery: buildChainRecovery,
+  assertRequest: requireDatadir,
+  data: chainTarget,
+  check: checkRestoredChain,
+};
