@@ -3,7 +3,6 @@ import { getKindOfArtifact } from '../../../core/kinds/kinds.ts';
 import { toInstant } from '../../../core/names.ts';
 import { buildRestorePlan, type PlannedTarget, type RestorePlan } from '../../../core/restore/plan.ts';
 import { isAbsentIdentitiesArtifact } from '../../../core/sets/absent-identities.ts';
-import type { DrillRecord } from '../../../core/sets/drill.ts';
 import { buildDrillRecord } from '../../../core/sets/drill.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
@@ -20,10 +19,7 @@ import { TESTED } from '../steps/recovery.ts';
 import { createTestContext, getTestRoot, type TemporaryTarget, testSteps } from './run-list.ts';
 import type { DrillOptions, SetTest, TestPart } from './set-test.ts';
 import { runNodeSteps, STAY_HEALTHY_STEP } from './start-node.ts';
-import { createTimedStepRunner, type DrillStep, type RunStep } from './steps.ts';
-
-/** The record of a drill, before it is signed. */
-export type DrillResult = Omit<DrillRecord, 'signer'>;
+import { createTimedStepRunner, type DrillResult, type DrillStep, type RunStep } from './steps.ts';
 
 /**
  * Runs a set's recovery into temporary servers, and checks that it is what was captured. The times of the steps add up to the
@@ -65,7 +61,10 @@ async function testRecovery(set: RestorableSet, recorded: DrillStep[], options: 
       { ...options, needs: conditions },
     );
   } finally {
-    for (const server of test.started) await server.stop();
+    // One that fails to stop must not leave the others running.
+    const stops = test.started.map((server) => server.stop());
+    await Promise.allSettled(stops);
+    await Promise.all(stops);
   }
 }
 

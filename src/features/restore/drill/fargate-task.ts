@@ -44,10 +44,8 @@ export async function runDrillTask(base: BaseContext, order: DrillOrder, isAsked
   }
   const { identitySecret, drillNetwork } = account;
   const decrypt = identitySecret && createAgeDecryption(await readSecretValue(identitySecret));
-  const inNetwork = { ...ctx, drillNetwork };
-  const { result, ...stored } = await runDrill(inNetwork, { node, ...(decrypt && { decrypt }) });
-  const isReady = stored.gaps?.some(({ isBlocking }) => isBlocking) !== true;
-  return { ...result, ...stored, ok: isReady && result.outcome === 'passed' && stored.record !== null };
+  const { result, ...stored } = await runDrill(ctx, { node, drillNetwork, ...(decrypt && { decrypt }) });
+  return { ...result, ...stored, ok: result.outcome === 'passed' && stored.record !== null };
 }
 
 /** The config has no nodes: like a restore on a new machine, the test takes all about a node from the vault. */

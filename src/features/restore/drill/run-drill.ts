@@ -1,12 +1,13 @@
+import type { DrillOptions } from './set-test.ts';
+import type { RdsLocation } from '../../../core/restore/other-region.ts';
+import { findOwnBackup } from '../ledgers/ledgers.ts';
+import type { CommonTestOptions, DrillRequest } from './request.ts';
+import type { DrillResult } from './steps.ts';
 import { stat } from 'node:fs/promises';
 import { type ErrorKind, LedgerholdError } from '../../../core/errors.ts';
 import { getKindOfId, listData } from '../../../core/kinds/kinds.ts';
-import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import { DONE, notDone } from '../../../core/restore/steps.ts';
-import type { Client } from '../../../protocols/ethereum/clients.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
-import { resolveChainManifestSelector } from '../../../vault/chain/chain-set.ts';
-import { readChainState } from '../../../vault/chain/state.ts';
 import { readStoredConfigs } from '../../../vault/configs.ts';
 import { recordCopyDrill } from '../../../vault/copies/copy-drills.ts';
 import { requireSetBySelector } from '../../../vault/manifests.ts';
@@ -19,36 +20,15 @@ import { openDecryption } from '../../shared/decryption.ts';
 import { withRecording } from '../../shared/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 import { getRestoreKind } from '../kinds/kinds.ts';
-import { drillChain, openStateOptions } from '../ledgers/chain/drill.ts';
-import { findNamedOrOnlyChain, requireGenesis, resolveClientSettings } from '../ledgers/chain/settings.ts';
-import { locateTestedFiles, requireStoredGenesis } from '../ledgers/chain/test-needs.ts';
 import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '../plan/choose-set.ts';
 import type { RunCondition } from '../steps/recovery.ts';
 import { drillOnAwsIfConfigured } from './drill-on-aws.ts';
-import { type DrillResult, drillSet } from './drill-set.ts';
+import { drillSet } from './drill-set.ts';
 import { estimateRestoredBytes, withDrillFolder } from './folder.ts';
 import type { RecoveryGap } from './recovery-gaps.ts';
-import { getTestRoot, type TestOptions } from './run-list.ts';
-import { findOwnSecondAccount, reportRecoveryGaps } from './second-account.ts';
+import { findCopiedBackup, findOwnSecondAccount, readRecoveryConfig, reportRecoveryGaps } from './second-account.ts';
 import { startDrillServer } from './servers.ts';
-import type { DrillOptions } from './set-test.ts';
-import { resolveStartOptions, type StartRequest } from './start-options.ts';
-
-export interface DrillRequest extends StartRequest, Pick<DrillOptions, 'onStep' | 'onProgress' | 'jobs' | 'decrypt'> {
-  /** An id, a number, a slot, or `latest`, which is the default. */
-  readonly set?: string;
-  readonly node?: string;
-  /** An age identity file, or `kms`. */
-  readonly identity?: string;
-  /** The folder for the restored data. Default: `restoreTests.dir`, or else the system's folder for temporary files. */
-  readonly dir?: string;
-  /** For a chain: `client`, `binary` and `genesis` replace the config's values. */
-  readonly client?: Client;
-  readonly binary?: string;
-  readonly genesis?: string;
-  /** This release has just made the backup, so it must have stored all that a new machine needs. */
-  readonly isFresh?: boolean;
-}
+import { resolveStartOptions } from './start-options.ts';
 
 export interface DrillReport {
   readonly result: DrillResult;
@@ -96,11 +76,8 @@ async function runRecordedDrill(ctx: VaultContext, request: DrillRequest): Promi
     ...(request.onStep && { onStep: request.onStep }),
   };
   const resolved = { ...request, ...(node !== undefined && { node }), ...(dir !== undefined && { dir }) };
-  const chainSet = set === undefined ? undefined : await resolveChainManifestSelector(vault, set, node);
-  const chain = set === undefined ? await findNamedOrOnlyChain(vault, node) : chainSet?.node;
-  const result = await (chain === undefined
-    ? runSetDrill(ctx, resolved, options, second)
-    : runChainDrill(ctx, { ...resolved, node: chain, seq: chainSet?.seq }, options));
+  const own = await findOwnBackup(vault, resolved);
+  const result = await (own?.test(ctx, resolved, options) ?? runSetDrill(ctx, resolved, options, second));
   const stored = await tryWriteDrillRecord(ctx, result, second !== undefined);
   return { result, ...stored, ...(second && { gaps: await reportRecoveryGaps(ctx, result.node) }) };
 }
@@ -112,8 +89,6 @@ export async function resolveDrillFolder(ctx: BaseContext, dir: string): Promise
   if (found?.isDirectory() === true) return path;
   throw new UsageError(`${path} is not a readable folder`, 'Create it, or name another one with --dir.');
 }
-
-type CommonOptions = Omit<TestOptions, 'dir'>;
 
 /** A new machine takes its config from the vault. A stack has it in its template. */
 function listConfigNeeds(ctx: VaultContext, node: string | undefined): RunCondition[] {
@@ -136,7 +111,7 @@ function listConfigNeeds(ctx: VaultContext, node: string | undefined): RunCondit
 async function runSetDrill(
   ctx: VaultContext,
   request: DrillRequest,
-  options: CommonOptions,
+  options: CommonTestOptions,
   second: RdsLocation | undefined,
 ): Promise<DrillResult> {
   const { vault } = options;
@@ -150,7 +125,7 @@ async function runSetDrill(
     const message = `--start runs the node with the real keys of ${node}: it must not reach the live network`;
     ctx.report({ type: 'warning', message });
   }
-  const drillChosenSet = async (chosen: number = seq, readSnapshot?: DrillOptions['readSnapshot']) =>
+  const drillChosenSet = async (chosen: number = seq, secondAccount?: DrillOptions['secondAccount']) =>
     withDrillFolder(
       ctx,
       { dir: request.dir, neededBytes: await estimateRestoredBytes(vault, node, chosen) },
@@ -164,49 +139,21 @@ async function runSetDrill(
           dir,
           ...(request.onProgress && { onProgress: request.onProgress }),
           ...(start && { start }),
-          ...(readSnapshot && { readSnapshot }),
+          secondAccount,
         }),
     );
   if (second !== undefined && listData(manifest.value, 'aws').length > 0) {
     refuseOptions({ start: request.start }, `has no effect: ${node} has databases in RDS`);
-    const { withSnapshotCopies } = await import('./snapshot-copies.ts');
-    return withSnapshotCopies(ctx, { set: manifest, isNamed: selector !== 'latest', place: second }, drillChosenSet);
+    const copied = await findCopiedBackup(ctx, manifest, selector !== 'latest', second);
+    const { drillNetwork } = request;
+    // A task has no config of its own.
+    const config = drillNetwork ? await readRecoveryConfig(ctx, node) : ctx.findConfig()?.config;
+    return drillChosenSet(copied, { place: second, config, drillNetwork, report: ctx.report });
   }
   // Only the config's vault gets a hold. In a copy, it would take the number of one that is still to be copied.
   return ctx.access.vault === undefined
     ? withSetProtectedFromRetention(ctx, vault, { node, seq }, 'drill', () => drillChosenSet())
     : drillChosenSet();
-}
-
-/** Drills a chain's restore. Unlike a set, a chain needs no protection from retention, which never removes chains. */
-async function runChainDrill(
-  ctx: VaultContext,
-  request: DrillRequest & { readonly node: string; readonly seq: number | undefined },
-  options: CommonOptions,
-): Promise<DrillResult> {
-  const { node, seq } = request;
-  const { start, healthy, stay, jobs } = request;
-  refuseOptions({ start }, `has no effect: ${node} is a chain, whose restore test starts its client anyway`);
-  warnOfIgnoredOptions(ctx, { healthy, stay, jobs }, `${node} is a chain`);
-  const readNewestChainRecord = async () => (await readChainState(options.vault, node)).last?.value;
-  const { client, ...settings } = await resolveClientSettings(
-    ctx,
-    { ...request, prefersStored: true },
-    node,
-    readNewestChainRecord,
-  );
-  const genesis = settings.storedGenesis === undefined ? requireGenesis(settings) : undefined;
-  const needs = [...(options.needs ?? [])];
-  if (genesis !== undefined) needs.push(requireStoredGenesis(genesis, request.isFresh === true));
-  const { decrypt } = options;
-  const chain = { ...(await openStateOptions(ctx, node, decrypt)), client, places: { ...settings, genesis }, needs };
-  // The test checks the room itself, once it has read the history.
-  return withDrillFolder(ctx, { dir: request.dir, neededBytes: 0 }, async (dir, signal) => {
-    // Only a config tells the files in use from those that an earlier key has encrypted.
-    const mustOpen = request.identity !== undefined && ctx.findConfig() !== undefined;
-    const identity = await locateTestedFiles(ctx, node, { root: getTestRoot({ dir }), decrypt, mustOpen });
-    return drillChain(node, { ...options, ...chain, identity, signal, dir, ...(seq !== undefined && { seq }) });
-  });
 }
 
 /** Stores the result. A failure is returned, not thrown, so that the drill's result is not lost. */

@@ -1,29 +1,37 @@
+import type { Config } from '../../../config/schema.ts';
+import type { DrillNetwork } from '../../../core/drills/copies.ts';
+import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { LoadProgress } from '../../../core/restore/progress.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
 import type { DatabaseLogin, IsolatedServer } from '../../../io/postgres/servers/isolated.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+import type { BaseContext } from '../../shared/context.ts';
 import type { RestorableSet } from '../shared/planned-set.ts';
-import type { RestoredReading, RestoreProtocol } from '../shared/reading.ts';
 import type { RunCondition } from '../steps/recovery.ts';
 import type { TestOptions } from './run-list.ts';
 import type { StartOptions } from './start-node.ts';
-import type { RunStep, StepResult } from './steps.ts';
+import type { RunStep } from './steps.ts';
 
 export interface DrillOptions extends TestOptions, Pick<VerifySetOptions, 'lookupProtocol'> {
   readonly startServer: (spec: ServerSpec) => Promise<IsolatedServer>;
-  /** Restores the RDS snapshot of a component, and reads its position. */
-  readonly readSnapshot?: (
-    part: Pick<RestoredReading, 'component' | 'role'>,
-    protocol: RestoreProtocol,
-  ) => Promise<StepResult<Reading>>;
+  readonly secondAccount?: SecondAccount | undefined;
   /** Starts the node's software on the restored databases at the end. */
   readonly start?: StartOptions;
   /** How many statements run at once. Default: by the number of cores. */
   readonly jobs?: number | undefined;
   /** Called while a dump of `of` bytes is restored. */
   readonly onProgress?: (component: string, progress: LoadProgress, of: number) => void;
+}
+
+/** Where a test restores the copies that AWS keeps. */
+export interface SecondAccount extends Pick<BaseContext, 'report'> {
+  readonly place: RdsLocation;
+  /** What a recovery there would be planned with. */
+  readonly config: Config | undefined;
+  /** A scheduled test has a network of its own. Others restore into the groups of the plan. */
+  readonly drillNetwork: DrillNetwork | undefined;
 }
 
 /** The server that a dump needs. */

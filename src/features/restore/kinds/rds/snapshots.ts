@@ -44,6 +44,8 @@ export interface SnapshotRestoreOptions extends VerifySetOptions {
   ) => Promise<Facts | undefined>;
   /** Undefined if the secret has no password for that user. */
   readonly readPassword?: (secret: string, user: string | undefined) => Promise<string | undefined>;
+  /** What marks the new databases as this restore's own. Default: the plan's tags. */
+  readonly tags?: Readonly<Record<string, string>>;
   readonly fencedBy?: string;
   readonly onStep?: (component: string, text: string) => void;
   /** Called once all checks have passed, before anything is created. */
@@ -79,7 +81,7 @@ export interface CopyPreview {
 }
 
 /** A restore takes many minutes, and each poll costs a call for each component. */
-const POLL_SECONDS = 15;
+export const POLL_SECONDS = 15;
 /** RDS loads data lazily, so that even terabytes are available within an hour. */
 const MAX_WAIT_HOURS = 4;
 
@@ -93,14 +95,9 @@ export async function restoreSnapshots(plan: RestorePlan, options: SnapshotResto
   await assertNoNewerSet(plan, options);
   assertNotTooOld(plan, set, options.clock.now());
   if (options.fencedBy === undefined) throw new FenceMissing(plan.node);
-  const targets = listDistinctRdsTargets(plan);
-  // All targets are checked before the first one is created.
-  for (const [, target] of targets) await assertSourceAvailable(target, options);
-  for (const [component, target] of targets) await queryNextCopyStepOrThrow(plan, component, target, options);
-  await options.onBegin?.();
-  const endpoints = await provisionInstances(plan, targets, options);
+  const endpoints = await provisionInstances(plan, options);
   const dropped: string[] = [];
-  for (const [, target] of targets) {
+  for (const [, target] of listDistinctRdsTargets(plan)) {
     const found = await options.copies.find(target);
     dropped.push(...describeSettingsNotRestored(target.snapshot), ...describeSettingsRefusedByRds(target, found));
     // Keep a storage limit that somebody has set meanwhile.
@@ -191,20 +188,26 @@ async function queryNextCopyStepOrThrow(
   plan: RestorePlan,
   component: string,
   target: RdsTarget,
-  { copies }: Pick<SnapshotRestoreOptions, 'copies'>,
+  { copies, tags = buildRestoreTags(plan, target) }: Pick<ProvisionOptions, 'copies' | 'tags'>,
 ): Promise<CopyStep> {
-  const step = getNextRdsRestoreStep(target, buildRestoreTags(plan, target), await copies.find(target));
+  const step = getNextRdsRestoreStep(target, tags, await copies.find(target));
   if (step.next === 'taken') throw new InstanceNameTaken(target.beside);
   if (step.next === 'failed') throw new CopyFailed(component, target.beside, step.status);
   return step;
 }
 
-/** Resolves to the endpoints, by the names of the new instances. */
-async function provisionInstances(
+type ProvisionOptions = Sources &
+  Pick<SnapshotRestoreOptions, 'tags' | 'clock' | 'pause' | 'signal' | 'readPassword' | 'onStep' | 'onBegin'>;
+
+/** Checks all targets before it creates the first. Resolves to the endpoints, by the names of the new instances. */
+export async function provisionInstances(
   plan: RestorePlan,
-  targets: readonly [string, RdsTarget][],
-  options: SnapshotRestoreOptions,
+  options: ProvisionOptions,
 ): Promise<ReadonlyMap<string, RdsEndpoint>> {
+  const targets = listDistinctRdsTargets(plan);
+  for (const [, target] of targets) await assertSourceAvailable(target, options);
+  for (const [component, target] of targets) await queryNextCopyStepOrThrow(plan, component, target, options);
+  await options.onBegin?.();
   const began = options.clock.now().getTime();
   const withPassword = new Set<RdsTarget>();
   for (;;) {
@@ -236,7 +239,7 @@ async function provisionInstances(
 async function setMasterPassword(
   target: RdsTarget,
   secret: string,
-  { copies, readPassword }: SnapshotRestoreOptions,
+  { copies, readPassword }: ProvisionOptions,
 ): Promise<boolean> {
   const { id = target.beside, masterUser } = (await copies.find(target)) ?? {};
   const password = await readPassword?.(secret, masterUser);
@@ -248,9 +251,8 @@ async function runCopyStep(
   component: string,
   target: RdsTarget,
   step: CopyStep,
-  { copies, onStep }: SnapshotRestoreOptions,
+  { copies, onStep, tags = buildRestoreTags(plan, target) }: ProvisionOptions,
 ): Promise<RdsEndpoint | undefined> {
-  const tags = buildRestoreTags(plan, target);
   switch (step.next) {
     case 'restore':
       await copies.restore(target, tags);
