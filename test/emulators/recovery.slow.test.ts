@@ -1,3 +1,4 @@
+import { tryResolveKeyAliasToArn } from '../../src/aws/key-states.ts';
 import { copyFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -127,6 +128,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     for (const { home } of [owner, site])
       await copyFile(join(fixture.folder, 'identity.txt'), join(home, 'identity.txt'));
     const rds = createFakeRds({ ...clock, ...place });
+    rds.state.subnetGroups.add('there');
     rds.onCall(() => {
       for (const each of rds.state.instances.values()) each.course = holdStatus('available');
       return undefined;
@@ -179,7 +181,8 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     for (const second of Object.values(seconds)) {
       second.rds.state.elsewhere.push(here.state);
       await copyMissingVaultObjects(vault, second.vault);
-      await copySnapshotsBetweenFakes({ here, there: second.rds, vault, second: second.vault });
+      const copyKey = await tryResolveKeyAliasToArn(new KMSClient(second.site.connection), getSecondVaultKeyAlias('acme'));
+      await copySnapshotsBetweenFakes({ key: copyKey, here, there: second.rds, vault, second: second.vault });
       await store(second, published);
     }
 

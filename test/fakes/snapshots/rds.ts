@@ -39,6 +39,7 @@ export function createFakeRds({ now, account = '111111111111', region = 'eu-cent
     snapshots: new Map(),
     clusterSnapshots: new Map(),
     quota: 100,
+    subnetGroups: new Set(),
     disabledKeys: new Set(),
     course: () => becomeAvailableAfter(120),
     closedKeys: new Set(),

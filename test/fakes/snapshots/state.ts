@@ -29,6 +29,8 @@ export interface RdsState {
   readonly clusterSnapshots: Map<string, ClusterSnapshot>;
   /** Maximum number of manual snapshots, counted separately for instances and clusters. */
   quota: number;
+  /** Those that exist although no instance names them. */
+  readonly subnetGroups: Set<string>;
   /** ARNs of keys that are disabled: nothing can be made or copied with them. */
   readonly disabledKeys: Set<string>;
   /** ARNs of keys whose policy lets no other account use them. */

@@ -1,6 +1,7 @@
-import { appendFile, readFile, writeFile } from 'node:fs/promises';
+import { serveAwsJson } from '../../support/aws-json.ts';
+import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { parse } from 'yaml';
 import { openS3Vault } from '../../../src/aws/open.ts';
 import { DrillOrder } from '../../../src/core/drills/task.ts';
@@ -24,6 +25,7 @@ import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const HOUR = 3_600_000;
 const SECOND = ['--vault', 's3://acme-second/acme?region=eu-west-1', '--public-key', 'public-key.pem'];
+const RESOURCES: Record<string, string> = { 'subnet group': 'DBSubnetGroup', 'parameter group': 'DBParameterGroup', copy: 'DBSnapshot' };
 const NAMES = `restore:
   otherRegion:
     subnetGroups: { private: private-west }
@@ -32,6 +34,18 @@ const NAMES = `restore:
     optionGroups: { none: none-west }
 `;
 
+    const ORDER = DrillOrder.parse({
+      network: 'acme',
+      node: 'bank',
+      isChain: false,
+      everyDays: 1,
+      vault: { bucket: 'acme-second', prefix: 'acme/', ...SECOND_LOCATION },
+      account: {
+        copiesOf: { account: '111111111111', region: 'eu-central-1' },
+        drillNetwork: { subnetGroup: 'of-tests', securityGroup: 'sg-tests' },
+      },
+    });
+
 /** One PostgreSQL server stands for every database that the fake RDS restores. */
 describeWithPostgres('the second account tests its copies of RDS snapshots', () => {
   const resources = new AsyncDisposableStack();
@@ -39,6 +53,7 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
   let there: FakeRds;
   let caller = SECOND_LOCATION.account;
   let mayDelete = true;
+  let missing = '';
   let runSql: (database: string, sql: string) => Promise<void>;
 
   beforeAll(async () => {
@@ -63,7 +78,10 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
       calls: createDeletionHandlers(new Map()),
     });
     there.state.elsewhere.push(network.rds.state);
+    there.state.subnetGroups.add('private-west');
     there.onCall(({ action, params }) => {
+      const resource = RESOURCES[missing];
+      if (action === `Describe${resource}s`) return { code: `${resource}NotFound`, status: 404 };
       if (action === 'DeleteDBInstance' && !mayDelete) return { code: 'AccessDenied', status: 403 };
       if (action === 'ModifyDBInstance')
         void runSql('postgres', `ALTER ROLE master PASSWORD '${params['MasterUserPassword'] as string}'`);
@@ -83,7 +101,9 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
       const result = `<GetCallerIdentityResult><Account>${caller}</Account></GetCallerIdentityResult>`;
       response.end(`<GetCallerIdentityResponse>${result}</GetCallerIdentityResponse>`);
     });
+    const kms = await serveAwsJson({ DescribeKey: () => ({ KeyMetadata: { KeyState: missing === 'key' ? 'Disabled' : 'Enabled' } }) });
     Object.assign(process.env, {
+      AWS_ENDPOINT_URL_KMS: resources.use(kms).origin,
       AWS_ENDPOINT_URL: resources.use(sts).origin,
       AWS_ENDPOINT_URL_S3: s3.endpoint,
       AWS_ENDPOINT_URL_RDS: resources.use(await there.serve()).origin,
@@ -107,7 +127,16 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
     jest.spyOn(globalThis, 'setTimeout').mockImplementation(shortenPolls as typeof setTimeout);
   });
   afterAll(() => resources.disposeAsync());
+  afterEach(() => void (missing = ''));
 
+  const now = () => new Date(network.clock.now);
+  const runTask = (isAsked: boolean) => runDrillTask(createTestContext({ cwd: network.folder, clock: { now } }), ORDER, isAsked);
+  const readConfig = () => readFile(join(network.folder, 'ledgerhold.yaml'), 'utf8');
+  const storeInSecondVault = async (text: string) => {
+    const signer = await openSigner(await loadConfig('ledgerhold.yaml', { cwd: network.folder, env: {} }));
+    const about = { network: ORDER.network, nodes: [ORDER.node], storedAt: toInstant(now()) };
+    await storeConfig(openS3Vault(ORDER.vault), signer, { ...about, text, omitted: [] });
+  };
   const addToConfig = (text: string) => appendFile(join(network.folder, 'ledgerhold.yaml'), text);
   const drill = (...more: string[]) => network.cli(['restore', 'test', '--node', 'bank', ...SECOND, ...more]);
   const listRestores = () => there.log.filter(({ action }) => action.startsWith('Restore')).map(({ params }) => params);
@@ -144,55 +173,72 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
   });
 
   test('the scheduled task waits until a test is due, restores into its own network, and fails if it cannot clean up', async () => {
-    const order = DrillOrder.parse({
-      network: 'acme',
-      node: 'bank',
-      isChain: false,
-      everyDays: 1,
-      vault: { bucket: 'acme-second', prefix: 'acme/', ...SECOND_LOCATION },
-      account: {
-        copiesOf: { account: '111111111111', region: 'eu-central-1' },
-        drillNetwork: { subnetGroup: 'of-tests', securityGroup: 'sg-tests' },
-      },
-    });
-    const ctx = createTestContext({ cwd: network.folder, clock: { now: () => new Date(network.clock.now) } });
-    expect(await runDrillTask(ctx, order, false)).toEqual({ ok: true, outcome: 'not due' });
+    expect(await runTask(false)).toEqual({ ok: true, outcome: 'not due' });
     network.clock.now += 24 * HOUR;
-    expect(await runDrillTask(ctx, order, false)).toMatchObject({ ok: true, outcome: 'passed' });
+    expect(await runTask(false)).toMatchObject({ ok: true, outcome: 'passed' });
     expect(listRestores().at(-1)).toMatchObject({ DBSubnetGroupName: 'of-tests', PubliclyAccessible: 'false' });
     expect(there.state.instances.size).toBe(0);
 
     // Nobody would read a warning about the databases that are left. The next test deletes them.
     mayDelete = false;
-    await expect(runDrillTask(ctx, order, true)).rejects.toThrow(/AccessDenied|DeleteDBInstance/);
+    await expect(runTask(true)).rejects.toThrow(/AccessDenied|DeleteDBInstance/);
     expect(there.state.instances.size).toBe(2);
     mayDelete = true;
+  });
 
-    // A real recovery would start from a config without the groups.
-    const text = (await readFile(join(network.folder, 'ledgerhold.yaml'), 'utf8')).replace(NAMES, '');
-    const signer = await openSigner(await loadConfig('ledgerhold.yaml', { cwd: network.folder, env: {} }));
-    const about = { network: order.network, nodes: [order.node], storedAt: toInstant(ctx.clock.now()) };
-    await storeConfig(openS3Vault(order.vault), signer, { ...about, text, omitted: [] });
-    expect(await runDrillTask(ctx, order, true)).toMatchObject({
+  test('the scheduled task needs no groups for databases that the app would create', async () => {
+    await storeInSecondVault((await readConfig()).replace(NAMES, '').replaceAll(/\b(rds(Cluster)?:)/g, 'inApp: true, $1'));
+    expect(await runTask(true)).toMatchObject({ ok: true, outcome: 'passed' });
+    expect(there.state.instances.size).toBe(0);
+  });
+
+  /** Resolves to the result of the plan if that is refused, and else of the checks of `restore apply`. */
+  async function tryRecovery(text: string) {
+    const config = parse(text);
+    const moved = { ...config, aws: SECOND_LOCATION, vault: config.secondVault, secondVault: undefined };
+    await writeFile(join(network.folder, 'lost.yaml'), JSON.stringify(moved));
+    await rm(join(network.folder, 'plan.json'), { force: true });
+    const cli = (...args: string[]) => network.cli(['restore', ...args, '--config', 'lost.yaml', '--json']);
+    const planned = await cli('plan', '--node', 'bank', '--out', 'plan.json');
+    return planned.exit === 0 ? cli('apply', 'plan.json', '--dry-run') : planned;
+  }
+
+  test.each([
+    ['name of a group', 'NamesMissing'],
+    ['subnet group', 'GroupsGone'],
+    ['parameter group', 'GroupsGone'],
+    ['key', 'NeedUnusable'],
+    ['copy', 'SnapshotGone'],
+  ])('a missing %s fails the scheduled test as it fails the recovery', async (need, name) => {
+    const text = (await readConfig()).replace(NAMES, need === 'name of a group' ? '' : NAMES);
+    await storeInSecondVault(text);
+    const before = listRestores().length;
+    missing = need;
+    const { error } = (await tryRecovery(text)).json() as { error: Error };
+    expect(error).toMatchObject({ name });
+    const step = expect.objectContaining({ outcome: 'failed', text: expect.stringContaining(error.message) });
+    expect(await runTask(true)).toMatchObject({
       ok: false,
+      outcome: 'failed',
+      record: expect.stringContaining('copy-drills/'),
+      steps: expect.arrayContaining([step]),
+    });
+    expect(listRestores()).toHaveLength(before);
+  });
+
+  test('with all their needs, the scheduled test and the recovery both pass', async () => {
+    await storeInSecondVault(await readConfig());
+    expect(await runTask(true)).toMatchObject({
+      ok: true,
       outcome: 'passed',
-      gaps: [
-        { text: expect.stringContaining('groups in place of private'), isBlocking: true },
-        { text: expect.stringContaining('the master password of app, participant') },
-      ],
+      gaps: [{ text: expect.stringContaining('the master password of app, participant') }],
     });
     expect(there.state.instances.size).toBe(0);
-
-    // The config names them, but nobody has created the subnet group.
-    await storeConfig(openS3Vault(order.vault), signer, { ...about, text: text + NAMES, omitted: [] });
-    expect(await runDrillTask(ctx, order, true)).toMatchObject({
-      ok: false,
-      gaps: [{ text: expect.stringContaining('lack the groups private-west'), isBlocking: true }, {}],
-    });
+    expect(await tryRecovery(await readConfig())).toMatchObject({ exit: 0 });
   });
 
   test('a config that has made the second vault its only one counts the second account’s test', async () => {
-    const config = parse(await readFile(join(network.folder, 'ledgerhold.yaml'), 'utf8'));
+    const config = parse(await readConfig());
     const retained = { bucket: 'acme-second', keys: { vault: 'arn:aws:kms:eu-west-1:222222222222:key/a' } };
     const moved = {
       ...config,

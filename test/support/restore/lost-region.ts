@@ -1,3 +1,4 @@
+import { serve } from '../loopback.ts';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
@@ -18,7 +19,9 @@ export async function startNetworkWithSecondVault() {
   const { folder, rds, clock } = network;
   const there = createFakeRds({ now: () => new Date(clock.now), ...SECOND_LOCATION });
   there.state.elsewhere.push(rds.state);
+  there.state.subnetGroups.add('private-west');
   const server = await there.serve();
+  const otherServices = await serve((_, response) => void response.writeHead(403).end());
   const vault = createFolderVault(join(folder, 'vault'));
   const second = createFolderVault(join(folder, 'second'));
   return {
@@ -29,12 +32,14 @@ export async function startNetworkWithSecondVault() {
     /** The first Region does not answer any more, and the config names the second one. `more`: lines to add. */
     lose: async (more = ''): Promise<void> => {
       process.env['AWS_ENDPOINT_URL_RDS'] = server.origin;
+      process.env['AWS_ENDPOINT_URL'] = otherServices.origin;
       const file = join(folder, 'ledgerhold.yaml');
       const text = (await readFile(file, 'utf8')).replace('./vault', './second');
       const place = `aws: { account: '${SECOND_LOCATION.account}', region: ${SECOND_LOCATION.region} }\n`;
       await writeFile(join(folder, 'there.yaml'), `${place}${more}${text}`);
     },
     [Symbol.asyncDispose]: async (): Promise<void> => {
+      await otherServices[Symbol.asyncDispose]();
       await server[Symbol.asyncDispose]();
       await network[Symbol.asyncDispose]();
     },
@@ -45,10 +50,10 @@ export async function startNetworkWithSecondVault() {
 export async function copySnapshotsBetweenFakes({
   here,
   there,
+  key = `arn:aws:kms:${there.state.region}:${there.state.account}:alias/ledgerhold-acme_Second`,
   ...vaults
-}: Record<'here' | 'there', FakeRds> & Record<'vault' | 'second', Vault>): Promise<void> {
-  const { account, region } = there.state;
-  const key = `arn:aws:kms:${region}:${account}:alias/ledgerhold-acme_Second`;
+}: Record<'here' | 'there', FakeRds> & Record<'vault' | 'second', Vault> & { key?: string | undefined }): Promise<void> {
+  const { account } = there.state;
   const shareWith = account === here.state.account ? undefined : account;
   const copier = createRdsCopier({ here: here.client(), there: there.client(), key, shareWith });
   for (const lacking of await listUncopiedSnapshots(vaults.vault, vaults.second, 100)) {

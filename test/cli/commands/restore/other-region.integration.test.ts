@@ -190,7 +190,6 @@ test('without --stack, a copy gets the password of the new account’s `masterSe
   await fixture.copyFiles();
   await fixture.copySnapshots();
   await fixture.lose(NAMES);
-  fixture.there.addInstance('other', { DBSubnetGroup: { DBSubnetGroupName: 'private-west' } });
   await using services = await serveAwsJson({
     DescribeKey: () => ({ KeyMetadata: { KeyState: 'Enabled' } }),
     DescribeSecret: () => ({ VersionIdsToStages: { one: ['AWSCURRENT'] } }),
