@@ -7,7 +7,7 @@ import { getMemberPrefix } from '../core/names.ts';
 import type { LockPolicy } from '../core/object-lock.ts';
 import { parseArnPartition } from '../core/partitions.ts';
 import type { Clock, Encryption, Signer } from '../core/ports.ts';
-import type { Vault, VaultJanitor } from '../core/vault.ts';
+import type { Vault } from '../core/vault.ts';
 import { buildClientOptionsFor } from './arn-client.ts';
 import { createStsClient } from './assumed-role.ts';
 import { createKeyInspector } from './key-states.ts';
@@ -20,7 +20,7 @@ import { withRenewedCredentials } from './renew-credentials.ts';
 import { createProxyAwareRequestHandler } from './request-handler.ts';
 import type { S3VaultOptions } from './s3/bucket.ts';
 import { createMemberS3Client, createS3Client, type S3Connection } from './s3/client.ts';
-import { createS3Janitor, createS3Vault } from './s3/vault.ts';
+import { createS3Vault } from './s3/vault.ts';
 
 /** A bucket as written in the config. The SDK's default chain supplies credentials and Region if absent. */
 export interface BucketAddress {
@@ -36,9 +36,6 @@ export interface BucketAddress {
 }
 
 export const openS3Vault = (address: BucketAddress): Vault => createS3Vault(createS3ClientAndVaultOptions(address));
-
-export const openS3Janitor = (address: BucketAddress): VaultJanitor =>
-  createS3Janitor(createS3ClientAndVaultOptions(address));
 
 /** Creates a signer for the KMS key with this ARN or alias. Makes no request until something is signed. */
 export const openKmsSigner = (keyArnOrAlias: string): Signer =>

@@ -1,3 +1,4 @@
+import { READY_STATUSES } from '../../core/snapshots/rds.ts';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvokeCommand, type LambdaClient } from '@aws-sdk/client-lambda';
@@ -96,7 +97,7 @@ const isAvailableWithPasswordApplied = (
   status = '',
   pendingModifications: { readonly MasterUserPassword?: string | undefined } = {},
 ): boolean =>
-  ['available', 'storage-optimization', 'storage-initialization'].includes(status) &&
+  READY_STATUSES.includes(status) &&
   pendingModifications.MasterUserPassword === undefined;
 
 async function fetchInstanceLogin(rds: RDSClient, id: string) {

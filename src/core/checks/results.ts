@@ -110,12 +110,15 @@ function toFinding({ check, subject, checkedAt }: CheckResult, found: CheckFindi
 }
 
 /** A backup would be refused while a restore has paused those of its node, so the remedy is that of the pause. */
-function replaceRefusedAdvice(finding: HealthFinding, all: readonly HealthFinding[]): HealthFinding {
-  const pause = all.find(
-    ({ code, subject }) =>
-      code === 'RestoreUnfinished' && finding.remedy?.includes(`\`ledgerhold backup --node ${subject}\``),
-  );
-  return pause ? { ...finding, remedy: `Backups of ${pause.subject} are paused. ${pause.remedy}` } : finding;
+export function replaceRefusedAdvice(results: readonly CheckResult[]): CheckResult[] {
+  const pauses = results
+    .flatMap(({ subject, findings }) => findings.map((found) => ({ subject, ...found })))
+    .filter(({ code }) => code === 'RestoreUnfinished');
+  const replace = (found: CheckFinding): CheckFinding => {
+    const pause = pauses.find(({ subject }) => found.remedy?.includes(`\`ledgerhold backup --node ${subject}\``));
+    return pause ? { ...found, remedy: `Backups of ${pause.subject} are paused. ${pause.remedy}` } : found;
+  };
+  return results.map((result) => ({ ...result, findings: result.findings.map(replace) }));
 }
 
 /** The vault refused, or did not answer. That says nothing about the backups in it. */
@@ -134,7 +137,7 @@ export interface CheckRun {
 }
 
 export function toAssessment({ now, results, skipped, recovery }: CheckRun): Assessment {
-  const problems = results.flatMap((result) =>
+  const problems = replaceRefusedAdvice(results).flatMap((result) =>
     result.findings.flatMap((found) => (found.level === 'ok' ? [] : [{ result, found }])),
   );
   const { unchecked = [], checked = [] } = Object.groupBy(problems, ({ result, found }) =>
@@ -143,7 +146,6 @@ export function toAssessment({ now, results, skipped, recovery }: CheckRun): Ass
   const rank = ({ severity, alarm }: HealthFinding) => 2 * WORST_SEVERITY_FIRST.indexOf(severity) + (alarm ? 0 : 1);
   const findings = checked
     .map(({ result, found }) => toFinding(result, found))
-    .map((finding, _, all) => replaceRefusedAdvice(finding, all))
     // An unreachable vault fails every check in the same words.
     .filter(createFirstOccurrenceFilter(({ subject, message }) => `${subject} ${message}`))
     .sort((a, b) => rank(a) - rank(b));

@@ -1,3 +1,4 @@
+import { READY_STATUSES } from '../snapshots/rds.ts';
 import { type SnapshotKind, TAG } from '../snapshots/snapshots.ts';
 import type { RestorePlan, Target } from './plan.ts';
 
@@ -102,9 +103,8 @@ const IN_PROGRESS_STATUSES = [
   'migrating',
   'preparing-data-migration',
 ];
-const READY = ['available', 'storage-optimization', 'storage-initialization'];
 
-export const isBusyOrReady = (status: string): boolean => [...IN_PROGRESS_STATUSES, ...READY].includes(status);
+export const isBusyOrReady = (status: string): boolean => [...IN_PROGRESS_STATUSES, ...READY_STATUSES].includes(status);
 
 /** An Aurora cluster needs instances of its own; a Multi-AZ cluster comes with them. */
 export const isAuroraClusterTarget = ({ snapshot: { kind, engine } }: RdsTarget): boolean =>
@@ -120,7 +120,7 @@ export function getNextRdsRestoreStep(
   if (Object.entries(tags).some(([name, value]) => found.tags[name] !== value)) return { next: 'taken' };
   for (const { status } of [found, ...found.members]) {
     if (IN_PROGRESS_STATUSES.includes(status)) return { next: 'wait', status };
-    if (!READY.includes(status)) return { next: 'failed', status };
+    if (!READY_STATUSES.includes(status)) return { next: 'failed', status };
   }
   // Missing instances are checked last, because RDS adds instances only to a cluster that is already available.
   if (isAuroraClusterTarget(target) && found.members.length === 0) return { next: 'add-instance' };

@@ -4,7 +4,7 @@ import { defineError } from '../errors.ts';
 import { formatCount } from '../format-count.ts';
 import { attemptFields, ComponentName, Instant, NodeName, Seq, Sha256 } from '../names.ts';
 import type { SnapshotQuotas } from './quota.ts';
-import { MAX_SNAPSHOT_SECONDS } from './rds.ts';
+import { FAILED_STATUSES, MAX_SNAPSHOT_SECONDS } from './rds.ts';
 import { addOwnerTags, isLedgerholdTag, SnapshotKind, type SnapshotReference } from './snapshots.ts';
 
 /** A snapshot of a set in the first vault that has no copy in the second one. */
@@ -143,13 +143,13 @@ export const SecondAccountRefused = defineError('SecondAccountRefused', 'usage')
 
 /** RDS reports `pending` before some cross-Region copies begin (hashicorp/terraform-provider-aws, issue 29399). */
 const IN_PROGRESS_STATUSES = ['pending', 'creating', 'copying'];
-const FAILED = ['failed', 'deleting', 'deleted', 'incompatible-parameters', 'inaccessible-encryption-credentials'];
+
 
 /** True if the snapshot is complete, false while it is being made. Throws `SnapshotNotCopied` otherwise. */
 export function isSnapshotCompleteOrThrow(snapshotLabel: string, status: string): boolean {
   if (status === 'available') return true;
   if (IN_PROGRESS_STATUSES.includes(status)) return false;
-  throw FAILED.includes(status)
+  throw FAILED_STATUSES.includes(status)
     ? new SnapshotNotCopied(
         `${snapshotLabel} is ${status}`,
         'Check it in RDS. If you delete a failed copy, it is made again within an hour.',

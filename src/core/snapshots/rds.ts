@@ -36,7 +36,7 @@ export const UnknownStatus = defineCaptureFailure('UnknownStatus', 'unknown', (w
 ]);
 
 /** Statuses from the RDS User Guide, "Viewing DB instance status" and "… DB cluster status", November 2026. */
-const READY = ['available', 'storage-optimization', 'storage-initialization'];
+export const READY_STATUSES = ['available', 'storage-optimization', 'storage-initialization'];
 const BUSY = [
   'backing-up',
   'creating',
@@ -84,7 +84,7 @@ const UNUSABLE = [
  * Throws `DatabaseBusy`, `SourceUnusable` or `UnknownStatus` unless a database with this status can be captured now.
  */
 export function assertReadyForSnapshot(source: string, status: string): void {
-  if (READY.includes(status)) return;
+  if (READY_STATUSES.includes(status)) return;
   if (BUSY.includes(status)) throw new DatabaseBusy(source, status);
   if (!UNUSABLE.includes(status)) throw new UnknownStatus(source, status);
   throw new SourceUnusable(`${source} cannot be backed up: it is ${status}`, REMEDIES[status] ?? 'Check it in RDS.');
@@ -98,13 +98,13 @@ const REMEDIES: Readonly<Record<string, string>> = {
   'inaccessible-encryption-credentials-recoverable': KMS_KEY_REMEDY,
 };
 
-const FAILED = ['failed', 'deleting', 'deleted', 'incompatible-parameters', 'inaccessible-encryption-credentials'];
+export const FAILED_STATUSES = ['failed', 'deleting', 'deleted', 'incompatible-parameters', 'inaccessible-encryption-credentials'];
 
 /** True if a snapshot is complete, false while it is being made. Throws `SnapshotFailed` or `UnknownStatus`. */
 export function isSnapshotAvailableOrThrow(snapshot: string, status: string): boolean {
   if (status === 'available') return true;
   if (status === 'creating') return false;
-  if (!FAILED.includes(status)) throw new UnknownStatus(`snapshot ${snapshot}`, status);
+  if (!FAILED_STATUSES.includes(status)) throw new UnknownStatus(`snapshot ${snapshot}`, status);
   throw new SnapshotFailed(
     `snapshot ${snapshot} is ${status}`,
     'Check the events of its database in RDS. The next run makes a new snapshot.',

@@ -7,6 +7,7 @@ import {
   getProblemKind,
   NEEDS,
   type Need,
+  replaceRefusedAdvice,
   toAssessment,
   toFailFinding,
   toOkFinding,
@@ -87,7 +88,7 @@ export async function runDoctor(ctx: Context, request: DoctorRequest = {}): Prom
       { ...haltedCheck, needs: 'config' },
       restarts.map(({ text, remedy }) => (remedy === undefined ? toOkFinding(text) : toFailFinding(text, remedy))),
     ),
-    ...run.results,
+    ...replaceRefusedAdvice(run.results),
   ];
   const restarted = restarts.flatMap(({ text, remedy }) => (remedy === undefined ? [text] : []));
   return { ...toReport(results), assessment: toAssessment(run), restarted };

@@ -1,3 +1,4 @@
+import { mayBeAbsent } from '../../core/vault-folders.ts';
 import { Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -50,9 +51,6 @@ export interface CatchUpPlan {
   readonly damage: readonly string[];
 }
 
-/** Records that a vault can lack without being behind: it may have removed them, or they are the copy's own. */
-const MAY_BE_ABSENT = /^(forks|ledgers)\/|\/(tombstones|seen)\//;
-
 /**
  * Finds what only the copy has, and verifies it: signatures and links of the manifests, and every byte that they cite.
  * Undefined if the vault is not behind. Rejects with `CatchUpRefused` or `CopyOnOldBranch`.
@@ -72,7 +70,7 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
   const records = await planRecordChanges(vault, copy, branches);
   // The telling records come last, so that a catch-up which is killed after its last manifest still lacks one.
   const { telling = [], other = [] } = Object.groupBy(records.take, (key) =>
-    MAY_BE_ABSENT.test(key) ? 'other' : 'telling',
+    mayBeAbsent(key) ? 'other' : 'telling',
   );
   const lacksRecords = telling.length > 0 && records.remove.length === 0;
   if (branches.length === 0 && !records.isBehind && !lacksRecords) return undefined;

@@ -52,8 +52,6 @@ export interface VerifyOptions {
   readonly revivesExpired?: boolean;
   /** Whether an expired set counts as kept although it lacks files. */
   readonly isExpected?: (manifest: Manifest) => Promise<boolean>;
-  /** If true, verifies only backup sets, and skips chain histories and deliveries to members. */
-  readonly setsAlone?: boolean;
   /** Verifies only the newest set of each node and the newest chain files. Without sets, reads all files. */
   readonly newest?: boolean;
   /** `structure` does not read the artifacts' bytes. */
@@ -181,7 +179,7 @@ const createVerifyState = (
 /** Verifies a vault using only its own content and public keys from outside. */
 export async function verifyVault(options: VerifyOptions): Promise<VerifyReport> {
   const { vault } = options;
-  const isWhole = options.sets === undefined && options.setsAlone !== true;
+  const isWhole = options.sets === undefined;
   const memberHeads = isWhole ? await listMemberHeads(vault) : [];
   const findings: Finding[] = [];
   const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(vault)))?.network;

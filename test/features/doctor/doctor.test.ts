@@ -1,8 +1,11 @@
+import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { expect, test } from '@jest/globals';
 import { runDoctor, runPreDeployChecks } from '../../../src/features/doctor/doctor.ts';
 import { DoctorJson, toDoctorJson } from '../../../src/features/doctor/json.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
+import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
 const DISABLED_NODE = SET_NODE.replace('every: 4 hours', 'enabled: false');
@@ -19,6 +22,18 @@ test('a doctor check that throws is reported with its kind of error, and the lat
   expect(report).toMatchObject({ status: 'UNHEALTHY', problemKinds: ['violation'] });
   expect(report.checks.find(({ check }) => check.id === 'notify')?.findings).toMatchObject([{ level: 'fail' }]);
   expect(report.checks.map(({ check }) => check.id)).toContain('machine');
+});
+
+test('doctor advises no backup while a restore has paused backups', async () => {
+  await folder.sealSet('one');
+  const readAdvice = async () => JSON.stringify(toDoctorJson(await runDoctor(await folder.load([SET_NODE], { hours: 48 }))).findings);
+  expect(await readAdvice()).toContain('ledgerhold backup');
+  const names = { network: NetworkName.parse('toy-net'), node: NodeName.parse('toy-1'), user: 'ada', by: 'ada' };
+  const entry = { ...names, plan: sha256(new Uint8Array()), at: toInstant(BACKED_UP_AT), act: 'begun' } as const;
+  await appendRestoreEntry(folder.openVault(), folder.keys.signer, entry);
+  const advice = await readAdvice();
+  expect(advice).not.toContain('ledgerhold backup');
+  expect(advice).toContain('Backups of toy-1 are paused.');
 });
 
 test('doctor warns before deployment about a node that no Lambda can back up', async () => {

@@ -3,13 +3,16 @@ import { expect, jest, test } from '@jest/globals';
 import { MemberId } from '../../../src/core/members/members.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
 import { StatusJson, toStatusJson } from '../../../src/features/status/network/json.ts';
-import { readNetworkStatus } from '../../../src/features/status/network/status.ts';
+import { createNetworkStatusReader } from '../../../src/features/status/network/status.ts';
 import { getDrillKey, getManifestKey } from '../../../src/vault/layout.ts';
 import { updateMember } from '../../../src/vault/members/members.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { BACKED_UP_AT, CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
+import type { Context } from '../../../src/features/shared/context.ts';
+
+const readNetworkStatus = (ctx: Context) => createNetworkStatusReader(ctx)();
 
 const folder = useStatusFolder();
 

@@ -369,6 +369,5 @@ describe('verifying deliveries to members', () => {
     });
     expect(await prove(share)).toMatchObject({ status: 'proven', members: [] });
     expect((await prove(fixture.vault, { sets: ['validator/1'] })).members).toEqual([]);
-    expect(await prove(fixture.vault, { setsAlone: true })).toMatchObject({ members: [], chains: [] });
   });
 });

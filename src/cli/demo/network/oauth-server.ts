@@ -10,7 +10,6 @@ interface OAuthOptions {
   readonly subject?: string;
   /** Default: `jwt`, signed with RS256. */
   readonly tokens?: 'jwt' | 'opaque';
-  readonly expiresInSeconds?: number;
   readonly now: () => Date;
   readonly tls?: TlsFiles;
 }
@@ -36,7 +35,7 @@ export async function startOAuthServer(options: OAuthOptions): Promise<OAuthServ
   const expiryByToken = new Map<string, number>();
   const issueToken = (issuer: string) => {
     const seconds = Math.floor(options.now().getTime() / 1000);
-    const expiresIn = options.expiresInSeconds ?? 3600;
+    const expiresIn = 3600;
     const subject = options.subject ?? `${options.clientId}@clients`;
     const claims = { iss: issuer, sub: subject, aud: options.audience, iat: seconds, exp: seconds + expiresIn };
     const token =

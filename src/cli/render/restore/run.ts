@@ -21,7 +21,7 @@ export const formatRecoveryPreview = ({ summary, facts, loses, steps }: Recovery
     .flatMap((step, at) => [
       `  ${at + 1}. ${formatStepTitle(step)}`,
       ...(step.by === 'commands' || steps[at]?.runsCommands === true
-        ? step.directions.filter((each) => !isByHand(each)).map(({ run }) => `       ${run}`)
+        ? step.directions.filter((each) => !isByHand(each)).flatMap(({ run }) => run.trimEnd().split('\n')).map((line) => `       ${line}`)
         : []),
     ]),
   '',

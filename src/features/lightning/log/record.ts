@@ -1,5 +1,4 @@
 import { hash } from 'node:crypto';
-import { unpackStatements } from '../statements.ts';
 
 /**
  * A record: `LHwr`, SHA-256 of what follows (32 bytes), length of the payload (4), version (4), kind (1), payload: the
@@ -52,4 +51,3 @@ export function decodeRecord(bytes: Buffer): LogRecord | undefined {
 
 export const getPackedStatements = ({ bytes }: LogRecord): Buffer => bytes.subarray(RECORD_HEADER_BYTES);
 
-export const decodeStatements = (record: LogRecord): string[] => [...unpackStatements(getPackedStatements(record))];

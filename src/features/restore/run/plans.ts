@@ -23,10 +23,10 @@ import { RecoveryConflict } from './errors.ts';
 import type { RunEntry } from './journal.ts';
 import { findStoredFiles } from './journal.ts';
 
-/** A plan with the plans of its nodes, if it is a network's. */
 export interface LoadedPlan {
   readonly plan: RunnablePlan;
   readonly file: string;
+  /** Those of a network's nodes, or a single node's `plan` itself. */
   readonly nodePlans: readonly RestorePlan[];
   /** Of all of them, so that an edit of any is noticed. */
   readonly digest: Sha256;
@@ -37,15 +37,18 @@ export async function loadPlan(ctx: BaseContext, path: string): Promise<LoadedPl
   const plan = await readCheckableOrChainPlan(ctx, file);
   if ('partOf' in plan)
     throw new UsageError(`${file} is part of a network’s plan`, `Give the ${plan.partOf} that was made with it.`);
-  const nodePlans: RestorePlan[] = [];
+  const nodePlans: RestorePlan[] = plan.format === 'ledgerhold/restore-plan/1' ? [plan] : [];
   for (const { file: name, set } of 'restores' in plan ? plan.restores : []) {
     const each = await readPlan(ctx, join(dirname(file), name));
     if (each.format !== 'ledgerhold/restore-plan/1' || each.set !== set)
       throw new PlanOutdated(`${name} is not the plan for ${set}`);
     nodePlans.push(each);
   }
-  return { plan, file, nodePlans, digest: sha256(toCanonicalBytes([plan, ...nodePlans])) };
+  return { plan, file, nodePlans, digest: sha256(serializePlans(plan, nodePlans)) };
 }
+
+const serializePlans = (plan: RunnablePlan, nodePlans: readonly RestorePlan[]): Uint8Array =>
+  toCanonicalBytes([...new Set([plan, ...nodePlans])]);
 
 /** A failover reads no backup, so its plan names no vault. */
 export const openVaultOfPlan = (ctx: Context, plan: RunnablePlan): Promise<Vault> =>
@@ -59,7 +62,7 @@ export async function packPlan(ctx: Context, { plan, nodePlans }: LoadedPlan): P
   const { encryption, network } = ctx.config;
   const isEncrypted = encryption !== 'none' && encryption.recipients !== undefined;
   if (!isEncrypted && removeSecrets(ctx.configText).omitted.length > 0) return undefined;
-  const bytes = Readable.from([gzipSync(toCanonicalBytes([plan, ...nodePlans]))]);
+  const bytes = Readable.from([gzipSync(serializePlans(plan, nodePlans))]);
   const stored = isEncrypted ? (await openEncryption(ctx)).filter({ network, content: 'plan' })(bytes) : bytes;
   const data = (await collect(stored)).toString('base64');
   return data.length > MAX_STORED_CHARS ? undefined : { isEncrypted, data };

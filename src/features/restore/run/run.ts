@@ -17,7 +17,7 @@ import { assertChoiceMatchesPlan } from '../apply/apply.ts';
 import type { ApplyResult } from '../apply/targets/results.ts';
 import { toChangeNotes } from '../plan/node/noted-changes.ts';
 import type { RestorePlanRequest } from '../plan/request.ts';
-import { PlanOutdated, VolumeNotBack } from '../shared/errors.ts';
+import { PlanOutdated } from '../shared/errors.ts';
 import type { FenceConfirmation } from '../shared/fence-statement.ts';
 import { protectDeliveredCopy } from '../shared/read-only.ts';
 import { pauseBackups } from '../steps/backups.ts';
@@ -139,7 +139,7 @@ async function carryOutPlan(
   });
   const { record } = journal;
   if (request.toleranceSeconds !== undefined) record.notes['tolerance'] = String(request.toleranceSeconds);
-  Object.assign(record.notes, toChangeNotes(plan.format === 'ledgerhold/restore-plan/1' ? [plan] : nodePlans));
+  Object.assign(record.notes, toChangeNotes(nodePlans));
   if (request.dryRun === true) {
     const run = { ...createRun(ctx, request, {}, record.notes), done: request.done, isDryRun: true };
     return {
@@ -173,11 +173,6 @@ async function carryOutPlan(
       );
       await queryWithFallback(() => journal.save({ state: isUnbegun ? 'abandoned' : 'stopped' }), undefined);
       if (error instanceof PlanOutdated && !isUnbegun) throw new RecoveryConflict(error.message);
-      // Its remedy asks for a new plan, which this open recovery would refuse.
-      if (error instanceof VolumeNotBack)
-        Object.assign(error, {
-          remedy: `${error.remedy} Before a new plan, run \`ledgerhold restore run --abandon\`.`,
-        });
       throw error;
     });
   if (pending !== undefined && 'isWider' in pending) {
@@ -292,8 +287,8 @@ export async function abandonRecovery(
 }
 
 /** For a person who goes on by hand. A later plan reads them from the run's record. */
-function warnOfAdditions({ report }: Context, { plan, nodePlans }: LoadedPlan): void {
-  for (const { set, changes = {} } of plan.format === 'ledgerhold/restore-plan/1' ? [plan] : nodePlans) {
+function warnOfAdditions({ report }: Context, { nodePlans }: LoadedPlan): void {
+  for (const { set, changes = {} } of nodePlans) {
     const added = Object.values(changes).flatMap(describeChanges).join(', ');
     if (added !== '')
       report({ type: 'warning', message: `${set} lacks ${added}. Add that again before the restored node connects` });

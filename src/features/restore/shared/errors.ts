@@ -148,7 +148,7 @@ export const RestoreTooSlow = defineError(
 /** The volume has not been created from the snapshot yet, or a client has written to the volume since. */
 export const VolumeNotBack = defineError('VolumeNotBack', 'refused', (component: string, set: string, why: string) => [
   `${component} does not have what backup ${set} has: ${why}`,
-  'Run the commands of the plan that restore its server, and start only PostgreSQL. If they were run, something has written since: make a new plan, and run its commands; for pgBackRest, first move the restored folder away. Do not start the node.',
+  'Run the commands of the plan that restore its server, and start only PostgreSQL. If they were run, something has written since: make a new plan, and run its commands; for pgBackRest, first move the restored folder away. Do not start the node. Before a new plan, give up an unfinished run with `ledgerhold restore run --abandon`.',
 ]);
 
 /** Only the node's cluster can create a volume from the snapshot, so a drill on this machine cannot restore it. */

@@ -29,12 +29,9 @@ export interface NetworkStatus {
 /** A person at a terminal should not wait for a node that is down. */
 const QUICK_TIMEOUT_SECONDS = 3;
 
-/** Reads the backup status of every node, chain and member, and runs the checks. */
-export const readNetworkStatus = (ctx: Context): Promise<NetworkStatus> => createNetworkStatusReader(ctx)();
-
 /**
- * Like `readNetworkStatus`, for a caller that polls: running nodes are queried only once a minute. `isThorough` waits
- * longer for them.
+ * Its function reads the backup status of every node, chain and member, and runs the checks. Running nodes are queried
+ * only once a minute. `isThorough` waits longer for them.
  */
 export function createNetworkStatusReader(ctx: Context, { isThorough = false } = {}): () => Promise<NetworkStatus> {
   const { config } = ctx;

@@ -13,6 +13,8 @@ import type { Clock } from '../../../core/ports.ts';
 import type { ChainNode } from './chain-node.ts';
 import type { NodeHead } from './chain-source.ts';
 
+const MAX_LOOKBACK_BLOCKS = 10_000;
+
 export interface AgreementProps {
   readonly monitor: ChainNode;
   readonly validators: readonly ChainNode[];
@@ -22,8 +24,6 @@ export interface AgreementProps {
   readonly signal?: AbortSignal | undefined;
   /** How long to wait for the answer of one node, in milliseconds. Default: 30 s. */
   readonly patienceMs?: number;
-  /** How far below the monitor's height to search. Default: 10,000 blocks. */
-  readonly maxLookback?: number;
   /** Number of newest blocks to leave out, unless the chain itself says which blocks are final. Default: 0. */
   readonly confirmations?: number;
 }
@@ -42,7 +42,7 @@ export async function findHighestAgreedBlock(
   highest: number,
   props: AgreementProps,
 ): Promise<EndEvidence> {
-  const { monitor, signal, maxLookback = 10_000, confirmations = 0 } = props;
+  const { monitor, signal, confirmations = 0 } = props;
   const head = await monitor.fetchHead(signal);
   const height = await fetchConfirmedHeight(head, monitor, confirmations, signal);
   if (head < lowest) {
@@ -50,7 +50,7 @@ export async function findHighestAgreedBlock(
     throw new NodeBehind(`${monitor.name} is at block ${head}, but the history ends with block ${lowest}`, remedy);
   }
   const top = Math.max(lowest, Math.min(height, highest));
-  const lowestBlockNumber = Math.max(lowest, top - maxLookback);
+  const lowestBlockNumber = Math.max(lowest, top - MAX_LOOKBACK_BLOCKS);
   const poll = await createValidatorPoll(props, lowestBlockNumber);
   let good = await findAgreedBlockInDoublingSteps(top, lowestBlockNumber, poll);
   if (good === undefined) throw createStalledError(poll, lowestBlockNumber);

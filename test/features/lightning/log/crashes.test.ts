@@ -1,3 +1,4 @@
+import { unpackStatements } from '../../../../src/features/lightning/statements.ts';
 import { closeSync, cpSync, openSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
@@ -8,7 +9,7 @@ import { getLogPath, listLogFiles } from '../../../../src/features/lightning/log
 import { WriteJournal } from '../../../../src/features/lightning/log/journal.ts';
 import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
 import { readRecordsUntilIncomplete } from '../../../../src/features/lightning/log/read.ts';
-import { decodeStatements, type LogRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
+import { getPackedStatements, type LogRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
 import { add, LogFixture } from './fixture.ts';
 import { addsChannel } from './toy-writes.ts';
@@ -32,7 +33,7 @@ function played(folder: string): [number, string[]][] {
   }
   return [...dropReplacedWrites(records())]
     .filter(({ kind }) => kind === RECORD.write)
-    .map((record) => [record.version, decodeStatements(record)]);
+    .map((record) => [record.version, [...unpackStatements(getPackedStatements(record))]]);
 }
 
 /** Cuts each log somewhere after what was synced in it: the journal still has everything from there on. */
