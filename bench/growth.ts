@@ -1,10 +1,10 @@
-import { createS3Janitor } from '../src/aws/s3/vault.ts';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createS3ClientAndVaultOptions, openS3Vault } from '../src/aws/open.ts';
+import { createS3Janitor } from '../src/aws/s3/vault.ts';
 import { startFakeEthereumNode } from '../test/fakes/chain/ethereum-node.ts';
 import { CountingVault } from '../test/fakes/counting-vault.ts';
 import { listTimesUpTo, recordReads, runRetention, writeToyBackups } from '../test/support/growth/long-histories.ts';
@@ -139,7 +139,9 @@ async function measureBackups(bench: Bench, size: number): Promise<Counts> {
   const life = { vault: openS3Vault(site.address), keys, node: 'node-1' };
   return {
     'idle tick': await site.countIdleTick(),
-    'retention Lambda': await site.count(() => runRetention(life, createS3Janitor(createS3ClientAndVaultOptions(site.address)), KEPT, new Date())),
+    'retention Lambda': await site.count(() =>
+      runRetention(life, createS3Janitor(createS3ClientAndVaultOptions(site.address)), KEPT, new Date()),
+    ),
     status: await site.countCommand('status'),
     'restore plan': await site.countCommand('restore', 'plan'),
     plan: await site.countCommand('plan'),

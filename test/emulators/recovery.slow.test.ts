@@ -1,4 +1,3 @@
-import { tryResolveKeyAliasToArn } from '../../src/aws/key-states.ts';
 import { copyFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -9,6 +8,7 @@ import { SFNClient } from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { parse, parseDocument } from 'yaml';
 import { run as storeConfig } from '../../lambdas/store-config/run.ts';
+import { tryResolveKeyAliasToArn } from '../../src/aws/key-states.ts';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { findAnvilBinary } from '../../src/cli/demo/network/anvil.ts';
@@ -181,7 +181,10 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     for (const second of Object.values(seconds)) {
       second.rds.state.elsewhere.push(here.state);
       await copyMissingVaultObjects(vault, second.vault);
-      const copyKey = await tryResolveKeyAliasToArn(new KMSClient(second.site.connection), getSecondVaultKeyAlias('acme'));
+      const copyKey = await tryResolveKeyAliasToArn(
+        new KMSClient(second.site.connection),
+        getSecondVaultKeyAlias('acme'),
+      );
       await copySnapshotsBetweenFakes({ key: copyKey, here, there: second.rds, vault, second: second.vault });
       await store(second, published);
     }

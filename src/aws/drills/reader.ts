@@ -1,4 +1,3 @@
-import { READY_STATUSES } from '../../core/snapshots/rds.ts';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvokeCommand, type LambdaClient } from '@aws-sdk/client-lambda';
@@ -13,6 +12,7 @@ import * as z from 'zod';
 import { type CopyReader, CopyUnreadable } from '../../core/drills/ports.ts';
 import { type CopyQueryRequest, CopyQueryResult } from '../../core/drills/readings.ts';
 import type { RdsTarget } from '../../core/restore/rds.ts';
+import { READY_STATUSES } from '../../core/snapshots/rds.ts';
 import { LAMBDA_INACTIVE_ERRORS } from '../../core/step.ts';
 import { callRds } from '../snapshots/errors.ts';
 
@@ -96,9 +96,7 @@ async function fetchLoginIfReady({ snapshot: { kind }, beside }: RdsTarget, { rd
 const isAvailableWithPasswordApplied = (
   status = '',
   pendingModifications: { readonly MasterUserPassword?: string | undefined } = {},
-): boolean =>
-  READY_STATUSES.includes(status) &&
-  pendingModifications.MasterUserPassword === undefined;
+): boolean => READY_STATUSES.includes(status) && pendingModifications.MasterUserPassword === undefined;
 
 async function fetchInstanceLogin(rds: RDSClient, id: string) {
   const { DBInstances } = await rds.send(new DescribeDBInstancesCommand({ DBInstanceIdentifier: id }));

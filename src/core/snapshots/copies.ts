@@ -144,7 +144,6 @@ export const SecondAccountRefused = defineError('SecondAccountRefused', 'usage')
 /** RDS reports `pending` before some cross-Region copies begin (hashicorp/terraform-provider-aws, issue 29399). */
 const IN_PROGRESS_STATUSES = ['pending', 'creating', 'copying'];
 
-
 /** True if the snapshot is complete, false while it is being made. Throws `SnapshotNotCopied` otherwise. */
 export function isSnapshotCompleteOrThrow(snapshotLabel: string, status: string): boolean {
   if (status === 'available') return true;

@@ -98,7 +98,13 @@ const REMEDIES: Readonly<Record<string, string>> = {
   'inaccessible-encryption-credentials-recoverable': KMS_KEY_REMEDY,
 };
 
-export const FAILED_STATUSES = ['failed', 'deleting', 'deleted', 'incompatible-parameters', 'inaccessible-encryption-credentials'];
+export const FAILED_STATUSES = [
+  'failed',
+  'deleting',
+  'deleted',
+  'incompatible-parameters',
+  'inaccessible-encryption-credentials',
+];
 
 /** True if a snapshot is complete, false while it is being made. Throws `SnapshotFailed` or `UnknownStatus`. */
 export function isSnapshotAvailableOrThrow(snapshot: string, status: string): boolean {

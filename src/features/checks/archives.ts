@@ -81,7 +81,9 @@ async function checkArchive(
       if (archiver.isFailing && error instanceof LedgerholdError)
         return [toFailFinding(`${id}: archive_command fails, and ${error.message}`, error.remedy)];
       if (ownRepository && (await listBackups(ownRepository, { environment })).length === 0)
-        return [toWarnFinding(`${id}: pgBackRest has no backup yet`, `Run \`ledgerhold backup --node ${id.split('/')[0]}\`.`)];
+        return [
+          toWarnFinding(`${id}: pgBackRest has no backup yet`, `Run \`ledgerhold backup --node ${id.split('/')[0]}\`.`),
+        ];
       throw error;
     }
   });

@@ -1,6 +1,6 @@
-import { mayBeAbsent } from '../../core/vault-folders.ts';
 import { Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mayBeAbsent } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { HISTORY } from '../chain/history.ts';
@@ -69,9 +69,7 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
   const branches = await readAllBranches(context, request.chains);
   const records = await planRecordChanges(vault, copy, branches);
   // The telling records come last, so that a catch-up which is killed after its last manifest still lacks one.
-  const { telling = [], other = [] } = Object.groupBy(records.take, (key) =>
-    mayBeAbsent(key) ? 'other' : 'telling',
-  );
+  const { telling = [], other = [] } = Object.groupBy(records.take, (key) => (mayBeAbsent(key) ? 'other' : 'telling'));
   const lacksRecords = telling.length > 0 && records.remove.length === 0;
   if (branches.length === 0 && !records.isBehind && !lacksRecords) return undefined;
 

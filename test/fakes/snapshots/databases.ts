@@ -194,7 +194,9 @@ export const databaseCalls: Handlers = {
   DescribeDBSubnetGroups: (params, state) => {
     const name = getOptionalParam(params, 'DBSubnetGroupName');
     const names = new Set([...state.instances.values()].flatMap(({ shape }) => shape.DBSubnetGroup?.DBSubnetGroupName));
-    const known = [...names, ...state.subnetGroups].filter((each) => each !== undefined && (name === undefined || name === each));
+    const known = [...names, ...state.subnetGroups].filter(
+      (each) => each !== undefined && (name === undefined || name === each),
+    );
     if (name !== undefined && known.length === 0) {
       throw new Refusal('DBSubnetGroupNotFoundFault', `DBSubnetGroup ${name} not found.`, 404);
     }

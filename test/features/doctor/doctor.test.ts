@@ -1,9 +1,9 @@
-import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { expect, test } from '@jest/globals';
+import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
 import { runDoctor, runPreDeployChecks } from '../../../src/features/doctor/doctor.ts';
 import { DoctorJson, toDoctorJson } from '../../../src/features/doctor/json.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
@@ -26,7 +26,8 @@ test('a doctor check that throws is reported with its kind of error, and the lat
 
 test('doctor advises no backup while a restore has paused backups', async () => {
   await folder.sealSet('one');
-  const readAdvice = async () => JSON.stringify(toDoctorJson(await runDoctor(await folder.load([SET_NODE], { hours: 48 }))).findings);
+  const readAdvice = async () =>
+    JSON.stringify(toDoctorJson(await runDoctor(await folder.load([SET_NODE], { hours: 48 }))).findings);
   expect(await readAdvice()).toContain('ledgerhold backup');
   const names = { network: NetworkName.parse('toy-net'), node: NodeName.parse('toy-1'), user: 'ada', by: 'ada' };
   const entry = { ...names, plan: sha256(new Uint8Array()), at: toInstant(BACKED_UP_AT), act: 'begun' } as const;

@@ -1,4 +1,3 @@
-import { serveAwsJson } from '../../support/aws-json.ts';
 import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
@@ -14,6 +13,7 @@ import { storeConfig } from '../../../src/vault/configs.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
+import { serveAwsJson } from '../../support/aws-json.ts';
 import { createTestContext } from '../../support/context.ts';
 import { createDeletionHandlers } from '../../support/drills/deletions.ts';
 import { serve } from '../../support/loopback.ts';
@@ -25,7 +25,11 @@ import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const HOUR = 3_600_000;
 const SECOND = ['--vault', 's3://acme-second/acme?region=eu-west-1', '--public-key', 'public-key.pem'];
-const RESOURCES: Record<string, string> = { 'subnet group': 'DBSubnetGroup', 'parameter group': 'DBParameterGroup', copy: 'DBSnapshot' };
+const RESOURCES: Record<string, string> = {
+  'subnet group': 'DBSubnetGroup',
+  'parameter group': 'DBParameterGroup',
+  copy: 'DBSnapshot',
+};
 const NAMES = `restore:
   otherRegion:
     subnetGroups: { private: private-west }
@@ -34,17 +38,17 @@ const NAMES = `restore:
     optionGroups: { none: none-west }
 `;
 
-    const ORDER = DrillOrder.parse({
-      network: 'acme',
-      node: 'bank',
-      isChain: false,
-      everyDays: 1,
-      vault: { bucket: 'acme-second', prefix: 'acme/', ...SECOND_LOCATION },
-      account: {
-        copiesOf: { account: '111111111111', region: 'eu-central-1' },
-        drillNetwork: { subnetGroup: 'of-tests', securityGroup: 'sg-tests' },
-      },
-    });
+const ORDER = DrillOrder.parse({
+  network: 'acme',
+  node: 'bank',
+  isChain: false,
+  everyDays: 1,
+  vault: { bucket: 'acme-second', prefix: 'acme/', ...SECOND_LOCATION },
+  account: {
+    copiesOf: { account: '111111111111', region: 'eu-central-1' },
+    drillNetwork: { subnetGroup: 'of-tests', securityGroup: 'sg-tests' },
+  },
+});
 
 /** One PostgreSQL server stands for every database that the fake RDS restores. */
 describeWithPostgres('the second account tests its copies of RDS snapshots', () => {
@@ -101,7 +105,9 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
       const result = `<GetCallerIdentityResult><Account>${caller}</Account></GetCallerIdentityResult>`;
       response.end(`<GetCallerIdentityResponse>${result}</GetCallerIdentityResponse>`);
     });
-    const kms = await serveAwsJson({ DescribeKey: () => ({ KeyMetadata: { KeyState: missing === 'key' ? 'Disabled' : 'Enabled' } }) });
+    const kms = await serveAwsJson({
+      DescribeKey: () => ({ KeyMetadata: { KeyState: missing === 'key' ? 'Disabled' : 'Enabled' } }),
+    });
     Object.assign(process.env, {
       AWS_ENDPOINT_URL_KMS: resources.use(kms).origin,
       AWS_ENDPOINT_URL: resources.use(sts).origin,
@@ -130,7 +136,8 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
   afterEach(() => void (missing = ''));
 
   const now = () => new Date(network.clock.now);
-  const runTask = (isAsked: boolean) => runDrillTask(createTestContext({ cwd: network.folder, clock: { now } }), ORDER, isAsked);
+  const runTask = (isAsked: boolean) =>
+    runDrillTask(createTestContext({ cwd: network.folder, clock: { now } }), ORDER, isAsked);
   const readConfig = () => readFile(join(network.folder, 'ledgerhold.yaml'), 'utf8');
   const storeInSecondVault = async (text: string) => {
     const signer = await openSigner(await loadConfig('ledgerhold.yaml', { cwd: network.folder, env: {} }));
@@ -187,7 +194,9 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
   });
 
   test('the scheduled task needs no groups for databases that the app would create', async () => {
-    await storeInSecondVault((await readConfig()).replace(NAMES, '').replaceAll(/\b(rds(Cluster)?:)/g, 'inApp: true, $1'));
+    await storeInSecondVault(
+      (await readConfig()).replace(NAMES, '').replaceAll(/\b(rds(Cluster)?:)/g, 'inApp: true, $1'),
+    );
     expect(await runTask(true)).toMatchObject({ ok: true, outcome: 'passed' });
     expect(there.state.instances.size).toBe(0);
   });

@@ -2,6 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { expect, jest, test } from '@jest/globals';
 import { MemberId } from '../../../src/core/members/members.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
+import type { Context } from '../../../src/features/shared/context.ts';
 import { StatusJson, toStatusJson } from '../../../src/features/status/network/json.ts';
 import { createNetworkStatusReader } from '../../../src/features/status/network/status.ts';
 import { getDrillKey, getManifestKey } from '../../../src/vault/layout.ts';
@@ -10,7 +11,6 @@ import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { BACKED_UP_AT, CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
 
 const readNetworkStatus = (ctx: Context) => createNetworkStatusReader(ctx)();
 

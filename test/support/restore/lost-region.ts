@@ -1,4 +1,3 @@
-import { serve } from '../loopback.ts';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
@@ -9,6 +8,7 @@ import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.
 import { readCopyOrderIfStillNeeded, writeSnapshotCopyRecord } from '../../../src/vault/copies/pending-copy.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';
+import { serve } from '../loopback.ts';
 import { startRdsNetwork } from './rds-network.ts';
 
 export const SECOND_LOCATION = { account: '222222222222', region: 'eu-west-1' };
@@ -52,7 +52,8 @@ export async function copySnapshotsBetweenFakes({
   there,
   key = `arn:aws:kms:${there.state.region}:${there.state.account}:alias/ledgerhold-acme_Second`,
   ...vaults
-}: Record<'here' | 'there', FakeRds> & Record<'vault' | 'second', Vault> & { key?: string | undefined }): Promise<void> {
+}: Record<'here' | 'there', FakeRds> &
+  Record<'vault' | 'second', Vault> & { key?: string | undefined }): Promise<void> {
   const { account } = there.state;
   const shareWith = account === here.state.account ? undefined : account;
   const copier = createRdsCopier({ here: here.client(), there: there.client(), key, shareWith });

@@ -16,14 +16,15 @@ export const formatRecoveryPreview = ({ summary, facts, loses, steps }: Recovery
   ...facts,
   ...formatBulletSectionIfAny('It loses:', isContinued ? [] : loses),
   '',
-  ...steps
-    .map(toListedStep)
-    .flatMap((step, at) => [
-      `  ${at + 1}. ${formatStepTitle(step)}`,
-      ...(step.by === 'commands' || steps[at]?.runsCommands === true
-        ? step.directions.filter((each) => !isByHand(each)).flatMap(({ run }) => run.trimEnd().split('\n')).map((line) => `       ${line}`)
-        : []),
-    ]),
+  ...steps.map(toListedStep).flatMap((step, at) => [
+    `  ${at + 1}. ${formatStepTitle(step)}`,
+    ...(step.by === 'commands' || steps[at]?.runsCommands === true
+      ? step.directions
+          .filter((each) => !isByHand(each))
+          .flatMap(({ run }) => run.trimEnd().split('\n'))
+          .map((line) => `       ${line}`)
+      : []),
+  ]),
   '',
 ];
 

@@ -50,4 +50,3 @@ export function decodeRecord(bytes: Buffer): LogRecord | undefined {
 }
 
 export const getPackedStatements = ({ bytes }: LogRecord): Buffer => bytes.subarray(RECORD_HEADER_BYTES);
-

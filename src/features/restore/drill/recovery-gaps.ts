@@ -20,11 +20,7 @@ export interface RecoveryGap {
 }
 
 /** Compares a node's newest backup with the config of the first account. */
-export async function listRecoveryGaps(
-  config: Config,
-  vault: Vault,
-  name: string,
-): Promise<RecoveryGap[]> {
+export async function listRecoveryGaps(config: Config, vault: Vault, name: string): Promise<RecoveryGap[]> {
   const node = config.nodes.find((each) => each.name === name);
   const components: Record<string, { inApp?: boolean | undefined }> =
     (node && isSetNode(node) && node.components) || {};

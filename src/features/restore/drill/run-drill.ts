@@ -1,11 +1,7 @@
-import type { DrillOptions } from './set-test.ts';
-import type { RdsLocation } from '../../../core/restore/other-region.ts';
-import { findOwnBackup } from '../ledgers/ledgers.ts';
-import type { CommonTestOptions, DrillRequest } from './request.ts';
-import type { DrillResult } from './steps.ts';
 import { stat } from 'node:fs/promises';
 import { type ErrorKind, LedgerholdError } from '../../../core/errors.ts';
 import { getKindOfId, listData } from '../../../core/kinds/kinds.ts';
+import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import { DONE, notDone } from '../../../core/restore/steps.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { readStoredConfigs } from '../../../vault/configs.ts';
@@ -20,15 +16,19 @@ import { openDecryption } from '../../shared/decryption.ts';
 import { withRecording } from '../../shared/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 import { getRestoreKind } from '../kinds/kinds.ts';
+import { findOwnBackup } from '../ledgers/ledgers.ts';
 import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '../plan/choose-set.ts';
 import type { RunCondition } from '../steps/recovery.ts';
 import { drillOnAwsIfConfigured } from './drill-on-aws.ts';
 import { drillSet } from './drill-set.ts';
 import { estimateRestoredBytes, withDrillFolder } from './folder.ts';
 import type { RecoveryGap } from './recovery-gaps.ts';
+import type { CommonTestOptions, DrillRequest } from './request.ts';
 import { findCopiedBackup, findOwnSecondAccount, readRecoveryConfig, reportRecoveryGaps } from './second-account.ts';
 import { startDrillServer } from './servers.ts';
+import type { DrillOptions } from './set-test.ts';
 import { resolveStartOptions } from './start-options.ts';
+import type { DrillResult } from './steps.ts';
 
 export interface DrillReport {
   readonly result: DrillResult;

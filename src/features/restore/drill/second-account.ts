@@ -1,16 +1,16 @@
-import { formatSetId } from '../../../core/names.ts';
-import { listUncopiedComponents } from '../../../vault/copies/usable-copy.ts';
-import type { StoredManifest } from '../../../vault/manifests.ts';
-import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
-import { UsageError } from '../../shared/usage-error.ts';
 import { parse } from 'yaml';
 import type { Config } from '../../../config/schema.ts';
+import { formatSetId } from '../../../core/names.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import { isSameVault } from '../../../core/vault.ts';
 import { readStoredConfigs } from '../../../vault/configs.ts';
+import { listUncopiedComponents } from '../../../vault/copies/usable-copy.ts';
+import type { StoredManifest } from '../../../vault/manifests.ts';
+import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { resolveTrustedKeys } from '../../../vault/trust.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { VaultContext } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
 import { findValidConfig, openVault } from '../../shared/vaults.ts';
 import { listRecoveryGaps, type RecoveryGap } from './recovery-gaps.ts';
 

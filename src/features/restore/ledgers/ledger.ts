@@ -7,10 +7,10 @@ import type { CommonTestOptions, DrillRequest } from '../drill/request.ts';
 import type { DrillResult, DrillStep } from '../drill/steps.ts';
 import type { AnyPlan } from '../plan/plan-file.ts';
 import type { RestorePlanRequest } from '../plan/request.ts';
-import type { ChainCheck, ChainCheckRequest } from './chain/check.ts';
-import type { ChainPlanResult } from './chain/plan.ts';
 import type { RecoveredNode } from '../steps/node.ts';
 import type { Recovery, Step, StepSource } from '../steps/recovery.ts';
+import type { ChainCheck, ChainCheckRequest } from './chain/check.ts';
+import type { ChainPlanResult } from './chain/plan.ts';
 
 /** What a node needs besides its data. */
 export interface LedgerNeeds {

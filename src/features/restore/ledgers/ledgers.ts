@@ -1,9 +1,9 @@
 import type { RunnablePlan } from '../steps/recovery.ts';
-import { chainRestore } from './chain/ledger.ts';
 import { buildWalletRecovery } from '../steps/wallet.ts';
 import { buildCatchUpSteps } from './canton/catch-up.ts';
 import { buildSpliceNeeds } from './canton/splice.ts';
 import { describeUsersAddedSinceSet } from './canton/users/added-users.ts';
+import { chainRestore } from './chain/ledger.ts';
 import type { OwnBackup, OwnPlan, OwnRestore, RestoreLedger } from './ledger.ts';
 import { buildLightningSteps } from './lightning/steps.ts';
 import { listUnreachedReplica } from './lightning/test-replica.ts';
@@ -25,7 +25,8 @@ export const RESTORE_LEDGERS: Readonly<Record<string, RestoreLedger>> = {
 
 export const OWN_RESTORES: readonly OwnRestore[] = Object.values(RESTORE_LEDGERS).flatMap(({ own }) => own ?? []);
 
-export const isOwnPlan = (plan: RunnablePlan): plan is OwnPlan => OWN_RESTORES.some(({ format }) => format === plan.format);
+export const isOwnPlan = (plan: RunnablePlan): plan is OwnPlan =>
+  OWN_RESTORES.some(({ format }) => format === plan.format);
 
 export function getOwnRestore(plan: OwnPlan): OwnRestore {
   const own = OWN_RESTORES.find(({ format }) => format === plan.format);

@@ -1,8 +1,8 @@
-import { OWN_RESTORES } from '../ledgers/ledgers.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { withRecording } from '../../shared/recording.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import type { ChainPlanResult } from '../ledgers/chain/plan.ts';
+import { OWN_RESTORES } from '../ledgers/ledgers.ts';
 import { assertSetBelongsToNode } from './choose-set.ts';
 import { findConfiguredContext } from './configured-context.ts';
 import { planWalRestoreIfArchived } from './network/logged-servers.ts';
@@ -36,10 +36,7 @@ async function choosePlanner(ctx: VaultContext, originalRequest: RestorePlanRequ
 }
 
 /** A ledger's own plan always has the steps for a lost network, so its single lost node is the node to restore. */
-async function selectSingleLostNode(
-  ctx: VaultContext,
-  request: RestorePlanRequest,
-): Promise<RestorePlanRequest> {
+async function selectSingleLostNode(ctx: VaultContext, request: RestorePlanRequest): Promise<RestorePlanRequest> {
   const { lost = [], ...rest } = request;
   const [node, another] = lost;
   if (node === undefined || another !== undefined) return request;

@@ -1,4 +1,3 @@
-import { unpackStatements } from '../../../../src/features/lightning/statements.ts';
 import { closeSync, cpSync, openSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
@@ -11,6 +10,7 @@ import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
 import { readRecordsUntilIncomplete } from '../../../../src/features/lightning/log/read.ts';
 import { getPackedStatements, type LogRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
+import { unpackStatements } from '../../../../src/features/lightning/statements.ts';
 import { add, LogFixture } from './fixture.ts';
 import { addsChannel } from './toy-writes.ts';
 

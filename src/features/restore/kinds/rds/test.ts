@@ -4,13 +4,19 @@ import { createDrillJanitor } from '../../../../aws/drills/janitor.ts';
 import { createRestoredDatabaseReader } from '../../../../aws/drills/reader.ts';
 import { createRdsClient } from '../../../../aws/snapshots/client.ts';
 import { isSetNode } from '../../../../config/order.ts';
-import { buildDrillTags, buildIsolatedRestoreTarget, DRILL_PREFIX, getDrillCopyName } from '../../../../core/drills/copies.ts';
+import {
+  buildDrillTags,
+  buildIsolatedRestoreTarget,
+  DRILL_PREFIX,
+  getDrillCopyName,
+} from '../../../../core/drills/copies.ts';
 import { getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
 import { mapSettingsToRegion } from '../../../../core/restore/other-region.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { pause } from '../../../../local/timers.ts';
+import type { Context } from '../../../shared/context.ts';
 import { createTestContext, NeedMissing } from '../../drill/run-list.ts';
 import type { KindTest, SecondAccount, SetTest, TestPart } from '../../drill/set-test.ts';
 import { RestoredDiffers } from '../../shared/errors.ts';
@@ -22,8 +28,9 @@ import { POLL_SECONDS, provisionInstances } from './snapshots.ts';
 /** Plans and restores the second account's copies as a recovery does, into databases that the test deletes. */
 export async function prepareCopiesTest(test: SetTest, second: SecondAccount): Promise<KindTest> {
   const { set, options, runStep } = test;
-  await arrangeCleanup(test, second);
-  const planned = await planCopies(test, second).catch((error: unknown) => {
+  const ctx = createTestContext(options, test.plan.network);
+  await arrangeCleanup(ctx, test, second);
+  const planned = await planCopies(ctx, test, second).catch((error: unknown) => {
     // A person gets the refusal of the plan. A task must leave it in the record.
     if (second.drillNetwork && error instanceof LedgerholdError && ['usage', 'refused'].includes(error.kind))
       throw new NeedMissing('its plan is accepted', `${error.message}. ${error.remedy}`);
@@ -34,8 +41,8 @@ export async function prepareCopiesTest(test: SetTest, second: SecondAccount): P
   );
   const plan = { ...planned, components };
   const ports = {
-    clock: options.clock,
-    pause: (seconds: number) => pause(seconds, options.signal),
+    clock: ctx.clock,
+    pause: (seconds: number) => pause(seconds, ctx.signal),
     copies: await openRdsClientInPlanRegion(plan),
     readLogWindow: readRdsWindow,
     tags: buildDrillTags({ ...plan, began: plan.createdAt }),
@@ -55,9 +62,8 @@ export async function prepareCopiesTest(test: SetTest, second: SecondAccount): P
   return { restore: (part) => runStep(`restore ${part.component}`, () => read(part), { kind: 'load' }) };
 }
 
-async function planCopies({ set, plan, options }: SetTest, second: SecondAccount): Promise<RestorePlan> {
-  const base = createTestContext(options, plan.network);
-  const config = { ...(second.config ?? base.config), aws: second.place };
+async function planCopies(ctx: Context, { set, plan, options }: SetTest, second: SecondAccount): Promise<RestorePlan> {
+  const config = { ...(second.config ?? ctx.config), aws: second.place };
   // A task's own network stands for the one that the app, or a config that is not stored, would bring.
   const chooseSettings: typeof placeCopy = async (_, region, snapshot) => {
     const node = config.nodes.filter(isSetNode).find(({ name }) => name === snapshot.node);
@@ -65,14 +71,14 @@ async function planCopies({ set, plan, options }: SetTest, second: SecondAccount
       ? { ...mapSettingsToRegion(snapshot.settings), unnamed: [] }
       : placeCopy(config, region, snapshot);
   };
-  const found = await findCrossRegionSnapshotCopies({ ...base, config }, options.vault, set.manifest, chooseSettings);
+  const found = await findCrossRegionSnapshotCopies({ ...ctx, config }, options.vault, set.manifest, chooseSettings);
   const components = plan.components.flatMap((part) => {
     const snapshot = found.snapshots.get(part.component);
     if (snapshot === undefined) return [];
     return { ...part, target: { kind: 'rds', beside: getDrillCopyName(snapshot, sha256), snapshot } as const };
   });
   // The test sets a password of its own, so it gets none of the nodes' secrets.
-  return planRdsNeeds({ ...base, config: { ...config, nodes: [] } }, { ...plan, components }, {});
+  return planRdsNeeds({ ...ctx, config: { ...config, nodes: [] } }, { ...plan, components }, {});
 }
 
 function toTemporaryTarget({ snapshot, beside }: RdsTarget, { drillNetwork }: SecondAccount): RdsTarget {
@@ -82,13 +88,13 @@ function toTemporaryTarget({ snapshot, beside }: RdsTarget, { drillNetwork }: Se
 }
 
 /** Deletes what an interrupted test has left, and has the test delete its own databases however it ends. */
-async function arrangeCleanup({ plan, options, started }: SetTest, second: SecondAccount): Promise<void> {
+async function arrangeCleanup(ctx: Context, { plan, started }: SetTest, second: SecondAccount): Promise<void> {
   const { place, report, drillNetwork } = second;
-  const janitor = createDrillJanitor(createRdsClient(place.region), plan.network, options.clock);
+  const janitor = createDrillJanitor(createRdsClient(place.region), plan.network, ctx.clock);
   const sweep = async () => {
     let left = await janitor.sweep(plan.node);
     if (left.length > 0) report({ type: 'progress', message: `deleting ${left.join(', ')}` });
-    for (; left.length > 0; left = await janitor.sweep(plan.node)) await pause(POLL_SECONDS, options.signal);
+    for (; left.length > 0; left = await janitor.sweep(plan.node)) await pause(POLL_SECONDS, ctx.signal);
   };
   const warn = (error: unknown) => {
     const message = `databases named ${DRILL_PREFIX}* may be left in RDS (${getErrorMessage(error)}): delete them, or run this test again`;

@@ -39,4 +39,3 @@ export async function testChain(
     return drillChain(node, { ...options, ...chain, identity, signal, dir, ...(seq !== undefined && { seq }) });
   });
 }
-

@@ -1,4 +1,3 @@
-import { findOwnBackup } from '../../ledgers/ledgers.ts';
 import { getAgeLimitDeadline } from '../../../../core/restore/choose-set.ts';
 import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { findEarliestRestorePoint, toPointInTimePlan } from '../../../../core/restore/points.ts';
@@ -12,6 +11,7 @@ import type { VaultContext } from '../../../shared/context.ts';
 import { formatVaultAddress } from '../../../shared/vaults.ts';
 import { addNeeds } from '../../kinds/kinds.ts';
 import type { ChainPlanResult } from '../../ledgers/chain/plan.ts';
+import { findOwnBackup } from '../../ledgers/ledgers.ts';
 import { getEarliestCaptureStart } from '../../shared/age.ts';
 import { buildRecovery, toDeploymentSteps } from '../../steps/build.ts';
 import { applyDefaultNode, listRestorableNodes } from '../choose-set.ts';
