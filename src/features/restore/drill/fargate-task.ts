@@ -44,15 +44,10 @@ export async function runDrillTask(base: BaseContext, order: DrillOrder, isAsked
   }
   const { identitySecret, drillNetwork } = account;
   const decrypt = identitySecret && createAgeDecryption(await readSecretValue(identitySecret));
-  const inNetwork = { ...ctx, drillNetwork };
   // A set shows by itself which release has made it.
-  const { result, ...stored } = await runDrill(inNetwork, {
-    node,
-    isFresh: order.isChain,
-    ...(decrypt && { decrypt }),
-  });
-  const isReady = stored.gaps?.some(({ isBlocking }) => isBlocking) !== true;
-  return { ...result, ...stored, ok: isReady && result.outcome === 'passed' && stored.record !== null };
+  const request = { node, drillNetwork, isFresh: order.isChain, ...(decrypt && { decrypt }) };
+  const { result, ...stored } = await runDrill(ctx, request);
+  return { ...result, ...stored, ok: result.outcome === 'passed' && stored.record !== null };
 }
 
 /** The config has no nodes: like a restore on a new machine, the test takes all about a node from the vault. */

@@ -19,9 +19,14 @@ import { openEncryption, openSigner } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { openJanitor, openVault } from '../../../shared/vaults.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
-import type { DrillResult } from '../../drill/drill-set.ts';
 import { createTestContext, NeedMissing, type TestOptions, testSteps } from '../../drill/run-list.ts';
-import { createTimedStepRunner, type DrillStep, type RunStep, type StepResult } from '../../drill/steps.ts';
+import {
+  createTimedStepRunner,
+  type DrillResult,
+  type DrillStep,
+  type RunStep,
+  type StepResult,
+} from '../../drill/steps.ts';
 import { readTestedConfig } from '../../drill/stored-config.ts';
 import { type Run, TESTED } from '../../steps/recovery.ts';
 import { checkChainPlan } from './apply.ts';
