@@ -12,6 +12,7 @@ import * as z from 'zod';
 import { type CopyReader, CopyUnreadable } from '../../core/drills/ports.ts';
 import { type CopyQueryRequest, CopyQueryResult } from '../../core/drills/readings.ts';
 import type { RdsTarget } from '../../core/restore/rds.ts';
+import { READY_STATUSES } from '../../core/snapshots/rds.ts';
 import { LAMBDA_INACTIVE_ERRORS } from '../../core/step.ts';
 import { callRds } from '../snapshots/errors.ts';
 
@@ -95,9 +96,7 @@ async function fetchLoginIfReady({ snapshot: { kind }, beside }: RdsTarget, { rd
 const isAvailableWithPasswordApplied = (
   status = '',
   pendingModifications: { readonly MasterUserPassword?: string | undefined } = {},
-): boolean =>
-  ['available', 'storage-optimization', 'storage-initialization'].includes(status) &&
-  pendingModifications.MasterUserPassword === undefined;
+): boolean => READY_STATUSES.includes(status) && pendingModifications.MasterUserPassword === undefined;
 
 async function fetchInstanceLogin(rds: RDSClient, id: string) {
   const { DBInstances } = await rds.send(new DescribeDBInstancesCommand({ DBInstanceIdentifier: id }));

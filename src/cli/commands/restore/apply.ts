@@ -4,6 +4,7 @@ import { CHAIN_HAZARDS, type ChainHazard } from '../../../core/restore/chain-pla
 import { applyRestore, assertChoiceMatchesPlan, readPlanToApply } from '../../../features/restore/apply/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../features/restore/apply/json.ts';
 import type { ApplyResult } from '../../../features/restore/apply/targets/results.ts';
+import { isOwnPlan } from '../../../features/restore/ledgers/ledgers.ts';
 import { createVaultContext, type VaultAccess, type VaultContext } from '../../../features/shared/context.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
@@ -77,8 +78,7 @@ export async function runApply(
   };
   const plan = await readPlanToApply(createBaseContext(cli), request);
   assertChoiceMatchesPlan(plan, { only, set, node });
-  const isChain = plan.format === 'ledgerhold/chain-restore-plan/1';
-  const ctx = isChain ? await loadContextWithOptionalConfig(cli, flags) : await loadContext(cli, flags);
+  const ctx = isOwnPlan(plan) ? await loadContextWithOptionalConfig(cli, flags) : await loadContext(cli, flags);
   const result = await applyRestore(ctx, { ...request, plan });
   return { ...OUTCOMES[result.status], data: toApplyJson(result), schema: ApplyJson, text: renderApplyResult(result) };
 }
