@@ -75,9 +75,9 @@ async function overrideMethod(url: string, name: string, result: unknown): Promi
   return servers.use(front).origin;
 }
 
-async function configure(url: string, more = ''): Promise<void> {
+async function configure(url: string, more = '', genesis = 'genesis: ./genesis.json,'): Promise<void> {
   const node = `name: consortium, protocol: ethereum, client: quorum, enabled: true, monitor: { rpc: '${url}' },
-      validators: [{ name: bank-a, rpc: '${url}' }], restore: { genesis: ./genesis.json, binary: ${client.binary} }${more}`;
+      validators: [{ name: bank-a, rpc: '${url}' }], restore: { ${genesis} binary: ${client.binary} }${more}`;
   const config = [
     'network: acme',
     'vault: { folder: ./vault }',
@@ -89,10 +89,12 @@ async function configure(url: string, more = ''): Promise<void> {
 
 let slots = 0;
 async function backUp(config: object, blocks = chain): Promise<void> {
-  await rm(join(cwd, 'genesis.json'), { force: true });
-  await configure(await startNode(blocks));
+  const url = await startNode(blocks);
+  // The toy's blocks have no seals that fit the genesis.
+  await configure(url, '', '');
   slots += 1;
   expect(await cli(['backup', '--slot', `run-${slots}`])).toMatchObject({ exit: 0 });
+  await configure(url);
   await writeFile(join(cwd, 'genesis.json'), JSON.stringify({ config }));
 }
 
