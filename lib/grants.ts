@@ -1,4 +1,6 @@
+import { Stack } from 'aws-cdk-lib';
 import { type IRole, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
+import type { Construct } from 'constructs';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
 
 /** One IAM permission. Actions have no wildcards; resource wildcards must not match what belongs to others. */
@@ -44,3 +46,8 @@ export function recordPermissionReasons(role: IRole, ...explanations: readonly E
 }
 
 export const getRecordedPermissionReasons = (role: IRole): readonly Explanation[] => explained.get(role) ?? [];
+
+export function formatArn(scope: Construct, service: string, resource: string): string {
+  const { partition, region, account } = Stack.of(scope);
+  return `arn:${partition}:${service}:${region}:${account}:${resource}`;
+}

@@ -4,7 +4,7 @@ import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
 import { watchdog } from '../../lambdas/watchdog/contract.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, formatArn } from '../grants.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
@@ -98,11 +98,6 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   }
 }
 
-function formatArnInRoleAccount(role: Role, service: string, resource: string): string {
-  const { partition, region, account } = Stack.of(role);
-  return `arn:${partition}:${service}:${region}:${account}:${resource}`;
-}
-
 function allowWatchdogReads(role: Role, storage: Storage): void {
   storage.grantRead(role, DOCUMENTS);
   addRolePermission(role, {
@@ -114,7 +109,7 @@ function allowWatchdogReads(role: Role, storage: Storage): void {
     because:
       'It checks whether a key that backups need is scheduled for deletion. Those of nodes and snapshots are known only at run time.',
     actions: ['kms:DescribeKey'],
-    resources: [formatArnInRoleAccount(role, 'kms', 'key/*')],
+    resources: [formatArn(role, 'kms', 'key/*')],
   });
 }
 
@@ -122,9 +117,7 @@ function allowDescribingSnapshots(role: Role): void {
   addRolePermission(role, {
     because: 'It lists all snapshots of this account and Region, because RDS cannot list fewer.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: ['db:*', 'cluster:*', 'snapshot:*', 'cluster-snapshot:*'].map((each) =>
-      formatArnInRoleAccount(role, 'rds', each),
-    ),
+    resources: ['db:*', 'cluster:*', 'snapshot:*', 'cluster-snapshot:*'].map((each) => formatArn(role, 'rds', each)),
   });
   addRolePermission(role, {
     because:
@@ -137,9 +130,7 @@ function allowDescribingSnapshots(role: Role): void {
       'DBClusterParameterGroups',
       'OptionGroups',
     ].map((each) => `rds:Describe${each}`),
-    resources: ['db', 'cluster', 'subgrp', 'pg', 'cluster-pg', 'og'].map((each) =>
-      formatArnInRoleAccount(role, 'rds', `${each}:*`),
-    ),
+    resources: ['db', 'cluster', 'subgrp', 'pg', 'cluster-pg', 'og'].map((each) => formatArn(role, 'rds', `${each}:*`)),
   });
   addRolePermission(role, {
     because: 'It checks that the security groups for a restore exist. EC2 allows this only for all of them.',

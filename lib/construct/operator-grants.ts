@@ -6,6 +6,7 @@ import { getSnapshotCopyPattern, getSnapshotPrefix } from '../../src/core/deploy
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { RESTORED_NODE_TAG } from '../../src/core/restore/rds.ts';
 import { acknowledgeWildcards } from '../acknowledge-wildcards.ts';
+import { formatArn } from '../grants.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import type { Storage } from '../storage.ts';
 import {
@@ -170,11 +171,6 @@ const DESCRIBE_ACTIONS = [
   'OptionGroups',
   'AccountAttributes',
 ].map((each) => `rds:Describe${each}`);
-
-function formatArn(storage: Storage, service: string, resource: string): string {
-  const { partition, region, account } = Stack.of(storage);
-  return `arn:${partition}:${service}:${region}:${account}:${resource}`;
-}
 
 function listPermissions(
   storage: Storage,

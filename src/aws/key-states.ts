@@ -1,4 +1,5 @@
 import { DescribeKeyCommand, KMSClient, type KMSClientConfig } from '@aws-sdk/client-kms';
+import { ignoreError } from '../core/errors.ts';
 import { type KmsKeyStatus, KmsUnavailable } from '../core/kms.ts';
 import { parseArnRegion } from './arn-client.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
@@ -58,10 +59,8 @@ export function createKeyInspector(options: KMSClientConfig = {}): (key: string)
 
 /** Returns the ARN of the alias's target key. Undefined if the alias does not exist or access is denied. */
 export async function tryResolveKeyAliasToArn(client: KMSClient, alias: string): Promise<string | undefined> {
-  try {
-    return (await callKms(alias, () => client.send(new DescribeKeyCommand({ KeyId: alias })))).KeyMetadata?.Arn;
-  } catch (error) {
-    if (error instanceof KmsKeyUnusable) return undefined;
-    throw error;
-  }
+  const found = await callKms(alias, () => client.send(new DescribeKeyCommand({ KeyId: alias }))).catch(
+    ignoreError(KmsKeyUnusable),
+  );
+  return found?.KeyMetadata?.Arn;
 }

@@ -57,6 +57,13 @@ export function defineError<Name extends string, Kind extends ErrorKind, Args ex
 // oxlint-disable-next-line typescript/no-explicit-any -- constructors differ; only the name and the instance type matter here
 export type ErrorClass = (new (...args: any[]) => LedgerholdError) & { readonly name: string };
 
+/** For `catch`: gives undefined for an error of this class, and throws any other. */
+export function ignoreError(Expected: abstract new (...args: never[]) => Error): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof Expected)) throw error;
+  };
+}
+
 /** Returns a printable message for any thrown value. */
 export const getErrorMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 

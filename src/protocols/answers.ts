@@ -1,8 +1,5 @@
-import { LedgerholdError } from '../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../core/errors.ts';
 
 /** Resolves to undefined if the node does not answer, or answers with an error. */
 export const ignoreNodeError = <T>(call: Promise<T>): Promise<T | undefined> =>
-  call.catch((error: unknown) => {
-    if (error instanceof LedgerholdError) return undefined;
-    throw error;
-  });
+  call.catch(ignoreError(LedgerholdError));

@@ -1,4 +1,5 @@
 import type * as z from 'zod';
+import { ignoreError } from '../core/errors.ts';
 import type { Vault } from '../core/vault.ts';
 import { ObjectTooLarge } from '../core/vault.ts';
 import { type Document, readDocument } from './documents.ts';
@@ -10,7 +11,4 @@ export const readIfIntact = <S extends z.ZodType>(
   key: string,
   schema: S,
 ): Promise<Document<z.infer<S>> | undefined> =>
-  readOrAddFinding([], key, () => readDocument(vault, key, schema)).catch((error: unknown) => {
-    if (error instanceof ObjectTooLarge) return undefined;
-    throw error;
-  });
+  readOrAddFinding([], key, () => readDocument(vault, key, schema)).catch(ignoreError(ObjectTooLarge));

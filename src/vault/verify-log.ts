@@ -60,7 +60,7 @@ export async function verifyManifestLog(
   const findings = ofExpired.flatMap(({ own, ofTombstone }) => [...own, ...ofTombstone]);
   findings.push(
     ...reportManifestNumberZero(seqs, getManifestKey(node, 0)),
-    ...(await findOrphanedTombstones(vault, node, head)),
+    ...(await findTombstonesAfter(vault, node, head)),
   );
   return { entries, findings };
 }
@@ -222,13 +222,13 @@ export async function verifyDocumentSignature(
   return [{ level: 'unknown', code: 'NO_PUBLIC_KEY', about: key, text }];
 }
 
-async function findOrphanedTombstones(vault: Vault, node: string, newestManifestSeq: number): Promise<Finding[]> {
+export async function findTombstonesAfter(vault: Vault, node: string, head: number): Promise<Finding[]> {
   const found: Finding[] = [];
-  for await (const { key } of vault.list(getTombstonesPrefix(node))) {
+  for await (const { key } of vault.list(getTombstonesPrefix(node), getTombstoneKey(node, head), 1)) {
+    if (key.startsWith(`${getTombstonesPrefix(node)}summaries/`)) break;
     const seq = parseKeyNumber(key);
-    if (seq !== undefined && seq > newestManifestSeq) {
+    if (seq !== undefined)
       found.push(createViolation('MANIFEST_MISSING', key, `${key} exists, but manifest ${seq} is missing`));
-    }
   }
   return found;
 }

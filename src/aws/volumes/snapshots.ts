@@ -5,6 +5,7 @@ import {
   DescribeSnapshotsCommand,
   type SnapshotInfo,
 } from '@aws-sdk/client-ec2';
+import { ignoreError } from '../../core/errors.ts';
 import { VOLUME_KEY } from '../../core/rotation/node-keys.ts';
 import {
   type PendingSnapshot,
@@ -186,10 +187,9 @@ async function waitForSnapshot(
   let state = 'EC2 has not shown it yet';
   for (let waited = 0; ; waited += POLL_INTERVAL_SECONDS) {
     signal.throwIfAborted();
-    const found = await callEc2(`to describe ${snapshotId}`, () => ec2.send(buildCommand())).catch((error: unknown) => {
-      if (error instanceof Ec2Unavailable) return undefined;
-      throw error;
-    });
+    const found = await callEc2(`to describe ${snapshotId}`, () => ec2.send(buildCommand())).catch(
+      ignoreError(Ec2Unavailable),
+    );
     const [{ State, StateMessage = '', Progress = '' } = {}] = found?.Snapshots ?? [];
     if (State === 'completed') return;
     if (State === 'error') throw new EbsSnapshotFailed(snapshotId, id, StateMessage || 'AWS does not say why');

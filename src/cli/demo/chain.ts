@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { ConsensusStalled } from '../../core/chain/chain.ts';
+import { ignoreError } from '../../core/errors.ts';
 import { requireClientBinary } from '../../features/restore/ledgers/chain/client.ts';
 import { ClientMissing } from '../../features/restore/ledgers/chain/errors.ts';
 import { startProgram } from '../../io/process/program.ts';
@@ -87,10 +88,7 @@ async function findCancunCapableGeth({ env }: Pick<CliContext, 'env'>): Promise<
     'geth-1.17.8',
   );
   for (const program of ['geth', built]) {
-    const found = await requireClientBinary(program, env).catch((error: unknown) => {
-      if (error instanceof ClientMissing) return undefined;
-      throw error;
-    });
+    const found = await requireClientBinary(program, env).catch(ignoreError(ClientMissing));
     if (found !== undefined && (await supportsCancun(found, env))) return found;
   }
   return undefined;

@@ -7,7 +7,7 @@ import {
   toSkippedFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { describeData } from '../../core/evidence/confirmations.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { listData } from '../../core/kinds/kinds.ts';
@@ -115,11 +115,8 @@ export const memberCopiesCheck: Check = {
     if (members.length === 0) return skipped;
     const openDestination = await createDestinationOpener(ctx, clock);
     const found = await mapConcurrent(members, (member) =>
-      findRunsOnlyAtMember(vault, member, openDestination(member), signal).catch((error: unknown) => {
-        // The `members` check reports a member that does not answer.
-        if (error instanceof LedgerholdError) return undefined;
-        throw error;
-      }),
+      // The `members` check reports a member that does not answer.
+      findRunsOnlyAtMember(vault, member, openDestination(member), signal).catch(ignoreError(LedgerholdError)),
     );
     return [
       ...found.flatMap((error) => (error === undefined ? [] : toFailFinding(error.message, error.remedy))),

@@ -1,6 +1,6 @@
 import type { ComponentConfig, SetNode } from '../../config/nodes.ts';
 import { type CheckFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import {
   type DetectedReplication,
   detectReplicationMode,
@@ -94,11 +94,8 @@ async function queryRdsReplication(
   const findings: CheckFinding[] = [];
   const readTopology = sources.length === 0 ? undefined : await loadTopologyReader();
   for (const source of sources) {
-    const topology = await readTopology?.(source).catch((error: unknown) => {
-      // Skips a database that cannot be queried: `rdsCheck` already reports that error.
-      if (error instanceof LedgerholdError) return undefined;
-      throw error;
-    });
+    // Skips a database that cannot be queried: `rdsCheck` already reports that error.
+    const topology = await readTopology?.(source).catch(ignoreError(LedgerholdError));
     if (topology === undefined) continue;
     const found = detectRdsReplication(source, topology, getDeclaredReplicationMode(prepared, source.component));
     if (found === undefined)
@@ -152,10 +149,7 @@ async function inspectPrimary(source: PostgresSource, environment: Environment, 
 
 /** Measures how long a commit takes. Undefined if the measurement fails, which is not worth a finding. */
 const tryMeasureCommitLatency = (session: Session): Promise<CommitCost | undefined> =>
-  measureCommitLatencies(session).catch((error: unknown) => {
-    if (error instanceof LedgerholdError) return undefined;
-    throw error;
-  });
+  measureCommitLatencies(session).catch(ignoreError(LedgerholdError));
 
 const toCommitLatencyFinding = (componentId: string, { local, synchronous }: CommitCost): CheckFinding =>
   toOkFinding(

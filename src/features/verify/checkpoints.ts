@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { getErrorMessage } from '../../core/errors.ts';
+import { getErrorMessage, ignoreError } from '../../core/errors.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { createSignedCheckpointStore } from '../../local/checkpoint-file.ts';
@@ -45,7 +45,4 @@ async function readPackageVersion(): Promise<string> {
 
 /** Undefined if the private key is lost: earlier public keys are enough to verify. */
 const tryOpenSigner = (config: LoadedConfig): Promise<Signer | undefined> =>
-  openSigner(config).catch((error: unknown) => {
-    if (error instanceof KeyFileUnusable) return undefined;
-    throw error;
-  });
+  openSigner(config).catch(ignoreError(KeyFileUnusable));

@@ -6,7 +6,7 @@ import { FileUnreadable } from '../file-errors.ts';
 import { type Program, startProgram } from '../process/program.ts';
 import { type PostgresSource, parseConnection } from './connection.ts';
 import { assertNotConverted } from './dumps/converted.ts';
-import { decodeLatin1BytesAsUtf8, unescapeCopy } from './dumps/copy-text.ts';
+import { decodeLatin1BytesAsUtf8, decodeNullableByteString, unescapeCopy } from './dumps/copy-text.ts';
 import { parseCopyColumns, parseTableKey } from './dumps/table-shape.ts';
 import { queryServerVersion, requireCompatiblePgDump } from './dumps/tool.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from './errors.ts';
@@ -192,9 +192,6 @@ function parseCopyRow(line: string, columns: readonly string[]): FactRow {
   const values = line.split('\t').map(unescapeCopy);
   return Object.fromEntries(columns.map((name, at) => [name, decodeNullableByteString(values[at] ?? null)]));
 }
-
-const decodeNullableByteString = (value: string | null): string | null =>
-  value === null ? null : decodeLatin1BytesAsUtf8(value);
 
 /** Yields lines as byte strings (latin1: one character per byte). */
 async function* splitLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void> {

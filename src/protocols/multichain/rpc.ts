@@ -1,4 +1,5 @@
 import type * as z from 'zod';
+import { ignoreError } from '../../core/errors.ts';
 import { MAX_NODE_RESPONSE_BYTES } from '../../core/input-limits.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/json-rpc.ts';
@@ -31,12 +32,7 @@ export interface WalletRpc {
 
 /** For optional calls: resolves to undefined if the node rejects the call, for example because of `-rpcallowmethod`. */
 export async function ignoreRefusedCall<T>(call: Promise<T>): Promise<T | undefined> {
-  try {
-    return await call;
-  } catch (error) {
-    if (error instanceof WalletCallFailed) return undefined;
-    throw error;
-  }
+  return call.catch(ignoreError(WalletCallFailed));
 }
 
 /** Calls a node once, without retries. */

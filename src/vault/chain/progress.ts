@@ -1,3 +1,4 @@
+import { ignoreError } from '../../core/errors.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
 import { toSlot } from '../../core/time/schedule.ts';
@@ -27,7 +28,7 @@ export async function readActiveRunProgress(vault: Vault, node: string, now: Dat
   const held = await findHeldLease(vault, node, now);
   if (held === undefined) return undefined;
   const { lease, since } = held;
-  const agreed = await readUnlessDamaged(() => readAgreement(vault, lease));
+  const agreed = await readAgreement(vault, lease).catch(ignoreError(NotADocument));
   const step = agreed === undefined ? 'agreeing on the end' : 'exporting files, or sealing them';
   const file = (await findNewestChainFileNameOfSlot(vault, node, lease.slot)) ?? null;
   return { run: lease.slot, since: since.toISOString(), step, file };
@@ -50,7 +51,7 @@ export async function findHeldLease(
     claims.set(slot, { key, since: claims.get(slot)?.since ?? modifiedAt });
   }
   for (const { key, since } of [...claims.values()].toReversed()) {
-    const lease = await readUnlessDamaged(() => readLease(vault, key));
+    const lease = await readLease(vault, key).catch(ignoreError(NotADocument));
     if (lease?.value.state === 'held' && isLeaseValid(lease.value, now)) {
       return { lease: lease.value, since };
     }
@@ -66,13 +67,4 @@ async function findNewestChainFileNameOfSlot(vault: Vault, node: string, slot: s
     if (newest === undefined || modifiedAt >= newest.at) newest = { name, at: modifiedAt };
   }
   return newest?.name;
-}
-
-async function readUnlessDamaged<T>(read: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await read();
-  } catch (error) {
-    if (error instanceof NotADocument) return undefined;
-    throw error;
-  }
 }

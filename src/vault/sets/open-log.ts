@@ -1,20 +1,12 @@
-import { createViolation, type Finding } from '../../core/proof.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import {
-  getAttemptPrefix,
-  getChunksPrefix,
-  getLeaseKey,
-  getManifestKey,
-  getTombstoneKey,
-  getTombstonesPrefix,
-  parseKeyNumber,
-} from '../layout.ts';
+import { getAttemptPrefix, getChunksPrefix, getLeaseKey, getManifestKey } from '../layout.ts';
 import { readLease } from '../leases.ts';
 import { readIfIntact } from '../summaries.ts';
 import {
+  findTombstonesAfter,
   type LogEntry,
   readOrAddFinding,
   type VerifiedLog,
@@ -84,17 +76,6 @@ async function maySealExpiredSlotAgain(vault: Vault, { seq, manifest }: LogEntry
   const first = (await readOrAddFinding([], key, () => readLease(vault, key)))?.value;
   if (first?.fence !== 1) return true;
   return summary.open.filter((open) => open > first.head).length < summary.seq - first.head;
-}
-
-async function findTombstonesAfter(vault: Vault, node: string, head: number): Promise<Finding[]> {
-  const found: Finding[] = [];
-  for await (const { key } of vault.list(getTombstonesPrefix(node), getTombstoneKey(node, head), 1)) {
-    if (key.startsWith(`${getTombstonesPrefix(node)}summaries/`)) break;
-    const seq = parseKeyNumber(key);
-    if (seq !== undefined)
-      found.push(createViolation('MANIFEST_MISSING', key, `${key} exists, but manifest ${seq} is missing`));
-  }
-  return found;
 }
 
 /** The sizes of all objects that these backups of a node may have. */

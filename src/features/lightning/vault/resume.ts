@@ -1,3 +1,4 @@
+import { ignoreError } from '../../../core/errors.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { getLightningKey } from '../../../vault/layout.ts';
 import type { LightningVaultCheck } from '../ports.ts';
@@ -35,14 +36,8 @@ export async function findShippingResumePoint(
   return { header: { ...header, n, base: n }, sha256: sha256(damaged ?? Buffer.alloc(0)) };
 }
 
-async function isEntryValid(location: LogLocation, entryNumber: number): Promise<boolean> {
-  try {
-    return (await readVerifiedEntry(location, entryNumber)) !== undefined;
-  } catch (error) {
-    if (error instanceof EntryDamaged) return false;
-    throw error;
-  }
-}
+const isEntryValid = async (location: LogLocation, entryNumber: number): Promise<boolean> =>
+  (await readVerifiedEntry(location, entryNumber).catch(ignoreError(EntryDamaged))) !== undefined;
 
 /** Searches backwards for an intact entry header. Its version is needed to detect a replica that was rolled back. */
 async function findNewestValidHeader(

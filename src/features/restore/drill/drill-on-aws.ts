@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { isDrilledInFargate } from '../../../config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
 import { getDrillMachineName, getDrillTaskMachineName } from '../../../core/deployed-names.ts';
+import { ignoreError } from '../../../core/errors.ts';
 import { buildExecutionName, type Executions } from '../../../core/executions.ts';
 import { listData } from '../../../core/kinds/kinds.ts';
 import { formatSetId } from '../../../core/names.ts';
@@ -68,11 +69,8 @@ async function assertTestableHere(
   node: string | undefined,
   hasAwsRestoreDrill: boolean,
 ) {
-  const set = await requireSetBySelector(vault, setSelector, node).catch((error: unknown) => {
-    // Ignore a missing set here: a chain node has no sets, and for other nodes the drill itself reports the error.
-    if (error instanceof NoSuchSet) return undefined;
-    throw error;
-  });
+  // Ignore a missing set here: a chain node has no sets, and for other nodes the drill itself reports the error.
+  const set = await requireSetBySelector(vault, setSelector, node).catch(ignoreError(NoSuchSet));
   if (set === undefined) return;
   const { node: owner, seq } = set.manifest.value;
   const kept = listData(set.manifest.value, 'aws');

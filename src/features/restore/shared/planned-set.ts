@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { ignoreError } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -42,10 +43,6 @@ export async function assertNoNewerSet(plan: RestorePlan, { vault }: VerifySetOp
 
 /** Undefined for a damaged manifest: plans skip those. */
 async function readSealTime(vault: Vault, node: string, seq: number): Promise<string | undefined> {
-  try {
-    return (await readManifest(vault, node, seq))?.value.sealedAt;
-  } catch (error) {
-    if (error instanceof NotADocument) return undefined;
-    throw error;
-  }
+  const found = await readManifest(vault, node, seq).catch(ignoreError(NotADocument));
+  return found?.value.sealedAt;
 }

@@ -22,6 +22,9 @@ export const escapeCopy = (value: string | null): string =>
 
 export const decodeLatin1BytesAsUtf8 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('utf8');
 
+export const decodeNullableByteString = (value: string | null): string | null =>
+  value === null ? null : decodeLatin1BytesAsUtf8(value);
+
 /** A value as it is in the dump, still escaped: the bytes from `start` to before `end`. */
 export interface Slice {
   bytes: Buffer;

@@ -6,7 +6,7 @@ import {
   type Facts,
 } from '../../../core/sets/facts.ts';
 import { UnsupportedDump } from '../errors.ts';
-import { decodeLatin1BytesAsUtf8, type Slice, unescapeCopySlice } from './copy-text.ts';
+import { decodeNullableByteString, type Slice, unescapeCopySlice } from './copy-text.ts';
 import { createAllRowsCollector, createMaxPerGroupCollector, type RowCollector } from './row-collectors.ts';
 import { type TableShape, toTableKey } from './table-shape.ts';
 
@@ -156,8 +156,7 @@ function buildTableQueryAnswer(
   return buildSortedRowsAnswer(schema, queryState.queriedColumns, queryState.rows.getRows().map(decodeByteStrings));
 }
 
-const decodeByteStrings = (values: readonly (string | null)[]) =>
-  values.map((value) => (value === null ? null : decodeLatin1BytesAsUtf8(value)));
+const decodeByteStrings = (values: readonly (string | null)[]) => values.map(decodeNullableByteString);
 
 /** Sorts the rows, so that a dump and a live database give the same order. */
 export function buildSortedRowsAnswer(

@@ -1,4 +1,5 @@
 import { text } from 'node:stream/consumers';
+import { ignoreError } from '../../../core/errors.ts';
 import { maskCommand } from '../../../core/mask-command.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
@@ -49,10 +50,7 @@ export async function requireCompatiblePgDump(
 /** Rejects like `requireCompatiblePgDump`. Ignores a server that does not answer, because the capture tries again later. */
 export async function assertCompatiblePgDumpIfReachable(source: PostgresSource, options: ToolOptions): Promise<void> {
   const connection = parseConnection(source);
-  const version = await queryServerVersion(connection, options).catch((error: unknown) => {
-    if (error instanceof CaptureFailed) return undefined;
-    throw error;
-  });
+  const version = await queryServerVersion(connection, options).catch(ignoreError(CaptureFailed));
   if (version !== undefined) await requireCompatiblePgDump(connection, version, options);
 }
 

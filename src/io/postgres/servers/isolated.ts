@@ -3,7 +3,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { isMissingRequiredObject, type LeftOut } from '../../../core/restore/left-out.ts';
 import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
-import { decodeLatin1BytesAsUtf8, unescapeCopy } from '../dumps/copy-text.ts';
+import { decodeNullableByteString, unescapeCopy } from '../dumps/copy-text.ts';
 import { parseRequiredRoles } from '../dumps/entry-sql.ts';
 import { importPglite, PLAIN_DUMP } from '../dumps/pglite-dump.ts';
 import { ObjectRefused, RestoreIncomplete, RestoreUntested, UnsupportedDump } from '../errors.ts';
@@ -200,6 +200,3 @@ function createPgliteSession(database: PGlite): Session {
     close: async () => {},
   };
 }
-
-const decodeNullableByteString = (value: string | null): string | null =>
-  value === null ? null : decodeLatin1BytesAsUtf8(value);

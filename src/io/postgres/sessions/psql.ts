@@ -4,7 +4,7 @@ import pLimit from 'p-limit';
 import { waitAtMost } from '../../async/time-limit.ts';
 import type { Program } from '../../process/program.ts';
 import type { Connection } from '../connection.ts';
-import { decodeLatin1BytesAsUtf8, unescapeCopy } from '../dumps/copy-text.ts';
+import { decodeNullableByteString, unescapeCopy } from '../dumps/copy-text.ts';
 import { createClassifiedPostgresError } from '../failures.ts';
 import { encodeRawText } from '../raw-text.ts';
 import { startTool, type ToolOptions } from '../tools.ts';
@@ -83,7 +83,7 @@ const hasRestrict = (version: number): boolean =>
 const parseRow = (line: string): SqlRow =>
   line.split('\t').map((raw) => {
     const value = unescapeCopy(raw);
-    return value === null ? null : decodeLatin1BytesAsUtf8(value);
+    return decodeNullableByteString(value);
   });
 
 async function collectPsqlError(psql: Program, connection: Connection) {

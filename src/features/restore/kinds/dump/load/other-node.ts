@@ -1,3 +1,4 @@
+import { ignoreError } from '../../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { Facts } from '../../../../../core/sets/facts.ts';
 import { getReadingIfKnown } from '../../../../../core/sets/positions.ts';
@@ -35,10 +36,9 @@ export async function assertTargetNotForeignDatabase(
   const { protocol, receipts } = set.proof;
   if (protocol === undefined || (await server.queryOwnership(target.database)) === undefined) return;
   const { positions } = protocol;
-  const facts = await queryDatabaseFacts(source, target.database, positions.queries, tools).catch((error: unknown) => {
-    if (error instanceof CaptureFailed) return undefined;
-    throw error;
-  });
+  const facts = await queryDatabaseFacts(source, target.database, positions.queries, tools).catch(
+    ignoreError(CaptureFailed),
+  );
   if (facts === undefined) return;
   const reading = positions.read(component.role, facts);
   if (reading.status === 'refused') assertNoOtherRole(destination, protocol, facts);
