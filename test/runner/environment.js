@@ -4,6 +4,8 @@ import { relative } from 'node:path';
 import vm from 'node:vm';
 import { TestEnvironment } from 'jest-environment-node';
 import './bundle-once.js';
+import './code-cache.js';
+import './initdb-once.js';
 
 /** If set, each test file adds a line with its CPU seconds to this file. Linux only. */
 const CPU_LOG = process.env.LEDGERHOLD_CPU_LOG;
