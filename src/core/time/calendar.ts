@@ -19,8 +19,17 @@ export interface Calendar {
   formatWeek(instant: string): string;
 }
 
+/** By time zone, because constructing an `Intl.DateTimeFormat` is slow. */
+const calendars = new Map<string, Calendar>();
+
 /** `timeZone`: a name from the IANA database. */
 export function createCalendar(timeZone: string): Calendar {
+  const calendar = calendars.get(timeZone) ?? buildCalendar(timeZone);
+  calendars.set(timeZone, calendar);
+  return calendar;
+}
+
+function buildCalendar(timeZone: string): Calendar {
   const date = new Intl.DateTimeFormat('en', {
     timeZone,
     calendar: 'gregory',
@@ -30,13 +39,13 @@ export function createCalendar(timeZone: string): Calendar {
     day: 'numeric',
   });
   const getDayNumber = (instant: Date): DayNumber => {
+    if (timeZone === 'UTC') return Math.floor((instant.getTime() - MONDAY) / DAY_MS);
     const parts = new Map(date.formatToParts(instant).map(({ type, value }) => [type, Number(value)]));
     const year = parts.get('year') ?? 0;
     const month = parts.get('month') ?? 0;
     const day = parts.get('day') ?? 0;
     return (Date.UTC(year, month - 1, day) - MONDAY) / DAY_MS;
   };
-  // Created lazily, because constructing an `Intl.DateTimeFormat` is slow.
   let getUtcOffset: ReturnType<typeof createUtcOffsetLookup> | undefined;
   const parseDayNumber = (instant: string) => getDayNumber(new Date(instant));
   const findInstants = (day: DayNumber, secondOfDay: number) => {

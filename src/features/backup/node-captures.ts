@@ -7,7 +7,7 @@ import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/vol
 import { sha256 } from '../../io/digest.ts';
 import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { assertCompatiblePgDumpIfReachable } from '../../io/postgres/dumps/tool.ts';
-import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
+import { openSnapshotWithoutNotes } from '../../io/postgres/sessions/snapshot.ts';
 import type { Fetched } from '../../protocols/fetched.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { storeAbsentIdentitiesMarker } from '../../vault/sets/absent-identities.ts';
@@ -165,7 +165,7 @@ async function tryReadIdentityFromDatabase(
   const source = part && databases.get(part.component);
   if (part === undefined || source === undefined) return undefined;
   try {
-    const snapshot = await openSnapshot(parseConnection(source), { environment: env });
+    const snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment: env });
     try {
       const reading = await createValidatingPositionReader(protocol, part, undefined)(snapshot.queryFacts);
       return reading.status === 'known' ? (reading.identity ?? undefined) : undefined;

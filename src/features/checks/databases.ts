@@ -14,7 +14,7 @@ import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } 
 import { requireCompatiblePgDump } from '../../io/postgres/dumps/tool.ts';
 import { listMissingCreateDbPermission } from '../../io/postgres/restores/preflight.ts';
 import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts';
-import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
+import { openSnapshotWithoutNotes } from '../../io/postgres/sessions/snapshot.ts';
 import { listUnreadableObjects } from '../../io/postgres/sessions/unreadable.ts';
 import type { ToolOptions } from '../../io/postgres/tools.ts';
 import { assertStanzaFitsServer } from '../../io/postgres/wal/repository.ts';
@@ -61,7 +61,7 @@ async function checkDatabase(
   const { node, protocol } = prepared;
   const connection = parseConnection(source);
   const environment = ctx.childEnv;
-  const snapshot = await openSnapshot(connection, { environment });
+  const snapshot = await openSnapshotWithoutNotes(connection, { environment });
   try {
     const registered = getSetLedger(node.protocol).getIdentity?.(node);
     const reading = await createValidatingPositionReader(protocol, part, registered)(snapshot.queryFacts);

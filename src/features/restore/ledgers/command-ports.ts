@@ -5,7 +5,7 @@ import type { FactQuery } from '../../../core/sets/facts.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { readDatabaseRows, readDumpRows } from '../../../io/postgres/dumped-rows.ts';
-import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
+import { openSnapshotWithoutNotes } from '../../../io/postgres/sessions/snapshot.ts';
 import type { DumpCommandPorts, LedgerCommandPorts } from '../../../protocols/ledger-command.ts';
 import { createLedgerRecords, type Deletion } from '../../../vault/ledger-records.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
@@ -127,7 +127,7 @@ async function tryQueryFactsByRole(
   try {
     const source = await findDatabaseByRole(ctx, node, role);
     if (source === undefined) return { unknown: describeMissingAddress(role) };
-    const snapshot = await openSnapshot(parseConnection(source), { environment: ctx.childEnv });
+    const snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment: ctx.childEnv });
     try {
       return { facts: await snapshot.queryFacts(queries) };
     } finally {

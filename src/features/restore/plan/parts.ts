@@ -7,7 +7,7 @@ import { listAffectedPartsReadersFirst, type PartRef } from '../../../core/resto
 import type { Invariant, Reading } from '../../../core/sets/positions.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
+import { openSnapshotWithoutNotes } from '../../../io/postgres/sessions/snapshot.ts';
 import { getProtocol, getSetLedger } from '../../../protocols/registry.ts';
 import { NotADocument, UnknownFormat } from '../../../vault/documents.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
@@ -92,7 +92,7 @@ export async function withDatabaseSnapshot<T>(
   environment: Readonly<Record<string, string | undefined>>,
   work: (query: QueryFacts) => Promise<T>,
 ): Promise<T> {
-  const snapshot = await openSnapshot(parseConnection(source), { environment });
+  const snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment });
   try {
     return await work(snapshot.queryFacts);
   } finally {

@@ -56,8 +56,9 @@ async function connect(connection: Connection, options: ToolOptions, answerMinut
 
 /** Replaces a user's timeouts, which suit the node's short queries, and its read-only default. Not every version has all. */
 const SET_LIMITS = `SET statement_timeout = 0; SET lock_timeout = '${LOCK_WAIT_SECONDS}s'; SET default_transaction_read_only = off;
-  SELECT set_config(name, '0', false) FROM pg_settings
-  WHERE name IN ('idle_session_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout')`;
+  SELECT set_config(name, '0', false)
+  FROM (VALUES ('idle_session_timeout'), ('idle_in_transaction_session_timeout'), ('transaction_timeout')) limits (name)
+  WHERE current_setting(name, true) IS NOT NULL`;
 
 /** Changes settings, but only those that this server has: some need a newer version. */
 export async function applySupportedSettings(
@@ -66,8 +67,8 @@ export async function applySupportedSettings(
   until: 'end of transaction' | 'end of session',
 ): Promise<void> {
   const values = Object.entries(settings).map(([name, value]) => `(${quoteLiteral(name)}, ${quoteLiteral(value)})`);
-  await session.queryRows(`SELECT set_config(s.name, wanted.value, ${until === 'end of transaction'}) FROM pg_settings s
-    JOIN (VALUES ${values.join(', ')}) wanted (name, value) ON wanted.name = s.name`);
+  await session.queryRows(`SELECT set_config(name, value, ${until === 'end of transaction'})
+    FROM (VALUES ${values.join(', ')}) wanted (name, value) WHERE current_setting(name, true) IS NOT NULL`);
 }
 
 export async function queryRequiredValue(session: Session, query: string): Promise<string> {
