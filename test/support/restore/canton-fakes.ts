@@ -23,7 +23,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   // Each module comes after those that it imports.
   await replace('io/postgres/sessions/session', { openSession: async () => ({ close }) });
   await replace('io/postgres/sessions/snapshot', {
-    openSnapshot: async (address: Address) => {
+    openSnapshotWithoutNotes: async (address: Address) => {
       const facts = world().readFacts(address);
       return { queryFacts: async () => facts, close };
     },
