@@ -8,7 +8,7 @@ import { formatServerAddress } from '../../shared/server-address.ts';
 import { restoreDatabasesOfSet } from './load/restore.ts';
 
 /** Loads dumps into temporary servers. Those of the same form and version share one. */
-export function openDumpTest(test: SetTest): Required<Omit<KindTest, 'listLeftOut'>> {
+export function openDumpTest(test: SetTest): Required<KindTest> {
   const { set, options, runStep, logins, started } = test;
   const servers = new Map<string, IsolatedServer>();
   const getKey = ({ artifact, major }: TestPart): string => `${artifact.content} of ${major}`;
