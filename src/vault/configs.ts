@@ -67,6 +67,8 @@ export async function storeConfig(
 export interface StoredConfigs {
   /** The verified configs of which no node has a newer one, newest first. */
   readonly current: readonly StoredConfig[];
+  /** All verified versions, newest first. */
+  readonly verified: readonly StoredConfig[];
   /** What is wrong with the versions that are not verified. */
   readonly findings: readonly Finding[];
 }
@@ -80,7 +82,7 @@ export async function readStoredConfigs(vault: Vault, trust: Trust): Promise<Sto
     if (stored !== undefined) verified.push(stored);
   }
   const current = verified.filter((each, at) => !verified.slice(0, at).some((newer) => shareNode(newer, each)));
-  return { current, findings };
+  return { current, verified, findings };
 }
 
 const shareNode = (a: Pick<StoredConfig, 'nodes'>, b: Pick<StoredConfig, 'nodes'>): boolean =>

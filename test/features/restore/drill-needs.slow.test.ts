@@ -201,6 +201,12 @@ describe('a need that a backup lacks fails the scheduled test as it fails the re
     expect(await cli('restore', 'test', '--no-record')).toMatchObject({ coverage: { unchecked: ['own-key'] } });
     write(at('machine/key'), KEYS.own.text);
 
+    // No backup has stored this file, or a config that names it.
+    const config = readFileSync(at('ledgerhold.yaml'), 'utf8');
+    write(at('ledgerhold.yaml'), config.replace('"machine/keystore"', '$&,"machine/added"'));
+    expect(await ROUTES.hand()).toBe('failed');
+    write(at('ledgerhold.yaml'), config);
+
     // A member's copy is whole without the files that the config names.
     for (const part of ['chain', 'keys']) cpSync(at(`vault/${part}`), at(`copy/${part}`), { recursive: true });
     const copy = ['--vault', 'copy', '--public-key', await keys.signer.fingerprint()];
@@ -262,6 +268,20 @@ describe('a need that a backup lacks fails the scheduled test as it fails the re
     });
     expect(existsSync(included)).toBe(false);
     write(included, 'alias=shop\n');
+
+    // The backups of a retired node still pass, but a node that is in use must be in the current config.
+    const whole = readFileSync(at('ledgerhold.yaml'), 'utf8');
+    const successor = { name: 'successor', protocol: 'lightning', folder: at('successor/regtest') };
+    for (const nodes of [[...JSON.parse(whole).nodes, successor], [successor]]) {
+      write(at('ledgerhold.yaml'), JSON.stringify({ ...JSON.parse(whole), nodes }));
+      await storeConfigOrWarn(await loadTestContext({ cwd, env }));
+    }
+    expect(await cli('restore', 'test', '--no-record', '--set', 'node/1', ...IDENTITY)).toMatchObject({
+      outcome: 'passed',
+    });
+    write(at('ledgerhold.yaml'), whole);
+    expect(await ROUTES.hand()).toBe('failed');
+    remove(...globSync(at('vault/configs/0000000[23]_*')));
 
     // A stack stores its config some time after the first backup.
     renameSync(at('vault/configs'), at('configs'));

@@ -58,10 +58,9 @@ lc_monetary = 'xx_YY.UTF-8'`);
     const before = look();
     const start = `sh -c 'psql -XAtc "SHOW work_mem" "$DRILL_PARTICIPANT_URL" | grep 77MB'`;
     const steps = ['check', 'restore', 'start', 'promote'].map((name) => `${name}-server-bank-participant`);
-    expect(await testRestore('--start', start)).toMatchObject({
-      outcome: 'passed',
-      coverage: { ran: expect.arrayContaining(steps), leftOut: expect.not.arrayContaining(['config-participant']) },
-    });
+    const tested = await testRestore('--start', start);
+    expect(tested).toMatchObject({ outcome: 'passed', coverage: { ran: expect.arrayContaining(steps) } });
+    expect(tested).not.toHaveProperty('coverage.unchecked');
     expect(look()).toBe(before);
   });
 

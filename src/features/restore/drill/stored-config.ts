@@ -28,14 +28,16 @@ export interface TestedConfig {
 export async function readTestedConfig(backup: Backup, options: TestOptions): Promise<TestedConfig> {
   const { vault, publicKeys, local } = options;
   const trust = await resolveTrustedKeys(vault, publicKeys);
-  const stored = (await readStoredConfigs(vault, trust)).current.find(({ nodes }) =>
-    nodes.some((name) => name === backup.node || toTesseraNodeName(name) === backup.node),
-  );
+  const { current, verified } = await readStoredConfigs(vault, trust);
   const own = local?.config.network === backup.network ? local.config : undefined;
+  const isTested = (name: string): boolean => name === backup.node || toTesseraNodeName(name) === backup.node;
+  // No backup will store the config of a retired node again, so the last one that names it counts.
+  const mayBeRetired = options.isFresh !== true && own?.nodes.some(({ name }) => isTested(name)) !== true;
+  const stored = (mayBeRetired ? verified : current).find(({ nodes }) => nodes.some(isTested));
   const isOwn = stored === undefined || (local?.configText && removeSecrets(local.configText).text) === stored.text;
   const read = async () =>
     stored === undefined && (await isConfigExpected(backup, options, trust))
-      ? notDone('none is stored with a trusted signature')
+      ? notDone(`no current one with a trusted signature names ${backup.node}`)
       : DONE;
   return {
     stored,

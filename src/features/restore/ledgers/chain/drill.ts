@@ -145,14 +145,18 @@ async function testRecovery(
       Promise.reject(new NeedMissing(GENESIS_NEED, 'none is stored with a trusted signature')),
     );
   const { config, stored, need } = await readTestedConfig(history.head.value, options);
-  const chain = config?.nodes.filter(isChainNode).find(({ name }) => name === node);
+  const [own, restored] = [options.local?.config, config].map((each) =>
+    each?.network === network ? each.nodes.filter(isChainNode).find(({ name }) => name === node) : undefined,
+  );
+  // The stored config may be older than the files that this machine's names.
+  const chain = own !== undefined && listOwnFiles(own).length > 0 ? own : restored;
   const bare = await buildTestJob(history, options);
   const { identity, ...key } = await locateTestedFiles(chain, bare.paths.datadir, options);
   const ctx = createTestContext({ ...options, ...key }, network);
   const hasFiles = chain !== undefined && listOwnFiles(chain).length > 0;
   const job = { ...bare, ctx, identity, hasFiles, isReadOnly: config?.vault.readOnly === true };
   const file = job.options?.genesis;
-  const isExpected = isFresh || (stored?.storesGenesis === true && chain?.restore?.genesis !== undefined);
+  const isExpected = isFresh || (stored?.storesGenesis === true && restored?.restore?.genesis !== undefined);
   const needs = [need, ...(file === undefined ? [] : [requireStoredGenesis(file, isExpected && !isGenesisGiven)])];
   const apply = createTemporaryImport(job, history.records, options, runStep, writer);
   await testSteps(listChainSteps(job), { ctx, target: { apply }, recorded }, { ...options, needs });
