@@ -69,7 +69,7 @@ await replaceExports('io/postgres/sessions/session', {
   openSession: async () => (lab.loginError ? Promise.reject(lab.loginError) : { close }),
 });
 await replaceExports('io/postgres/sessions/snapshot', {
-  openSnapshot: async ({ database }: { database: string }) => ({
+  openSnapshotWithoutNotes: async ({ database }: { database: string }) => ({
     queryFacts: async () => lab.server.find(database)?.content ?? {},
     close,
   }),
