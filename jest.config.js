@@ -70,6 +70,7 @@ export default {
   // One more than there are cores, because many tests wait for a disk or another process.
   maxWorkers: availableParallelism() + 1,
   // Jest never frees the ES modules of a finished file, and a large worker is slow to collect garbage and to fork.
+  // With the heap flags of `npm run jest`, most workers are replaced before their first full collection.
   workerIdleMemoryLimit: '500MB',
   // A worker with nothing left to do can take a second to exit, and after 500 ms Jest would report it as a leak.
   workerGracefulExitTimeout: 30_000,

@@ -15,7 +15,7 @@ describeWithPostgres('a database that cannot be dumped', () => {
   let fixture: CliFixture;
   let before: VaultState;
   beforeAll(async () => {
-    fixture = await startCliFixture({ megabytes: 4 });
+    fixture = await startCliFixture();
     expect(await fixture.run(['backup', '--slot', 'good'])).toMatchObject({ status: 0 });
     before = await readVaultState(fixture);
     expect(before).toMatchObject({ proof: '0 PROVEN', sets: [expect.any(String)] });
@@ -48,7 +48,7 @@ describeWithPostgres('a database that cannot be dumped', () => {
   });
 
   test.each([
-    // 300 kB of some 4 MB.
+    // 300 kB of more than 1 MB.
     ['that is killed halfway', '"$REAL" "$@" | { head -c 300000; kill -KILL $$; }', 'PostgresToolFailed'],
     [
       'that fails at the end',

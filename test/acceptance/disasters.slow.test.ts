@@ -9,6 +9,7 @@ import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { recover } from '../support/restore/recover.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { IS_LONG_RUN } from '../support/seeds.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
@@ -18,6 +19,8 @@ type Sets = Readonly<Record<'older' | 'sync' | 'newer', string>>;
 
 interface Disaster {
   readonly name: string;
+  /** Left to the long run, because another disaster or `lost-nodes.slow.test.ts` has the same loss. */
+  readonly isRepeat?: true;
   readonly lost: readonly string[];
   /** After `older`, a copy of this database is kept as `old_ROLE`. */
   readonly copied?: ToyRole;
@@ -99,6 +102,7 @@ nodes:
   const disasters: readonly Disaster[] = [
     {
       name: 'the loss of a participant',
+      isRepeat: true,
       lost: ['bank/participant'],
       happens: () => lose('participant'),
       goesBack: { participant: 'newer', app: 'newer' },
@@ -111,6 +115,7 @@ nodes:
     },
     {
       name: 'the loss of a mediator',
+      isRepeat: true,
       lost: ['sync/mediator'],
       happens: () => lose('mediator'),
       goesBack: { mediator: 'sync' },
@@ -123,6 +128,7 @@ nodes:
     },
     {
       name: 'the loss of a sequencer',
+      isRepeat: true,
       lost: ['sync/sequencer'],
       happens: () => lose('sequencer'),
       goesBack: allOfIt,
@@ -135,6 +141,7 @@ nodes:
     },
     {
       name: 'the loss of everything',
+      isRepeat: true,
       lost: ['sync', 'bank'],
       happens: async () => void (await Promise.all(ROLES.map(lose))),
       goesBack: allOfIt,
@@ -161,7 +168,7 @@ nodes:
     },
   ];
 
-  test.each(disasters)(
+  test.each(disasters.filter(({ isRepeat }) => IS_LONG_RUN || !isRepeat))(
     'a Canton network is restored from a plan and keeps working after $name',
     async ({ lost, copied, happens, goesBack }) => {
       network.start();

@@ -12,6 +12,7 @@ import {
 import { describeWithPostgres } from '../support/postgres.ts';
 import { listProcesses, pollUntilDefined } from '../support/processes.ts';
 import { readAllFiles } from '../support/secret-finder.ts';
+import { onlyInLongRun } from '../support/seeds.ts';
 
 /** What the files say that are new in the vault. */
 type Sign = (files: readonly string[], slot: string) => boolean;
@@ -26,12 +27,12 @@ const LAST = 'signs the manifest';
 /** How far a run has come. */
 const MOMENTS: readonly (readonly [moment: string, sign: Sign])[] = [
   ['has taken its lock', (files, slot) => files.some((file) => file.startsWith(`leases/validator-1/${slot}/`))],
-  ['starts its first component', has('receipts/identities.start.json')],
-  ['has stored the identities', has('identities.json.zst.age')],
+  ...onlyInLongRun(['starts its first component', has('receipts/identities.start.json')]),
+  ...onlyInLongRun(['has stored the identities', has('identities.json.zst.age')]),
   ['has finished the app’s database', has('receipts/validator-app.end.json')],
-  ['starts the participant’s dump', has('receipts/participant.start.json')],
+  ...onlyInLongRun(['starts the participant’s dump', has('receipts/participant.start.json')]),
   ['is in the midst of the participant’s dump', inTheMidst],
-  ['has stored the participant’s dump', has('participant.dump.zst.age')],
+  ...onlyInLongRun(['has stored the participant’s dump', has('participant.dump.zst.age')]),
   ['has finished its last component', has('receipts/participant.end.json')],
   [LAST, (files) => files.some((file) => file.endsWith('.sig'))],
 ];

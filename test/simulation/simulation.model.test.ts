@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { listSeeds } from '../support/seeds.ts';
+import { IS_LONG_RUN, listSeeds } from '../support/seeds.ts';
 import type { BugName } from '../support/simulation/bugs.ts';
 import { formatFailure, type Simulator, startSimulator } from '../support/simulation/run.ts';
 
@@ -10,7 +10,7 @@ const BUG_SEEDS = Array.from({ length: 2000 }, (_, n) => n + 1);
 const TIMEOUT_MS = 3_600_000;
 
 const isSingleSeed = process.env['SEED'] !== undefined;
-const seeds = listSeeds(400);
+const seeds = listSeeds(IS_LONG_RUN ? 400 : 200);
 
 let simulator: Simulator;
 beforeAll(async () => {
@@ -26,36 +26,36 @@ test(
     expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
     expect(scenarios).toBe(seeds.length);
     // An event that almost never happens in the scenarios is not tested by them.
-    const rare = Object.entries(counts).filter(([, count]) => count < 10);
+    const rare = Object.entries(counts).filter(([, count]) => count < (IS_LONG_RUN ? 10 : 5));
     expect(isSingleSeed ? [] : rare).toEqual([]);
   },
   TIMEOUT_MS,
 );
 
-/** The oracles that may be the first to catch each bug. */
-const CAUGHT_BY: Record<BugName, RegExp> = {
-  'a date in the future counts as fresh': /loses at most|is not green/,
-  'the loss is stated too low': /loses at most/,
-  'a deleted snapshot is ignored': /restore succeeds/,
-  'a deleted file is ignored': /restore succeeds/,
-  'found damage is forgotten': /key restores it/,
-  'changed recipients are not noticed': /key restores it/,
-  'a failed restore test is forgotten': /key restores it|becomes green/,
-  'a source that stands still is taken for fresh': /loses at most/,
-  'retention ignores the hold of a rollback': /good copy/,
-  'a node that went back is not noticed': /good copy|is not green/,
-  'accept-rollback does not end the alarm': /becomes green/,
-  'a copy writes into a second vault that is ahead': /good copy|is not green/,
-  'a member that is ahead is not noticed': /good copy|is not green/,
-  'backups stop after the clock steps back': /go on by themselves/,
-  'a check waits for a frozen node for ever': /no wait without a limit/,
-  'the dead man’s switch is pinged after every run': /restore succeeds/,
+/** The oracles that may be the first to catch each bug, and a seed to try first. An outdated seed only costs time. */
+const CAUGHT_BY: Record<BugName, [oracle: RegExp, seed: number]> = {
+  'a date in the future counts as fresh': [/loses at most|is not green/, 23],
+  'the loss is stated too low': [/loses at most/, 1],
+  'a deleted snapshot is ignored': [/restore succeeds/, 7],
+  'a deleted file is ignored': [/restore succeeds/, 21],
+  'found damage is forgotten': [/key restores it/, 41],
+  'changed recipients are not noticed': [/key restores it/, 11],
+  'a failed restore test is forgotten': [/key restores it|becomes green/, 10],
+  'a source that stands still is taken for fresh': [/loses at most/, 12],
+  'retention ignores the hold of a rollback': [/good copy/, 14],
+  'a node that went back is not noticed': [/good copy|is not green/, 13],
+  'accept-rollback does not end the alarm': [/becomes green/, 13],
+  'a copy writes into a second vault that is ahead': [/good copy|is not green/, 1],
+  'a member that is ahead is not noticed': [/good copy|is not green/, 48],
+  'backups stop after the clock steps back': [/go on by themselves/, 28],
+  'a check waits for a frozen node for ever': [/no wait without a limit/, 8],
+  'the dead man’s switch is pinged after every run': [/restore succeeds/, 5],
 };
 
 test.each(Object.entries(CAUGHT_BY))(
   'the randomized backup simulation catches an injected bug: %s',
-  async (bug, oracle) => {
-    const { failures } = await simulator.run(BUG_SEEDS, { bug: bug as BugName });
+  async (bug, [oracle, seed]) => {
+    const { failures } = await simulator.run([seed, ...BUG_SEEDS], { bug: bug as BugName });
     expect(failures[0]?.oracle).toMatch(oracle);
   },
 );

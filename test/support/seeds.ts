@@ -8,6 +8,9 @@ if (!Number.isInteger(TIMES) || TIMES < 1) throw new Error('LEDGERHOLD_TIMES mus
 /** Whether to add further versions and larger sizes to those of the gate. */
 export const IS_LONG_RUN = TIMES > 1;
 
+/** Further rows of a table, which repeat what other rows or files show in the gate. */
+export const onlyInLongRun = <const Row>(...rows: Row[]): Row[] => (IS_LONG_RUN ? rows : []);
+
 /**
  * The seeds for a model test: `usual` times `TIMES` of them, counting up from the seed that Jest prints. `SEED` selects
  * a single one, to repeat a failed run.

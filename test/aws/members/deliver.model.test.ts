@@ -17,7 +17,7 @@ import { MembersOnS3, NETWORK, type TransferMode } from '../../support/members/o
 import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
 import { IS_LONG_RUN, listSeeds } from '../../support/seeds.ts';
 
-const seeds = listSeeds(5);
+const seeds = listSeeds(IS_LONG_RUN ? 5 : 3);
 
 const MEMBERS = Array.from({ length: 10 }, (_, n) => `m${n}`);
 const [JOINER = '', HIJACKED = '', SLOW = '', ...REST] = MEMBERS;
@@ -278,7 +278,7 @@ if (binary === undefined) {
       if (seeds.length > 1) expect([...s3.line.met.keys()].sort()).toEqual([...PROXY_FAULTS].sort());
     }, 1_200_000);
 
-    const perRun = IS_LONG_RUN ? 100 : 10;
+    const perRun = IS_LONG_RUN ? 100 : 3;
     test(`${5 * perRun} files are uploaded to the buckets of ten consortium members`, async () => {
       const history = await historyOf([[perRun, perRun], [perRun, perRun], [perRun]], 1);
       const files = history.stages.flat().filter(([key]) => key.endsWith('.rlp'));

@@ -9,6 +9,7 @@ import { describeWithPostgres } from '../../support/postgres.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import type { CrashRequest } from '../../support/restore/apply-and-die.ts';
 import { type RestoreFixture, startRestoreFixture } from '../../support/restore/fixture.ts';
+import { onlyInLongRun } from '../../support/seeds.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 /** Bundled once, because each test starts it. Below node_modules it finds the packages that it imports. */
@@ -16,10 +17,10 @@ const PROGRAM = join(import.meta.dirname, '../../../node_modules/.cache/apply-an
 
 /** Every point that a restore passes, and how far it is then. */
 const POINTS = [
-  ['restoring validator-app', 1],
-  ['restoring participant', 1],
+  ...onlyInLongRun(['restoring validator-app', 1]),
+  ...onlyInLongRun(['restoring participant', 1]),
   ['restoring participant', 2],
-  ['checked validator-app', 1],
+  ...onlyInLongRun(['checked validator-app', 1]),
   ['checked participant', 1],
   ['in-place validator-app', 1],
   ['in-place participant', 1],

@@ -20,9 +20,9 @@ import { PROGRAM } from '../../support/cli/fixture.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
-import { listSeeds } from '../../support/seeds.ts';
+import { IS_LONG_RUN, listSeeds } from '../../support/seeds.ts';
 
-const seeds = listSeeds(10);
+const seeds = listSeeds(IS_LONG_RUN ? 10 : 4);
 
 const JOINER = 'bank-e';
 const MEMBERS = ['bank-a', 'bank-b', 'bank-c', 'bank-d'] as const;

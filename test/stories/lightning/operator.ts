@@ -9,7 +9,10 @@ import { type CliResult, runCli } from '../../support/cli/cli.ts';
 import { recover, type Operator as Steps } from '../../support/restore/recover.ts';
 
 /** Environment for lightningd and the commands: a PATH with this Node.js, as `setup` prints it for the service. */
-export const SERVICE_ENV = { PATH: `${dirname(process.execPath)}:/usr/bin:/bin` };
+export const SERVICE_ENV = {
+  PATH: `${dirname(process.execPath)}:/usr/bin:/bin`,
+  NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+};
 
 const CLI = join(import.meta.dirname, '../../../dist/ledgerhold.js');
 const HOUR_MS = 3_600_000;

@@ -5,7 +5,9 @@ import { join } from 'node:path';
 export async function installToyClient(folder: string) {
   const binary = join(folder, 'toy-geth');
   const script = join(import.meta.dirname, '../../fakes/chain/toy-client.ts');
-  await writeFile(binary, `#!/bin/sh\nexec '${process.execPath}' '${script}' "$@"\n`);
+  // Without the cache, Node would load its TypeScript compiler at every start.
+  const cache = `export NODE_COMPILE_CACHE='${process.env['NODE_COMPILE_CACHE'] ?? ''}'`;
+  await writeFile(binary, `#!/bin/sh\n${cache}\nexec '${process.execPath}' '${script}' "$@"\n`);
   await chmod(binary, 0o755);
   const log = join(folder, 'toy.log');
   await writeFile(log, '');

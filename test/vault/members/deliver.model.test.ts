@@ -12,9 +12,9 @@ import {
 import { checkReceiptInvariants, checkReceiptsVerify } from '../../support/members/receipt-invariants.ts';
 import { sharedToySigner } from '../../support/members/toy-deliveries.ts';
 import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
-import { listSeeds } from '../../support/seeds.ts';
+import { IS_LONG_RUN, listSeeds } from '../../support/seeds.ts';
 
-const seeds = listSeeds(100);
+const seeds = listSeeds(IS_LONG_RUN ? 100 : 40);
 
 const MEMBERS = Array.from({ length: 10 }, (_, n) => `m${n}`);
 const [JOINER = '', HIJACKED = '', SLOW = '', ...REST] = MEMBERS;

@@ -5,6 +5,7 @@ import {
   type Sealing,
   verifySealedChain,
 } from '../../../support/chain/sealed-chain.ts';
+import { IS_LONG_RUN } from '../../../support/seeds.ts';
 
 const CONFIG: Readonly<Record<Sealing, object>> = {
   qbft: { qbft: {} },
@@ -25,7 +26,7 @@ test.each(Object.keys(CONFIG) as Sealing[])(
     const missed: string[] = [];
     const start = blocks[0]?.length ?? 0;
     for (let at = start; at < bytes.length; at++) {
-      const bits = at - start < EXTRA_DATA ? [at % 8] : [0, 1, 2, 3, 4, 5, 6, 7];
+      const bits = !IS_LONG_RUN || at - start < EXTRA_DATA ? [at % 8] : [0, 1, 2, 3, 4, 5, 6, 7];
       for (const bit of bits) {
         const changed = Buffer.from(bytes);
         changed[at] = (changed[at] ?? 0) ^ (1 << bit);
