@@ -1,7 +1,10 @@
+import { formatIsoSeconds } from '../../../core/names.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { parseRestoreMark, type RestoreMark } from '../../../core/restore/state.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
+import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
 
 /** A restore that has put an artifact in place on a server, and that was not undone. */
 export type CompletedRestore = RestoreMark;
@@ -13,4 +16,17 @@ export async function listCompletedRestores(source: PostgresSource, tools: ToolO
     const mark = parseRestoreMark(comment);
     return mark?.state === 'replaced' || mark?.state === 'in-place' ? [mark] : [];
   });
+}
+
+/** A database with a comment of its own gets no mark. Its server may show that it was restored from the plan's backup. */
+export async function readUnmarkedRestoreTime(
+  { sealedAt, createdAt }: RestorePlan,
+  source: PostgresSource,
+  environment: NodeJS.ProcessEnv,
+): Promise<number | undefined> {
+  const databases = await withDatabaseServer(source, { environment }, (server) => server.listDatabases());
+  const comment = databases.find(({ name }) => name === parseConnection(source).database)?.comment;
+  if (!comment || parseRestoreMark(comment) !== undefined) return undefined;
+  const { since = 0 } = await readRecoveryStatus(source, formatIsoSeconds(Date.parse(sealedAt)), environment);
+  return since >= Date.parse(createdAt) ? since : undefined;
 }

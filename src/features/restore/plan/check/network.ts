@@ -14,7 +14,7 @@ import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import type { Context } from '../../../shared/context.ts';
 import { type PreparedNode, prepareSetNode } from '../../../shared/nodes.ts';
 import { resolveRdsDatabaseOrReason } from '../../../shared/rds-database.ts';
-import { listCompletedRestores } from '../../shared/marks.ts';
+import { listCompletedRestores, readUnmarkedRestoreTime } from '../../shared/marks.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,
@@ -220,14 +220,17 @@ const toCurrentPart = ({ id, node, role, reads }: ConfiguredPart, reading: Readi
 });
 
 async function readRestoreTime(
-  { set, createdAt, components }: RestorePlan,
+  plan: RestorePlan,
   { component }: ConfiguredPart,
   source: PostgresSource,
   environment: Context['childEnv'],
 ): Promise<number | undefined> {
-  const artifact = components.find((each) => each.component === component)?.artifact.sha256;
+  const { set, createdAt, components } = plan;
+  const part = components.find((each) => each.component === component);
+  const artifact = part?.artifact.sha256;
   const done = (await listCompletedRestores(source, { environment })).filter((each) => {
     return each.set === set && each.artifact === artifact && Date.parse(each.at) >= Date.parse(createdAt);
   });
-  return done.length === 0 ? undefined : Math.max(...done.map(({ at }) => Date.parse(at)));
+  if (done.length > 0) return Math.max(...done.map(({ at }) => Date.parse(at)));
+  return part === undefined || 'keptAs' in part.target ? undefined : readUnmarkedRestoreTime(plan, source, environment);
 }
