@@ -50,6 +50,8 @@ nodes:
 `,
     );
     server.sql(SCHEMA.participant);
+    server.sql(`COMMENT ON DATABASE participant IS 'ours'`);
+    server.shell(`mkdir host/run; echo "unix_socket_directories = '$PWD, $PWD/host/run'" >> host/etc/postgresql.conf`);
     await succeed('backup');
     await succeed('init', '--page');
     const page = await readFile(join(cwd, 'ledgerhold-recovery.txt'), 'utf8');

@@ -11,7 +11,7 @@ export const PgBackRestNeeds = z.object({
   command: z.array(z.string()),
   /** PostgreSQL's config files outside its data folder. Without `text`, the operator keeps the file. */
   files: z.array(z.object({ path: z.string(), text: z.string().optional() })),
-  /** The folders of `include_dir`, without which PostgreSQL does not start. */
+  /** The folders of `include_dir`, the log and the sockets, without which PostgreSQL does not start. */
   folders: z.array(z.string()),
 });
 export type PgBackRestNeeds = z.infer<typeof PgBackRestNeeds>;

@@ -2,6 +2,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
+import { readPgBackRestNeeds } from '../../../src/io/postgres/wal/needs.ts';
+import { openServerShell } from '../../../src/io/postgres/wal/server-shell.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -63,11 +65,18 @@ lc_monetary = 'xx_YY.UTF-8'`);
       coverage: { ran: expect.arrayContaining(steps), leftOut: expect.not.arrayContaining(['config-participant']) },
     });
     expect(look()).toBe(before);
+
+    server.shell(`mkdir "it's"`);
+    expect(await testRestore('--no-record', '--dir', join(host, "../it's"))).toMatchObject({
+      outcome: 'unknown',
+      steps: expect.arrayContaining([expect.objectContaining({ text: expect.stringContaining('another --dir') })]),
+    });
   });
 
   test.each([
     ['shared_bufers = 1GB', /shared_bufers.*\/host\/etc\/conf.d\/more.conf/],
     ['wal_level = minimal', /wal_level/],
+    ['max_connections = 50', /max_connections = 50 is a lower.*restart it/s],
   ])('fails if the server cannot start with "%s", and the plan still takes the backup', async (setting, cause) => {
     await backUpWith(setting);
     const result = await testRestore();
@@ -90,6 +99,22 @@ lc_monetary = 'xx_YY.UTF-8'`);
     expect(await testRestore('--no-record')).toMatchObject({ outcome: 'failed' });
     server.backrest('expire');
     expect(await testRestore('--no-record')).toMatchObject({ outcome: 'failed' });
+  });
+
+  test.each([
+    ['PGDATA=$PWD/etc pg_ctl start', '/etc'],
+    ['pg_ctl start -D etc', '/etc'],
+    ['pg_ctl start -D data -o --config-file=etc/postgresql.conf', '/etc/postgresql.conf'],
+  ])('has the config and the folders of a server that was started with "%s"', async (start, place) => {
+    const { host, env: environment } = server;
+    server.shell('cat > host/etc/conf.d/more.conf', `log_directory = '${host}/my logs' # ours\r\n`);
+    server.crash();
+    server.shell(`cd host; ${start} -l log`);
+    const shell = openServerShell({ stanza: 'main', via: [] }, { environment });
+    const { command, files, folders } = await readPgBackRestNeeds(shell, 'main', `${host}/data`);
+    expect(command.at(-1)).toContain(host + place);
+    expect(files.map(({ path }) => path)).toContain(`${host}/etc/postgresql.conf`);
+    expect(folders).toEqual([`${host}/etc/conf.d`, join(host, '..'), `${host}/my logs`]);
   });
 }
 

@@ -23,6 +23,8 @@ interface StartOptions {
   /** More arguments, which the settings override. */
   readonly args?: readonly string[];
   readonly environment?: NodeJS.ProcessEnv;
+  /** What its log must say too. A hot standby is ready before it accepts writes. */
+  readonly readyText?: string;
 }
 
 const READY_TIMEOUT_MS = 30_000;
@@ -34,7 +36,7 @@ export async function tryStartServer(
   folder: string,
   owner: Owner,
   settings: Readonly<Record<string, string>>,
-  { timeoutMs = READY_TIMEOUT_MS, signal, args = [], environment: env }: StartOptions = {},
+  { timeoutMs = READY_TIMEOUT_MS, signal, args = [], environment: env, readyText }: StartOptions = {},
 ): Promise<ServerProcess | string> {
   const [port = 0] = await reserveFreePorts(1);
   // PostgreSQL does not start if the socket's path is too long, even if it has a port.
@@ -53,7 +55,7 @@ export async function tryStartServer(
   // The server must not keep this process running.
   supervisor.unref();
   const stop = createStopper(supervisor, folder, log);
-  if (await waitUntilReady(supervisor, folder, timeoutMs, signal)) return { port, stop };
+  if (await waitUntilReady(supervisor, folder, timeoutMs, signal, readyText)) return { port, stop };
   const logTail = await readOutputTail(log, 1000);
   await stop();
   return logTail === '' ? `no answer within ${timeoutMs / 1000} s` : logTail;
@@ -76,10 +78,12 @@ async function waitUntilReady(
   folder: string,
   timeoutMs: number,
   signal?: AbortSignal,
+  readyText = '',
 ): Promise<boolean> {
+  const read = (path: string) => readFile(join(folder, path), 'utf8').catch(() => '');
   for (let waited = 0; waited < timeoutMs && signal?.aborted !== true && supervisor.exitCode === null; waited += 10) {
-    const pidFile = await readFile(join(folder, 'data', 'postmaster.pid'), 'utf8').catch(() => '');
-    if (pidFile.split('\n')[7]?.startsWith('ready')) return true;
+    const pidFile = await read('data/postmaster.pid');
+    if (pidFile.split('\n')[7]?.startsWith('ready') && (await read('server.log')).includes(readyText)) return true;
     await sleep(10);
   }
   return false;

@@ -31,7 +31,6 @@ export const listIsolatingSettings = (major: number): Record<string, string> => 
   huge_pages: 'off',
   autovacuum: 'off',
   fsync: 'off',
-  hot_standby: 'off',
 });
 
 /** The first rule that matches counts. */
@@ -45,6 +44,7 @@ recovery_target_action = 'promote'
 recovery_target_timeline = 'current'
 max_prepared_transactions = 100
 max_connections = 500
+hot_standby = off
 `,
   'postgresql.auto.conf': '',
   'pg_ident.conf': '',

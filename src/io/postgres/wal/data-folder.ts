@@ -117,5 +117,6 @@ if [ ! -e "$p" ] || { [ -z "$survived" ] && ! printf %s "$text" | cmp -s - "$p";
 fi`,
   );
   const survived = `survived=$(grep -ls '^[^#]*pgbackrest' ${files.map(({ path }) => quote(path)).join(' ')} || true)`;
-  await shell([survived, ...folders.map((each) => `mkdir -p ${quote(each)}`), ...writes].join('\n'));
+  // A service manager may make a folder that this user cannot. Otherwise PostgreSQL names it.
+  await shell([survived, ...folders.map((each) => `mkdir -p ${quote(each)} || true`), ...writes].join('\n'));
 }

@@ -56,12 +56,51 @@ printf %s ${quote(formatSettings(stanza, settings))} >> "$main"; printf %s "$mai
 export async function readStartCommand(shell: ServerShell, data: string): Promise<string[]> {
   const patterns = ['.before-restore-*', ''].map((suffix) => `${quote(resolve(data))}${suffix}/postmaster.opts`);
   const text = [...(await readServerFiles(shell, patterns)).values()].at(-1);
-  return text?.trimEnd().replace(/"$/, '').split(/"? "/) ?? [];
+  const words = text?.trimEnd().replace(/"$/, '').split(/"? "/) ?? [];
+  return words.flatMap((word) => word.split(/(?<=^-D)/));
 }
 
+const RELATIVE_FILE = /(?<=(config|hba|ident)[_-]file=)[^/].*/;
+
+/** No file records `PGDATA`, or the folder in which a server was started. So this asks it, with pgBackRest's login. */
+async function toAbsoluteCommand(shell: ServerShell, settings: Setting[], command: string[]): Promise<string[]> {
+  const [program] = command;
+  const namesConfig = findConfigFolder(command) !== undefined || findFileOptions(command, 'config').length > 0;
+  if (program === undefined || (namesConfig && !command.some((word) => RELATIVE_FILE.test(word)))) return command;
+  const login = Object.entries({ 'socket-path': '-h', port: '-p', user: '-U', database: '-d' }).flatMap(([key, flag]) =>
+    settings.flatMap(({ name, value }) => (name === `pg1-${key}` && value ? [flag, value] : [])),
+  );
+  const psql = [`${dirname(program)}/psql`, '-XwAt', '-d', 'postgres', ...login].map(quote).join(' ');
+  // The data is worth a backup even without an answer. A restore test then names the file that is missing.
+  const output = await shell(`${psql} -c 'SHOW config_file' -c 'SHOW hba_file' -c 'SHOW ident_file' || true`);
+  const [config, hba, ident] = output.split('\n');
+  if (!config || !hba || !ident) return command;
+  const paths = { config, hba, ident };
+  const words = command.map((word) => word.replace(RELATIVE_FILE, (_, name: keyof typeof paths) => paths[name]));
+  return namesConfig ? words : [...words, '-D', dirname(config)];
+}
+
+const findConfigFolder = (command: readonly string[]): string | undefined =>
+  command.find((word, at) => command[at - 1] === '-D' && word.startsWith('/'));
+
+const findFileOptions = (command: readonly string[], name: string): string[] =>
+  command.flatMap((word) => word.split(new RegExp(`${name}[_-]file=`))[1] ?? []);
+
+const OUTPUT_FOLDERS =
+  /^[ \t-]*(?:(?:log|stats[_-]temp)[_-]directory|unix[_-]socket[_-]directories)[ \t=]+'?([^'\r\n]+)/gim;
+
+/** PostgreSQL does not start without the folders of its log and its sockets. */
+const listOutputFolders = (config: string): string[] =>
+  [...config.matchAll(OUTPUT_FOLDERS)]
+    .flatMap(([, list = '']) => list.split(',').map((each) => each.trim().replaceAll('"', '')))
+    .filter((path) => path.startsWith('/'));
+
 export async function readPgBackRestNeeds(shell: ServerShell, stanza: string, data: string): Promise<PgBackRestNeeds> {
-  const [settings, command] = await Promise.all([readSettings(shell, stanza), readStartCommand(shell, data)]);
+  const [settings, started] = await Promise.all([readSettings(shell, stanza), readStartCommand(shell, data)]);
+  const command = await toAbsoluteCommand(shell, settings, started);
   const { files, folders } = await followConfigFiles(shell, resolve(data), command);
+  const args = command.map((word, at) => (command[at - 1] === '-k' ? `unix_socket_directories=${word}` : word));
+  for (const each of [...files.values(), ...args].flatMap(listOutputFolders)) folders.add(each);
   // pgBackRest has the others.
   const isOutside = (path: string) => !path.startsWith(`${resolve(data)}/`);
   return {
@@ -86,8 +125,8 @@ export async function followConfigFiles(
   command: readonly string[],
   adapt = (text: string): string => text,
 ): Promise<{ files: Map<string, string>; folders: Set<string> }> {
-  const findOption = (name: string) => command.flatMap((word) => word.split(new RegExp(`${name}[_-]file=`))[1] ?? []);
-  const home = command.find((word, at) => command[at - 1] === '-D' && word.startsWith('/')) ?? data;
+  const findOption = (name: string) => findFileOptions(command, name);
+  const home = findConfigFolder(command) ?? data;
   const [main = resolve(home, 'postgresql.conf')] = findOption('config');
   const files = new Map<string, string>();
   const folders = new Set<string>();

@@ -43,6 +43,9 @@ interface CopyOptions extends RepositoryOptions, Pick<ThrowawayOptions, 'major'>
   readonly readNeeds: () => Promise<PgBackRestNeeds | undefined>;
 }
 
+/** pgBackRest writes the copy's path into `restore_command` as it is. */
+const UNESCAPED = /['"`\\$%&;|<>()]/;
+
 export function openServerCopy(backup: PgBackRestReference, given: CopyOptions): ServerCopy {
   const { signal, ...search } = given;
   const root = resolve(given.dir, given.name);
@@ -77,8 +80,8 @@ export function openServerCopy(backup: PgBackRestReference, given: CopyOptions):
       await shell(`chown -hR ${owner.uid}:${owner.gid} ${quote(root)} ${quote(folder)}`, LONG_TIMEOUT_SECONDS);
     const apart = { data_directory: data, listen_addresses: given.listens ? '127.0.0.1' : '' };
     const settings = { ...listIsolatingSettings(tools.major), ...apart };
-    const timeoutMs = LONG_TIMEOUT_SECONDS * 1000;
-    const started = await tryStartServer(tools.folder, folder, owner, settings, { ...options, args, timeoutMs });
+    const wait = { timeoutMs: LONG_TIMEOUT_SECONDS * 1000, readyText: 'ready to accept connections' };
+    const started = await tryStartServer(tools.folder, folder, owner, settings, { ...options, ...wait, args });
     if (typeof started === 'string')
       throw new ThrowawayPostgresFailed(`PostgreSQL did not start on ${backup.label}: ${started}`);
     server = started;
@@ -93,6 +96,8 @@ export function openServerCopy(backup: PgBackRestReference, given: CopyOptions):
       } catch (error) {
         const hasFailed = error instanceof ThrowawayPostgresFailed || error instanceof ServerCommandFailed;
         if (!hasFailed || lacksResources(error.message)) throw error;
+        const [sign] = UNESCAPED.exec(root) ?? [];
+        if (sign) throw new ThrowawayPostgresFailed(`the test’s folder has ${sign} in its path: choose another --dir`);
         state.configError = error.message.replaceAll(root, '');
       }
     await writeBlankConfig(data);

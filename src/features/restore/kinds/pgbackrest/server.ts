@@ -186,7 +186,7 @@ export async function startServer(server: Server, run: Run): Promise<void> {
   const options = quote(all.map(quote).join(' '));
   const log = getLogFile(server);
   const start = `${pgCtl} start -D ${quote(home ?? server.data)} -o ${options} -l ${log} -t ${LONG_TIMEOUT_SECONDS}`;
-  await openShell(server, run)(`${start} || { tail -n 5 ${log} >&2; exit 1; }`, LONG_TIMEOUT_SECONDS);
+  await openShell(server, run)(`${start} || { tail -n 10 ${log} >&2; exit 1; }`, LONG_TIMEOUT_SECONDS);
 }
 
 /** The log can take hours, so this has no time limit. Rejects if the server ends. */

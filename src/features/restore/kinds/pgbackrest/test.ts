@@ -66,15 +66,16 @@ function openCopy(
     readNeeds: async () => parsePgBackRestNeeds(await buffer(openArtifactForRestore(options, artifact))),
   });
   started.push(copy);
+  const remedy = 'Correct PostgreSQL’s config, restart it if a change waits for that, and take a backup.';
   // Not a failed step: a person can correct a config, so no plan should give up the backup's data for it.
   conditions.push({
     id: `config-${component}`,
     title: `the server of ${backup.stanza} starts with its stored config`,
-    remedy: 'Correct PostgreSQL’s config, and take a backup.',
+    remedy,
     read: async () => {
       const { hasOwnConfig, configError } = copy.state;
       if (hasOwnConfig !== true) return cannotTell();
-      return configError === undefined ? DONE : notDone(configError);
+      return configError === undefined ? DONE : notDone(`${configError}. ${remedy}`);
     },
   });
   return { ...copy, record: async (name, work) => void (await recordLoad(test, backup, name, work)) };
