@@ -52,7 +52,13 @@ nodes:
     server.sql(SCHEMA.participant);
     server.sql(`COMMENT ON DATABASE participant IS 'ours'`);
     server.shell(`mkdir host/run; echo "unix_socket_directories = '$PWD, $PWD/host/run'" >> host/etc/postgresql.conf`);
+    const restartWith = (setting: string) =>
+      server.shell(
+        `pg_ctl restart -D ${server.host}/data -o '-c config_file=${server.host}/etc/postgresql.conf -c ${setting}' -l host/log`,
+      );
+    restartWith('archive_mode=on');
     await succeed('backup');
+    restartWith('max_connections=160');
     await succeed('init', '--page');
     const page = await readFile(join(cwd, 'ledgerhold-recovery.txt'), 'utf8');
     // Restore points are whole seconds after the backup's end.
@@ -64,6 +70,9 @@ nodes:
     await replaceMachine();
     await succeed(...(/ledgerhold (init --vault .*)/.exec(page)?.[1] ?? '').split(' '));
     await succeed('restore', 'test', ...IDENTITY);
+    expect((await runCli(RUN, { cwd, env })).stderr).toMatch(/paused.*max_connections/s);
+    expect(server.sql('SHOW archive_mode')).toBe('off');
+    restartWith('max_connections=160');
     await succeed(...RUN);
     const state = `SELECT ledger_end, current_setting('max_connections'), current_setting('archive_mode') FROM lapi_parameters`;
     expect(server.sql(state)).toBe('51|150|on');

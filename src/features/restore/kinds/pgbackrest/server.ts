@@ -64,6 +64,7 @@ export async function readFolderState(server: Server, run: RunState) {
   )(`if cd ${quote(server.data)} 2>/dev/null; then
   ls -d backup.manifest global/pg_control recovery.signal 2>/dev/null || true
   if grep -qsF ${quote(`${RESTORE_PLAN} = '${server.plannedAt}'`)} postgresql.auto.conf; then echo planned; fi
+  if grep -qsx "archive_mode = 'off'" postgresql.auto.conf; then echo unarchived; fi
   if pid=$(head -n 1 postmaster.pid) && kill -0 "$pid"; then echo running; echo "pid=$pid"; fi 2>/dev/null
 fi`);
   const has = (word: string) => found.split('\n').includes(word);
@@ -71,19 +72,23 @@ fi`);
     isRestored: has('planned') && has('global/pg_control') && !has('backup.manifest'),
     isInterrupted: has('backup.manifest') && !has('global/pg_control'),
     isRecovering: has('recovery.signal'),
+    isArchivingOff: has('unarchived'),
     isRunning: has('running'),
     isContainer: has('pid=1'),
   };
 }
 
 /** Whether the config's address leads to a server that has reached the planned time, and was started for this plan. */
-export async function isPromoted({ source, at, plannedAt }: Server, { ctx }: RunState): Promise<boolean> {
-  if (source === undefined) return false;
+export const isPromoted = async (server: Server, run: RunState): Promise<boolean> =>
+  ((await tryReadStatus(server, run))?.since ?? 0) >= Date.parse(server.plannedAt);
+
+async function tryReadStatus({ source, at }: Server, { ctx }: RunState) {
+  if (source === undefined) return undefined;
   const { answer } = await queryWithFallback(
     () => readRecoveryStatus(source, formatIsoSeconds(at), ctx.childEnv),
     undefined,
   );
-  return (answer?.since ?? 0) >= Date.parse(plannedAt);
+  return answer;
 }
 
 /** Rejects if the restored server could not start. Resolves to the reason if only a person can restore it. */
@@ -179,9 +184,12 @@ export async function startServer(server: Server, run: Run): Promise<void> {
   // `-D` may name a folder that has only the config files.
   const home = args.find((word) => needs?.files.some(({ path }) => path === resolve(word, 'postgresql.conf')));
   const others = args.filter(
-    (word, at) => word !== '-D' && args[at - 1] !== '-D' && !word.startsWith('--data_directory='),
+    (word, at) => word !== '-D' && args[at - 1] !== '-D' && !/^--(data_directory=|archive_mode=off$)/.test(word),
   );
   const all = [...others, `--data_directory=${server.data}`];
+  // An argument that turns archiving on would override the restore's setting.
+  const namesArchiving = others.some((word) => /archive[_-]mode=/.test(word));
+  if (namesArchiving && (await readFolderState(server, run)).isArchivingOff) all.push('--archive_mode=off');
   if (server.copy !== undefined) return server.copy.start(['-D', home ?? server.data, ...all]);
   const options = quote(all.map(quote).join(' '));
   const log = getLogFile(server);
@@ -189,7 +197,7 @@ export async function startServer(server: Server, run: Run): Promise<void> {
   await openShell(server, run)(`${start} || { tail -n 10 ${log} >&2; exit 1; }`, LONG_TIMEOUT_SECONDS);
 }
 
-/** The log can take hours, so this has no time limit. Rejects if the server ends. */
+/** The log can take hours, so this has no time limit. Rejects if the server ends or pauses. */
 export async function waitForPromotion(server: Server, run: Run): Promise<void> {
   for (let seconds = 0.1; ; seconds = Math.min(seconds * 2, 5)) {
     const { isRunning, isRecovering } = await readFolderState(server, run);
@@ -198,6 +206,11 @@ export async function waitForPromotion(server: Server, run: Run): Promise<void> 
       throw new ServerCommandFailed(server.stanza, `PostgreSQL has ended: ${log.trim() || 'its log says why'}`);
     }
     if (!isRecovering) return;
+    if ((await tryReadStatus(server, run))?.isPaused === true)
+      throw new ServerCommandFailed(
+        server.stanza,
+        'PostgreSQL has paused. If its log names a setting that was raised after the backup, such as max_connections, restart it with that value',
+      );
     await pause(seconds, run.ctx.signal);
   }
 }
