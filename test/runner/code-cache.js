@@ -18,7 +18,7 @@ function writeCode(file, code) {
 }
 
 vm.compileFunction = (source, parameters, options) => {
-  const file = getCacheFile(`${options.filename}(${parameters})`, source);
+  const file = getCacheFile(`${options.filename}(${String(parameters)})`, source);
   const cachedData = readCode(file);
   const compiled = compileFunction(source, parameters, { ...options, cachedData, produceCachedData: !cachedData });
   if (compiled.cachedDataProduced) writeCode(file, compiled.cachedData);
