@@ -6,6 +6,7 @@ import { TestEnvironment } from 'jest-environment-node';
 import './bundle-once.js';
 import './code-cache.js';
 import './initdb-once.js';
+import './watch-thread-pool.js';
 
 /** If set, each test file adds a line with its CPU seconds to this file. Linux only. */
 const CPU_LOG = process.env.LEDGERHOLD_CPU_LOG;

@@ -1,7 +1,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { chmod, cp, mkdir, mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
+import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
+import { chmod, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -31,7 +31,7 @@ const hasPostgres = () =>
     // As root, PostgreSQL runs as another user.
     await chmod(folder, 0o755);
     installed = await mkdtemp(join(tmpdir(), 'ledgerhold-installed-'));
-    await install(installed);
+    install(installed);
   });
   afterAll(() => Promise.all([folder, installed].map((each) => rm(each, { recursive: true }))));
 
@@ -189,13 +189,13 @@ function expectOneScreen(progress: string): void {
   expect(lines.filter((line) => line.length > 80)).toEqual([]);
 }
 
-async function install(to: string): Promise<void> {
+function install(to: string): void {
   const root = join(import.meta.dirname, '../../..');
-  await cp(join(root, 'dist'), join(to, 'dist'), { recursive: true });
-  await cp(join(root, 'package.json'), join(to, 'package.json'));
-  await mkdir(join(to, 'node_modules'));
-  for (const name of await readdir(join(root, 'node_modules'))) {
+  cpSync(join(root, 'dist'), join(to, 'dist'), { recursive: true });
+  cpSync(join(root, 'package.json'), join(to, 'package.json'));
+  mkdirSync(join(to, 'node_modules'));
+  for (const name of readdirSync(join(root, 'node_modules'))) {
     if (name === '@foundry-rs') continue;
-    await symlink(join(root, 'node_modules', name), join(to, 'node_modules', name));
+    symlinkSync(join(root, 'node_modules', name), join(to, 'node_modules', name));
   }
 }
