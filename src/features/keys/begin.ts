@@ -4,6 +4,7 @@ import { formatSetId, type Slot, toInstant } from '../../core/names.ts';
 import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
 import { toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
+import { pause } from '../../local/timers.ts';
 import { readManifest, requireSetBySelector, type StoredManifest } from '../../vault/manifests.ts';
 import { findPreviousSeenKeys, recordSeenKeys } from '../../vault/rotation/seen-keys.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
@@ -38,9 +39,12 @@ export async function beginRotation(ctx: Context, request: BeginRotationRequest)
   const { node, key, current } = await findNodeHoldingKey(ctx, request.key, request.node);
   const vault = await ctx.openVault();
   const now = ctx.clock.now();
-  const [running] = (await readNodeBackupStatus(vault, node.name, now)).running;
+  const status = await readNodeBackupStatus(vault, node.name, now);
+  const [running] = status.running;
   if (running !== undefined) throw createSlotRunningError(running.slot, running.fence);
-  const slot = toSlot(now);
+  // Backups are named by their second, and an earlier one may lack the key. A timer can fire slightly early.
+  if (status.last?.value.slot === toSlot(now)) await pause(1.01, ctx.signal);
+  const slot = toSlot(ctx.clock.now());
   await recordRdsKeysOrWarn(ctx, node, slot, current);
   await request.runBackup({ node: node.name, slot, reason: 'pre-revoke' }).catch((error: unknown) => {
     if (!(error instanceof DeploymentOutdated)) {

@@ -170,6 +170,19 @@ ${more}`,
     });
   });
 
+  test('a key rotation in the same second as the last backup makes a backup of its own', async () => {
+    const start = Math.ceil(Date.now() / 1000) * 1000;
+    expect(await cli(['backup'], { now: () => new Date(start) })).toMatchObject({ exit: 0 });
+    const before = await setsNow();
+    const key = `1220${'8d'.repeat(32)}`;
+    await addKey(key);
+    // The clock stands still until it is first read.
+    let firstRead: number | undefined;
+    const now = () => new Date(start - (firstRead ??= Date.now()) + Date.now());
+    const begun = await cli(['rotation', 'begin', '--key', key, '--json'], { now });
+    expect(begun.json()).toMatchObject({ code: 'SAFE_TO_REVOKE', set: `node-1/${before + 1}` });
+  });
+
   test('a key rotation asks which node is meant if two nodes have the key', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query('CREATE DATABASE twin TEMPLATE participant');
