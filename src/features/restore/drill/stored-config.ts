@@ -2,7 +2,7 @@ import { ConfigInvalid, parseConfig } from '../../../config/parse.ts';
 import type { Config } from '../../../config/schema.ts';
 import { MASK, removeSecrets } from '../../../config/without-secrets.ts';
 import { ChainManifest } from '../../../core/chain/chain.ts';
-import { DONE, notDone } from '../../../core/restore/steps.ts';
+import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import { Manifest } from '../../../core/sets/manifest.ts';
 import { toTesseraNodeName } from '../../../protocols/ethereum/payloads.ts';
 import { readStoredConfigs, type StoredConfig } from '../../../vault/configs.ts';
@@ -35,13 +35,16 @@ export async function readTestedConfig(backup: Backup, options: TestOptions): Pr
   const mayBeRetired = options.isFresh !== true && own?.nodes.some(({ name }) => isTested(name)) !== true;
   const stored = (mayBeRetired ? verified : current).find(({ nodes }) => nodes.some(isTested));
   const isOwn = stored === undefined || (local?.configText && removeSecrets(local.configText).text) === stored.text;
-  const read = async () =>
-    stored === undefined && (await isConfigExpected(backup, options, trust))
+  const parsed = isOwn ? own : tryParseConfig(stored);
+  const read = async () => {
+    if (stored !== undefined) return parsed === undefined ? cannotTell() : DONE;
+    return (await isConfigExpected(backup, options, trust))
       ? notDone(`no current one with a trusted signature names ${backup.node}`)
       : DONE;
+  };
   return {
     stored,
-    config: isOwn ? own : (tryParseConfig(stored) ?? own),
+    config: parsed ?? own,
     need: { id: 'stored-config', title: 'the vault has the config', remedy: 'Take a backup.', read },
   };
 }

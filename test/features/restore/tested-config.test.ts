@@ -1,0 +1,35 @@
+import { expect, test } from '@jest/globals';
+import { toInstant } from '../../../src/core/names.ts';
+import { readTestedConfig } from '../../../src/features/restore/drill/stored-config.ts';
+import type { Run } from '../../../src/features/restore/steps/recovery.ts';
+import { storeConfig } from '../../../src/vault/configs.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
+
+const NOW = new Date('2026-03-01T12:00:00Z');
+const CONFIG = `network: acme
+vault: { folder: vault }
+signing: { keyFile: signing-key.pem }
+encryption: none
+nodes:
+  - name: bank
+    protocol: canton
+    components:
+      participant: { postgres: { url: 'postgres://backup@127.0.0.1/participant' } }
+`;
+
+test.each([
+  ['counts a stored config that it can read', CONFIG, 'done'],
+  ['does not count one of a newer release', `${CONFIG}newKey: true\n`, 'unknown'],
+])('a restore test %s', async (_, text, state) => {
+  const vault = new MemoryVault();
+  const { signer, publicKey } = generateKeys();
+  const at = toInstant(NOW);
+  await storeConfig(vault, signer, { network: 'acme', nodes: ['bank'], storedAt: at, text, omitted: [] });
+
+  const { need } = await readTestedConfig(
+    { network: 'acme', node: 'bank', slot: at, sealedAt: at },
+    { vault, publicKeys: [publicKey], environment: {}, clock: { now: () => NOW }, dir: 'test', elapsed: () => 0 },
+  );
+  expect(await need.read({} as Run)).toMatchObject({ state });
+});
