@@ -58,7 +58,8 @@ async function testRecovery(set: RestorableSet, recorded: DrillStep[], options: 
   // Earlier releases stored no config with an import.
   const isImport = [...set.proof.receipts.values()].some(({ start }) => start?.value.source.kind === 'import');
   const conditions = isImport ? [] : [need];
-  const test: SetTest = { conditions, set, plan, options, runStep, logins: new Map(), copies: new Map(), started: [] };
+  const given = { set, parts: listParts(set), plan, options, runStep };
+  const test: SetTest = { ...given, conditions, logins: new Map(), copies: new Map(), started: [] };
   const kinds = openKinds(test);
   const source = { ctx, vault: await ctx.openVault(), testFolder, testConfig, testCopies: test.copies };
   const { steps } = await buildRecovery(source, plan, 'plan.json');
@@ -76,6 +77,12 @@ async function testRecovery(set: RestorableSet, recorded: DrillStep[], options: 
     await Promise.all(stops);
   }
 }
+
+const listParts = ({ proof }: RestorableSet): TestPart[] =>
+  proof.artifacts.map((part) => {
+    const version = proof.receipts.get(part.component)?.end?.value.versions['server'];
+    return { ...part, major: version === undefined ? undefined : parseMajorVersion(version) };
+  });
 
 const openKinds = (test: SetTest) => new Map(RESTORE_KINDS.map((kind) => [kind.test?.of, kind.test?.open(test)]));
 
@@ -106,11 +113,9 @@ function openTemporaryServers(
   hasDataStep: boolean,
 ): TemporaryTarget {
   const { set, plan, options, runStep, logins } = test;
-  const parts = set.proof.artifacts.map((part) => {
+  const parts = test.parts.map((part) => {
     const end = set.proof.receipts.get(part.component)?.end?.value;
-    const version = end?.versions['server'];
-    const major = version === undefined ? undefined : parseMajorVersion(version);
-    return { ...part, ...getAttestedPositions(end), major, kind: kinds.get(getKindOfArtifact(part.artifact)) };
+    return { ...part, ...getAttestedPositions(end), kind: kinds.get(getKindOfArtifact(part.artifact)) };
   });
   const restored: RestoredReading[] = [];
   const compare = async () => {

@@ -47,6 +47,7 @@ export interface ServerSpec {
 /** What the kinds get of one restore test. */
 export interface SetTest {
   readonly set: RestorableSet;
+  readonly parts: readonly TestPart[];
   /** Its databases have no server yet. */
   readonly plan: RestorePlan;
   readonly options: DrillOptions;

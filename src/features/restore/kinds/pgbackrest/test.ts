@@ -8,7 +8,6 @@ import {
 } from '../../../../core/sets/pgbackrest.ts';
 import { parsePgBackRestNeeds } from '../../../../core/sets/pgbackrest-needs.ts';
 import { queryDatabaseFacts } from '../../../../io/postgres/restore.ts';
-import { parseMajorVersion } from '../../../../io/postgres/tool-folder.ts';
 import { createOwnerLogin, formatSocketUrl } from '../../../../io/postgres/wal/copy-logins.ts';
 import { blameDeadServer } from '../../../../io/postgres/wal/dead-server.ts';
 import { openServerCopy } from '../../../../io/postgres/wal/server-copy.ts';
@@ -23,7 +22,7 @@ import type { TestCopy } from '../../steps/recovery.ts';
 /** Gives the recovery's steps a temporary place for each server, and reads the positions of its databases. */
 export function openPgBackRestTest(test: SetTest): KindTest {
   const { set, options, logins, copies } = test;
-  const parts = set.proof.artifacts.flatMap((part) => {
+  const parts = test.parts.flatMap((part) => {
     const backup = findPgBackRestReference(set.manifest.value, part.component);
     return backup === undefined ? [] : { ...part, backup };
   });
@@ -50,14 +49,8 @@ export function openPgBackRestTest(test: SetTest): KindTest {
   };
 }
 
-function openCopy(
-  test: SetTest,
-  { component, artifact }: Pick<TestPart, 'component' | 'artifact'>,
-  backup: PgBackRestReference,
-): TestCopy {
-  const { set, options, started, conditions } = test;
-  const version = set.proof.receipts.get(component)?.end?.value.versions['server'];
-  const major = version && parseMajorVersion(version);
+function openCopy(test: SetTest, { component, artifact, major }: TestPart, backup: PgBackRestReference): TestCopy {
+  const { options, started, conditions } = test;
   const copy = openServerCopy(backup, {
     ...options,
     ...(major && { major }),
