@@ -25,6 +25,9 @@ import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const keys = generateKeys();
 
+/** Even without peers geth listens for them, by default on port 30303, which another geth may have. */
+const WITHOUT_PEERS = ['--nodiscover', '--maxpeers', '0', '--port', '0', '--nat', 'none'];
+
 interface RealChain {
   readonly vault: Vault;
   readonly genesis: string;
@@ -117,7 +120,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     const script = steps.map(({ run }: { run: string }) => run).join('\n');
     const { status, stderr } = await startProgram({ argv: ['sh', '-ec', script], environment: process.env }).ended;
     expect([status, stderr.slice(-500)]).toEqual([0, expect.anything()]);
-    const node = await startGeth(binary, join(cwd, 'by hand'), ['--nodiscover', '--maxpeers', '0']);
+    const node = await startGeth(binary, join(cwd, 'by hand'), WITHOUT_PEERS);
     expect(await headOf(node, chain.head.number)).toEqual(chain.head);
     await node.stop();
   });
@@ -127,7 +130,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     const flags = ['--to', 'applied', '--public-key', 'public-key.pem', '--genesis', 'genesis.json'];
     const { exit, json } = await runCli(['restore', 'apply', 'plan.json', ...flags, '--json'], { cwd });
     expect([exit, json()]).toMatchObject([0, { code: 'RESTORED', head: chain.head }]);
-    const node = await startGeth(binary, join(cwd, 'applied'), ['--nodiscover', '--maxpeers', '0']);
+    const node = await startGeth(binary, join(cwd, 'applied'), WITHOUT_PEERS);
     expect(await headOf(node, chain.head.number)).toEqual(chain.head);
     await node.stop();
   });
