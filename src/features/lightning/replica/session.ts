@@ -1,6 +1,7 @@
 import type { TLSSocket } from 'node:tls';
 import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { detachChunkBuffer } from '../../../io/chunks.ts';
+import { collectV8NewSpace } from '../../../io/new-space.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { getPeerPin } from '../identity.ts';
 import type { NodeReport } from '../ports.ts';
@@ -18,6 +19,8 @@ const HANDSHAKE_TIMEOUT_MS = 20_000;
 /** How long the current writer has to answer a ping when another writer connects. */
 const PING_TIMEOUT_MS = 3_000;
 const LARGE_WRITE_BYTES = 1024 * 1024;
+/** A socket's chunks can share their buffers, and then only the garbage collector frees those of a large frame. */
+const COLLECT_AFTER_BYTES = 4 * 1024 * 1024;
 
 export interface SessionPorts {
   /** Returns the named node if the key with this pin is authorized for it. Throws `WriteRefused` otherwise. */
@@ -38,6 +41,8 @@ export class WriterSession implements Writer {
   #lease = 0;
   #isDraining = false;
   #framesReceived = 0;
+  /** Received since the last complete frame or garbage collection. */
+  #uncollectedBytes = 0;
 
   constructor(socket: TLSSocket, ports: SessionPorts) {
     this.#socket = socket;
@@ -78,9 +83,15 @@ export class WriterSession implements Writer {
   }
 
   #onData(chunk: Buffer): void {
+    this.#uncollectedBytes += chunk.length;
+    if (this.#uncollectedBytes > COLLECT_AFTER_BYTES) {
+      this.#uncollectedBytes = 0;
+      collectV8NewSpace();
+    }
     try {
       for (const each of this.#frames.decode(chunk)) {
         this.#framesReceived += 1;
+        this.#uncollectedBytes = 0;
         if (each.kind !== KIND.pong) this.#waiting.push(each);
       }
     } catch {
