@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { toInstant } from '../../../src/core/names.ts';
+import { NetworkName, NodeName, Slot, toInstant } from '../../../src/core/names.ts';
 import { readTestedConfig } from '../../../src/features/restore/drill/stored-config.ts';
 import type { Run } from '../../../src/features/restore/steps/recovery.ts';
 import { storeConfig } from '../../../src/vault/configs.ts';
@@ -7,6 +7,8 @@ import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const NOW = new Date('2026-03-01T12:00:00Z');
+const network = NetworkName.parse('acme');
+const node = NodeName.parse('bank');
 const CONFIG = `network: acme
 vault: { folder: vault }
 signing: { keyFile: signing-key.pem }
@@ -25,10 +27,10 @@ test.each([
   const vault = new MemoryVault();
   const { signer, publicKey } = generateKeys();
   const at = toInstant(NOW);
-  await storeConfig(vault, signer, { network: 'acme', nodes: ['bank'], storedAt: at, text, omitted: [] });
+  await storeConfig(vault, signer, { network, nodes: [node], storedAt: at, text, omitted: [] });
 
   const { need } = await readTestedConfig(
-    { network: 'acme', node: 'bank', slot: at, sealedAt: at },
+    { network, node, slot: Slot.parse('first'), sealedAt: at },
     { vault, publicKeys: [publicKey], environment: {}, clock: { now: () => NOW }, dir: 'test', elapsed: () => 0 },
   );
   expect(await need.read({} as Run)).toMatchObject({ state });
