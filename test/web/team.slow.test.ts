@@ -3,21 +3,15 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Page } from 'playwright-core';
+import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
 import { findAccessibilityViolations, openBlankPage } from '../support/console/browser.ts';
 import { type Consortium, startConsortium } from '../support/console/consortium.ts';
 import { describeWithChromium } from '../support/console/describe.ts';
 import { startNginx } from '../support/console/nginx.ts';
 import { startProvider, type TestProvider } from '../support/console/provider.ts';
-import { serve } from '../support/loopback.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 
 const OPERATOR = 'On call (operator@example.test)';
-
-async function findFreePorts(): Promise<[number, number]> {
-  await using first = await serve(() => {});
-  await using second = await serve(() => {});
-  return [first.port, second.port];
-}
 
 async function signIn(page: Page, account: string): Promise<void> {
   await page.getByRole('link', { name: 'Sign in' }).click();
@@ -40,7 +34,7 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
     cleanUps.push(() => consortium[Symbol.asyncDispose]());
     consortium.setHead(29);
     await consortium.run(['backup', '--node', 'settlement']);
-    const [port, consolePort] = await findFreePorts();
+    const [port = 0, consolePort = 0] = await reserveFreePorts(2);
     const nginx = await startNginx(port, consolePort);
     url = `https://localhost:${port}/ledgerhold`;
     provider = await startProvider(url);

@@ -147,7 +147,7 @@ describeWithPostgres('a backup that stops the writers of a Canton network’s da
     const config = await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8');
     await writeFile(
       join(cwd, 'no-start.yaml'),
-      config.replace('stop: sh stop.sh, start: sh start.sh', `stop: 'sh stop.sh && sleep 3', start: 'false'`),
+      config.replace('stop: sh stop.sh, start: sh start.sh', `stop: 'sh -c "sh stop.sh && sleep 3"', start: 'false'`),
     );
     const folder = join(cwd, '.ledgerhold', 'halted');
     await mkdir(folder, { recursive: true });
