@@ -67,6 +67,7 @@ describe('a restore test passes on what a release stored', () => {
     test.each([
       ['fourth', 'canton'],
       ['fifth', 'unfinished'],
+      ['sixth', 'unfinished'],
     ])('of the %s, with the steps of its stored config', async (release, site) => {
       unpackRelease(release, folder);
       expect(await runTest(join(folder, site))).toMatchObject({

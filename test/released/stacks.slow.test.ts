@@ -66,15 +66,18 @@ test.each([
   },
 );
 
-test.each(['fourth', 'fifth'])('upgrading a CDK app with the %s release’s construct keeps its data', (release) => {
-  const source = readFileSync(join(RELEASED, release, 'examples/cdk-app.ts.txt'), 'utf8');
-  const input = source.replace("'ledgerhold/cdk'", "'./lib/cdk.ts'");
-  const outdir = join(folder, `construct-${release}`);
-  const env = { ...process.env, CDK_OUTDIR: outdir, CDK_CONTEXT_JSON: JSON.stringify({ [UNBUNDLED]: true }) };
-  execFileSync(process.execPath, ['--input-type=module-typescript', '--eval', input], { cwd: ROOT, env });
-  const now = resourcesOf(new CloudAssembly(outdir));
-  expect(readLines(release, 'construct.txt').filter((line) => !now.has(line))).toEqual([]);
-});
+test.each(['fourth', 'fifth', 'sixth'])(
+  'upgrading a CDK app with the %s release’s construct keeps its data',
+  (release) => {
+    const source = readFileSync(join(RELEASED, release, 'examples/cdk-app.ts.txt'), 'utf8');
+    const input = source.replace("'ledgerhold/cdk'", "'./lib/cdk.ts'");
+    const outdir = join(folder, `construct-${release}`);
+    const env = { ...process.env, CDK_OUTDIR: outdir, CDK_CONTEXT_JSON: JSON.stringify({ [UNBUNDLED]: true }) };
+    execFileSync(process.execPath, ['--input-type=module-typescript', '--eval', input], { cwd: ROOT, env });
+    const now = resourcesOf(new CloudAssembly(outdir));
+    expect(readLines(release, 'construct.txt').filter((line) => !now.has(line))).toEqual([]);
+  },
+);
 
 test('upgrading a consortium member’s stack from any release keeps its bucket and key', () => {
   const app = newApp();

@@ -15,8 +15,8 @@ import { formatToyNodeCommands } from '../support/restore/toy-node.ts';
 /** The stored plan names it, and cannot be edited. */
 const PORT = 15_437;
 
-async function unpack(folder: string, url: string) {
-  unpackRelease('fifth', folder);
+async function unpack(release: string, folder: string, url: string) {
+  unpackRelease(release, folder);
   const cwd = join(folder, 'unfinished');
   const config = join(cwd, 'ledgerhold.yaml');
   await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
@@ -30,17 +30,22 @@ async function unpack(folder: string, url: string) {
   return { cwd, run };
 }
 
-describeWithPostgres('a recovery that the fifth release left open', () => {
-  test('fails `status`, and can be given up', async () => {
+const OPEN_RECOVERIES = [
+  { release: 'fifth', startedAt: '2026-12-29T09:47:34.934Z' },
+  { release: 'sixth', startedAt: '2026-12-30T06:26:31.719Z' },
+];
+
+describeWithPostgres('a recovery that a release left open', () => {
+  test.each(OPEN_RECOVERIES)('is shown by `status`, and can be given up ($release)', async ({ release }) => {
     await using folder = await createTempFolder();
-    const { run } = await unpack(folder.path, `postgres://canton@localhost/participant?host=${folder.path}`);
+    const { run } = await unpack(release, folder.path, `postgres://canton@localhost/participant?host=${folder.path}`);
     expect(JSON.stringify(await run('status'))).toContain('RestoreUnfinished');
     expect(await run('restore', 'run', '--abandon')).toMatchObject({ code: 'ABANDONED' });
     expect(await run('restore', 'resume')).toMatchObject({ code: 'RESUMED', abandoned: [] });
     expect(JSON.stringify(await run('status'))).not.toMatch(/RestoreUnfinished|RECOVERY_OPEN/);
   });
 
-  test('is continued to its end, with a new stop', async () => {
+  test.each(OPEN_RECOVERIES)('is continued to its end, with a new stop ($release)', async ({ release, startedAt }) => {
     await using stack = new AsyncDisposableStack();
     const folder = stack.use(await createTempFolder());
     const server = stack.adopt(await startThrowawayPostgres(), (each) => each.stop());
@@ -49,17 +54,14 @@ describeWithPostgres('a recovery that the fifth release left open', () => {
     );
     await once(stack.adopt(forwarder, (each) => void each.close()).listen(PORT, '127.0.0.1'), 'listening');
     const url = server.url('participant');
-    const { cwd, run } = await unpack(folder.path, url.replace(`:${server.port}/`, `:${PORT}/`));
+    const { cwd, run } = await unpack(release, folder.path, url.replace(`:${server.port}/`, `:${PORT}/`));
     const event = `INSERT INTO common_sequenced_events VALUES (1, ${getTimeAfterReleases().getTime() + 1}000)`;
     for (const [verb, command] of Object.entries(formatToyNodeCommands(url, event, join(server.tools, 'psql'))))
       await writeFile(join(cwd, `${verb}-node`), `#!/bin/sh\necho ${verb} >> calls\n${command}\n`, { mode: 0o755 });
 
     expect(await run('backup')).toMatchObject({ code: 'RESTORE_UNFINISHED' });
     expect(await run('restore', 'run', '--vault', 'vault', '--fenced', '--done', 'additions-bank')).toEqual(
-      expect.objectContaining({
-        code: 'RECOVERED',
-        startedAt: '2026-12-29T09:47:34.934Z',
-      }),
+      expect.objectContaining({ code: 'RECOVERED', startedAt }),
     );
     expect(await readFile(join(cwd, 'calls'), 'utf8')).toBe('stop\nstart\n');
   });
