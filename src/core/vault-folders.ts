@@ -66,6 +66,7 @@ const FOLDERS = {
   configs: { kind: 'files', keys: String.raw`\d{8}_[^/]+\.(json|sig)$` },
   forks: { kind: 'special', keys: '' },
   evidence: { kind: 'local', keys: String.raw`[^/]+/\d{5}/\d{3}${SUFFIX}` },
+  maintenance: { kind: 'local', keys: NUMBERED },
   'copy-drills': { kind: 'local' },
   adoptions: { kind: 'local', keys: String.raw`[^/]+/\d{8}\.` },
   canary: { kind: 'local', keys: '' },

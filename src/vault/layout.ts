@@ -107,6 +107,10 @@ export function parseEvidenceNumber(node: string, key: string): number | undefin
   return n > 0 && key === getEvidenceKey(node, n) ? n : undefined;
 }
 
+export const MAINTENANCE_PREFIX = 'maintenance/';
+/** The numbers count down, so that a listing starts with the newest record. */
+export const getMaintenanceKey = (n: number): string => `${MAINTENANCE_PREFIX}${padToEightDigits(MAX_SEQ - n)}.json`;
+
 export const getSchedulesPrefix = (node: string): string => `schedules/${node}/`;
 export const getScheduleKey = (node: string, n: number): string =>
   `${getSchedulesPrefix(node)}${padToEightDigits(n)}.json`;

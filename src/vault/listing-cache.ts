@@ -1,12 +1,13 @@
 import type { StoredObject, Vault } from '../core/vault.ts';
 import { forwardVault } from './forward.ts';
+import { FORMAT_KEY } from './layout.ts';
 
 /** Saves requests for a reader that makes the same pass over a bucket again and again. Never write or delete by it. */
 export interface ListingCache {
   readonly vault: Vault;
   /**
    * During `work`, each folder is listed once, and a document is not fetched again if this pass's listing shows its old
-   * size and date. At other times, `vault` caches nothing.
+   * size and date. `format.json` never changes, so it needs no listing. At other times, `vault` caches nothing.
    */
   runPass<T>(work: () => Promise<T>): Promise<T>;
   forgetDocuments(): void;
@@ -45,11 +46,13 @@ export function createListingCache(vault: Vault): ListingCache {
   };
   const get: Vault['get'] = async (key, limit) => {
     const { object } = (await lookUp(key)) ?? {};
-    if (object === undefined || Number.isNaN(object.modifiedAt.getTime())) return vault.get(key, limit);
-    const version = JSON.stringify([object, limit]);
+    const isListed = object !== undefined && !Number.isNaN(object.modifiedAt.getTime());
+    if (!isListed && !(key === FORMAT_KEY && listings !== undefined)) return vault.get(key, limit);
+    const version = JSON.stringify([object ?? key, limit]);
     const bytes = documents.get(version) ?? vault.get(key, limit);
     documents.set(version, bytes);
-    bytes.catch(() => documents.delete(version));
+    const forget = () => documents.delete(version);
+    bytes.then((found) => found ?? forget(), forget);
     return bytes;
   };
   async function* list(prefix: string, after = '', expected?: number): AsyncGenerator<StoredObject> {

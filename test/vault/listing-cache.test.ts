@@ -18,3 +18,16 @@ test.each([1, 3, 5, 9])('cached listings are complete after a first page of %i k
   await stored.remove('a/2');
   expect(await vault.stat('a/2')).toBeUndefined();
 });
+
+test('passes share format.json once it exists, until the documents are forgotten', async () => {
+  const stored = new CountingVault();
+  const { vault, runPass, forgetDocuments } = createListingCache(stored);
+  const readFormat = async () => (await runPass(() => vault.get('format.json')))?.length;
+  expect(await readFormat()).toBeUndefined();
+  stored.overwrite('format.json', Buffer.from('{}'));
+  expect(await readFormat()).toBe(2);
+  await stored.remove('format.json');
+  expect(await readFormat()).toBe(2);
+  forgetDocuments();
+  expect(await readFormat()).toBeUndefined();
+});
