@@ -17,7 +17,7 @@ export function renderAlarmsPage(): string {
     ([name, { unit, of }]) => `| \`${name}\` | ${unit.toLowerCase()} | ${of.join(', ')} |`,
   );
   return `${INTRODUCTION}
-| alarm | means | raised by | on AWS: one for each | raised when | missing data | pages |
+| alarm | level | means | raised by | on AWS: one for each | raised when | missing data |
 |---|---|---|---|---|---|---|
 ${rows.join('\n')}
 
@@ -54,12 +54,11 @@ of one metric.
 Metrics, in the namespace \`${NAMESPACE}\`:
 `;
 
-function renderAlarmRow(name: AlarmName, { means, serve, aws }: Alarm): string {
+function renderAlarmRow(name: AlarmName, { level, means, serve, aws }: Alarm): string {
   const by = [...(serve ? ['`serve`'] : []), ...(aws === undefined ? [] : ['CloudWatch'])].join(', ');
   const link = `[${name}](${getRunbookPath(name).replace('docs/', '')})`;
-  const onAws =
-    aws === undefined ? ['', '', '', ''] : [aws.each, describeAlarmCondition(aws), aws.missing, aws.pages ? 'yes' : ''];
-  return `| ${[link, means, by, ...onAws].join(' | ')} |`;
+  const onAws = aws === undefined ? ['', '', ''] : [aws.each, describeAlarmCondition(aws), aws.missing];
+  return `| ${[link, level, means, by, ...onAws].join(' | ')} |`;
 }
 
 function describeAlarmCondition({ metric, breaches, threshold, periods, periodSeconds }: AwsRule): string {

@@ -20,11 +20,11 @@ function createRule(
   summary: string,
   description?: string,
 ) {
-  const { means, aws }: Alarm = ALARMS[alarm];
+  const { means, level }: Alarm = ALARMS[alarm];
   return {
     alert: toAlertName(alarm),
     ...condition,
-    labels: { severity: aws?.pages === false ? 'warning' : 'critical', alarm },
+    labels: { severity: level === 'page' ? 'critical' : 'warning', level, alarm },
     annotations: { summary, description: description ?? means, runbook: getRunbookPath(alarm) },
   };
 }

@@ -4,6 +4,10 @@ import * as z from 'zod';
 export const Severity = z.enum(['ok', 'warn', 'fail', 'unknown']);
 export type Severity = z.infer<typeof Severity>;
 
+/** Who is told. `page`: somebody is woken. `notify`: somebody should act within a working day. `show`: nobody. */
+export const Level = z.enum(['page', 'notify', 'show']);
+export type Level = z.infer<typeof Level>;
+
 /** What one check found about one subject. Commands, alarms, metrics and the console all report this type. */
 export const HealthFinding = z.object({
   /** The check's id. */
@@ -11,12 +15,16 @@ export const HealthFinding = z.object({
   /** The name of a node or a member, or of the network for everything else. */
   subject: z.string(),
   severity: Severity,
+  /** That of its alarm. `show` if it has none, or while the alarm waits. */
+  level: Level,
   message: z.string(),
   /** Names the cause, and stays the same while figures in the message change. */
   code: z.string().optional(),
   remedy: z.string().optional(),
   /** The alarm that the finding raises. */
   alarm: z.string().optional(),
+  /** The alarm is raised only if the finding lasts beyond `until`. `for` completes "it waits for". */
+  waits: z.object({ until: z.string(), for: z.string() }).optional(),
   /** The path of the runbook, from the package's root. */
   runbook: z.string().optional(),
   checkedAt: z.string(),

@@ -14,11 +14,19 @@ function formatRestorable(recovery: readonly Recovery[]): string {
 
 const ONE_NODE = { yes: 'can be restored', no: 'cannot be restored', unknown: 'may not be restorable' } as const;
 
+/** ` [page]`, ` [notify]`, or what the alarm waits for. Empty if the finding raises none. */
+export function formatLevel({ level, waits }: HealthFinding): string {
+  if (waits !== undefined) return ` [no alarm before ${waits.until.replace(/\.\d+/, '')}: waiting for ${waits.for}]`;
+  return level === 'show' ? '' : ` [${level}]`;
+}
+
 /** Says a message once, even if it concerns every node. Neighbours with the same advice share it. */
 export function formatFindings(findings: readonly HealthFinding[]): string[] {
   const shown = findings.filter(createFirstOccurrenceFilter(({ message, runbook }) => `${message} ${runbook}`));
-  return shown.flatMap(({ severity, message, remedy, runbook }, index) => {
-    const line = `${severity.padEnd(7)}  ${message}`;
+  return shown.flatMap((finding, index) => {
+    const { severity, level, message, remedy, runbook } = finding;
+    const word = level === 'page' && severity === 'warn' ? 'fail' : severity;
+    const line = `${word.padEnd(7)}  ${message}${formatLevel(finding)}`;
     const next = shown[index + 1];
     if (next?.remedy === remedy && next?.runbook === runbook) return [line];
     return [

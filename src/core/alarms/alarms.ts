@@ -23,8 +23,6 @@ export interface AwsRule {
   readonly missing: 'breaching' | 'notBreaching' | 'ignore';
   /** The alarm that reports missing values, if this one does not. Missing watchdog metrics must never go unnoticed. */
   readonly absenceReportedBy?: 'WATCHDOG_SILENT' | 'MEMBER_LAGS' | 'DRILL_OVERDUE' | undefined;
-  /** Whether the alarm pages on-call staff, instead of only sending a notification. */
-  readonly pages: boolean;
 }
 
 /** `drilled node`: a node with drills on AWS. `drills`: the drill state machine. */
@@ -41,7 +39,11 @@ export type AlarmMetric =
       readonly of: 'QueueName';
     };
 
+/** `page`: data is in danger, or the loss limit is exceeded. `notify`: somebody should act within a working day. */
+export type AlarmLevel = 'page' | 'notify';
+
 export interface Alarm {
+  readonly level: AlarmLevel;
   /** One-line description, used in the notification. */
   readonly means: string;
   /** Whether the alarm also applies to self-hosted `serve`. */
@@ -72,7 +74,6 @@ const hourlySuccessMissing = {
   periodSeconds: 3600,
   periods: 2,
   missing: 'breaching',
-  pages: false,
 } as const;
 
 /** For what the watchdog measures. An outage then raises one alarm, and not several for each node. */
@@ -90,7 +91,6 @@ const memberRule = {
   periods: 1,
   missing: 'ignore',
   absenceReportedBy: 'MEMBER_LAGS',
-  pages: false,
 } as const;
 
 /** Rule for AWS event counters, where a missing value means that no event occurred. */
@@ -116,39 +116,44 @@ const failedExecutions = {
 /** All alarms, self-hosted and on AWS. Each has a runbook. */
 export const ALARMS = {
   RUN_FAILED: {
+    level: 'notify',
     means: 'a run failed; the older the newest backup, the more urgent this is',
     serve: true,
     aws: {
       metric: failedExecutions,
       ...eventCountRule,
       each: 'workflow',
-      pages: false,
     },
   },
   ORDER_VIOLATED: {
+    level: 'page',
     means: 'the components were not backed up in the order that the ledger needs; such a backup must not be restored',
     serve: true,
-    aws: { ...newestSetRule, metric: createGaugeMetric('OrderViolations'), pages: true },
+    aws: { ...newestSetRule, metric: createGaugeMetric('OrderViolations') },
   },
   SET_UNPROVEN: {
+    level: 'notify',
     means: 'a backup was stored, but its positions could not be read, so its order is not verified',
     serve: true,
-    aws: { ...newestSetRule, metric: createGaugeMetric('Unproven'), pages: false },
+    aws: { ...newestSetRule, metric: createGaugeMetric('Unproven') },
   },
   IDENTITIES_MISSING: {
+    level: 'notify',
     means:
       'the newest backup has the databases but not the node’s identities, because the validator does not give them out. This ' +
       'is the default of Splice from 0.10 on: set enableKeyDownload: true (Helm, splice-participant), or start with ' +
       'compose-enable-key-download.yaml (compose). If the keys are in KMS, write identities: { keptElsewhere: … }',
     serve: true,
-    aws: { ...newestSetRule, metric: createGaugeMetric('IdentitiesMissing'), pages: false },
+    aws: { ...newestSetRule, metric: createGaugeMetric('IdentitiesMissing') },
   },
   SET_DAMAGED: {
+    level: 'page',
     means: 'a part of a backup is missing, incomplete or changed',
     serve: true,
-    aws: { ...newestSetRule, metric: createGaugeMetric('Damages'), pages: true },
+    aws: { ...newestSetRule, metric: createGaugeMetric('Damages') },
   },
   RPO_EXCEEDED: {
+    level: 'page',
     means: 'the newest verified backup is older than one and a half times `every`, or its age is unknown',
     serve: true,
     aws: {
@@ -157,10 +162,10 @@ export const ALARMS = {
       each: 'component',
       breaches: 'above',
       threshold: 'rpo',
-      pages: true,
     },
   },
   REPLICATION_UNSAFE: {
+    level: 'notify',
     means: 'a database does not replicate as it must; if its standby takes over, the network can fork',
     serve: true,
     aws: {
@@ -169,27 +174,32 @@ export const ALARMS = {
       each: 'replicated node',
       breaches: 'above',
       threshold: 0,
-      pages: false,
     },
   },
   REPLICA_FAILING: {
+    level: 'page',
     means:
       'the replica of a Lightning node does not answer, lacks its newest changes, or could not be restored: the loss of the ' +
       'node’s machine could close its channels',
     serve: true,
   },
-  DISK_TOO_FULL: { means: 'a run did not start, because the vault’s disk has no room for its backup', serve: true },
+  DISK_TOO_FULL: {
+    level: 'notify',
+    means: 'a run did not start, because the vault’s disk has no room for its backup',
+    serve: true,
+  },
   RETENTION_FAILED: {
+    level: 'notify',
     means: 'old backups could not be removed; the vault grows until they are',
     serve: true,
     aws: {
       metric: { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' },
       ...eventCountRule,
       each: 'network',
-      pages: false,
     },
   },
   RETENTION_SILENT: {
+    level: 'notify',
     means: 'retention has not succeeded for two hours; the vault grows until it does',
     serve: false,
     aws: {
@@ -199,6 +209,7 @@ export const ALARMS = {
     },
   },
   CONFIG_NOT_STORED: {
+    level: 'notify',
     means: 'the deployed config could not be stored in the vault',
     serve: false,
     aws: {
@@ -208,10 +219,10 @@ export const ALARMS = {
       periodSeconds: 3600,
       periods: 2,
       each: 'config',
-      pages: false,
     },
   },
   SECOND_VAULT_BEHIND: {
+    level: 'notify',
     means: 'the second vault lacks files of the first one',
     serve: true,
     aws: {
@@ -221,10 +232,12 @@ export const ALARMS = {
     },
   },
   SILENT: {
-    means: 'no ping came: the service that gets the pings raises this when `serve` has stopped or another alarm is on',
+    level: 'page',
+    means: 'no ping came: the service that gets the pings raises this when `serve` has stopped or another alarm pages',
     serve: true,
   },
   SCHEDULE_SILENT: {
+    level: 'notify',
     means: 'a run was due more than 15 minutes ago, and has not started',
     serve: false,
     aws: {
@@ -233,30 +246,30 @@ export const ALARMS = {
       each: 'node',
       breaches: 'above',
       threshold: 900,
-      pages: false,
     },
   },
   SCHEDULE_UNDELIVERED: {
+    level: 'notify',
     means: 'EventBridge could not start a run; the request is in the dead-letter queue',
     serve: false,
     aws: {
       metric: { namespace: 'AWS/SQS', names: ['ApproximateNumberOfMessagesVisible'], of: 'QueueName' },
       ...eventCountRule,
       each: 'network',
-      pages: false,
     },
   },
   REASON_UNTOLD: {
+    level: 'notify',
     means: 'a run failed, and the step that records the reason in the vault failed too',
     serve: false,
     aws: {
       metric: { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' },
       ...eventCountRule,
       each: 'workflow',
-      pages: false,
     },
   },
   CONSENSUS_STALLED: {
+    level: 'page',
     means:
       'a node of a chain stands still, differs or does not answer, so no new block is agreed on and none is exported',
     serve: true,
@@ -266,28 +279,31 @@ export const ALARMS = {
       each: 'chain',
       breaches: 'above',
       threshold: 0,
-      pages: true,
     },
   },
   BLOCKS_REPLACED: {
+    level: 'page',
     means:
       'a chain has two final branches, or has replaced final blocks that were backed up; confirmed transactions may be gone',
     serve: true,
-    aws: { ...newestSetRule, metric: createGaugeMetric('Replacements'), each: 'chain', pages: true },
+    aws: { ...newestSetRule, metric: createGaugeMetric('Replacements'), each: 'chain' },
   },
   MEMBER_SUSPENDED: {
+    level: 'notify',
     means:
       'a member’s store refuses us, or is not the registered one; nothing is delivered until a person corrects this',
     serve: true,
-    aws: { ...memberRule, metric: createGaugeMetric('MembersSuspended'), pages: true },
+    aws: { ...memberRule, metric: createGaugeMetric('MembersSuspended') },
   },
   // A raised alarm notifies nobody again, and a stack has no room for one alarm for each of 10,000 members.
   MEMBER_JUST_SUSPENDED: {
+    level: 'notify',
     means: 'a member was suspended in the last minutes, whether or not others are suspended already',
     serve: false,
-    aws: { ...eventCountRule, metric: createGaugeMetric('NewSuspensions'), each: 'members', pages: true },
+    aws: { ...eventCountRule, metric: createGaugeMetric('NewSuspensions'), each: 'members' },
   },
   MEMBER_LAGS: {
+    level: 'notify',
     means:
       'a member lacks files that were stored more than six hours ago, or on AWS no delivery has run for three hours',
     serve: true,
@@ -302,11 +318,13 @@ export const ALARMS = {
     },
   },
   BACKFILL_STALLED: {
+    level: 'notify',
     means: 'a member still lacks older files, and has got none for two hours',
     serve: true,
     aws: { ...memberRule, metric: createGaugeMetric('BackfillsStalled') },
   },
   IDENTITY_UNREADABLE: {
+    level: 'notify',
     means: 'a secret with the node’s identities cannot be used, or does not match the newest backup',
     serve: false,
     aws: {
@@ -315,10 +333,10 @@ export const ALARMS = {
       each: 'node',
       breaches: 'above',
       threshold: 0,
-      pages: false,
     },
   },
   KEY_ENDANGERED: {
+    level: 'page',
     means: 'a key that backups need is disabled or scheduled for deletion; without it every copy is lost',
     serve: true,
     aws: {
@@ -327,14 +345,15 @@ export const ALARMS = {
       each: 'network',
       breaches: 'above',
       threshold: 0,
-      pages: true,
     },
   },
   KEY_UNCONFIRMED: {
+    level: 'notify',
     means: 'the recipients have changed and no key has opened a new backup, or the key that was tried does not open it',
     serve: true,
   },
   DRILL_FAILED: {
+    level: 'page',
     means: 'the last restore test of a node did not pass: its newest backup could perhaps not be restored',
     serve: true,
     aws: {
@@ -346,10 +365,10 @@ export const ALARMS = {
       periods: 1,
       missing: 'ignore',
       absenceReportedBy: 'DRILL_OVERDUE',
-      pages: false,
     },
   },
   DRILL_OVERDUE: {
+    level: 'notify',
     means: 'the last restore test of a node is more than a day late, or there is none',
     serve: true,
     aws: {
@@ -360,10 +379,10 @@ export const ALARMS = {
       periodSeconds: 3600,
       periods: 24,
       missing: 'breaching',
-      pages: false,
     },
   },
   DRILL_UNFINISHED: {
+    level: 'notify',
     means:
       'a restore test on AWS was stopped or could not be recorded; the databases that it restored cost money until the next day',
     serve: false,
@@ -371,10 +390,10 @@ export const ALARMS = {
       metric: failedExecutions,
       ...eventCountRule,
       each: 'drills',
-      pages: false,
     },
   },
   SNAPSHOT_QUOTA: {
+    level: 'notify',
     means: 'more than 70 % of the account’s quota of manual snapshots is used; at 100 % no run succeeds',
     serve: false,
     aws: {
@@ -383,29 +402,33 @@ export const ALARMS = {
       each: 'network',
       breaches: 'above',
       threshold: 70,
-      pages: false,
     },
   },
   CLOCK_WRONG: {
+    level: 'page',
     means: 'the newest backup is dated in the future, so its age is not known: a clock is or was wrong',
     serve: true,
   },
   NODE_WENT_BACK: {
+    level: 'page',
     means:
       'a node’s position has fallen or its database was replaced, and no restore is recorded: the node has lost data that an older backup has',
     serve: true,
   },
   VAULT_BEHIND: {
+    level: 'page',
     means: 'the second vault or a member has newer backups than the vault, which has gone back to an older state',
     serve: true,
   },
   CHECK_FAILED: {
+    level: 'page',
     means: 'a check without an alarm of its own has failed; `ledgerhold status` names it',
     serve: true,
     // Three periods, because it also counts the checks that a service did not answer.
-    aws: { ...newestSetRule, metric: createGaugeMetric('FailedChecks'), each: 'network', periods: 3, pages: true },
+    aws: { ...newestSetRule, metric: createGaugeMetric('FailedChecks'), each: 'network', periods: 3 },
   },
   WATCHDOG_SILENT: {
+    level: 'page',
     means:
       'the watchdog has not run, or could not read the vault, for 15 minutes: do not trust the other alarms until this one ends',
     serve: false,
@@ -415,7 +438,6 @@ export const ALARMS = {
       each: 'network',
       breaches: 'below',
       threshold: 1,
-      pages: true,
     },
   },
 } as const satisfies Readonly<Record<string, Alarm>>;
@@ -433,7 +455,10 @@ export type AwsAlarm = AlarmsWith<'aws', AwsRule>;
 /** In the order of `ALARMS`. */
 export const awsAlarms = (Object.keys(ALARMS) as AlarmName[]).filter((name): name is AwsAlarm => 'aws' in ALARMS[name]);
 
-export const getCloudWatchAlarmRule = (name: AwsAlarm): AwsRule => ALARMS[name].aws;
+export const getCloudWatchAlarmRule = (name: AwsAlarm): AwsRule & { readonly pages: boolean } => ({
+  ...ALARMS[name].aws,
+  pages: ALARMS[name].level === 'page',
+});
 
 /** Whether only the stack with the drills has this alarm. */
 export const isDrillAlarm = (name: AwsAlarm): boolean =>

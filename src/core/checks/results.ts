@@ -1,4 +1,4 @@
-import { type AlarmName, getRunbookPath } from '../alarms/alarms.ts';
+import { ALARMS, type AlarmName, getRunbookPath } from '../alarms/alarms.ts';
 import { type ErrorKind, getErrorMessage, LedgerholdError } from '../errors.ts';
 import type { Assessment, HealthFinding, Recovery, Severity } from '../findings.ts';
 
@@ -36,6 +36,9 @@ export interface CheckFinding {
   readonly error?: unknown;
   /** The check has left something out, and the text says what. */
   readonly isSkipped?: boolean;
+  /** The node's next backup ends it. Its alarm waits while a scheduler is expected to take that backup. */
+  readonly endsWithBackup?: boolean;
+  readonly waits?: HealthFinding['waits'];
 }
 
 /** What one check found about one subject. */
@@ -93,18 +96,25 @@ export async function catchErrorAsFinding(
 const isUnchecked = ({ needs }: CheckInfo, { level, alarm, error, isSkipped }: CheckFinding): boolean =>
   isSkipped ?? (needs !== 'vault' && (error !== undefined || (level === 'unknown' && alarm === undefined)));
 
+/** The alarm that a finding of this check raises, if any. */
+export function getAlarm(check: CheckInfo, { alarm, level, error }: CheckFinding): AlarmName | undefined {
+  if (alarm !== undefined || level === 'warn' || level === 'ok') return alarm;
+  return (error === undefined ? check.alarm : undefined) ?? 'CHECK_FAILED';
+}
+
 function toFinding({ check, subject, checkedAt }: CheckResult, found: CheckFinding): HealthFinding {
-  const { level, text, code, remedy, error } = found;
-  const failureAlarm = (error === undefined ? check.alarm : undefined) ?? 'CHECK_FAILED';
-  const alarm = found.alarm ?? (level === 'warn' || level === 'ok' ? undefined : failureAlarm);
+  const { level, text, code, remedy, error, waits } = found;
+  const alarm = getAlarm(check, found);
   return {
     id: check.id,
     subject: found.subject ?? subject,
     severity: error === undefined ? level : 'unknown',
+    level: alarm === undefined || waits !== undefined ? 'show' : ALARMS[alarm].level,
     message: text,
     ...(code !== undefined && { code }),
     ...(remedy !== undefined && { remedy }),
     ...(alarm !== undefined && { alarm, runbook: getRunbookPath(alarm) }),
+    ...(waits !== undefined && { waits }),
     checkedAt: checkedAt.toISOString(),
   };
 }

@@ -1,5 +1,5 @@
 import pLimit from 'p-limit';
-import { ALARMS, getRunbookPath, isServeAlarm, type ServeAlarm } from '../../core/alarms/alarms.ts';
+import { ALARMS, type AlarmLevel, getRunbookPath, isServeAlarm, type ServeAlarm } from '../../core/alarms/alarms.ts';
 import { defineError, getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import { escapeInvisible } from '../../core/printable.ts';
@@ -18,6 +18,7 @@ export interface Notification {
   readonly network: string;
   readonly node: string;
   readonly alarm: ServeAlarm;
+  readonly level: AlarmLevel;
   readonly state: 'raised' | 'cleared';
   readonly at: string;
   readonly means: string;
@@ -87,8 +88,6 @@ export interface AlarmBoard {
   listRaised(): RaisedAlarm[];
   /** One for each channel. */
   listBacklogs(): NotificationBacklog[];
-  /** Whether none of this process's own work has failed. */
-  isQuiet(): boolean;
   /** Sends queued notifications, except to a channel that failed less than a minute ago. */
   flush(signal: AbortSignal): Promise<void>;
 }
@@ -127,6 +126,7 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
       network,
       node,
       alarm,
+      level: ALARMS[alarm].level,
       state,
       at: clock.now().toISOString(),
       means: ALARMS[alarm].means,
@@ -182,7 +182,6 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
         return isServeAlarm(alarm) ? [{ alarm, node, reason }] : [];
       }),
     listBacklogs: () => outboxes.map((box) => box.getBacklog()),
-    isQuiet: () => raised.size === 0,
     flush: flushAllChannelQueues,
   };
 }
@@ -217,7 +216,8 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
   const loadUnsentNotifications = async () => {
     const earlier = (await channel.unsent?.read()) ?? [];
     savedCount = earlier.length;
-    waiting.unshift(...earlier);
+    // Releases before 0.5.0 stored no level.
+    waiting.unshift(...earlier.map((each) => ({ ...each, level: ALARMS[each.alarm].level })));
   };
   const saveQueue = async () => {
     if (waiting.length === 0 && savedCount === 0) return;

@@ -1,4 +1,4 @@
-import { isServeAlarm } from '../../core/alarms/alarms.ts';
+import { ALARMS, isServeAlarm } from '../../core/alarms/alarms.ts';
 import { isOutage } from '../../core/checks/results.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { Assessment, HealthFinding } from '../../core/findings.ts';
@@ -31,7 +31,10 @@ const LIVE_CHECK_IDS = new Set(CHECKS.filter(({ needs }) => needs === 'node').ma
 export async function refreshAlarms(ports: MonitorPorts, signal: AbortSignal): Promise<Assessment> {
   const { alarms, assess, pause } = ports;
   const listUnconfirmed = ({ findings }: Assessment) =>
-    findings.filter(({ id, alarm, subject }) => alarm && LIVE_CHECK_IDS.has(id) && !alarms.isRaised(alarm, subject));
+    findings.filter(
+      ({ id, level, alarm = '', subject }) =>
+        level !== 'show' && LIVE_CHECK_IDS.has(id) && !alarms.isRaised(alarm, subject),
+    );
   let assessment = await assess();
   const seenOnce = listUnconfirmed(assessment);
   if (seenOnce.length > 0) {
@@ -42,9 +45,10 @@ export async function refreshAlarms(ports: MonitorPorts, signal: AbortSignal): P
     !seenOnce.some(({ id, subject }) => id === finding.id && subject === finding.subject);
   const unconfirmed = listUnconfirmed(assessment).filter(isNew);
   const selected = (await ports.outages?.selectFindings(assessment)) ?? assessment.findings;
-  const findings = selected.filter((finding) => !unconfirmed.includes(finding));
+  const findings = selected.filter((finding) => finding.level !== 'show' && !unconfirmed.includes(finding));
   const joined = findings.map((each) => joinCause(each, findings, assessment, alarms));
-  await alarms.sync(toFoundAlarms(joined), (raised) => couldNotCheck(assessment, raised), signal);
+  const keeps = (raised: RaisedAlarm) => isWaiting(assessment, raised) || couldNotCheck(assessment, raised);
+  await alarms.sync(toFoundAlarms(joined), keeps, signal);
   await alarms.flush(signal);
   return assessment;
 }
@@ -90,6 +94,11 @@ function toFoundAlarms(findings: readonly HealthFinding[]): FoundAlarm[] {
 
 const ALARM_CHECKS: readonly Omit<ListedCheck, 'run'>[] = [...CHECKS, KEYS_CHECK];
 
+/** An alarm that was raised before its finding began to wait ends only with its cause. */
+const isWaiting = ({ findings }: Assessment, { alarm, node }: RaisedAlarm): boolean =>
+  findings.some((each) => each.alarm === alarm && each.subject === node) &&
+  findings.every((each) => each.alarm !== alarm || each.subject !== node || each.waits !== undefined);
+
 /** An alarm stays raised while the check that could end it cannot run. */
 function couldNotCheck({ findings, notChecked }: Assessment, { alarm, node, reason }: RaisedAlarm): boolean {
   if (findings.some((each) => isOutage(each) && (each.subject === node || reason === 'vault'))) return true;
@@ -103,13 +112,13 @@ function couldNotCheck({ findings, notChecked }: Assessment, { alarm, node, reas
   });
 }
 
-/** Pings only if every node can be restored and no alarm is raised. A failed ping is only logged: its absence is the alarm. */
+/** Pings unless something pages. A failed ping is only logged: its absence is the alarm. */
 export async function pingIfAllIsWell(
-  { needsAttention }: Assessment,
+  assessment: Assessment,
   { alarms, ping, log, recordFailure }: MonitorPorts,
   signal: AbortSignal,
 ): Promise<void> {
-  if (needsAttention || !alarms.isQuiet()) return;
+  if (alarms.listRaised().some((each) => ALARMS[each.alarm].level === 'page' && !isWaiting(assessment, each))) return;
   try {
     await ping(signal);
   } catch (error) {

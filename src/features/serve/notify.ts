@@ -32,8 +32,8 @@ export interface NotifyCommandOptions {
 }
 
 /**
- * Runs a program with the notification as one line of JSON on its stdin, and as LEDGERHOLD_ALARM, _STATE, _NETWORK, _NODE
- * and _WHAT in its environment. The program must exit with status 0 within a minute.
+ * Runs a program with the notification as one line of JSON on its stdin, and as LEDGERHOLD_ALARM, _LEVEL, _STATE, _NETWORK,
+ * _NODE and _WHAT in its environment. The program must exit with status 0 within a minute.
  */
 export function createCommandChannel({ argv: [program = '', ...args], cwd, env }: NotifyCommandOptions): Receiver {
   const inherited = Object.fromEntries(
@@ -65,8 +65,9 @@ export function createCommandChannel({ argv: [program = '', ...args], cwd, env }
 
 const CHECK_COMMAND = 'Run the command of `notify.command` by hand, with a line of JSON on its stdin.';
 
-const toCommandEnvironment = ({ alarm, state, network, node, what }: Message): Record<string, string> => ({
+const toCommandEnvironment = ({ alarm, level, state, network, node, what }: Message): Record<string, string> => ({
   LEDGERHOLD_ALARM: alarm,
+  LEDGERHOLD_LEVEL: level,
   LEDGERHOLD_STATE: state,
   LEDGERHOLD_NETWORK: network,
   LEDGERHOLD_NODE: node,

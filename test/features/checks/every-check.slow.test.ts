@@ -76,16 +76,18 @@ async function expectInServe(site: Site, row: Row): Promise<void> {
   await pingIfAllIsWell(assessment, ports, ctx.signal);
   if (row.isMendedByServe === true) {
     expect(assessment.findings).toContainEqual(expect.objectContaining({ id: row.id }));
-    return expect(ports.alarms.isQuiet()).toBe(true);
+    return;
   }
   expectReported(assessment, row, WITHOUT_PROBES);
   const { subject = '' } = assessment.findings.find(({ id }) => id === row.id) ?? {};
-  expect(row.alarm === undefined ? ports.alarms.isQuiet() : ports.alarms.isRaised(row.alarm, subject)).toBe(true);
+  if (row.alarm === undefined) expect(ports.alarms.listRaised()).toEqual([]);
+  else expect(ports.alarms.isRaised(row.alarm, subject)).toBe(true);
   const rendered = await metrics.render();
   const series = row.needs === 'probe' ? 'checks_skipped' : 'findings';
   expect(rendered).toMatch(new RegExp(`^ledgerhold_${series}\\{.*check="${row.id}"`, 'm'));
   expect(rendered).toMatch(new RegExp(`^ledgerhold_needs_attention\\{.*\\} ${Number(needsPerson(row))}$`, 'm'));
-  if (ctx.config.notify?.deadMansSwitch !== undefined) expect(site.pings).toHaveLength(needsPerson(row) ? 0 : 1);
+  const pages = assessment.findings.some(({ level }) => level === 'page');
+  if (ctx.config.notify?.deadMansSwitch !== undefined) expect(site.pings).toHaveLength(pages ? 0 : 1);
 }
 
 async function expectInWatchdog(site: Site, { id, gauge, alarm, isOnlyLogged }: Row): Promise<void> {

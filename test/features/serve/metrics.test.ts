@@ -51,8 +51,8 @@ test('Prometheus metrics show the problems and alarms that the latest health che
   expect(await scrape()).toEqual(
     expect.arrayContaining([
       'needs_attention 1',
-      'alarm_raised{alarm="RPO_EXCEEDED",subject="a"} 1',
-      'findings{check="restorable",subject="a",severity="fail"} 2',
+      'alarm_raised{alarm="RPO_EXCEEDED",subject="a",level="page"} 1',
+      'findings{check="restorable",subject="a",severity="fail",level="page"} 2',
       'checks_skipped{check="positions",subject="a"} 1',
       'notifications_unsent{receiver="webhook"} 1',
     ]),
@@ -119,5 +119,5 @@ test('a failed backup does not clear the alarm for an unreadable vault', async (
   await monitor();
   await alarms.raise('RUN_FAILED', 'a', '', { what: 'the vault is unreachable' }, signal);
   await monitor();
-  expect(await scrape()).toContain('alarm_raised{alarm="CHECK_FAILED",subject="a"} 1');
+  expect(await scrape()).toContain('alarm_raised{alarm="CHECK_FAILED",subject="a",level="page"} 1');
 });

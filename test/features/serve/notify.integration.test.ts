@@ -32,6 +32,7 @@ const notice: Notification = {
   network: 'net',
   node: 'a',
   alarm: 'RUN_FAILED',
+  level: 'notify',
   state: 'raised',
   at: START,
   means: 'a run failed',
@@ -59,12 +60,13 @@ async function program(name: string, code: string) {
 describe('a notifying command', () => {
   test('a notification command gets the alarm on stdin and in variables, but inherits no secrets', async () => {
     const code = `import { readFileSync, writeFileSync } from 'node:fs';
-      const { SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_WHAT } = process.env;
-      writeFileSync('told', JSON.stringify({ stdin: JSON.parse(readFileSync(0, 'utf8')), SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_WHAT }));`;
+      const { SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_LEVEL, LEDGERHOLD_WHAT } = process.env;
+      writeFileSync('told', JSON.stringify({ stdin: JSON.parse(readFileSync(0, 'utf8')), SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_LEVEL, LEDGERHOLD_WHAT }));`;
     await (await program('tells', code)).send(notice, signal);
     expect(JSON.parse(await readFile(join(dir, 'told'), 'utf8'))).toEqual({
       stdin: notice,
       LEDGERHOLD_ALARM: 'RUN_FAILED',
+      LEDGERHOLD_LEVEL: 'notify',
       LEDGERHOLD_WHAT: notice.what,
     });
   });
@@ -188,9 +190,9 @@ describe('alarm notifications', () => {
     for (let n = 0; n < 3; n += 1) await alarms.raise('RUN_FAILED', 'a', 'slot-1 TypeError', { what: 'down' }, signal);
     await alarms.raise('RUN_FAILED', 'a', 'slot-2 TypeError', { what: 'down still' }, signal);
     await alarms.raise('RUN_FAILED', 'b', 'slot-1 TypeError', { what: 'down' }, signal);
-    expect(alarms.isQuiet()).toBe(false);
+    expect(alarms.listRaised()).toHaveLength(2);
     for (const node of ['a', 'a', 'b']) await endFailure(alarms, node);
-    expect(alarms.isQuiet()).toBe(true);
+    expect(alarms.listRaised()).toEqual([]);
     expect(sent).toEqual([
       'a RUN_FAILED raised down',
       'a RUN_FAILED raised down still',
@@ -289,9 +291,8 @@ describe('alarm notifications', () => {
     const started = async () => board(undefined, { before: (await file.read()) ?? {}, file });
     for (const sent of [['a RUN_FAILED raised down'], []]) {
       const once = await started();
-      expect(once.alarms.isQuiet()).toBe(true);
       await once.alarms.raise('RUN_FAILED', 'a', 'slot-1 EROFS', { what: 'down' }, signal);
-      expect(once.alarms.isQuiet()).toBe(false);
+      expect(once.alarms.listRaised()).toHaveLength(1);
       expect(once.sent).toEqual(sent);
     }
     const { alarms, sent } = await started();

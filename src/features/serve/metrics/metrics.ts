@@ -1,4 +1,5 @@
 import { Counter, Gauge, Registry } from 'prom-client';
+import { ALARMS } from '../../../core/alarms/alarms.ts';
 import { type Assessment, Recovery } from '../../../core/findings.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { AlarmBoard } from '../alarm-board.ts';
@@ -57,7 +58,7 @@ export function createServeMetrics(network: string, clock: Clock): ServeMetrics 
     add('assessment_timestamp_seconds', {}, last?.endedAt);
     add('assessment_stale', {}, Number(isStale));
     add('needs_attention', {}, needsAttention === undefined ? undefined : Number(needsAttention));
-    for (const { alarm, node } of raised) add('alarm_raised', { alarm, subject: node }, 1);
+    for (const { alarm, node } of raised) add('alarm_raised', { alarm, subject: node, level: ALARMS[alarm].level }, 1);
     for (const { channel, count } of alarms?.listBacklogs() ?? [])
       add('notifications_unsent', { receiver: channel }, count);
     for (const [node, { sealed, failed, lastSeconds }] of runs) {
@@ -105,7 +106,7 @@ function addAssessment(add: AddSample, { checkedAt, recovery, findings, notCheck
     add('max_loss_seconds', { node }, maxLossSeconds);
     if (nextRunAt !== undefined) add('next_run_timestamp_seconds', { node }, toSeconds(nextRunAt));
   }
-  for (const { id, subject, severity } of findings) add('findings', { check: id, subject, severity }, 1);
+  for (const { id, subject, severity, level } of findings) add('findings', { check: id, subject, severity, level }, 1);
   for (const { id, subject = '' } of notChecked) add('checks_skipped', { check: id, subject }, 1);
 }
 

@@ -9,7 +9,7 @@ export const METRICS = {
   needs_attention: { help: '1 if a person must act. Absent until that is known.', labels: [] },
   alarm_raised: {
     help: '1 for each raised alarm. The subject is a node, a member or the network.',
-    labels: ['alarm', 'subject'],
+    labels: ['alarm', 'subject', 'level'],
   },
   restorable: {
     help: 'Whether the node can be restored: 1 for one of the states yes, no and unknown.',
@@ -22,7 +22,7 @@ export const METRICS = {
   },
   max_loss_seconds: { help: 'The age of the recovery point above which RPO_EXCEEDED is raised.', labels: ['node'] },
   next_run_timestamp_seconds: { help: 'When the next backup is due.', labels: ['node'] },
-  findings: { help: 'The problems that a check has found.', labels: ['check', 'subject', 'severity'] },
+  findings: { help: 'The problems that a check has found.', labels: ['check', 'subject', 'severity', 'level'] },
   checks_skipped: { help: 'The checks that could not run.', labels: ['check', 'subject'] },
   runs_total: { help: 'The runs of this process, finished or failed.', labels: ['node', 'result'] },
   last_run_duration_seconds: { help: 'How long the last finished run of this process took.', labels: ['node'] },

@@ -1,4 +1,3 @@
-import { ALARMS, type Alarm } from '../../../core/alarms/alarms.ts';
 import type { Notification } from '../alarm-board.ts';
 
 /** A notification of `serve`, or the one of `notify test`. */
@@ -25,7 +24,7 @@ export function toTeamsMessage(message: Message): object {
     type: 'RichTextBlock',
     inlines: [{ type: 'TextRun', text: toInertText(text), ...style }],
   });
-  const color = message.state === 'raised' ? 'attention' : 'good';
+  const color = message.state === 'cleared' ? 'good' : message.level === 'page' ? 'attention' : 'warning';
   const body = [
     toParagraph(formatTitle(message), { weight: 'bolder', color }),
     ...listDetails(message).map((line) => toParagraph(line)),
@@ -37,9 +36,11 @@ export function toTeamsMessage(message: Message): object {
   };
 }
 
+const PAGERDUTY_SEVERITIES = { page: 'critical', notify: 'warning' } as const;
+
 /** For PagerDuty's Events API v2. An alarm of a node is one alert: raising it again updates it, clearing resolves it. */
 export function toPagerDutyEvent(message: Message, routingKey: string): object {
-  const { network, node, alarm, state, at, what } = message;
+  const { network, node, alarm, level, state, at, what } = message;
   const alert = { routing_key: routingKey, dedup_key: `ledgerhold/${network}/${node}/${alarm}` };
   if (state === 'cleared') return { ...alert, event_action: 'resolve' };
   return {
@@ -48,7 +49,7 @@ export function toPagerDutyEvent(message: Message, routingKey: string): object {
     client: 'Ledgerhold',
     payload: {
       summary: toInertText(`${formatTitle(message)}: ${what}`),
-      severity: getSeverity(alarm),
+      severity: alarm === 'TEST' ? 'info' : PAGERDUTY_SEVERITIES[level],
       source: node,
       group: network,
       class: alarm,
@@ -58,20 +59,18 @@ export function toPagerDutyEvent(message: Message, routingKey: string): object {
   };
 }
 
-/** What wakes somebody on AWS is critical here too. */
-function getSeverity(name: Message['alarm']): string {
-  if (name === 'TEST') return 'info';
-  const { aws }: Alarm = ALARMS[name];
-  if (aws === undefined) return 'error';
-  return aws.pages ? 'critical' : 'warning';
-}
-
 const formatTitle = ({ alarm, state, node, network }: Message): string => `${alarm} ${state} for ${node} (${network})`;
 
-const listDetails = ({ state, means, what, error, runbook }: Message): string[] =>
+const listDetails = ({ level, state, means, what, error, runbook }: Message): string[] =>
   state === 'cleared'
     ? [what]
-    : [what, `Meaning: ${means}`, ...(error?.remedy === undefined ? [] : [error.remedy]), `Runbook: ${runbook}`];
+    : [
+        what,
+        `Level: ${level}`,
+        `Meaning: ${means}`,
+        ...(error?.remedy === undefined ? [] : [error.remedy]),
+        `Runbook: ${runbook}`,
+      ];
 
 /**
  * The first character of whatever a chat reads as a mention or as a link with a label: `@name` (but not in

@@ -61,6 +61,7 @@ async function testReceiver(ctx: Context, key: string, receiver: Receiver): Prom
     network: ctx.config.network,
     node: 'ledgerhold',
     alarm: 'TEST',
+    level: 'notify',
     state,
     at: ctx.clock.now().toISOString(),
     means: 'Notifications reach you. Nothing is wrong.',

@@ -1,4 +1,5 @@
 import type { HealthFinding } from '../../../core/findings.ts';
+import { formatTime } from '../format.ts';
 import { linkTo, linkToNode } from '../route.ts';
 import { state, useView } from '../store.ts';
 import { Panel, Snippet } from './layout.tsx';
@@ -22,16 +23,17 @@ export function Problems({ findings, command }: { findings: readonly HealthFindi
 /** A remedy may quote unsigned text from the vault. What would run anything else is not offered for copying. */
 const isSingleCommand = (command: string): boolean => /^(?:[\w ./:=@,+~-]|'[ -&(-~]*')+$/.test(command);
 
-function Problem({ finding: { severity, subject, message, remedy = '', alarm, runbook } }: { finding: HealthFinding }) {
+function Problem({ finding }: { finding: HealthFinding }) {
+  const { severity, level, subject, message, remedy = '', alarm, waits, runbook } = finding;
   const node = state.value.value?.nodes.find(({ name }) => name === subject);
   const [, runbookName] = /([a-z-]+)\.md$/.exec(runbook ?? '') ?? [];
   const commands = new Set(Array.from(remedy.matchAll(/`(ledgerhold [^`]+)`/g), ([, command = '']) => command));
   return (
     <li>
-      {alarm === undefined ? (
-        <Badge tone={severity}>{SEVERITY_LABELS[severity]}</Badge>
+      {level === 'show' ? (
+        <Badge tone={waits ? 'warn' : severity}>{waits ? 'Waiting' : SEVERITY_LABELS[severity]}</Badge>
       ) : (
-        <Badge tone="fail">Alarm</Badge>
+        <Badge tone={level === 'page' ? 'fail' : 'warn'}>{level === 'page' ? 'Page' : 'Notify'}</Badge>
       )}
       <div>
         <div class="problem-head">
@@ -44,6 +46,11 @@ function Problem({ finding: { severity, subject, message, remedy = '', alarm, ru
           )}
         </div>
         <Sentence text={message.startsWith(`${subject}: `) ? message.slice(subject.length + 2) : message} />
+        {waits && (
+          <div class="muted">
+            No alarm before {formatTime(waits.until)}: waiting for {waits.for}.
+          </div>
+        )}
         {remedy !== '' && (
           <div class="muted">
             <Sentence text={remedy} />

@@ -69,8 +69,10 @@ function getTone(recovery: Recovery): Tone {
 /** Puts the checks' result into one line. Green needs their consent, and a vault that can be read. */
 function describeAssessment({ assessment, isPartial }: Overview, { fault }: ConsoleStateJson): readonly [Tone, string] {
   const { needsAttention, findings, recovery } = assessment;
-  const failures = findings.filter(({ severity, alarm }) => severity === 'fail' || alarm !== undefined).length;
-  if (failures > 0) return ['fail', `${formatCount(failures, 'problem needs', 'problems need')} attention`];
+  const failures = findings.filter(({ level }) => level !== 'show');
+  const tone = failures.some(({ level }) => level === 'page') ? 'fail' : 'warn';
+  if (failures.length > 0 && (tone === 'fail' || recovery.every(({ restorable }) => restorable === 'yes')))
+    return [tone, `${formatCount(failures.length, 'problem needs', 'problems need')} attention`];
   if (recovery.some(({ restorable }) => restorable === 'no')) return ['fail', 'Not every node can be restored'];
   if (isPartial) return ['active', 'Waiting for the running nodes to answer'];
   if (fault !== null || recovery.length === 0 || recovery.some(({ restorable }) => restorable === 'unknown'))
