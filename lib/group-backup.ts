@@ -19,6 +19,12 @@ export interface GroupBackupProps extends LedgerBackupProps {
   readonly document?: Settings | undefined;
 }
 
+const NO_DOCUMENT: Remark = {
+  id: 'ledgerhold:no-document',
+  text: 'this backup stores no config, so `--stack` does not work, and a new machine cannot fetch one: give it the `document` of `backupsOf`, or keep a copy of the config outside the account',
+  warns: true,
+};
+
 /** A `LedgerBackup` that also emits synthesis warnings, and the stack outputs that the user needs after deploying. */
 export class GroupBackup extends LedgerBackup {
   constructor(scope: Construct, id: string, props: GroupBackupProps) {
@@ -33,6 +39,7 @@ export class GroupBackup extends LedgerBackup {
     if (props.storage === undefined) this.#addConfigOutputs();
     const { document, earlierKeys, recipients } = props;
     if (document !== undefined) new PublishedConfig(this, 'Config', this, { document, earlierKeys, recipients });
+    else if (props.storage === undefined) addRemarks(this, [NO_DOCUMENT]);
   }
 
   /** Adds stack outputs with the `ledgerhold.yaml` values that the CLI needs, ready to paste. */

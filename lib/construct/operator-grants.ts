@@ -134,10 +134,8 @@ function listPermissionsByTags(storage: Storage, { databases }: GrantContext): P
 
 function warnOfUnknownMembers(storage: Storage, { databases }: GrantContext): void {
   for (const { id, construct } of databases.filter((each) => each.kind === 'cluster' && !findMembers(each))) {
-    const remedy = construct
-      ? 'import it with its `instanceIdentifiers`'
-      : 'allow the role rds:ModifyDBInstance, rds:CreateDBInstance and rds:AddTagsToResource on others';
-    const text = `\`grantRestore\` can rename the instances of ${construct?.node.path ?? id} only if they are named CLUSTER-instance-…: ${remedy}`;
+    const remedy = `${construct ? 'import it' : 'give the cluster in `nodes`, imported'} with its \`instanceIdentifiers\``;
+    const text = `\`grantRestore\` may modify every RDS instance of the Region, because those of ${construct?.node.path ?? id} are not known: ${remedy}`;
     Annotations.of(storage).addWarningV2('ledgerhold:cluster-instances', text);
   }
 }

@@ -56,8 +56,8 @@ export function listDatabasePatterns(database: GrantedDatabase): string[] {
       : [`${id}-${node}-*-new-??????`];
   const own = [...withOldName(id), ...restored];
   if (kind === 'instance') return own.map((name) => `db:${name}`);
-  // Else the names that RDS and its console give.
-  const members = findMembers(database)?.flatMap(withOldName) ?? [`${id}-instance-*`];
+  // Unknown instances may have any name, and a restore that is denied one stops halfway through the renames.
+  const members = findMembers(database)?.flatMap(withOldName) ?? ['*'];
   const instances = [...members, ...restored.map((name) => `${name}-*`)];
   return [...own.map((name) => `cluster:${name}`), ...instances.map((name) => `db:${name}`)];
 }

@@ -216,7 +216,7 @@ test('state machine log groups are under /aws/vendedlogs, with names unique to t
 describe('the quota of snapshots', () => {
   const synthesize = (nodes: readonly object[], more: object = {}) => {
     const [{ backup }] = stacksOf(nodes, { notify: { emails: ['ops@example.com'] }, ...more });
-    return backup.node.metadata.map(({ type, data }) => `${type} ${data}`);
+    return backup.node.metadata.map(({ type, data }) => `${type} ${data}`).filter((text) => text.includes('quota'));
   };
   const many = Array.from({ length: 5 }, (_, n) => canton(`node-${n}`));
 

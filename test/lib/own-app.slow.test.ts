@@ -39,6 +39,16 @@ interface Resource {
 const listProperties = (template: { Resources: Record<string, Resource> }, type: string) =>
   Object.values(template.Resources).flatMap(({ Type, Properties }) => (Type === type ? [Properties] : []));
 
+test('a `LedgerBackup` warns if it has no `document`, and so stores no config', () => {
+  const [first] = backupsOf(file);
+  const listRemarks = (document: typeof first.document) =>
+    new LedgerBackup(new Stack(createApp(), 'Mine'), 'Backup', { ...first, document }).node.metadata.filter(
+      ({ data }) => String(data).includes('stores no config'),
+    );
+  expect(listRemarks(first.document)).toEqual([]);
+  expect(listRemarks(undefined)).toMatchObject([{ type: 'aws:cdk:warning' }]);
+});
+
 test('a hand-assembled CDK app warns if it leaves out stacks that the config needs', () => {
   const app = createApp();
   const stack = new Stack(app, 'Mine', { env: BASE_CONFIG.aws });

@@ -97,6 +97,8 @@ export const SetupView = z.strictObject({
   operatorAccount: z.string(),
   /** The operator's Region, if the delivery role's name includes it. */
   operatorRegion: z.string().nullable(),
+  /** The path of the delivery role, if it has one. */
+  operatorRolePath: z.string().optional(),
   /** The text of a template that creates the bucket. Absent if the operator runs an earlier release. */
   template: z.string().optional(),
   /** What the policy of an existing KMS key needs. */

@@ -1,6 +1,7 @@
 import { getDeliveryRoleName } from '../deployed-names.ts';
 import { getMemberPrefix } from '../names.ts';
 import { buildViaServicePattern } from '../partitions.ts';
+import { buildRoleArn } from '../role-path.ts';
 import {
   buildHttpsOnlyStatement,
   buildWriteOnceStatement,
@@ -16,6 +17,8 @@ export interface MemberAccess {
   readonly operatorAccount: string;
   /** The operator's Region, if the delivery role's name includes it. */
   readonly operatorRegion?: string | undefined;
+  /** The path of the delivery role. Default: `/`. */
+  readonly operatorRolePath?: string | undefined;
   readonly bucket: string;
   /** Full ARN of the member's own KMS key for the bucket. Undefined: S3-managed keys (SSE-S3). */
   readonly keyArn?: string | undefined;
@@ -32,9 +35,10 @@ export const buildDeliveryRoleArn = ({
   network,
   operatorAccount,
   operatorRegion,
+  operatorRolePath,
   partition = 'aws',
-}: Pick<MemberAccess, 'network' | 'operatorAccount' | 'operatorRegion' | 'partition'>): string =>
-  `arn:${partition}:iam::${operatorAccount}:role/${getDeliveryRoleName(network, operatorRegion)}`;
+}: Pick<MemberAccess, 'network' | 'operatorAccount' | 'operatorRegion' | 'operatorRolePath' | 'partition'>): string =>
+  buildRoleArn(partition, operatorAccount, getDeliveryRoleName(network, operatorRegion), operatorRolePath);
 
 const buildAccountPrincipal = (account: string, partition = 'aws') => ({
   AWS: `arn:${partition}:iam::${account}:root`,

@@ -8,6 +8,8 @@ export interface StepCheck {
   readonly detail?: string | undefined;
   /** Changes while the node advances, such as its height. A time limit counts from the last change. */
   readonly progress?: string | undefined;
+  /** For a condition that does not hold: it may again by itself, so the run waits instead of going back. */
+  readonly isPassing?: boolean | undefined;
 }
 
 export const DONE: StepCheck = { state: 'done' };
@@ -72,6 +74,8 @@ export interface RecoveryStep<Reader = unknown, Actor = Reader> {
   readonly runsCommands?: boolean;
   /** The action runs once even if the check says done, because the check sees only a part of its work. */
   readonly alwaysActs?: boolean;
+  /** The id of a later step. Whoever says with `--done` that it is done says so of this one too. */
+  readonly impliedBy?: string;
   /** A person may go on without it, with `--skip`. Never for a step that prevents a fork. */
   readonly isSkippable?: boolean;
   /** The ledger moves again. The last such step ends the recovery time. */

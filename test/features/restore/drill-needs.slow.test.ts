@@ -283,20 +283,22 @@ describe('a need that a backup lacks fails the scheduled test as it fails the re
     expect(await ROUTES.hand()).toBe('failed');
     remove(...globSync(at('vault/configs/0000000[23]_*')));
 
-    // A stack stores its config some time after the first backup.
+    // A stack stores its config some time after the first backup, or never.
     renameSync(at('vault/configs'), at('configs'));
     const ctx = await loadTestContext({ cwd, env });
     const local = { ...ctx, config: { ...ctx.config, aws: {} as never } };
     const ports = { vault: await ctx.openVault(), publicKeys: [keys.publicKey], lookupProtocol: getProtocol };
-    for (const [hours, outcome] of [
-      [2, 'passed'],
-      [4, 'failed'],
-    ] as const) {
+    for (const hours of [2, 4]) {
       const clock = { now: () => new Date(Date.now() + hours * 3_600_000) };
-      const machine = { environment: env, elapsed: () => 0, dir: at(outcome), startServer: () => Promise.reject() };
-      expect(await drillSet('node', 1, { ...ports, ...machine, ...(await createKey()), local, clock })).toMatchObject({
-        outcome,
-      });
+      const machine = {
+        environment: env,
+        elapsed: () => 0,
+        dir: at(`in-${hours}`),
+        startServer: () => Promise.reject(),
+      };
+      const drill = await drillSet('node', 1, { ...ports, ...machine, ...(await createKey()), local, clock });
+      expect(drill.outcome).toBe('passed');
+      expect(drill.coverage?.unchecked?.includes('stored-config') ?? false).toBe(hours === 4);
     }
     renameSync(at('configs'), at('vault/configs'));
 

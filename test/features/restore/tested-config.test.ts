@@ -35,3 +35,22 @@ test.each([
   );
   expect(await need.read({} as Run)).toMatchObject({ state });
 });
+
+test.each([
+  ['warns if its stack stores no config', [], 'unknown'],
+  ['fails if its stack’s config lacks the node', ['other'], 'not-done'],
+])('a restore test of a day-old backup %s', async (_, storedNodes, state) => {
+  const vault = new MemoryVault();
+  const { signer, publicKey } = generateKeys();
+  const at = toInstant(new Date(NOW.getTime() - 86_400_000));
+  for (const name of storedNodes)
+    await storeConfig(vault, signer, { network, nodes: [NodeName.parse(name)], storedAt: at, text: '', omitted: [] });
+  const local = { config: { network, nodes: [], aws: {} } } as never;
+  const machine = { environment: {}, clock: { now: () => NOW }, dir: 'test', elapsed: () => 0 };
+
+  const { need } = await readTestedConfig(
+    { network, node, slot: Slot.parse('first'), sealedAt: at },
+    { ...machine, vault, publicKeys: [publicKey], local, isFresh: true },
+  );
+  expect(await need.read({} as Run)).toMatchObject({ state });
+});

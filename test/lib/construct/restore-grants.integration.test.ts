@@ -50,7 +50,6 @@ describe('the role of `grantRestore`', () => {
       readers: [ClusterInstance.serverlessV2('Reader')],
       vpc,
     }),
-    bare: DatabaseCluster.fromDatabaseClusterAttributes(stack, 'Bare', { clusterIdentifier: 'bare' }),
     listed: DatabaseCluster.fromDatabaseClusterAttributes(stack, 'Listed', {
       clusterIdentifier: 'listed',
       instanceIdentifiers: ['odd'],
@@ -68,11 +67,6 @@ describe('the role of `grantRestore`', () => {
   const statements = ['AWS::IAM::Policy', 'AWS::IAM::ManagedPolicy']
     .flatMap((type) => listStatements(template, type, /OnCall/))
     .filter((each) => listActions([each]).some((action) => action.startsWith('rds:')));
-
-  test('comes with a warning for a cluster that is imported without its instances', () => {
-    const warnings = Annotations.fromStack(stack).findWarning('*', Match.stringLikeRegexp('instanceIdentifiers'));
-    expect(warnings.map(({ entry }) => entry.data)).toEqual([expect.stringContaining('Mine/Bare')]);
-  });
 
   describe.each([16, 45, 63])('where CloudFormation gives names of %i characters', (length) => {
     const deployName = (id: string) => id.toLowerCase().padEnd(length, 'x');
@@ -115,7 +109,7 @@ describe('the role of `grantRestore`', () => {
     test('may restore and rename instances and clusters, also from the backup of a lost database', async () => {
       const cluster = deployName('Aurora');
       const reader = deployName('AuroraReader');
-      const instances = [db, deployName('AuroraWriter'), reader, 'odd', 'bare-instance-1'];
+      const instances = [db, deployName('AuroraWriter'), reader, 'odd'];
       for (const [action, names] of Object.entries({
         RestoreDBInstanceFromDBSnapshot: [toNew(db), toNew('lost')],
         RestoreDBClusterToPointInTime: [cluster, toNew(cluster)],
@@ -150,6 +144,20 @@ describe('the role of `grantRestore`', () => {
       expect(await listAllowed(action, [...ofOtherNetwork, ...neighbors], tags)).toEqual([]);
     });
   });
+});
+
+test('`grantRestore` may rename any instance, and warns, if a cluster is imported without its instances', () => {
+  const { stack, role } = createStack();
+  const participant = DatabaseCluster.fromDatabaseClusterAttributes(stack, 'Bare', { clusterIdentifier: 'bare' });
+  const nodes = [{ name: 'bank', protocol: 'canton', components: { participant } }];
+  new Ledgerhold(stack, 'Backup', { network: 'acme', nodes }).grantRestore(role);
+  expect(listStatements(Template.fromStack(stack), 'AWS::IAM::Policy', /OnCall/)).toContainEqual({
+    Effect: 'Allow',
+    Action: expect.arrayContaining(['rds:ModifyDBInstance', 'rds:CreateDBInstance', 'rds:AddTagsToResource']),
+    Resource: expect.arrayContaining([`arn:aws:rds:${PLACE}:db:*`]),
+  });
+  const warnings = Annotations.fromStack(stack).findWarning('*', Match.stringLikeRegexp('instanceIdentifiers'));
+  expect(warnings.map(({ entry }) => entry.data)).toEqual([expect.stringContaining('Mine/Bare')]);
 });
 
 test('`grantRestore` fits into a role with 100 databases of the longest names', () => {

@@ -13,7 +13,7 @@ const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {
 /** What a test has left out although another could have tried it, by the id of the step or condition. */
 const OMISSIONS: Readonly<Record<string, string>> = {
   'stored-config':
-    'Not tested: the stored config, which this release cannot read. Update Ledgerhold, or take a backup.',
+    'Not tested: the stored config. Update Ledgerhold if a newer release wrote it. If your stack stores none, heed the warning of `cdk synth`.',
   'stored-files': 'The node’s stored key and files were not opened: that needs their key, with --identity.',
   database: 'The channels’ database was not tested: the backup names no replica.',
   'stored-genesis': 'The genesis did not come from the vault.',

@@ -28,7 +28,7 @@ export interface TestedConfig {
 export async function readTestedConfig(backup: Backup, options: TestOptions): Promise<TestedConfig> {
   const { vault, publicKeys, local } = options;
   const trust = await resolveTrustedKeys(vault, publicKeys);
-  const { current, verified } = await readStoredConfigs(vault, trust);
+  const { current, verified, findings } = await readStoredConfigs(vault, trust);
   const own = local?.config.network === backup.network ? local.config : undefined;
   const isTested = (name: string): boolean => name === backup.node || toTesseraNodeName(name) === backup.node;
   // No backup will store the config of a retired node again, so the last one that names it counts.
@@ -38,9 +38,11 @@ export async function readTestedConfig(backup: Backup, options: TestOptions): Pr
   const parsed = isOwn ? own : tryParseConfig(stored);
   const read = async () => {
     if (stored !== undefined) return parsed === undefined ? cannotTell() : DONE;
-    return (await isConfigExpected(backup, options, trust))
-      ? notDone(`no current one with a trusted signature names ${backup.node}`)
-      : DONE;
+    const owing = await findWhoOwesConfig(backup, options, trust);
+    if (owing === undefined) return DONE;
+    // An app need not give its stack a config.
+    if (owing === 'stack' && verified.length + findings.length === 0) return cannotTell();
+    return notDone(`no current one with a trusted signature names ${backup.node}`);
   };
   return {
     stored,
@@ -68,16 +70,20 @@ const SCHEDULE_DELAY_MS = 10 * 60_000;
 const STACK_DELAY_MS = 3 * 3_600_000;
 
 /** The releases that store the config are those that record the schedule. A member's copy has neither. */
-async function isConfigExpected(backup: Backup, options: TestOptions, trust: Trust): Promise<boolean> {
+async function findWhoOwesConfig(
+  backup: Backup,
+  options: TestOptions,
+  trust: Trust,
+): Promise<'machine' | 'stack' | undefined> {
   const { network, node, slot, sealedAt } = backup;
   const { vault, clock, local, isFresh = false } = options;
   const [record] = await readScheduleRecords({ vault, network, trust }, node, clock.now());
   const isRecorded = record !== undefined && Date.parse(record.at) < Date.parse(sealedAt) + SCHEDULE_DELAY_MS;
-  if (!isFresh && !isRecorded && backup.schedule === undefined) return false;
+  if (!isFresh && !isRecorded && backup.schedule === undefined) return undefined;
   const { answer: lease } = await queryWithFallback(() => readLatestLease(vault, node, slot), undefined);
-  if (local?.config.aws === undefined && lease?.value.holder.startsWith('arn:') !== true) return true;
+  if (local?.config.aws === undefined && lease?.value.holder.startsWith('arn:') !== true) return 'machine';
   const first =
     (await readIfIntact(vault, getManifestKey(node, 1), Manifest)) ??
     (await readIfIntact(vault, getChainManifestKey(node, 1), ChainManifest));
-  return clock.now().getTime() - Date.parse(first?.value.sealedAt ?? sealedAt) > STACK_DELAY_MS;
+  return clock.now().getTime() - Date.parse(first?.value.sealedAt ?? sealedAt) > STACK_DELAY_MS ? 'stack' : undefined;
 }

@@ -56,7 +56,7 @@ export async function waitForStep<Obstacle = never>(
     if (seen.progress !== undefined && seen.progress !== progress) deadline = performance.now() + limit;
     progress = seen.progress ?? progress;
     const isUnknown = seen.state === 'unknown';
-    if (isUnknown && done?.includes(step.id) === true) return 'confirmed';
+    if (isUnknown && done?.some((id) => id === step.id || id === step.impliedBy) === true) return 'confirmed';
     if (isUnknown ? askDone === undefined : performance.now() >= deadline) return { ...seen, step };
     if (shown === undefined || shown.detail !== seen.detail)
       onWait(toListedStep(step), seen.detail, shown === undefined);

@@ -205,10 +205,13 @@ describe('`restore run --stack` with databases in RDS', () => {
 
   test('without a login, the node starts only when a person has seen its database answer under the final name', async () => {
     await using stack = await startStack();
-    const others = ['stop-bank', 'restore-bank-1', 'compare', 'additions-bank', 'start-bank', 'moving-bank'];
-    expect(await stack.json('restore', 'run', '--fenced', '--set', '1', '--done', ...others)).toMatchObject({
+    const others = ['stop-bank', 'restore-bank-1', 'compare', 'additions-bank', 'moving-bank'];
+    const argv = ['restore', 'run', '--fenced', '--set', '1', '--done', ...others];
+    expect(await stack.json(...argv)).toMatchObject({
       step: { id: 'answers-bank', state: 'unknown', detail: expect.stringContaining('try ledger.') },
     });
+    // Scripts for 0.3.0 do not know that step.
+    expect(await stack.json(...argv, 'start-bank')).toMatchObject(RECOVERED);
   });
 
   test('an instance that another node uses too keeps its name', async () => {

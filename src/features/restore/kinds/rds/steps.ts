@@ -197,6 +197,7 @@ function buildRenameSteps(node: RecoveredNode, restored: readonly Restored[], do
     title: `Wait until the databases of ${node.name} answer under those names`,
     action: 'wait',
     check: (run) => checkAnswering(run, node, restored),
+    impliedBy: `start-${node.name}`,
   };
   return {
     switch: [stack, rename, ...(directions.length > 0 ? [attach] : []), answers],
