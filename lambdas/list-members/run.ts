@@ -1,6 +1,12 @@
 import { evaluateMemberAlarms } from '../../src/core/members/alarms.ts';
 import { type MeasuredMember, type MemberMetrics, measureLaggingMembers } from '../../src/core/members/gauges.ts';
-import { isDeliveryDue, isDestinationCheckDue, type Member, type MemberId } from '../../src/core/members/members.ts';
+import {
+  isAwaited,
+  isDeliveryDue,
+  isDestinationCheckDue,
+  type Member,
+  type MemberId,
+} from '../../src/core/members/members.ts';
 import { paginateMembers } from '../../src/core/members/pages.ts';
 import { allowsReadBack, isReadBackDue } from '../../src/core/members/read-back.ts';
 import type { Clock, Gauges, Journal } from '../../src/core/ports.ts';
@@ -58,6 +64,7 @@ export async function run(
   const measured: MeasuredMember[] = [];
   for (const { member, chains, lastReceiptAt, totals, progress } of statuses) {
     const { member: id, environmentBackupTarget } = member;
+    if (isAwaited(member)) continue;
     measured.push({ member: id, environmentBackupTarget, chains, totals, progress });
     const behindSince = chains.map((chain) => chain.behindSince);
     const alarms = evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, now);

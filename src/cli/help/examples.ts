@@ -85,6 +85,9 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['Verify a folder of exports, and who signed the blocks', 'chain verify ./export --genesis genesis.json'],
   ],
   'members list': [['See what each member has received', 'members list']],
+  'members invite': [
+    ['Write the file with which a member joins', 'members invite bank-a --region eu-west-1 > bank-a.yaml'],
+  ],
   'members add': [
     [
       'Register a bucket and start deliveries',

@@ -53,7 +53,7 @@ export const Member = z.strictObject({
   since: z.int().min(0),
   /** Whether chain backups are delivered to the member. After a pause, it also gets what it missed. */
   environmentBackupTarget: z.boolean(),
-  /** When the member became a backup target; null if it is not one. */
+  /** When the member became a backup target; null if it is not one, or if it `isAwaited`. */
   targetSince: Instant.nullable(),
   /** The chains that the member subscribes to; null for all. */
   chains: z.array(z.string()).nullable(),
@@ -67,9 +67,9 @@ export const Member = z.strictObject({
   wasSound: z.literal(true).optional(),
   /** Present if the member left by itself: it may register again. If an operator removed it, only an operator can. */
   mayReturn: z.literal(true).optional(),
-  /** Why the member is degraded or suspended. In other states: why the last check could not run. */
+  /** Why the member is degraded or suspended. In other states: why a check that is still due has not passed. */
   fault: MemberFault.nullable(),
-  /** While degraded: the number of failures in a row, and the time of the next try. */
+  /** While degraded or awaited: the number of failures in a row, and the time of the next try. */
   retry: z.strictObject({ failures: z.int().min(1), at: Instant }).nullable(),
   /** SHA-256 of this document without this field. Versions are not signed, so this shows edits. */
   self: Sha256,
@@ -88,7 +88,7 @@ type MemberOptions = Pick<Member, 'environmentBackupTarget' | 'chains'> & { read
 /** What can be done to a member. */
 export type MemberAction =
   | { readonly what: 'invite' }
-  | { readonly what: 'register'; readonly destination: MemberDestination }
+  | { readonly what: 'register'; readonly destination: MemberDestination; readonly isInvitation?: boolean }
   | { readonly what: 'ask' }
   | ({ readonly what: 'check'; readonly report: CheckReport } & RegistrationRef)
   | ({ readonly what: 'set' } & Partial<MemberOptions>)
@@ -162,7 +162,8 @@ export function applyMemberAction(
         ...INITIAL_FIELDS,
         // Otherwise mending or moving a bucket would end the deliveries, and their alarms with them.
         environmentBackupTarget: current.environmentBackupTarget,
-        targetSince: current.environmentBackupTarget ? at : null,
+        targetSince: current.targetSince === null ? null : at,
+        ...(action.isInvitation === true && { environmentBackupTarget: true, targetSince: null }),
         chains: current.chains,
         chainFiles: current.chainFiles,
         destination: action.destination,
@@ -175,7 +176,7 @@ export function applyMemberAction(
         ...(!needsDestinationCheck(current) && { checkAsked: at }),
       };
     case 'check':
-      return applyCheckReport(current, action.report);
+      return (isAwaited(current) ? applyCheckWhileAwaited : applyCheckReport)(current, action.report, now);
     case 'set':
       return applyMemberOptions(current, action, at);
     case 'degrade':
@@ -205,6 +206,21 @@ const withDerivedState = (fields: MemberFields): MemberFields => ({ ...fields, s
 const withoutFault = (current: MemberFields): MemberFields =>
   withDerivedState({ ...current, fault: null, retry: null });
 
+/**
+ * Whether the member was invited, and its bucket has not passed a check yet. It becomes a backup target when it does.
+ * Until then nothing is due to it, so it raises no alarm.
+ */
+export const isAwaited = (member: Pick<MemberFields, 'environmentBackupTarget' | 'targetSince'>): boolean =>
+  member.environmentBackupTarget && member.targetSince === null;
+
+/** A failed check is not stored as `check`, so it stays due, and is repeated at `retry.at`. */
+function applyCheckWhileAwaited(current: MemberFields, report: CheckReport, now: Date): MemberFields {
+  const [fault] = report.faults;
+  if (fault === undefined) return applyCheckReport({ ...current, targetSince: report.at, retry: null }, report);
+  const retry = scheduleNextRetry(current.retry, now);
+  return current.state === 'suspended' ? { ...current, retry } : { ...current, fault, retry };
+}
+
 function applyCheckReport(current: MemberFields, newReport: CheckReport): MemberFields {
   const { checkAsked: _, ...rest } = current;
   const report = preserveEmptiedFault(current.check, newReport);
@@ -225,7 +241,8 @@ function applyMemberOptions(current: MemberFields, options: Partial<MemberOption
     current.chains !== null && (chains === null || chains.some((each) => !current.chains?.includes(each)));
   // A member that now subscribes to more counts as a new target, because the backfill may take long.
   const keepsTargetSince =
-    current.environmentBackupTarget && !wantsMore && (current.chainFiles !== false || chainFiles === false);
+    isAwaited(current) ||
+    (current.environmentBackupTarget && !wantsMore && (current.chainFiles !== false || chainFiles === false));
   const targetSince = environmentBackupTarget ? (keepsTargetSince ? current.targetSince : changedAt) : null;
   const set = { ...current, environmentBackupTarget, targetSince, chains, chainFiles };
   return current.state === 'suspended' || current.state === 'degraded' ? set : withDerivedState(set);
@@ -298,7 +315,7 @@ const WEEK_MS = 7 * 86_400_000;
 
 /** Whether to check now: the destination is new, a check was requested, or the last one is a week old. */
 export const isDestinationCheckDue = (member: Member, now: Date): boolean =>
-  needsDestinationCheck(member) ||
+  (needsDestinationCheck(member) && !(isAwaited(member) && member.retry !== null && !isRetryDue(member.retry, now))) ||
   (isDeliveryDue(member, now) && member.check !== null && isStaleDate(new Date(member.check.at), now));
 
 const isStaleDate = (date: Date, now: Date): boolean =>

@@ -113,8 +113,14 @@ const PSEUDO_PARAMETERS: TemplateLocation = {
 const NEW_KEY = '${Key.Arn}';
 const RETAIN_POLICIES = { DeletionPolicy: 'Retain', UpdateReplacePolicy: 'Retain' };
 
-/** The CloudFormation template as JSON. Deleting its stack removes our permissions, but keeps bucket and key. */
-export function buildMemberCloudFormation(spec: MemberBucketSpec): Readonly<Record<string, unknown>> {
+/**
+ * The CloudFormation template as JSON. Deleting its stack removes our permissions, but keeps bucket and key. With
+ * `onlyIn`, CloudFormation refuses it anywhere else.
+ */
+export function buildMemberCloudFormation(
+  spec: MemberBucketSpec,
+  onlyIn?: AwsLocation,
+): Readonly<Record<string, unknown>> {
   const access = toMemberAccess(spec, PSEUDO_PARAMETERS, NEW_KEY);
   const outputs = {
     BucketName: { Value: { Ref: 'Bucket' } },
@@ -123,6 +129,7 @@ export function buildMemberCloudFormation(spec: MemberBucketSpec): Readonly<Reco
   return wrapPlaceholdersInFnSub({
     AWSTemplateFormatVersion: '2010-09-09',
     Description: `Ledgerhold: the bucket of ${spec.member} for the files of ${spec.network}`,
+    ...(onlyIn && { Rules: { Location: buildLocationRule(onlyIn) } }),
     Resources: {
       Bucket: { Type: 'AWS::S3::Bucket', ...RETAIN_POLICIES, Properties: buildBucketProperties(spec, access.keyArn) },
       Policy: buildPolicyResource(buildMemberBucketPolicy(access)),
@@ -132,6 +139,13 @@ export function buildMemberCloudFormation(spec: MemberBucketSpec): Readonly<Reco
     Outputs: outputs,
   }) as Readonly<Record<string, unknown>>;
 }
+
+const buildLocationRule = ({ account, region }: AwsLocation) => ({
+  Assertions: Object.entries({ 'AWS::AccountId': account, 'AWS::Region': region }).map(([Ref, value]) => ({
+    Assert: { 'Fn::Equals': [{ Ref }, value] },
+    AssertDescription: `Deploy this template in the account ${account}, in ${region}`,
+  })),
+});
 
 const buildPolicyResource = (PolicyDocument: PolicyDocument) => ({
   Type: 'AWS::S3::BucketPolicy',

@@ -3,6 +3,7 @@ import { formatBlock, type HclBody, toExpression, toJsonencodeCall } from './hcl
 import { buildMemberBucketPolicy, buildMemberKeyPolicy } from './policy.ts';
 import {
   ABORT_UPLOADS_AFTER_DAYS,
+  type AwsLocation,
   buildKmsKeyDescription,
   getAccountRegionalPrefix,
   getMemberBucketName,
@@ -23,8 +24,8 @@ const BUCKET_NAME = '${local.bucket}';
 const PROVIDER = { source: 'hashicorp/aws', version: '>= 6.37.0' };
 const PREVENT_DESTROY = { prevent_destroy: true };
 
-/** The lines of a Terraform module for the member. */
-export function formatTerraformModule(spec: MemberBucketSpec): string[] {
+/** The lines of a Terraform module for the member. With `onlyIn`, it has a provider that refuses any other account. */
+export function formatTerraformModule(spec: MemberBucketSpec, onlyIn?: AwsLocation): string[] {
   const access = { ...toMemberAccess(spec, CURRENT_LOCATION, NEW_KEY), bucket: BUCKET_NAME };
   const resources = {
     ...(spec.key === 'new' && {
@@ -44,6 +45,7 @@ export function formatTerraformModule(spec: MemberBucketSpec): string[] {
   } satisfies Record<string, HclBody>;
   const blocks = [
     formatBlock(['terraform'], { required_providers: { aws: toExpression(formatHclObject(PROVIDER)) } }),
+    ...(onlyIn === undefined ? [] : [formatProvider(onlyIn)]),
     formatBlock(['data', 'aws_caller_identity', 'current'], {}),
     formatBlock(['data', 'aws_partition', 'current'], {}),
     formatBlock(['data', 'aws_region', 'current'], {}),
@@ -55,6 +57,9 @@ export function formatTerraformModule(spec: MemberBucketSpec): string[] {
   const title = `# Ledgerhold: the bucket of ${spec.member} for the files of ${spec.network}. A module of its own.`;
   return [title, ...blocks.flatMap((lines) => ['', ...lines])];
 }
+
+const formatProvider = ({ account, region }: AwsLocation): string[] =>
+  formatBlock(['provider', 'aws'], { region, allowed_account_ids: toExpression(`["${account}"]`) });
 
 const formatHclObject = (values: Readonly<Record<string, string>>): string => {
   const width = Math.max(...Object.keys(values).map((name) => name.length));

@@ -1,12 +1,12 @@
 import { READ_BACK_FAULTS } from '../../core/members/delivery.ts';
-import type { Member } from '../../core/members/members.ts';
+import { isAwaited, type Member } from '../../core/members/members.ts';
 import { VaultOutdated } from '../../vault/members/compare-logs.ts';
 import type { Context } from '../shared/context.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { isMemberDisabled } from './disabled.ts';
-import { deliverLocally, type LocalDelivery, resumeMembersWhoseDiskReturned } from './local-delivery.ts';
+import { deliverLocally, type LocalDelivery, recheckWaitingMembers } from './local-delivery.ts';
 import { openOrInitializeMemberRegistry, requireMember } from './registry.ts';
 import { storeMemberAction } from './update.ts';
 
@@ -49,14 +49,14 @@ export async function runDelivery(ctx: Context, request: DeliverRequest): Promis
   const deployed = await openAwsDeliveryIfDeployed(registry);
   if (only !== undefined && deployed?.serves(only) === true) {
     // Requests a check of a member whose deliveries have failed, so that it is retried now instead of after a delay.
-    if (only.state === 'degraded') await storeMemberAction(registry, only, { what: 'ask' });
+    if (only.state === 'degraded' || isAwaited(only)) await storeMemberAction(registry, only, { what: 'ask' });
     // Starts a fresh workflow execution, so that files sealed since the member's last change are delivered too.
     return { status: 'STARTED', execution: await deployed.start(), member: only.member };
   }
   const warnings = await listSigningKeyWarnings(ctx);
   for (const message of warnings) ctx.report({ type: 'warning', message });
   const isSelected = (member: Member) => only === undefined || member.member === only.member;
-  await resumeMembersWhoseDiskReturned(registry, isSelected);
+  await recheckWaitingMembers(registry, isSelected);
   const all = await deliverLocally(ctx, registry, { takes: isSelected, now: only !== undefined });
   const local = only === undefined ? all : { ...all, unreadable: [] };
   const execution = only === undefined ? await deployed?.start() : undefined;

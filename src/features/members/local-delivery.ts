@@ -3,12 +3,12 @@ import type { LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
-import type { Member } from '../../core/members/members.ts';
+import { isAwaited, type Member } from '../../core/members/members.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { waitAtMost } from '../../io/async/time-limit.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
-import { recheckMemberIfDiskReturned } from '../../vault/members/check.ts';
+import { recheckMemberIfDiskReturned, runDestinationCheck } from '../../vault/members/check.ts';
 import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
 import {
   type DeliverOptions,
@@ -73,13 +73,15 @@ async function findRunsOnlyInSecondVault({ vault, ctx }: OpenRegistry): Promise<
   return ahead && new VaultOutdated(second.url, ahead.key);
 }
 
-/** Resumes members whose missing disk is back. A failed check changes nothing, and does not stop the others. */
-export async function resumeMembersWhoseDiskReturned(
+/** Checks invited members, and those whose disk was missing. A failed check does not stop the others. */
+export async function recheckWaitingMembers(
   registry: OpenRegistry,
   isSelected: (member: Member) => boolean,
 ): Promise<void> {
   const members = await listMembersServedByThisMachine(registry, (await readMembers(registry.vault)).members);
-  await Promise.allSettled(members.filter(isSelected).map((member) => recheckMemberIfDiskReturned(registry, member)));
+  const recheck = (member: Member) =>
+    isAwaited(member) ? runDestinationCheck(registry, member) : recheckMemberIfDiskReturned(registry, member);
+  await Promise.allSettled(members.filter(isSelected).map(recheck));
 }
 
 /** The members that this machine delivers to: those that are enabled and that the deployed workflow does not serve. */

@@ -1,7 +1,7 @@
 import { formatCount } from '../../core/format-count.ts';
 import { LAG_SECONDS } from '../../core/members/alarms.ts';
 import { type DeliveryReceipt, getFullyDeliveredPosition, isSubscribedToChain } from '../../core/members/delivery.ts';
-import { MANUAL_SUSPENSION_FAULT, type Member } from '../../core/members/members.ts';
+import { isAwaited, MANUAL_SUSPENSION_FAULT, type Member } from '../../core/members/members.ts';
 import { buildControl, buildRow, type Citation, type Control, type RowParts } from '../../core/report/report.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -64,6 +64,7 @@ async function judgeMember(facts: ReportFacts, id: string): Promise<RowParts> {
 /** A fault does not end the duty to deliver; a pause, leaving, or the operator's suspension does. */
 const wantsChain = (version: Member, node: string): boolean =>
   version.environmentBackupTarget &&
+  !isAwaited(version) &&
   version.destination !== null &&
   version.fault?.name !== MANUAL_SUSPENSION_FAULT &&
   isSubscribedToChain(version, node);

@@ -3,10 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { assertSeparateFolder } from '../../../src/features/members/folders.ts';
-import {
-  listMembersServedByThisMachine,
-  resumeMembersWhoseDiskReturned,
-} from '../../../src/features/members/local-delivery.ts';
+import { listMembersServedByThisMachine, recheckWaitingMembers } from '../../../src/features/members/local-delivery.ts';
 import type { OpenRegistry } from '../../../src/features/members/registry.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
@@ -49,7 +46,7 @@ test('suspended uploads to a consortium member’s disk resume only once that di
   await updateMember(registry, 'bank-a', { what: 'suspend', fault });
   const stateAfter = async (faults: readonly object[]) => {
     const openDestination = () => ({ check: async () => faults });
-    await resumeMembersWhoseDiskReturned({ ...registry, openDestination } as never, () => true);
+    await recheckWaitingMembers({ ...registry, openDestination } as never, () => true);
     return (await readMember(registry.vault, 'bank-a'))?.value.state;
   };
   expect(await stateAfter([fault])).toBe('suspended');

@@ -23,6 +23,7 @@ import {
   formatMemberResult,
   formatReceiptCountSummary,
 } from '../../render/members/members.ts';
+import { defineInvite } from './invite.ts';
 import { definePolicy } from './policy.ts';
 
 type Args = readonly string[];
@@ -43,6 +44,7 @@ const WITHOUT_FILES = ['--no-chain-files', 'deliver no blocks, only the small si
 
 export function define(command: Command, act: HandlerFactory): void {
   command.command('list').description('list members, and whether they are up to date').action(act(runListMembers));
+  defineInvite(command, act);
   command
     .command('add')
     .description('register a member’s folder or bucket, and check it; deliveries start with --deliver or resume')

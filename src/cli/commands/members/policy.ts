@@ -18,14 +18,19 @@ export function definePolicy(command: Command, act: HandlerFactory): void {
 }
 
 export const addTemplateOptions = (command: Command, bucketHelp: string): Command =>
+  addBucketOptions(
+    command
+      .addOption(
+        new Option('--for <tool>', 'the tool for the template; json: only the policy, for an existing bucket')
+          .choices(TEMPLATES)
+          .makeOptionMandatory(),
+      )
+      .option('--bucket <name>', bucketHelp)
+      .option('--kms [arn]', 'encrypt with the member’s own KMS key; without an ARN, create one'),
+  );
+
+export const addBucketOptions = (command: Command): Command =>
   command
-    .addOption(
-      new Option('--for <tool>', 'the tool for the template; json: only the policy, for an existing bucket')
-        .choices(TEMPLATES)
-        .makeOptionMandatory(),
-    )
-    .option('--bucket <name>', bucketHelp)
-    .option('--kms [arn]', 'encrypt with the member’s own KMS key; without an ARN, create one')
     .option('--object-lock-days <days>', 'lock delivered files for this many days, in governance mode', Number)
     .option('--alarm <to>', 'notify this email address or SNS topic ARN when deliveries stop')
     .option('--alarm-hours <hours>', 'with --alarm: after this many hours without a delivery; default: 36', Number)

@@ -2,7 +2,7 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { ReadBackView } from '../../../core/members/api.ts';
 import { wantsChainFiles } from '../../../core/members/delivery.ts';
-import { MANUAL_SUSPENSION_FAULT, type Member } from '../../../core/members/members.ts';
+import { isAwaited, MANUAL_SUSPENSION_FAULT, type Member } from '../../../core/members/members.ts';
 import type { MemberChecks } from '../../../features/members/check.ts';
 import type { MemberList } from '../../../features/members/list.ts';
 import { hasPassedCheck, type MemberResult } from '../../../features/members/member-result.ts';
@@ -96,7 +96,7 @@ const formatMemberDetails = (member: Member, now: Date, isDisabled = false, more
   ...formatIndentedLabelTable([
     ['destination', formatDestination(member)],
     ...(member.chains === null ? [] : [['chains', member.chains.join(', ') || 'none']]),
-    buildCheckRow(member, now),
+    ...(isAwaited(member) ? [] : [buildCheckRow(member, now)]),
     ...buildProblemRows(member),
     ...more,
   ]),
@@ -121,6 +121,7 @@ function formatMemberStateHeading(member: Member, isDisabled: boolean): string {
   const label = `${id} ${STATE_LABELS[state]}${wantsChainFiles(member) ? '' : ' (manifests only: no blocks to restore from)'}`;
   if (state === 'left') return `${id} ${STATE_LABELS[state]}`;
   if (isDisabled) return `${id} gets no files: it is disabled in the config`;
+  if (state === 'invited' && isAwaited(member)) return `${id} is invited: deliveries begin when its bucket exists`;
   return state === 'checked' ? `${label}, but gets no files until you run \`ledgerhold members resume ${id}\`` : label;
 }
 
@@ -137,6 +138,8 @@ export const buildFaultRows = ({ check, fault }: Pick<Member, 'check' | 'fault'>
 
 function buildProblemRows(member: Member): string[][] {
   const { state, fault, retry } = member;
+  // Until the member has deployed its invitation, this is the expected answer.
+  if (isAwaited(member) && fault?.name === 'NO_SUCH_BUCKET') return [];
   const faults = buildFaultRows(member);
   // The remedy of a suspension by an operator names the command already.
   const isStopped = (state === 'suspended' || state === 'invited') && fault?.name !== MANUAL_SUSPENSION_FAULT;

@@ -25,6 +25,18 @@ export const MemberPolicyJson = z.object({
   keyStatement: IamStatement.optional(),
 });
 
+export const InvitationJson = z.object({
+  ...MemberPolicyJson.pick({ network: true, member: true, for: true }).shape,
+  account: z.string(),
+  region: z.string(),
+  bucket: z.string(),
+  /** The address of the member's copy, for `verify --vault`. */
+  copy: z.string(),
+  fingerprint: z.string(),
+  /** The text of the file: instructions and template. */
+  invitation: z.string(),
+});
+
 export const toMemberPolicyJson = (policy: MemberPolicy): Json<typeof MemberPolicyJson> => ({
   network: policy.network,
   member: policy.member,

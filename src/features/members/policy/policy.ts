@@ -171,7 +171,11 @@ function findMemberLocation(
 }
 
 /** Builds the statement that the member must add to an existing KMS key, whose policy a template cannot change. */
-function buildExistingKeyStatement(spec: MemberBucketSpec, location: AwsLocation | undefined, partition: string) {
+export function buildExistingKeyStatement(
+  spec: MemberBucketSpec,
+  location: AwsLocation | undefined,
+  partition: string,
+) {
   const at = spec.key === undefined ? undefined : parseKeyLocation(spec.key);
   if (at === undefined) return undefined;
   const access: MemberAccess = { ...spec, bucket: getMemberBucketName(spec, location ?? at), partition };
