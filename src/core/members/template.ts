@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { NetworkName } from '../names.ts';
 import { KEY_ARN, REGION } from '../partitions.ts';
+import { RolePath } from '../role-path.ts';
 import type { PolicyDocument } from './bucket-policy.ts';
 import { buildDeliveryAlarmRule, buildDeliveryMetrics, DeliveryAlarm, notifiesByEmail } from './delivery-alarm.ts';
 import { buildMemberBucketPolicy, buildMemberKeyPolicy, type MemberAccess } from './policy.ts';
@@ -21,6 +22,8 @@ export const MemberBucketSpec = z.strictObject({
     .string()
     .regex(new RegExp(`^${REGION}$`), { error: 'write a Region, such as eu-central-1' })
     .optional(),
+  /** The IAM path of the operator's roles (`aws.rolePath` in the operator's config). Default: `/`. */
+  operatorRolePath: RolePath.optional(),
   /** Default: an account-regional name with the network and the member. */
   bucket: z
     .string()
@@ -95,6 +98,7 @@ export const toMemberAccess = (
   member: spec.member,
   operatorAccount: spec.operatorAccount,
   operatorRegion: spec.operatorRegion,
+  operatorRolePath: spec.operatorRolePath,
   bucket: getMemberBucketName(spec, location),
   keyArn: spec.key === 'new' ? newKeyArnPlaceholder : spec.key,
   reads: spec.reads,
