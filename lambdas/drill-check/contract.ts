@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { OpenedComponent } from '../../src/core/drills/opened.ts';
+import { CopyBusy } from '../../src/core/drills/ports.ts';
 import { KmsUnavailable } from '../../src/core/kms.ts';
 import { Instant, NodeName } from '../../src/core/names.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
@@ -32,5 +33,5 @@ export const drillCheck = defineStep({
     /** Message of the step that decided the outcome. */
     text: z.string().max(2000),
   }),
-  errors: [KmsUnavailable, RdsUnavailable, VaultUnavailable],
+  errors: [CopyBusy, KmsUnavailable, RdsUnavailable, VaultUnavailable],
 });

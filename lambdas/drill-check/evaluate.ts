@@ -1,3 +1,4 @@
+import type { CopyReader } from '../../src/core/drills/ports.ts';
 import { getWorstFindingStatus } from '../../src/core/proof.ts';
 import type { RdsTarget } from '../../src/core/restore/rds.ts';
 import type { Facts } from '../../src/core/sets/facts.ts';
@@ -16,6 +17,8 @@ import type { DrillStepResult } from '../drill-results.ts';
 /** The set under test, with the results of verifying its manifest and receipts. */
 export interface DrilledSet extends Pick<SetStatus, 'expired' | 'findings' | 'receipts'> {
   readonly manifest: StoredManifest;
+  /** By component: the database that the config names. */
+  readonly databases: Readonly<Record<string, string | undefined>>;
 }
 
 /** Turns the verification findings for the set's manifest and receipts into a drill step result. */
@@ -35,25 +38,56 @@ export interface RestoredDatabaseReading {
   readonly reading: Reading | { readonly status: 'refused'; readonly reason: string };
 }
 
-/** Returns a reading for each component whose database is in this restored snapshot. */
-export function extractRestoredSnapshotReadings(
-  { manifest }: DrilledSet,
-  protocol: Protocol,
-  { snapshot }: RdsTarget,
-  databases: Readonly<Record<string, Facts>>,
-): RestoredDatabaseReading[] {
-  return manifest.value.components
-    .filter(({ artifacts }) =>
-      artifacts
-        .filter(isSnapshotReferenceKey)
-        .some(({ key }) => parseComponentFromReferenceKey(key) === snapshot.component),
-    )
-    .map((part) => selectComponentDatabaseReading(part, protocol, databases));
+/** A component, and the database that its `positions` name. */
+export interface TestedComponent extends Pick<ComponentReading, 'component' | 'role'> {
+  readonly database?: string | undefined;
 }
 
-/** Finds the component's database in the restored snapshot. The ledger's reader rejects unrelated or empty ones. */
+/** The components whose databases are in this snapshot. */
+export const listSnapshotComponents = ({ value }: StoredManifest, { snapshot }: RdsTarget): TestedComponent[] =>
+  value.components.filter(({ artifacts }) =>
+    artifacts
+      .filter(isSnapshotReferenceKey)
+      .some(({ key }) => parseComponentFromReferenceKey(key) === snapshot.component),
+  );
+
+/** Reads these components in their restored snapshot. Rejects like `CopyReader`. */
+export async function readRestoredComponents(
+  reader: CopyReader,
+  target: RdsTarget,
+  parts: readonly TestedComponent[],
+  protocol: Pick<Protocol, 'positions'>,
+): Promise<RestoredDatabaseReading[]> {
+  const names = parts.map(({ database }) => database);
+  const only = names.every((name) => name !== undefined) ? names : undefined;
+  const databases = await reader.read(target, protocol.positions.queries, only);
+  return parts.map((part) => selectComponentDatabaseReading(part, protocol, databases));
+}
+
+/** Reads the database that the config names, as a recovery does. Without a name, it looks for the only one that fits. */
 export function selectComponentDatabaseReading(
-  { component, role }: Pick<ComponentReading, 'component' | 'role'>,
+  part: TestedComponent,
+  protocol: Pick<Protocol, 'positions'>,
+  databases: Readonly<Record<string, Facts>>,
+): RestoredDatabaseReading {
+  const { component, role, database } = part;
+  if (database === undefined) return findComponentDatabase(part, protocol, databases);
+  const facts = databases[database];
+  const missing = { status: 'refused', reason: `it has no database ${database}` } as const;
+  return { component, database, reading: facts === undefined ? missing : protocol.positions.read(role, facts) };
+}
+
+/** Whether `name` is the database of a later migration, as `participant_4` is for `participant_3`. */
+function isSuccessor(name: string, of: string): boolean {
+  const split = (text: string) => /^(.*?)(\d+)$/.exec(text)?.slice(1) ?? [];
+  const [stem, number] = split(name);
+  const [ownStem, ownNumber] = split(of);
+  return stem === ownStem && Number(number) > Number(ownNumber);
+}
+
+/** The ledger's reader rejects unrelated or empty databases. */
+function findComponentDatabase(
+  { component, role }: TestedComponent,
   { positions }: Pick<Protocol, 'positions'>,
   databases: Readonly<Record<string, Facts>>,
 ): RestoredDatabaseReading {
@@ -68,10 +102,12 @@ export function selectComponentDatabaseReading(
   });
   const known = all.filter(({ reading }) => reading.status === 'known');
   const named = known.filter(({ database }) => isNamed(database));
-  const [first, second] = named.length > 0 ? named : known;
-  if (first !== undefined && second !== undefined) {
-    const names = known.map(({ database }) => database).join(', ');
-    const reason = `it has several databases of this role: ${names}`;
+  const [first, ...others] = named.length > 0 ? named : known;
+  // The node may use a successor that is empty, and then the earlier database proves nothing.
+  const rivals = all.filter((each) => others.includes(each) || (first && isSuccessor(each.database, first.database)));
+  if (first !== undefined && rivals.length > 0) {
+    const names = [first, ...rivals].map(({ database }) => database).join(', ');
+    const reason = `it has several databases of this role: ${names}. Name the one in use as \`positions.databaseName\``;
     return { component, database: names, reading: { status: 'unknown', reason } };
   }
   const unknownReading = all.find(({ reading }) => reading.status === 'unknown');

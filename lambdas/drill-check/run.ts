@@ -1,12 +1,12 @@
-import { type DrillNetwork, findEarliestRestoreRequestTime } from '../../src/core/drills/copies.ts';
+import { type DrillNetwork, findEarliestRestoreRequestTime, hasTimeToRestore } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
-import type { CopyReader } from '../../src/core/drills/ports.ts';
+import { CopyBusy, type CopyReader } from '../../src/core/drills/ports.ts';
 import { tryParseJson } from '../../src/core/json.ts';
 import { hasKind } from '../../src/core/kinds/kinds.ts';
 import { RDS } from '../../src/core/kinds/rds.ts';
 import { formatSetId, toInstant } from '../../src/core/names.ts';
 import type { Clock, Signer } from '../../src/core/ports.ts';
-import type { SnapshotCopies } from '../../src/core/restore/rds.ts';
+import type { RdsTarget, SnapshotCopies } from '../../src/core/restore/rds.ts';
 import { buildDrillRecord, getOpenFilesStepName } from '../../src/core/sets/drill.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
@@ -18,12 +18,14 @@ import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import { type DrillStepResult } from '../drill-results.ts';
 import { loadDrillTargets } from '../drill-targets.ts';
 import type { drillCheck } from './contract.ts';
+import { readDatabaseNames } from './databases.ts';
 import {
   checkRestoredPositions,
   type DrilledSet,
   evaluateSetFindings,
-  extractRestoredSnapshotReadings,
+  listSnapshotComponents,
   type RestoredDatabaseReading,
+  readRestoredComponents,
 } from './evaluate.ts';
 import { createStepRecorder, type RecordedStep, requireDecidingStep, type StepRecorder } from './steps.ts';
 
@@ -71,7 +73,8 @@ async function loadDrilledSet(
   const trust = await resolveTrustedKeys(vault, [await signer.publicKeyPem()]);
   const { network } = manifest.value;
   const proof = { network, trust, lookupProtocol };
-  return { ...(await verifySetWithoutReadingArtifacts(vault, node, seq, proof)), manifest };
+  const status = await verifySetWithoutReadingArtifacts(vault, node, seq, proof);
+  return { ...status, manifest, databases: await readDatabaseNames(vault, trust, node) };
 }
 
 /** Records the restore, then reads and checks the databases. A step runs only if all earlier steps passed. */
@@ -81,7 +84,7 @@ async function runRestoreChecks(
   steps: StepRecorder,
   ports: DrillCheckPorts,
 ) {
-  const { vault, clock, place, copies, reader } = ports;
+  const { vault, clock, place, copies } = ports;
   if (requireDecidingStep(steps.all).outcome !== 'passed') return;
   if (failure.Error !== '')
     return steps.run('load', RESTORE_STEP, new Date(began), async () => classifyRestoreError(failure));
@@ -93,16 +96,35 @@ async function runRestoreChecks(
     await steps.run('load', RESTORE_STEP, requestedAt, async () =>
       buildPassedResult(targets.map(({ snapshot }) => snapshot.id)),
     );
-    await steps.run('load', 'read the databases', clock.now(), async () => {
-      const answers = await Promise.all(targets.map((target) => reader.read(target, protocol.positions.queries)));
-      for (const [n, target] of targets.entries())
-        read.push(...extractRestoredSnapshotReadings(set, protocol, target, answers[n] ?? {}));
+    const since = clock.now();
+    const reading = readCopies(set, targets, ports);
+    await reading.catch((error: unknown) => {
+      // The workflow waits, and calls again. Once the time for the restore is over, the record says why it ended.
+      if (error instanceof CopyBusy && hasTimeToRestore(requestedAt, since)) throw error;
+    });
+    await steps.run('load', 'read the databases', since, async () => {
+      read.push(...(await reading));
       return buildPassedResult(read.map(({ component, database }) => `${component}: ${database}`));
     });
   }
   await steps.run('check', 'check positions and identity', clock.now(), async () =>
     checkRestoredPositions(set, protocol, read),
   );
+}
+
+/** Waits for all copies even if one fails, so that no call is left running when the workflow repeats this step. */
+async function readCopies(
+  set: DrilledSet,
+  targets: readonly RdsTarget[],
+  { reader, lookupProtocol }: DrillCheckPorts,
+): Promise<RestoredDatabaseReading[]> {
+  const readings = targets.map((target) => {
+    const parts = listSnapshotComponents(set.manifest, target);
+    const named = parts.map((part) => ({ ...part, database: set.databases[part.component] }));
+    return readRestoredComponents(reader, target, named, lookupProtocol(set.manifest.value.protocol));
+  });
+  await Promise.allSettled(readings);
+  return (await Promise.all(readings)).flat();
 }
 
 /** Converts the `drill-open` result for a component. `isLeft` means that its files could not be opened. */

@@ -11,9 +11,10 @@ import type { drillRead } from './contract.ts';
 const MAINTENANCE_DATABASE = 'postgres';
 
 export async function run(request: InputOf<typeof drillRead>): Promise<OutputOf<typeof drillRead>> {
-  const { queries, ...login } = request;
+  const { queries, only, ...login } = request;
   const databases: Record<string, Facts> = {};
   for (const database of await withPostgresSession(login, MAINTENANCE_DATABASE, listDatabases)) {
+    if (only?.includes(database) === false) continue;
     await withPostgresSession(login, database, (session) => grantTableOwnerRolesToCurrentUser(session, queries));
     databases[database] = await withPostgresSession(login, database, async (session) => {
       await beginReadOnlySnapshotTransaction(session);
@@ -28,7 +29,7 @@ const toDrillReadOutput = (databases: Record<string, Facts>) => ({
   databases: databases as OutputOf<typeof drillRead>['databases'],
 });
 
-type Login = Omit<InputOf<typeof drillRead>, 'queries'>;
+type Login = Omit<InputOf<typeof drillRead>, 'queries' | 'only'>;
 
 async function withPostgresSession<T>(
   login: Login,

@@ -1,4 +1,4 @@
-import { buildDrillTags, DRILL_TAG, type DrillNetwork } from '../../src/core/drills/copies.ts';
+import { buildDrillTags, DRILL_TAG, type DrillNetwork, MAX_RESTORE_HOURS } from '../../src/core/drills/copies.ts';
 import { DrillCopyFailed, DrillSnapshotGone } from '../../src/core/drills/ports.ts';
 import type { Clock } from '../../src/core/ports.ts';
 import {
@@ -20,8 +20,6 @@ export interface DrillRestorePorts {
 }
 
 const POLL_SECONDS = 30;
-/** RDS loads data lazily, so that even terabytes are available within an hour. */
-const MAX_RESTORE_HOURS = 4;
 
 export async function run(
   { node, seq, began }: InputOf<typeof drillRestore>,

@@ -2,8 +2,9 @@ import { Duration } from 'aws-cdk-lib';
 import { type IChainable, type StateMachine, Succeed, Wait, WaitTime } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { DrillRequest } from '../../lambdas/drill-begin/contract.ts';
-import { MAX_DRILL_HOURS } from '../../src/core/drills/copies.ts';
+import { MAX_DRILL_HOURS, MAX_RESTORE_HOURS } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
+import { CopyBusy } from '../../src/core/drills/ports.ts';
 import type { ComponentName, NodeName } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId, getJsonPath } from '../state-ref.ts';
@@ -33,6 +34,15 @@ const fileState = createStateRefs<{
   readonly component: ComponentName;
   readonly failure: Failure;
 }>();
+
+/** Outlasts the time for a restore, after which the step no longer throws, and records that the copy stayed busy. */
+const BUSY_RETRY = {
+  on: [CopyBusy],
+  interval: Duration.minutes(3),
+  backoffRate: 1,
+  maxAttempts: MAX_RESTORE_HOURS * 20 + 1,
+  steady: true,
+} as const;
 
 /** Files that are read at the same time, each by its own Lambda. */
 const FILE_CONCURRENCY = 8;
@@ -95,7 +105,7 @@ function buildDrillFlow(scope: Construct, steps: DrillSteps): IChainable {
 
   const record = check.task('CheckAndRecordResult', {
     input: { node, seq, began, opened, failure: failures.restore },
-    retries: [VAULT_RETRY, KMS_RETRY, RDS_RETRY],
+    retries: [VAULT_RETRY, KMS_RETRY, RDS_RETRY, BUSY_RETRY],
   });
   record.addCatch(after, buildCatchAllProps(failures.record));
 

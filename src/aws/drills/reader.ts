@@ -1,20 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvokeCommand, type LambdaClient } from '@aws-sdk/client-lambda';
-import {
-  DescribeDBClustersCommand,
-  DescribeDBInstancesCommand,
-  ModifyDBClusterCommand,
-  ModifyDBInstanceCommand,
-  type RDSClient,
-} from '@aws-sdk/client-rds';
+import type { RDSClient } from '@aws-sdk/client-rds';
 import * as z from 'zod';
-import { type CopyReader, CopyUnreadable } from '../../core/drills/ports.ts';
+import { CopyBusy, type CopyReader, CopyUnreadable } from '../../core/drills/ports.ts';
 import { type CopyQueryRequest, CopyQueryResult } from '../../core/drills/readings.ts';
-import type { RdsTarget } from '../../core/restore/rds.ts';
+import { type FoundCopy, isBusyOrReady, type RdsTarget } from '../../core/restore/rds.ts';
 import { READY_STATUSES } from '../../core/snapshots/rds.ts';
 import { LAMBDA_INACTIVE_ERRORS } from '../../core/step.ts';
-import { callRds } from '../snapshots/errors.ts';
+import { createSnapshotRestorer } from '../snapshots/restores.ts';
 
 interface ReaderLambda {
   readonly lambda: LambdaClient;
@@ -34,36 +28,42 @@ export type ReaderDeps = (ReaderLambda | LocalReader) & {
 
 /** Poll interval. RDS takes about a minute to apply a new password. */
 const PAUSE_MS = 10_000;
-const MAX_POLLS = 18;
+const MAX_POLLS = 12;
+/** After this the caller waits, because a Lambda's time is limited. */
+const MAX_BUSY_MS = 60_000;
 
 /** Errors that `drill-read` returns until RDS has applied the new password. */
 const PASSWORD_PENDING_ERRORS = ['WrongPassword', 'LoginRefused', 'DatabaseUnavailable'];
 
 /**
- * An inactive reader Lambda gets 4 minutes to wake up. With 3 minutes of password polling and the reader's own 8, that
- * adds up to the 15-minute timeout of `drill-check`.
+ * An inactive reader Lambda gets 4 minutes to wake up. With 3 minutes for the password and the reader's own 8, that adds
+ * up to the 15-minute timeout of `drill-check`.
  */
 const MAX_WAKE_UP_CALLS = 24;
 
 /** Queries restored copies after setting a random master password on each. Production secrets are not used. */
 export const createRestoredDatabaseReader = (deps: ReaderDeps): CopyReader => ({
-  read: async (target, queries) => {
+  read: async (target, queries, only) => {
     const password = randomBytes(24).toString('base64url');
     await setMasterPassword(target, password, deps);
-    let reason = 'its new password was never in force';
+    const question = { password, queries: queries.map(cloneQueryWithMutableColumns), ...(only && { only: [...only] }) };
+    let failure: Error | undefined;
     for (let attempt = 0; attempt < MAX_POLLS; attempt += 1) {
       await (deps.pause ?? sleep)(PAUSE_MS);
-      const login = await fetchLoginIfReady(target, deps);
-      if (login === undefined) continue;
-      const request = { ...login, password, queries: queries.map(cloneQueryWithMutableColumns) };
+      const { status, endpoint, masterUser: user } = await requireCopy(target, deps);
+      if (!READY_STATUSES.includes(status) || endpoint === undefined || user === undefined) {
+        failure = new CopyBusy(target.beside, status);
+        continue;
+      }
+      const request = { ...endpoint, user, ...question };
       const response = await ('query' in deps
         ? deps.query(request).catch(({ name, message }: Error) => ({ errorType: name, errorMessage: message }))
         : invokeReaderLambda(request, deps));
       if ('databases' in response) return response.databases;
-      reason = `${response.errorType}: ${response.errorMessage}`;
+      failure = new CopyUnreadable(target.beside, `${response.errorType}: ${response.errorMessage}`);
       if (!PASSWORD_PENDING_ERRORS.includes(response.errorType)) break;
     }
-    throw new CopyUnreadable(target.beside, reason);
+    throw failure;
   },
 });
 
@@ -72,43 +72,20 @@ const cloneQueryWithMutableColumns = ({ columns, ...query }: Parameters<CopyRead
   columns: [...columns],
 });
 
-const setMasterPassword = (
-  { snapshot: { kind }, beside }: RdsTarget,
-  MasterUserPassword: string,
-  { rds }: ReaderDeps,
-) =>
-  callRds(beside, async () => {
-    const changes = { MasterUserPassword, ApplyImmediately: true };
-    if (kind === 'cluster') await rds.send(new ModifyDBClusterCommand({ DBClusterIdentifier: beside, ...changes }));
-    else await rds.send(new ModifyDBInstanceCommand({ DBInstanceIdentifier: beside, ...changes }));
-  });
-
-/** Returns undefined while RDS is still modifying the copy. */
-async function fetchLoginIfReady({ snapshot: { kind }, beside }: RdsTarget, { rds }: ReaderDeps) {
-  const found = await callRds(beside, () =>
-    kind === 'cluster' ? fetchClusterLogin(rds, beside) : fetchInstanceLogin(rds, beside),
-  );
-  const { host, port, user, ready } = found;
-  return ready && host !== undefined && port !== undefined && user !== undefined ? { host, port, user } : undefined;
+/** A new database is available for a moment, and then refuses changes while RDS backs it up or modifies it. */
+async function setMasterPassword(target: RdsTarget, password: string, deps: ReaderDeps): Promise<void> {
+  const { modify } = createSnapshotRestorer(deps.rds);
+  for (let waited = 0; !(await modify(target.snapshot.kind, target.beside, { password })); waited += PAUSE_MS) {
+    const { status } = await requireCopy(target, deps);
+    if (waited >= MAX_BUSY_MS) throw new CopyBusy(target.beside, status);
+    await (deps.pause ?? sleep)(PAUSE_MS);
+  }
 }
 
-/** A restored database is usable in status `available`, and also while RDS loads or tunes its storage, for hours. */
-const isAvailableWithPasswordApplied = (
-  status = '',
-  pendingModifications: { readonly MasterUserPassword?: string | undefined } = {},
-): boolean => READY_STATUSES.includes(status) && pendingModifications.MasterUserPassword === undefined;
-
-async function fetchInstanceLogin(rds: RDSClient, id: string) {
-  const { DBInstances } = await rds.send(new DescribeDBInstancesCommand({ DBInstanceIdentifier: id }));
-  const { Endpoint, MasterUsername: user, DBInstanceStatus, PendingModifiedValues } = DBInstances?.[0] ?? {};
-  const ready = isAvailableWithPasswordApplied(DBInstanceStatus, PendingModifiedValues);
-  return { host: Endpoint?.Address, port: Endpoint?.Port, user, ready };
-}
-
-async function fetchClusterLogin(rds: RDSClient, id: string) {
-  const { DBClusters } = await rds.send(new DescribeDBClustersCommand({ DBClusterIdentifier: id }));
-  const { Endpoint: host, Port: port, MasterUsername: user, Status, PendingModifiedValues } = DBClusters?.[0] ?? {};
-  return { host, port, user, ready: isAvailableWithPasswordApplied(Status, PendingModifiedValues) };
+async function requireCopy(target: RdsTarget, { rds }: ReaderDeps): Promise<FoundCopy> {
+  const found = await createSnapshotRestorer(rds).find(target);
+  if (found !== undefined && isBusyOrReady(found.status)) return found;
+  throw new CopyUnreadable(target.beside, `it is ${found?.status ?? 'gone'}`);
 }
 
 const ReaderResponse = z.union([

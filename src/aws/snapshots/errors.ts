@@ -1,5 +1,5 @@
 import { LedgerholdError } from '../../core/errors.ts';
-import { RdsUnavailable } from '../../core/snapshots/rds.ts';
+import { CHOOSE_ANOTHER_CLASS, RdsUnavailable } from '../../core/snapshots/rds.ts';
 
 /** Throttling errors. Like 5xx responses and network errors, they are worth retrying. */
 const TRANSIENT_CODES = [
@@ -50,6 +50,9 @@ function translateRdsError(resourceName: string, error: unknown): unknown {
   return new RdsRefused(resourceName, code, why, { cause: error });
 }
 
+/** A class that is not offered has no code of its own, so only the message tells. */
+const CLASS_REFUSED = /InsufficientDB(Instance|Cluster)Capacity|(DB ?Instance|DBClusterInstance) ?Class/i;
+
 /** RDS refused the call, and a retry cannot help. */
 export class RdsRefused extends LedgerholdError {
   override readonly name = 'RdsRefused';
@@ -57,11 +60,10 @@ export class RdsRefused extends LedgerholdError {
   /** The service's own code. */
   readonly code: string;
   constructor(what: string, code: string, why: string, options?: ErrorOptions) {
-    super(
-      `RDS refused ${what}: ${why}`,
-      'Check its name, the Region, and that this role may do it; the code is in the API reference of RDS.',
-      options,
-    );
+    const remedy = CLASS_REFUSED.test(why)
+      ? `RDS may have no capacity for this class, or not offer it here. ${CHOOSE_ANOTHER_CLASS}`
+      : 'Check its name, the Region, and that this role may do it; the code is in the API reference of RDS.';
+    super(`RDS refused ${what}: ${why}`, remedy, options);
     this.code = code;
   }
 }

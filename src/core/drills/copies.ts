@@ -28,7 +28,13 @@ export interface DrillNetwork {
 /** The only port that the isolated network allows. */
 export const DRILL_PORT = 5432;
 
-/** A restore may take 4 hours. Deleting copies before and after it takes minutes. No drill runs longer than this. */
+/** RDS loads data lazily, so that even terabytes are available within an hour. */
+export const MAX_RESTORE_HOURS = 4;
+
+export const hasTimeToRestore = (requestedAt: Date, now: Date): boolean =>
+  now.getTime() - requestedAt.getTime() <= MAX_RESTORE_HOURS * 3_600_000;
+
+/** Deleting copies before and after the restore takes minutes. No drill runs longer than this. */
 export const MAX_DRILL_HOURS = 8;
 
 /** Identifies one drill of one node. */

@@ -14,10 +14,14 @@ export interface DrillJanitor {
 /** Reads restored databases. */
 export interface CopyReader {
   /**
-   * Gives the copy a new master password, and reads each of its databases. The result is by the database's name. Rejects
-   * with `RdsUnavailable`, `RdsRefused` or `CopyUnreadable`.
+   * Gives the copy a new master password, and reads its databases: `only` these, or else all. The result is by the
+   * database's name. Rejects with `RdsUnavailable`, `RdsRefused`, `CopyBusy` or `CopyUnreadable`.
    */
-  read(target: RdsTarget, queries: readonly FactQuery[]): Promise<Readonly<Record<string, Facts>>>;
+  read(
+    target: RdsTarget,
+    queries: readonly FactQuery[],
+    only?: readonly string[],
+  ): Promise<Readonly<Record<string, Facts>>>;
 }
 
 /** Another drill of the node is running. */
@@ -41,6 +45,12 @@ export const DrillSnapshotGone = defineError('DrillSnapshotGone', 'violation', (
 /** RDS did not restore a snapshot. */
 export const DrillCopyFailed = defineError('DrillCopyFailed', 'external', (copy: string, why: string) => [
   `${copy} was not restored: ${why}`,
+  'Check its events in RDS, then run the restore test again.',
+]);
+
+/** RDS is still working on the restored database, for example on its first backup. */
+export const CopyBusy = defineError('CopyBusy', 'external', (copy: string, status: string) => [
+  `the restored ${copy} cannot be read yet: it is ${status}`,
   'Check its events in RDS, then run the restore test again.',
 ]);
 

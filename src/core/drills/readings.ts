@@ -6,6 +6,8 @@ export const CopyQueryRequest = z.strictObject({
   port: z.int().min(1).max(65_535),
   user: z.string().min(1),
   password: z.string().min(1),
+  /** The databases to read, if they exist. Default: all. */
+  only: z.array(z.string()).optional(),
   queries: z.array(
     z.strictObject({
       table: z.string(),

@@ -13,6 +13,9 @@ export const RdsUnavailable = defineError(
   ],
 );
 
+export const CHOOSE_ANOTHER_CLASS =
+  'To recover with another, give `ledgerhold restore run` the option `--use instance-class=CLASS`. `aws rds describe-orderable-db-instance-options` lists the classes.';
+
 /** The database is busy, for example with its own backup, and will be available later. */
 export const DatabaseBusy = defineCaptureFailure(
   'DatabaseBusy',

@@ -7,6 +7,7 @@ import type { ComponentName } from '../../core/names.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { buildRestoreTags, getNextRdsRestoreStep, type RdsEndpoint } from '../../core/restore/rds.ts';
 import { encodeUrlPassword, type PostgresSource } from '../../io/postgres/connection.ts';
+import { findDatabaseName, isJsonSecret } from '../../io/postgres/database-name.ts';
 import type { LoadedConfig } from './config.ts';
 import { resolvePostgresSource } from './nodes.ts';
 
@@ -60,7 +61,6 @@ const RdsSecret = z.object({
   password: z.string(),
   host: z.hostname().default('unknown.invalid'),
   port: z.coerce.number().int().max(65_535).default(5432),
-  dbname: z.string().optional(),
 });
 
 /** The login of `positions`. If that is the master user's, it follows the secret that the restore has chosen. */
@@ -97,16 +97,15 @@ export async function resolveLoginOrReason(
     if (error instanceof LedgerholdError && error.name === 'SecretUnavailable') return error.message;
     throw error;
   }
-  if (url.trimStart().startsWith('{')) {
+  const name = findDatabaseName({ url, databaseName });
+  if (isJsonSecret(url)) {
     const secret = RdsSecret.safeParse(tryParseJson(url)).data;
     if (secret === undefined) return 'the secret of `positions` is not the login of a database';
-    if ((databaseName ?? secret.dbname) === undefined)
-      return 'its secret names no database: give `positions` a `databaseName`';
-    const [user, password, name] = [secret.username, secret.password, secret.dbname ?? ''].map(encodeURIComponent);
-    url = `postgres://${user}:${password}@${secret.host}:${secret.port}/${name}`;
+    const [user, password] = [secret.username, secret.password].map(encodeURIComponent);
+    url = `postgres://${user}:${password}@${secret.host}:${secret.port}`;
   }
-  if (databaseName !== undefined)
-    url = encodeUrlPassword(url).replace(/^(\w+:\/\/[^/?]*)[^?]*/, `$1/${encodeURIComponent(databaseName)}`);
+  if (name === undefined) return 'its secret names no database: give `positions` a `databaseName`';
+  url = encodeUrlPassword(url).replace(/^(\w+:\/\/[^/?]*)[^?]*/, `$1/${encodeURIComponent(name)}`);
   return resolvePostgresSource(ctx, { ...login, url });
 }
 

@@ -79,6 +79,26 @@ describe('reading a restore test’s RDS instance', () => {
     expect(await read()).toEqual({});
   });
 
+  test('a restore test asks again while its RDS instance is too busy for a password, for a minute', async () => {
+    let refusals = 2;
+    rds.onCall(({ action }) =>
+      action === 'ModifyDBInstance' && refusals-- > 0 ? { code: 'InvalidDBInstanceState' } : undefined,
+    );
+    lambda.on(InvokeCommand).resolves(answer({ databases: {} }));
+    expect(await read()).toEqual({});
+    refusals = 7;
+    await expect(read()).rejects.toMatchObject({ name: 'CopyBusy' });
+    expect(refusals).toBe(0);
+  });
+
+  test.each([
+    ['backing-up', 'CopyBusy'],
+    ['failed', 'CopyUnreadable'],
+  ])('an RDS instance that stays %s after its new password gives %s', async (status, name) => {
+    rds.addInstance(target.beside, { MasterUsername: 'master' }, holdStatus(status));
+    await expect(read()).rejects.toMatchObject({ name, message: expect.stringContaining(status) });
+  });
+
   // A function in a VPC is inactive after 14 days without a call, and drills are further apart.
   const refusal = (name: string) => Object.assign(new Error('The function is not ready'), { name });
 

@@ -1,7 +1,10 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
+import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
 import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { storeConfig } from '../../../src/vault/configs.ts';
 import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
 import { createDrillFixture, DRILL_SUBNET, type DrillFixture } from '../../support/drills/fixture.ts';
+import { keys } from '../../support/snapshots/copies.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 let fixture: DrillFixture;
@@ -74,6 +77,63 @@ describe('a restore test on AWS', () => {
     delete fixture.heights['ledger'];
     await fixture.drill();
     expect(await fixture.newest()).toMatchObject({ outcome: 'unknown' });
+    expect(fixture.left()).toEqual([]);
+  });
+});
+
+describe('the database that a restore test reads', () => {
+  const deploy = (positions: object) => {
+    const nodes = [{ name: 'toy-1', components: { app: { positions }, ledger: { positions } } }];
+    const about = { network: NetworkName.parse('toy-net'), nodes: [NodeName.parse('toy-1')], omitted: [] };
+    const stored = { ...about, storedAt: toInstant(fixture.now()), text: JSON.stringify({ nodes }) };
+    return storeConfig(fixture.vault, keys.signer, stored);
+  };
+  const secret = { secretsManager: 'login' };
+
+  test.each([
+    [{ url: secret, databaseName: 'node_3' }, 'passed', 'consistency'],
+    [{ url: secret, databaseName: 'node_4' }, 'failed', 'it is empty'],
+    [{ url: 'postgres://me@old/node_4?sslmode=verify-full' }, 'failed', 'it is empty'],
+    [{ url: 'postgres://me@old/node_4', databaseName: 'node_3' }, 'passed', 'consistency'],
+    [{ url: secret, databaseName: 'node_5' }, 'failed', 'it has no database node_5'],
+    [{ url: secret }, 'unknown', 'node_3, node_4. Name the one in use'],
+  ])(
+    'with a whole node_3 and an empty node_4, the positions %j give the result %s',
+    async (positions, outcome, text) => {
+      fixture.instance.moreDatabases = { node_4: {} };
+      await deploy({ url: secret, databaseName: 'earlier' });
+      await deploy(positions);
+      await fixture.drill();
+      expect((await fixture.newest())?.steps.at(-1)).toMatchObject({ outcome, text: expect.stringContaining(text) });
+    },
+  );
+});
+
+describe('a restored database that RDS is still working on', () => {
+  /** Runs a test whose workflow pauses for a second. `onBusy` stands for what happens in each pause. */
+  async function drillWhileBusy(onBusy: () => void): Promise<void> {
+    const definition = loadBuiltWorkflow('drill');
+    for (const retry of definition.States['CheckAndRecordResult'].Retry) retry.IntervalSeconds = 1;
+    const check = fixture.steps['drillCheck'];
+    if (check === undefined) throw new Error('there is no such step');
+    const run: typeof check.run = (input, signal) => check.run(input, signal).finally(onBusy);
+    fixture.instance.isBusy = true;
+    fixture.running('busy', 'toy-1');
+    const runtime = createLocalWorkflowRuntime({
+      definition,
+      steps: { ...fixture.steps, drillCheck: { ...check, run } },
+    });
+    await runtime.run({ asked: { node: 'toy-1', by: 'schedule' } }, { executionId: 'busy' });
+  }
+
+  test('a restore test waits for it, and passes', async () => {
+    await drillWhileBusy(() => Object.assign(fixture.instance, { isBusy: false }));
+    expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });
+  });
+
+  test('a restore test records that it stayed busy for hours, and deletes it', async () => {
+    await drillWhileBusy(() => fixture.days(2 / 24));
+    expect((await fixture.newest())?.steps.at(-1)).toMatchObject({ outcome: 'unknown', error: 'CopyBusy' });
     expect(fixture.left()).toEqual([]);
   });
 });

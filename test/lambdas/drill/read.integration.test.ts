@@ -41,10 +41,10 @@ describeWithPostgres('the Lambda in the isolated network', () => {
   });
   afterAll(() => server.stop());
 
-  const ask = (password: string) => {
+  const ask = (password: string, only?: string[]) => {
     const { host, port } = parseConnection({ url: server.url('postgres') });
     const queries = [{ table: 'heights', columns: ['height'] }];
-    return run(parseStepInput(drillRead, { host, port, user: 'master', password, queries }));
+    return run(parseStepInput(drillRead, { host, port, user: 'master', password, queries, only }));
   };
 
   test('the restore test’s Lambda reads every database, even tables that the master user does not own', async () => {
@@ -52,6 +52,10 @@ describeWithPostgres('the Lambda in the isolated network', () => {
     expect(parseStepOutput(drillRead, await ask(PASSWORD))).toEqual({
       databases: { participant: { heights: [{ schema: 'public', status: 'rows', rows }] }, postgres: { heights: [] } },
     });
+  });
+
+  test('the restore test’s Lambda reads only the named databases that exist', async () => {
+    expect(Object.keys((await ask(PASSWORD, ['participant', 'gone'])).databases)).toEqual(['participant']);
   });
 
   test('the restore test’s Lambda fails with WrongPassword until a database’s new password takes effect', async () => {

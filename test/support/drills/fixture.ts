@@ -11,7 +11,7 @@ import { drillRestore } from '../../../lambdas/drill-restore/contract.ts';
 import { run as restore } from '../../../lambdas/drill-restore/run.ts';
 import { createDrillJanitor } from '../../../src/aws/drills/janitor.ts';
 import { createSnapshotRestorer } from '../../../src/aws/snapshots/restores.ts';
-import { CopyUnreadable } from '../../../src/core/drills/ports.ts';
+import { CopyBusy, CopyUnreadable } from '../../../src/core/drills/ports.ts';
 import type { Execution } from '../../../src/core/executions.ts';
 import type { ByteFilter } from '../../../src/core/ports.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
@@ -69,11 +69,14 @@ export function createDrillFixture({ everyDays = 30, decrypt }: { everyDays?: nu
   const client = here.client({ maxAttempts: 1 });
   const copies = createSnapshotRestorer(client);
   const publicKeyPem = async () => keys.publicKey;
+  /** Holds for each restored copy. */
+  const instance = { isBusy: false, moreDatabases: {} as Record<string, Facts> };
   const reader = {
     read: async ({ beside, snapshot: { component } }: { beside: string; snapshot: { component: string } }) => {
       const height = heights[component];
       if (height === undefined) throw new CopyUnreadable(beside, 'the test says so');
-      return { postgres: {}, node: buildHeightFacts(height) };
+      if (instance.isBusy) throw new CopyBusy(beside, 'backing-up');
+      return { postgres: {}, node_3: buildHeightFacts(height), ...instance.moreDatabases };
     },
   };
   const ports = {
@@ -136,6 +139,7 @@ export function createDrillFixture({ everyDays = 30, decrypt }: { everyDays?: nu
     here,
     vault,
     heights,
+    instance,
     steps,
     reads,
     running,

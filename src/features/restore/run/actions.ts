@@ -18,16 +18,17 @@ import type { Run } from '../steps/recovery.ts';
 import { takeClosingBackup } from './closing-backup.ts';
 import { StepFailed } from './errors.ts';
 
-export interface ActionOptions extends Pick<ApplyRequest, 'identity' | 'jobs' | 'openProgress' | 'maySetAside'> {
+export interface ActionOptions
+  extends Pick<ApplyRequest, 'identity' | 'jobs' | 'classes' | 'openProgress' | 'maySetAside'> {
   readonly timeoutSeconds: number;
   readonly reloadContext: () => Promise<Context>;
 }
 
 /** The actions that change a live node. */
 export function createRun(ctx: Context, options: ActionOptions, fenced: FenceConfirmation, notes: Run['notes']): Run {
-  const { identity, jobs, openProgress, timeoutSeconds } = options;
+  const { identity, jobs, classes, openProgress, timeoutSeconds } = options;
   const maySetAside = rememberSetAside(options.maySetAside, notes);
-  const request = { identity, jobs, fenced, maySetAside, ...(openProgress && { openProgress }) };
+  const request = { identity, jobs, classes, fenced, maySetAside, ...(openProgress && { openProgress }) };
   const prepareJob = (plan: RestorePlan, planFile: string) => prepareSetJob(ctx, plan, { ...request, plan, planFile });
   return {
     ctx,

@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { toInstant } from '../../../core/names.ts';
+import { groupClassChoices } from '../../../core/restore/rds-settings.ts';
 import type { RecoveryOptions, RunRecord } from '../../../core/restore/run-record.ts';
 import { isPausingBackups } from '../../../core/restore/run-record.ts';
 import type { CheckedStep } from '../../../core/restore/steps.ts';
@@ -15,6 +16,7 @@ import { openDecryption } from '../../shared/decryption.ts';
 import { refuseOptions, UsageError } from '../../shared/usage-error.ts';
 import { assertChoiceMatchesPlan } from '../apply/apply.ts';
 import type { ApplyResult } from '../apply/targets/results.ts';
+import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { toChangeNotes } from '../plan/node/noted-changes.ts';
 import type { RestorePlanRequest } from '../plan/request.ts';
 import { PlanOutdated } from '../shared/errors.ts';
@@ -99,7 +101,9 @@ async function carryOutPlan(
   const earlier = runs.find((each) => each.plan === digest && each.run.state !== 'abandoned');
   if (earlier !== undefined) await assertRunTrusted(ctx, earlier);
   const own = request.planFile === undefined ? keepPointChoice(ctx, plan, request.choice) : {};
-  const options = { ...(earlier?.run.options ?? own), ...request.options };
+  const { classes } = groupClassChoices(request.choice.use);
+  for (const kind of RESTORE_KINDS) kind.plan.assertOptions?.({ use: classes ?? [] }, ctx.config);
+  const options = { ...(earlier?.run.options ?? own), ...request.options, ...(classes && { classes }) };
   const source = { ctx, vault: await openVaultOfPlan(ctx, plan), identity: request.identity, options };
   const recovery = await buildRecovery(source, plan, file, nodePlans);
   const { nodes, steps } = recovery;
@@ -154,7 +158,7 @@ async function carryOutPlan(
   if (earlier === undefined) record.startedAt = toInstant(ctx.clock.now());
   await journal.save({ files: earlier === undefined ? await packPlan(ctx, loaded) : undefined });
   if (isPausingBackups(record)) await pauseBackups(ctx, plan, nodes);
-  const actions = createRun(ctx, request, fenced, record.notes);
+  const actions = createRun(ctx, { ...request, classes: options.classes }, fenced, record.notes);
   const applied: ApplyResult[] = [];
   const apply: Run['apply'] = async (...args) => {
     const result = await actions.apply(...args);
@@ -211,7 +215,7 @@ async function choosePlan(
     if (ctx.config.nodes.some(({ name }) => name === planFile) && !existsSync(ctx.resolvePath(planFile)))
       throw new UsageError(`${planFile} is a node, not a plan`, `Write --node ${planFile}.`);
     refuseOptions(
-      { set, to, at, only, lost, out, timeline, survivor, compare, use, newNames },
+      { set, to, at, only, lost, out, timeline, survivor, compare, use: groupClassChoices(use).others, newNames },
       'does not change what a plan restores',
       'Leave it out, or leave the plan out.',
     );
@@ -246,8 +250,9 @@ async function choosePlan(
   return loadPlan(ctx, file);
 }
 
+/** Leaves out the instance classes, which a run that continues may change. */
 const describeChoice = ({ set, to, at, only, lost, timeline, use, newNames }: RestorePlanRequest): string =>
-  JSON.stringify({ set, to, at, only, lost: lost?.toSorted(), timeline, use, newNames });
+  JSON.stringify({ set, to, at, only, lost: lost?.toSorted(), timeline, use: groupClassChoices(use).others, newNames });
 
 async function findOpenRun(ctx: Context, { node, lost, set }: RestorePlanRequest): Promise<RunEntry | undefined> {
   const one = node ?? (set?.includes('/') === true ? set : undefined);

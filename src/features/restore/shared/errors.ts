@@ -1,6 +1,7 @@
 import { defineError } from '../../../core/errors.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
+import { CHOOSE_ANOTHER_CLASS } from '../../../core/snapshots/rds.ts';
 import type { Ownership } from '../../../io/postgres/servers/database-properties.ts';
 import { UNKNOWN_SIGNER_REMEDY } from '../../../vault/trust.ts';
 import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
@@ -132,7 +133,7 @@ export const CopyFailed = defineError(
   'external',
   (component: string, identifier: string, status: string) => [
     `${component} was not restored: ${identifier} is ${status}`,
-    `Look at its events (\`aws rds describe-events --source-identifier ${identifier} --source-type db-instance\`), delete it, and run this again.`,
+    `Look at its events (\`aws rds describe-events --source-identifier ${identifier} --source-type db-instance\`), delete it, and run this again.${status === 'insufficient-capacity' ? ` Its class has no capacity. ${CHOOSE_ANOTHER_CLASS}` : ''}`,
   ],
 );
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { extractRestoredSnapshotReadings } from '../../../../lambdas/drill-check/evaluate.ts';
+import { listSnapshotComponents, readRestoredComponents } from '../../../../lambdas/drill-check/evaluate.ts';
 import { loadDrillTargets } from '../../../../lambdas/drill-targets.ts';
 import { run as retainNode } from '../../../../lambdas/retain-node/run.ts';
 import { createRdsCopier } from '../../../../src/aws/snapshots/copier.ts';
@@ -146,14 +146,22 @@ describe('a validator with both databases on one server in RDS', () => {
   test('a restore test of two databases on one RDS server restores one instance, and reads both', async () => {
     await using network = await startValidator();
     const targets = await loadDrillTargets(network.vault, 'validator', 1, DRILL_SUBNET);
-    const set = { manifest: await readFirstSet(network), expired: false, findings: [], receipts: new Map() };
+    const manifest = await readFirstSet(network);
     const read = (role: string, facts: Facts): Reading | { status: 'refused'; reason: string } =>
       role in facts
         ? { status: 'known', role, identity: null, counters: [] }
         : { status: 'refused', reason: 'another' };
     const protocol = { ...getProtocol('splice'), positions: { queries: [], read } };
     const databases = { postgres: {}, app: { 'validator-app': [] }, ledger: { participant: [] } };
-    expect(targets.map((target) => extractRestoredSnapshotReadings(set, protocol, target, databases))).toMatchObject([
+    const readings = targets.map((target) =>
+      readRestoredComponents(
+        { read: async () => databases },
+        target,
+        listSnapshotComponents(manifest, target),
+        protocol,
+      ),
+    );
+    expect(await Promise.all(readings)).toMatchObject([
       [
         { component: 'participant', database: 'ledger' },
         { component: 'validator-app', database: 'app' },

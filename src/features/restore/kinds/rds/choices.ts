@@ -10,13 +10,26 @@ export interface RdsOptions {
   readonly newNames?: boolean;
 }
 
-const NEEDS = ['subnet-group', 'security-groups', 'parameter-group', 'option-group', 'key', 'secret', 'name'] as const;
+const NEEDS = [
+  'subnet-group',
+  'security-groups',
+  'parameter-group',
+  'option-group',
+  'instance-class',
+  'key',
+  'secret',
+  'name',
+] as const;
 export type RdsChoices = Partial<Record<(typeof NEEDS)[number], string>>;
 
 export const listRdsComponents = (config: Config | undefined) =>
   (config?.nodes ?? [])
     .filter(isSetNode)
     .flatMap((node) => listSnapshotSources(node).map((source) => ({ ...source, node: node.name })));
+
+/** The names by which `--use` can mean the database that has these components. */
+export const listChoiceNames = (node: string, components: readonly string[]): string[] =>
+  components.flatMap((each) => [each, `${node}/${each}`]);
 
 /** The choices for a database that has these `names`. The most specific one wins. Throws `UsageError`. */
 export function parseRdsChoices(
@@ -36,6 +49,8 @@ export function parseRdsChoices(
       throw new UsageError(`--use ${text} is for no database in RDS`, 'Correct its component, or leave it out.');
     if (need === 'name' && (value !== 'old' || newNames === true))
       throw new UsageError(`--use ${text} is no choice`, 'Give either --use name=old or --new-names.');
+    if (need === 'instance-class' && !/^db\.[\w.-]+$/.test(value ?? ''))
+      throw new UsageError(`${value} is not an instance class`, 'Write it as RDS does, such as db.m7g.large.');
     return { part, need, value };
   });
   const own = parsed.filter(({ part }) => part === '' || names.includes(part));

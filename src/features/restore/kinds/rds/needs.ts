@@ -24,7 +24,7 @@ import { readMasterLogin, resolveLoginOrReason, selectLogin } from '../../../sha
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import { findSetNode } from '../../steps/node.ts';
-import { listRdsComponents, parseRdsChoices, type RdsOptions } from './choices.ts';
+import { listChoiceNames, listRdsComponents, parseRdsChoices, type RdsOptions } from './choices.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';
 
 /** A restore in RDS cannot use a key or a secret. */
@@ -75,11 +75,7 @@ async function planDatabase(planning: Planning, components: readonly string[], o
   const { ctx, plan, target, notes } = planning;
   const { snapshot } = target;
   const [, , , region = '', account = ''] = snapshot.arn.split(':');
-  const use = parseRdsChoices(
-    options,
-    ctx.config,
-    components.flatMap((each) => [each, `${plan.node}/${each}`]),
-  );
+  const use = parseRdsChoices(options, ctx.config, listChoiceNames(plan.node, components));
   const config = findSetNode(ctx, plan.network, plan.node)?.components[snapshot.component] ?? {};
   const isHere = (arn = '') => isInAccountAndRegion({ account, region }, arn);
   const isCopy = !isHere(snapshot.sourceArn);
@@ -119,7 +115,9 @@ async function planDatabase(planning: Planning, components: readonly string[], o
     const reason = await resolveLoginOrReason(ctx, login);
     if (typeof reason === 'string') notes.push(`its positions will not be checked: ${reason}`);
   }
-  const replaces = takesName && (await describeReplaced(planning, id, facts));
+  const instanceClass = use['instance-class'];
+  if (instanceClass !== undefined) notes.push(`it gets the class ${instanceClass}`);
+  const replaces = takesName && (await describeReplaced(planning, id, facts, instanceClass));
   if (facts?.attached?.includes(MANAGED_PASSWORD) === true)
     notes.push(
       'the secret that RDS manages stays with the old database, and its next rotation will not reach this one',
@@ -127,7 +125,7 @@ async function planDatabase(planning: Planning, components: readonly string[], o
   if (replaces && replaces.resourceId !== undefined) notes.push(...listRenameWarnings(replaces));
   const { gibibytes = 0 } = inStack ?? {};
   return {
-    settings: groups.settings,
+    settings: { ...groups.settings, ...(instanceClass && { instanceClass }) },
     ...(gibibytes > snapshot.allocatedGibibytes && { gibibytes }),
     ...(key && { key }),
     ...(secret && { secret }),
@@ -249,6 +247,7 @@ async function describeReplaced(
   { plan, target }: Planning,
   id: string,
   facts: RdsSourceFacts | undefined,
+  chosenClass: string | undefined,
 ): Promise<NonNullable<RdsTarget['replaces']>> {
   const found = await (await openRdsClientInPlanRegion(plan)).find({ ...target, beside: id });
   if (found !== undefined && !isBusyOrReady(found.status)) throw new RenameBlocked(id, `it is ${found.status}`);
@@ -264,7 +263,7 @@ async function describeReplaced(
     ...describe(id, found?.resourceId),
     members: members.map(({ id: name, resourceId, instanceClass }) => ({
       ...describe(name, resourceId),
-      ...(instanceClass && { instanceClass }),
+      ...(instanceClass && { instanceClass: chosenClass ?? instanceClass }),
     })),
     attached: [
       ...(facts?.attached ?? []),

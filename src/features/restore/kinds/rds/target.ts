@@ -27,7 +27,7 @@ import {
   queryClientsOfReplacedInstances,
   type ReplacedInstanceClients,
 } from './old-clients.ts';
-import { openRdsClientInPlanRegion } from './plan.ts';
+import { openRdsClientWithClasses } from './plan.ts';
 import { createSnapshotPorts } from './ports.ts';
 import { previewSnapshotRestores, type RestoredCopy, restoreSnapshots } from './snapshots.ts';
 import { requireUndoableRdsRestore, undoRdsRestore } from './undo.ts';
@@ -94,9 +94,10 @@ async function applyRds(job: SetJob): Promise<RdsRestored> {
   };
 }
 
-async function buildSnapshotRestoreOptions({ ctx, plan, prepared, options }: SetJob) {
+async function buildSnapshotRestoreOptions({ ctx, plan, prepared, options, request }: SetJob) {
   const { onStep: _, ...shared } = options;
-  return { ...shared, copies: await openRdsClientInPlanRegion(plan), ...createSnapshotPorts(ctx, prepared, plan) };
+  const copies = await openRdsClientWithClasses(plan, ctx.config, request.classes);
+  return { ...shared, copies, ...createSnapshotPorts(ctx, prepared, plan) };
 }
 
 /** Resolves to the clients of the instances that the plan replaces. Rejects with `TargetInUse` if one may write. */

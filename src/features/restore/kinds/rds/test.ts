@@ -1,4 +1,4 @@
-import { selectComponentDatabaseReading } from '../../../../../lambdas/drill-check/evaluate.ts';
+import { readRestoredComponents } from '../../../../../lambdas/drill-check/evaluate.ts';
 import { run as query } from '../../../../../lambdas/drill-read/run.ts';
 import { createDrillJanitor } from '../../../../aws/drills/janitor.ts';
 import { createRestoredDatabaseReader } from '../../../../aws/drills/reader.ts';
@@ -9,12 +9,16 @@ import {
   buildIsolatedRestoreTarget,
   DRILL_PREFIX,
   getDrillCopyName,
+  hasTimeToRestore,
 } from '../../../../core/drills/copies.ts';
+import { CopyBusy } from '../../../../core/drills/ports.ts';
 import { getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
+import { ComponentName } from '../../../../core/names.ts';
 import { mapSettingsToRegion } from '../../../../core/restore/other-region.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
 import { sha256 } from '../../../../io/digest.ts';
+import { findDatabaseName } from '../../../../io/postgres/database-name.ts';
 import { pause } from '../../../../local/timers.ts';
 import type { Context } from '../../../shared/context.ts';
 import { createTestContext, NeedMissing } from '../../drill/run-list.ts';
@@ -49,17 +53,30 @@ export async function prepareCopiesTest(test: SetTest, second: SecondAccount): P
   };
   const rds = createRdsClient(second.place.region);
   const reader = createRestoredDatabaseReader({ rds, pause: (ms) => ports.pause(ms / 1000), query });
+  const node = (second.config ?? ctx.config).nodes.filter(isSetNode).find(({ name }) => name === plan.node);
   let restoring: Promise<unknown> | undefined;
   const read = async (part: TestPart) => {
     const target = new Map(listRdsTargets(plan)).get(part.component);
     if (target === undefined) throw new TypeError(`${part.component} has no snapshot`);
     await (restoring ??= provisionInstances(plan, ports));
-    const databases = await reader.read(target, set.protocol.positions.queries);
-    const { reading } = selectComponentDatabaseReading(part, set.protocol, databases);
-    if (reading.status === 'refused') throw new RestoredDiffers(part.component, reading.reason);
-    return { value: reading, text: `from ${target.snapshot.id}` };
+    const database = findDatabaseName(node?.components[ComponentName.parse(part.component)]?.positions ?? {});
+    const [found] = await retryWhileBusy(ctx, () =>
+      readRestoredComponents(reader, target, [{ ...part, database }], set.protocol),
+    );
+    if (found?.reading.status === 'refused') throw new RestoredDiffers(part.component, found.reading.reason);
+    return { value: found?.reading, text: `from ${target.snapshot.id}` };
   };
   return { restore: (part) => runStep(`restore ${part.component}`, () => read(part), { kind: 'load' }) };
+}
+
+async function retryWhileBusy<T>({ clock, signal }: Context, read: () => Promise<T>): Promise<T> {
+  for (const began = clock.now(); ; await pause(POLL_SECONDS, signal)) {
+    try {
+      return await read();
+    } catch (error) {
+      if (!(error instanceof CopyBusy && hasTimeToRestore(began, clock.now()))) throw error;
+    }
+  }
 }
 
 async function planCopies(ctx: Context, { set, plan, options }: SetTest, second: SecondAccount): Promise<RestorePlan> {

@@ -1,0 +1,19 @@
+import { tryParseJson } from '../../core/json.ts';
+import { parseConnection } from './connection.ts';
+
+/**
+ * The database that a component's `positions` name, for recoveries and restore tests alike. `url` is an address, the
+ * JSON secret of RDS, or the place of a secret that the caller may not read. Throws `BadPostgresSource`.
+ */
+export function findDatabaseName(positions: {
+  readonly url?: unknown;
+  readonly databaseName?: string | undefined;
+}): string | undefined {
+  const { url, databaseName } = positions;
+  if (databaseName !== undefined || typeof url !== 'string') return databaseName;
+  if (!isJsonSecret(url)) return parseConnection({ url, sslRootCert: 'not needed for the name' }).database;
+  const { dbname } = (tryParseJson(url) ?? {}) as { readonly dbname?: unknown };
+  return typeof dbname === 'string' ? dbname : undefined;
+}
+
+export const isJsonSecret = (text: string): boolean => text.trimStart().startsWith('{');
