@@ -3,7 +3,7 @@ import { getRecipients } from '../../src/core/evidence/recipients.ts';
 import { type Evidence, NO_EVIDENCE, type RestoreTest } from '../../src/core/evidence/record.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
 import { parseSetSeq } from '../../src/core/names.ts';
-import { listFaults } from '../../src/core/restore/faults.ts';
+import { listRecordedFaults } from '../../src/core/restore/faults.ts';
 import { getIdentitiesState } from '../../src/core/sets/absent-identities.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { listIdentities } from '../../src/core/sets/node-identities.ts';
@@ -70,7 +70,9 @@ export async function listProtectedBackups(
     const holds = await readActiveHolds(vault, node, now);
     // Files that arrive without their snapshots, or backups of other nodes, must not age what can be restored.
     const usable = backups
-      .filter(({ seq, isWhole, isVerified }) => isWhole && isVerified && listFaults({ seq, evidence }).length === 0)
+      .filter(
+        ({ seq, isWhole, isVerified }) => isWhole && isVerified && listRecordedFaults(evidence, { seq }).length === 0,
+      )
       .sort((a, b) => b.seq - a.seq);
     const expired = new Set(selectExpired(usable.flatMap(({ parts }) => parts)).map(({ seq }) => seq));
     const withIdentities = usable.find(({ hasIdentities }) => hasIdentities);

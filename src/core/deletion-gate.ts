@@ -10,7 +10,7 @@ import {
 import { type Evidence, NO_EVIDENCE, type VaultRole } from './evidence/record.ts';
 import { type BackupKind } from './kinds/kind.ts';
 import { type BackupData, isInRepository } from './kinds/kinds.ts';
-import { listFaults } from './restore/faults.ts';
+import { listRecordedFaults } from './restore/faults.ts';
 
 /** The vault belongs to another network. */
 export const ForeignVault = defineError('ForeignVault', 'usage');
@@ -32,6 +32,8 @@ export interface StoredBackup {
   readonly isVerified?: boolean;
   /** As `explainDiscarded` returns it. */
   readonly discarded?: string | undefined;
+  /** Whether it is the one that a restore would choose, by all that the caller knows. */
+  readonly isChosen?: boolean;
   /** As `listData` returns it. */
   readonly data?: readonly BackupData[];
   /** As `listIdentities` returns them. */
@@ -73,10 +75,7 @@ export function listDeletionRefusals(request: DeletionRequest): ReadonlyMap<numb
   const isSuspect = ({ seq, data = [] }: StoredBackup) =>
     !findRestoreTest(evidence, seq) && data.some(({ id }) => listFailuresOnBase(evidence, id).length > 0);
   const usable = whole.filter(
-    (backup) =>
-      backup.isVerified !== false &&
-      listFaults({ seq: backup.seq, data: backup.data ?? [], evidence: known }).length === 0 &&
-      !isSuspect(backup),
+    (backup) => backup.isVerified !== false && listRecordedFaults(known, backup).length === 0 && !isSuspect(backup),
   );
   const opened = usable.find((backup) => findKeyTest(evidence, backup)?.opened);
   const readInRepository = usable.find(({ seq }) => getRepositoryReadAt(evidence, seq));
@@ -90,6 +89,8 @@ export function listDeletionRefusals(request: DeletionRequest): ReadonlyMap<numb
   refuse(usable[0] ?? whole[0], 'the newest whole backup');
   const current = usable.find(({ discarded }) => discarded === undefined);
   if (current !== usable[0]) refuse(current, 'the newest backup of the present history');
+  const chosen = backups.find(({ isChosen }) => isChosen);
+  if (chosen !== usable[0] && chosen !== current) refuse(chosen, 'the backup that a restore would choose');
   refuse(opened, 'the newest backup that a confirmed key opens');
   if (!isReadBy(read, 'repository')) refuse(read, 'the newest backup that was read');
   const withFilesRead = usable.find(({ seq }) => getReadAt(evidence, { seq }, store.role));

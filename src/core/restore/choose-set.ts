@@ -1,16 +1,13 @@
 import { LedgerholdError } from '../errors.ts';
-import { type AgePolicy, type BackupFacts, explainTooOld, type Fault, listFaults } from './faults.ts';
+import { type AgeLimit, type BackupFacts, explainTooOld, type Fault, getIfChecked, listFaults } from './faults.ts';
 import { AGE_EXEMPTION_REASON } from './set-age.ts';
 
 /** What `chooseSetToRestore` needs to know about a set. */
-export interface Candidate extends Omit<BackupFacts, 'age'> {
+export interface Candidate extends BackupFacts {
   /** `<node>/<seq>`. */
   readonly id: string;
-  readonly seq: number;
   /** ISO 8601, UTC. `never` if its manifest cannot be read. */
   readonly sealedAt: string;
-  /** When the first capture started, if known: the state may be as old as this. ISO 8601, UTC. */
-  readonly takenAt?: string;
   /** Conflicts with the sets of other nodes. Such a set is chosen only by name, or if every set has conflicts. */
   readonly conflicts?: readonly string[];
   /** Whether the set is exempt from the age limit. */
@@ -28,9 +25,7 @@ interface Objection {
   readonly why: string;
 }
 
-export interface ChooseSetOptions {
-  readonly now: Date;
-  readonly policy: AgePolicy;
+export interface ChooseSetOptions extends AgeLimit {
   /** Consider only sets that were sealed at or before this time. */
   readonly to?: Date;
   /** Only the set with this id. */
@@ -144,7 +139,7 @@ export function describeDamage(set: Candidate, named?: string): string | undefin
   if (damage.length > 0)
     return `${damage.every(({ code }) => code === 'SIGNER_UNTRUSTED') ? '' : 'damaged: '}${join(damage)}`;
   if (set.sealedAt === 'never') return join(faults);
-  return set.id === named ? undefined : set.replaced;
+  return set.id === named ? undefined : getIfChecked(set.replaced);
 }
 
 /** Puts a set's faults into a plan's words, with one objection for each hazard. */
@@ -154,15 +149,13 @@ export function listObjections(
 ): readonly Objection[] {
   const damage = describeDamage(set, named);
   if (damage !== undefined) return [{ hazard: 'damaged', why: damage }];
-  const age = set.isAgeless === true ? undefined : { takenAt: set.takenAt ?? set.sealedAt, now, policy };
   // Whoever names a backup asks for its history.
   const discarded = set.id === named ? undefined : set.discarded;
-  const found = [...Map.groupBy(listFaults({ ...set, age, discarded }), ({ hazard }) => hazard)].map(
-    ([hazard, same]) => ({
-      hazard,
-      why: [...new Set(same.map(summarizeFault))].join('; '),
-    }),
-  );
+  const faults = listFaults({ ...set, discarded }, set.isAgeless === true ? undefined : { now, policy });
+  const found = [...Map.groupBy(faults, ({ hazard }) => hazard)].map(([hazard, same]) => ({
+    hazard,
+    why: [...new Set(same.map(summarizeFault))].join('; '),
+  }));
   if (to === undefined || Date.parse(set.sealedAt) <= to.getTime()) return found;
   return [...found, { hazard: 'too-new', why: `it finished at ${set.sealedAt}, after ${to.toISOString()}` }];
 }
@@ -178,8 +171,7 @@ export function listWaivedAgeHazards(
   set: Candidate,
   { now, policy }: ChooseSetOptions,
 ): { hazard: 'old'; why: string }[] {
-  const isWaived =
-    set.isAgeless === true && findTooOldObjection(set.takenAt ?? set.sealedAt, now, policy) !== undefined;
+  const isWaived = set.isAgeless === true && findTooOldObjection(set.takenAt, now, policy) !== undefined;
   return isWaived ? [{ hazard: 'old', why: AGE_EXEMPTION_REASON }] : [];
 }
 

@@ -1,39 +1,64 @@
 import { findRestoreTest, getRepositoryReadAt, listDamage, listFailuresOnBase } from '../evidence/queries.ts';
-import { type Evidence, NO_EVIDENCE, type VaultRole } from '../evidence/record.ts';
+import type { Evidence, VaultRole } from '../evidence/record.ts';
 import { type BackupData, findBase } from '../kinds/kinds.ts';
 import type { Finding } from '../proof.ts';
-import type { LedgerCopy } from '../sets/ledger-copies.ts';
 import { describeAgeAndLimit } from './set-age.ts';
 
-/** What a caller has found out about a backup. What it has not looked at gives no fault. */
-export interface BackupFacts {
-  /** Absent for data that somebody else has backed up. */
-  readonly seq?: number | undefined;
-  readonly data?: readonly Pick<BackupData, 'id'>[];
-  /** From verifying its documents and files, and from looking for its data outside the vault. */
-  readonly findings?: readonly Finding[];
-  readonly evidence?: Evidence;
-  /** The vault whose copy is judged. Default: `first`. */
-  readonly role?: VaultRole | undefined;
+export interface NotChecked {
+  /** A sentence that says what was not checked, and why. */
+  readonly notChecked: string;
+}
+
+/** What is not checked gives no fault, and is no good news either: `listUnchecked` names it. */
+export type Fact<T> = T | NotChecked;
+
+export const explainUnchecked = (fact: unknown): string | undefined =>
+  (fact as Partial<NotChecked> | undefined)?.notChecked;
+
+export const getIfChecked = <T>(fact: Fact<T>): T | undefined =>
+  explainUnchecked(fact) === undefined ? (fact as T) : undefined;
+
+/** What the evidence is asked about. */
+interface Subject {
+  /** Undefined for data that somebody else has backed up. */
+  readonly seq: number | undefined;
+  readonly data: readonly Pick<BackupData, 'id'>[];
   /** The keys of its files, including those that it shares with other backups. */
-  readonly files?: readonly string[];
-  /** A chain's backup builds on every earlier file. */
-  readonly isChain?: boolean;
-  /** The parts of the node that no backup holds, such as the database in Lightning's replica. */
-  readonly copies?: readonly (LedgerCopy & { readonly isAccepted: boolean })[];
-  /** The keys of its files in an archive class. */
-  readonly archived?: readonly string[];
+  readonly files: readonly string[];
+  /** The vault whose copy is judged. */
+  readonly role: VaultRole;
+}
+
+/** All that decides whether a backup can be restored. `openCatalogue` reads it. */
+export interface BackupFacts extends Subject {
+  readonly seq: number;
+  /** `unreadable`: the key of a newer record that cannot be used. */
+  readonly evidence: Evidence & { readonly unreadable?: string };
   /** Whether retention has removed its files. */
-  readonly expired?: boolean;
+  readonly expired: Fact<boolean>;
+  /** From verifying its documents and files. */
+  readonly findings: Fact<readonly Finding[]>;
+  /** The keys of its files in an archive class. */
+  readonly archived: Fact<readonly string[]>;
+  /** From looking for its data outside the vault. */
+  readonly gone: Fact<readonly Finding[]>;
   /** Components whose snapshots are in another account or Region than the databases, and have no copy there. */
-  readonly uncopied?: readonly string[];
+  readonly uncopied: Fact<readonly string[]>;
   /** As `explainUnacceptedSource` returns it. */
-  readonly replaced?: string | undefined;
+  readonly replaced: Fact<string | undefined>;
   /** As `explainDiscarded` returns it. */
-  readonly discarded?: string | undefined;
-  /** How its sources differ from the config's. */
-  readonly otherSources?: readonly string[];
-  readonly age?: { readonly takenAt: string; readonly now: Date; readonly policy: AgePolicy } | undefined;
+  readonly discarded: string | undefined;
+  /** The config's databases that it does not have. */
+  readonly lacking: Fact<readonly string[]>;
+  /** A sentence for each component that was taken from another address than the config's. */
+  readonly moved: Fact<readonly string[]>;
+  /** When its first capture started: the state may be as old as this. ISO 8601, UTC. */
+  readonly takenAt: string;
+}
+
+export interface AgeLimit {
+  readonly now: Date;
+  readonly policy: AgePolicy;
 }
 
 /** From the ledger: a node that is restored from an older backup cannot join the network again. */
@@ -74,36 +99,79 @@ const HAZARDS: Readonly<Record<string, Fault['hazard']>> = {
 };
 
 /** The one judge: the checks, every plan, retention and the console get a backup's faults here, worst first. */
-export function listFaults(facts: BackupFacts): Fault[] {
-  const { seq = 0, evidence = NO_EVIDENCE, files = [], uncopied = [], otherSources = [], age } = facts;
-  const faults: Fault[] = [];
-  const add = (cause: Fault['cause'], hazard: Fault['hazard'], text?: string, more: Partial<Fault> = {}) =>
-    text !== undefined && faults.push({ cause, hazard, text, ...more });
-  const { violation = [], unknown = [] } = Object.groupBy(facts.findings ?? [], ({ level }) => level);
-  if (facts.expired === true) add('damaged', 'expired', 'retention has removed its files');
-  for (const { code, about, text } of violation) add('damaged', HAZARDS[code] ?? 'damaged', text, { code, about });
-  if (uncopied.length > 0)
-    add('damaged', 'incomplete', `its snapshots of ${uncopied.join(', ')} were not copied to this account and Region`);
-  for (const { state, text, isAccepted } of facts.copies ?? [])
-    if ((state === 'missing' || state === 'failing') && !isAccepted) add('damaged', 'incomplete', text);
-  for (const { text } of unknown) add('unverified', 'unproven', text);
-  add('replaced', 'unproven', facts.replaced);
-  add('discarded', 'unproven', facts.discarded);
-  const needed = facts.isChain === true ? evidence.damage.map(({ file }) => file) : files;
-  const damage = listDamage(evidence, { seq, files: needed }, facts.role);
-  for (const { file, text, at } of damage) add('damaged', 'damaged', text, { about: file, at });
-  const base = damage.length === 0 ? findDamagedBase(evidence, facts) : undefined;
-  if (base !== undefined) add('damaged', 'damaged', `it needs ${base}, which is damaged`, { about: base });
-  add('test-failed', 'unproven', explainFailedTest(evidence, facts));
-  for (const key of facts.archived ?? [])
-    add('archived', 'unproven', `${key} is in an archive class, and cannot be read now`);
-  if (otherSources.length > 0) add('other-source', 'unproven', otherSources.join('; '));
-  add('too-old', 'old', age && explainTooOld(age.takenAt, age.now, age.policy));
-  return faults;
+export function listFaults(facts: BackupFacts, age?: AgeLimit): Fault[] {
+  const list = <T>(fact: Fact<readonly T[]>) => getIfChecked(fact) ?? [];
+  const findings = [...list(facts.findings), ...list(facts.gone)];
+  const uncopied = list(facts.uncopied).join(', ');
+  const notCopied = `its snapshots of ${uncopied} were not copied to this account and Region`;
+  const otherSources = [...list(facts.lacking).map((name) => `it has no ${name}`), ...list(facts.moved)];
+  return [
+    ...toFaults('damaged', 'expired', facts.expired === true ? 'retention has removed its files' : undefined),
+    ...listViolations(findings),
+    ...toFaults('damaged', 'incomplete', uncopied === '' ? undefined : notCopied),
+    ...listDoubts(findings),
+    ...toFaults('replaced', 'unproven', getIfChecked(facts.replaced)),
+    ...toFaults('discarded', 'unproven', facts.discarded),
+    ...listRecordedFaults(facts.evidence, facts),
+    ...list(facts.archived).map(toArchivedFault),
+    ...toFaults('other-source', 'unproven', otherSources.length === 0 ? undefined : otherSources.join('; ')),
+    ...toFaults('too-old', 'old', age && explainTooOld(facts.takenAt, age.now, age.policy)),
+  ];
 }
 
+/** A sentence for each thing that is not known about a backup. */
+export function listUnchecked(facts: BackupFacts): string[] {
+  const { unreadable } = facts.evidence;
+  const reasons = Object.values(facts).flatMap((fact) => explainUnchecked(fact) ?? []);
+  if (unreadable !== undefined) reasons.push(`cannot check what earlier reads found: ${unreadable} cannot be used`);
+  return [...new Set(reasons)];
+}
+
+/** A chain's backup builds on every earlier file, so all damage on record counts. */
+export const listChainFaults = (
+  evidence: Evidence,
+  findings: readonly Finding[] = [],
+  archived: readonly string[] = [],
+): Fault[] => [
+  ...listViolations(findings),
+  ...listDoubts(findings),
+  ...listRecordedFaults(evidence, { files: evidence.damage.map(({ file }) => file) }),
+  ...archived.map(toArchivedFault),
+];
+
+/** What earlier reads and restore tests hold against a backup, or against a part such as a base backup. */
+export function listRecordedFaults(evidence: Evidence, about: Partial<Subject>): Fault[] {
+  const { seq, data = [], files = [], role = 'first' } = about;
+  const damage = listDamage(evidence, { seq: seq ?? 0, files }, role);
+  const base = damage.length === 0 ? findDamagedBase(evidence, seq ?? 0, data) : undefined;
+  return [
+    ...damage.flatMap(({ file, text, at }) => toFaults('damaged', 'damaged', text, { about: file, at })),
+    ...(base === undefined
+      ? []
+      : toFaults('damaged', 'damaged', `it needs ${base}, which is damaged`, { about: base })),
+    ...toFaults('test-failed', 'unproven', explainFailedTest(evidence, seq, data)),
+  ];
+}
+
+const toFaults = (cause: Fault['cause'], hazard: Fault['hazard'], text?: string, more?: Partial<Fault>): Fault[] =>
+  text === undefined ? [] : [{ cause, hazard, text, ...more }];
+
+const listViolations = (findings: readonly Finding[]): Fault[] =>
+  findings.flatMap(({ level, code, about, text }) =>
+    level === 'violation' ? toFaults('damaged', HAZARDS[code] ?? 'damaged', text, { code, about }) : [],
+  );
+
+const listDoubts = (findings: readonly Finding[]): Fault[] =>
+  findings.flatMap(({ level, text }) => (level === 'unknown' ? toFaults('unverified', 'unproven', text) : []));
+
+const toArchivedFault = (key: string): Fault => ({
+  cause: 'archived',
+  hazard: 'unproven',
+  text: `${key} is in an archive class, and cannot be read now`,
+});
+
 /** A backup that was read whole needs nothing that is damaged: one read covers the whole repository. */
-function findDamagedBase(evidence: Evidence, { seq = 0, data = [] }: BackupFacts): string | undefined {
+function findDamagedBase(evidence: Evidence, seq: number, data: Subject['data']): string | undefined {
   if (getRepositoryReadAt(evidence, seq) !== undefined) return undefined;
   return [...(evidence.repositoryDamage ?? []), ...evidence.damage.map(({ file }) => file)].find((damaged) =>
     data.some(({ id }) => findBase(id) !== undefined && findBase(id) === findBase(damaged) && damaged <= id),
@@ -111,7 +179,7 @@ function findDamagedBase(evidence: Evidence, { seq = 0, data = [] }: BackupFacts
 }
 
 /** Its own test has failed, or that of a backup with the same base, and it has passed none since. */
-function explainFailedTest(evidence: Evidence, { seq, data = [] }: BackupFacts): string | undefined {
+function explainFailedTest(evidence: Evidence, seq: number | undefined, data: Subject['data']): string | undefined {
   const own = findRestoreTest(evidence, seq ?? 0);
   if (own?.failure !== undefined) return `its restore test failed: ${own.failure}`;
   // A failure voids earlier reads. A later one has shown which of the backups before the tested one are whole.

@@ -8,7 +8,7 @@ import { formatDumpAddress } from '../../core/snapshots/capture-sources.ts';
 import { formatRdsAddress, toRdsRef } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { formatSourceWithoutCredentials } from '../../io/postgres/connection.ts';
-import { listSourceChanges } from '../../vault/checks/sets.ts';
+import { describeMoves, readSourceAddressesFromReceipts } from '../../vault/sets/config-facts.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
@@ -58,6 +58,6 @@ export async function findSourceMismatchError(
   if (config.aws === undefined || configured.size === 0) return undefined;
   const manifest = set ?? (await findNewestManifest(vault, node.name));
   if (manifest === undefined) return undefined;
-  const changes = await listSourceChanges(vault, manifest, configured);
+  const changes = describeMoves(await readSourceAddressesFromReceipts(vault, manifest), configured);
   return changes.length === 0 ? undefined : new DeploymentOutdated(formatSetId(node.name, manifest.seq), changes);
 }

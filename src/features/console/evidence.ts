@@ -1,8 +1,8 @@
 import { judgeRead } from '../../core/evidence/confirmations.ts';
 import type { Extent } from '../../core/evidence/record.ts';
 import type { Confirmation } from '../../core/findings.ts';
-import { type BackupData } from '../../core/kinds/kinds.ts';
-import { type BackupFacts, listFaults } from '../../core/restore/faults.ts';
+import type { BackupData } from '../../core/kinds/kinds.ts';
+import type { Fault } from '../../core/restore/faults.ts';
 import { readEvidence, type StoredEvidence } from '../../vault/evidence.ts';
 import type { VaultReader } from './vault-reader.ts';
 
@@ -14,11 +14,12 @@ export function describeRead(
   { ctx }: VaultReader,
   evidence: StoredEvidence,
   extent: Extent,
-  facts: BackupFacts & { readonly data?: readonly BackupData[] },
+  faults: readonly Fault[],
+  data?: readonly BackupData[],
 ): Confirmation {
-  const { text, at } = listFaults({ ...facts, evidence })[0] ?? {};
+  const { text, at } = faults[0] ?? {};
   if (text !== undefined)
     return at === undefined ? { state: 'bad', text } : { state: 'bad', text: `damaged: ${text}`, at };
   if (evidence.unreadable !== undefined) return { state: 'never', text: 'its record cannot be verified' };
-  return judgeRead(evidence, extent, ctx.clock.now(), facts.data);
+  return judgeRead(evidence, extent, ctx.clock.now(), data);
 }

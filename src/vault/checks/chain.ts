@@ -2,7 +2,7 @@ import { type ChainManifest, ChainRecord, HistoryDamaged, hasReachedFilesPerRunL
 import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { createViolation } from '../../core/proof.ts';
-import { listFaults } from '../../core/restore/faults.ts';
+import { listChainFaults } from '../../core/restore/faults.ts';
 import { ChainDamaged } from '../../core/sets/manifest.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -53,12 +53,7 @@ export async function readChainBackups(node: string, ports: InspectorPorts): Pro
     sealedAt: signed && new Date(signed.value.sealedAt),
     findings: [...new Set([...findings, ...damage])],
   };
-  const faults = listFaults({
-    isChain: true,
-    findings: damage,
-    archived,
-    evidence: await ports.readEvidence({ name: node }),
-  });
+  const faults = listChainFaults(await ports.readEvidence({ name: node }), damage, archived);
   if (signed === undefined || faults.length > 0)
     return { newest, rejections: faults.map(({ cause, text }) => ({ cause, text: `${id}: ${text}` })) };
   const { head } = signed.value;

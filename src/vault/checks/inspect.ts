@@ -1,6 +1,7 @@
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Recovery } from '../../core/findings.ts';
+import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
@@ -47,6 +48,7 @@ export interface Inspector extends InspectorPorts {
   readBackups(node: CheckedNode): Promise<NodeBackups>;
   /** The newest attempt at a scheduled run in the last two intervals. */
   readAttempt(node: CheckedNode): Promise<NewestAttempt | undefined>;
+  readRestoreLog(node: CheckedNode): Promise<RestoreEntry[]>;
   readDrill(node: CheckedNode): Promise<StoredDrill | undefined>;
   readCopies(node: CheckedNode): Promise<readonly JudgedCopy[]>;
   /** Can the node be restored now, and how much would be lost? */
@@ -121,6 +123,7 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       const since = new Date(now.getTime() - 2 * schedule.everySeconds * 1000);
       return findNewestAttemptSinceSlot(vault, node.name, toSlot(since), now);
     }),
+    readRestoreLog: (node) => getSets(node).readRestoreLog(),
     readDrill: ({ name }) => readDrill(name),
     readCopies: memoize(async (node: CheckedNode) => judgeLedgerCopies(node, await readBackups(node), ports)),
     readRecovery: async (node) => {

@@ -1,25 +1,13 @@
-import { listData } from '../../core/kinds/kinds.ts';
-import { formatSetId } from '../../core/names.ts';
-import type { Finding } from '../../core/proof.ts';
-import { areAddressesKnownToDiffer } from '../../core/restore/backup-guard.ts';
-import { type BackupFacts, listFaults } from '../../core/restore/faults.ts';
+import { explainUnchecked, getIfChecked, listFaults } from '../../core/restore/faults.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { getStateTime } from '../../core/sets/ledger-time.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { StartReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
-import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
-import { listUncopiedComponents } from '../copies/usable-copy.ts';
-import { readDocument } from '../documents.ts';
 import { findNewestSetSeq } from '../manifests.ts';
-import { findUnacceptedSource, readOpenReplacements } from '../rollbacks.ts';
-import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../sets/backup-guard.ts';
-import { explainDiscarded, readTimelines, type Timelines } from '../sets/discarded.ts';
+import { type Backup, type Catalogue, openCatalogue } from '../sets/catalogue.ts';
+import { compareWithConfig } from '../sets/config-facts.ts';
 import { listKeptSeqs } from '../sets/kept.ts';
-import type { SetStatus } from '../sets/status.ts';
-import { verifySetWithoutReadingArtifacts } from '../sets/status.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { type SetStatus, verifySetWithoutReadingArtifacts } from '../sets/status.ts';
 import type { CheckedNode, InspectorPorts, Rejection, UsableBackup } from './ports.ts';
 
 /** Limits the search for a usable backup, because each costs about ten requests. */
@@ -30,7 +18,7 @@ export interface JudgedSet {
   readonly id: string;
   readonly status: SetStatus;
   readonly rejection: Rejection | undefined;
-  /** Why its snapshots could not be looked up. */
+  /** Why it is not known whether its data exists, or is that of its source. */
   readonly doubt: string | undefined;
 }
 
@@ -43,14 +31,14 @@ export interface Candidates extends AsyncIterable<JudgedSet> {
 export function openCandidates(node: CheckedNode, ports: InspectorPorts): Candidates {
   const { vault } = ports;
   const { name } = node;
-  const readLog = memoize<void, Promise<RestoreEntry[]>>(() => readRestoreLog(vault, name));
-  const readHistory = memoize<void, Promise<Timelines>>(async () => readTimelines(vault, name, await readLog()));
-  const read = memoize(async (seq: number) => checkSet(node, seq, ports, await readHistory()));
+  const readEvidence = () => ports.readEvidence(node);
+  const catalogue = openCatalogue(name, { ...ports, readEvidence, place: ports.movedTo });
+  const read = memoize(async (seq: number) => judgeSet(node, await readBackup(node, seq, catalogue, ports), ports));
   const findHead = memoize<void, Promise<number>>(() => findNewestSetSeq(vault, name));
   const listKept = memoize<void, Promise<number[]>>(() => listKeptSeqs(vault, name));
   return {
     read,
-    readRestoreLog: readLog,
+    readRestoreLog: catalogue.readRestoreLog,
     async *[Symbol.asyncIterator]() {
       const head = await findHead();
       if (head === 0) return;
@@ -67,97 +55,45 @@ export function openCandidates(node: CheckedNode, ports: InspectorPorts): Candid
   };
 }
 
-async function checkSet(
+/** Reads all facts about a set, also the costly ones. */
+async function readBackup(
   node: CheckedNode,
   seq: number,
+  catalogue: Catalogue,
   ports: InspectorPorts,
-  timelines: Timelines,
-): Promise<JudgedSet> {
+): Promise<Backup> {
   const { vault, network, lookupProtocol } = ports;
-  const id = formatSetId(node.name, seq);
   const options = { network, lookupProtocol, trust: await ports.readTrust() };
-  const stored = await verifySetWithoutReadingArtifacts(vault, node.name, seq, options);
-  const kept = stored.expired ? undefined : stored.manifest;
-  const uncopied = kept === undefined ? [] : await listUncopiedComponents(vault, kept, ports.movedTo);
-  const snapshots = kept === undefined || uncopied.length > 0 ? [] : await ports.verifySnapshots(kept);
-  const status = { ...stored, findings: [...stored.findings, ...snapshots.filter(isViolation)] };
-  const discarded = stored.manifest && explainDiscarded(timelines, stored.manifest.sealedAt, ports.now);
-  const [rejection] = listFaults({ ...(await gatherFacts(node, status, ports)), discarded, uncopied });
+  const status = await verifySetWithoutReadingArtifacts(vault, node.name, seq, options);
+  const backup = await catalogue.describeVerified(status);
+  if (status.expired || status.documents === undefined) return backup;
+  const outside = await catalogue.lookOutside(status.manifest);
+  if (node.databases === undefined && node.readSources === undefined) return { ...backup, ...outside };
+  const addresses = (await node.readSources?.()) ?? new Map();
+  return {
+    ...backup,
+    ...outside,
+    ...(await compareWithConfig(vault, status.documents, node.databases ?? [], addresses)),
+  };
+}
+
+function judgeSet({ ageLimit }: CheckedNode, backup: Backup, { now, lookupProtocol }: InspectorPorts): JudgedSet {
+  const { id, status, findings, gone, replaced } = backup;
+  // Documents that do not verify may name an unknown ledger.
+  const manifest = findings.every(({ level }) => level === 'note') ? status.manifest : undefined;
+  const [fault] = listFaults(
+    backup,
+    manifest && { now, policy: ageLimit ?? lookupProtocol(manifest.protocol).restore },
+  );
   return {
     id,
-    status,
-    rejection: rejection && {
-      cause: rejection.cause,
-      text: `${id}${rejection.cause === 'other-source' ? ' was not taken from the sources in the config' : ''}: ${rejection.text}`,
+    status: { ...status, findings: [...status.findings, ...(getIfChecked(gone) ?? [])] },
+    rejection: fault && {
+      cause: fault.cause,
+      text: `${id}${fault.cause === 'other-source' ? ' was not taken from the sources in the config' : ''}: ${fault.text}`,
     },
-    doubt: snapshots.find(({ level }) => level === 'unknown')?.text,
+    doubt: explainUnchecked(gone) ?? explainUnchecked(replaced),
   };
-}
-
-const UNREADABLE: Finding = {
-  level: 'unknown',
-  code: 'MANIFEST_UNREAD',
-  about: '',
-  text: 'its manifest cannot be read',
-};
-
-const isViolation = ({ level }: Finding): boolean => level === 'violation';
-
-async function gatherFacts(
-  node: CheckedNode,
-  status: SetStatus,
-  { vault, now, lookupProtocol, readEvidence }: InspectorPorts,
-): Promise<BackupFacts> {
-  const { readSources, ageLimit, databases = [] } = node;
-  const { manifest, findings } = status;
-  if (manifest === undefined) return { findings: [...findings, UNREADABLE] };
-  // Nothing else can be learned from documents that do not verify.
-  if (findings.some(({ level }) => level !== 'note')) return { findings };
-  const lacking = databases.filter((name) => !manifest.components.some(({ component }) => component === name));
-  const moved = readSources === undefined ? [] : await listSourceChanges(vault, manifest, await readSources());
-  // A replacement often has a new name, and the backups from before it are then the ones to restore.
-  const open = moved.length === 0 ? [] : await readOpenReplacements(vault, node.name);
-  const awaitsRestore = moved.length > 0 && (await buildBackupGuardFromRestoreLog(vault, node.name)).awaitsRestore;
-  const otherSources = [
-    ...lacking.map((name) => `it has no ${name}`),
-    ...(awaitsRestore === true || open.some(({ seq }) => seq >= status.seq) ? [] : moved),
-  ];
-  const takenAt = getOldestTime(getCaptureTimes(status)) ?? new Date(manifest.sealedAt);
-  return {
-    ...status,
-    data: listData(manifest),
-    evidence: await readEvidence(node),
-    replaced: await findUnacceptedSource(vault, manifest),
-    otherSources,
-    age: { takenAt: takenAt.toISOString(), now, policy: ageLimit ?? lookupProtocol(manifest.protocol).restore },
-  };
-}
-
-/** Describes each component that was captured from another address than the configured one. */
-export async function listSourceChanges(
-  vault: Vault,
-  manifest: Manifest,
-  configured: ReadonlyMap<string, string>,
-): Promise<string[]> {
-  if (configured.size === 0) return [];
-  return [...(await readSourceAddressesFromReceipts(vault, manifest))].flatMap(([component, captured]) => {
-    const named = configured.get(component);
-    if (named === undefined || !areAddressesKnownToDiffer(captured, named)) return [];
-    return [`${component} was taken from ${captured}, but the config names ${named}`];
-  });
-}
-
-/** Reads the addresses from which a set was captured. Skips damaged receipts, which `verify` reports. */
-export async function readSourceAddressesFromReceipts(
-  vault: Vault,
-  { components }: Manifest,
-): Promise<ReadonlyMap<string, string>> {
-  const addresses = new Map<string, string>();
-  for (const { component, start } of components) {
-    const receipt = await readOrAddFinding([], start.key, () => readDocument(vault, start.key, StartReceipt));
-    if (receipt !== undefined) addresses.set(component, receipt.value.source.at);
-  }
-  return addresses;
 }
 
 const getCaptureTimes = ({ receipts }: SetStatus): Map<string, Date> =>

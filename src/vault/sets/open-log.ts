@@ -15,7 +15,6 @@ import {
   verifyManifestLink,
   verifyManifestLog,
 } from '../verify-log.ts';
-import { listObjectSizes } from '../verify-size.ts';
 import { listOpenSeqs } from './kept.ts';
 import { EXPIRED_PER_SUMMARY, readRetentionSummary } from './summary.ts';
 
@@ -78,20 +77,34 @@ async function maySealExpiredSlotAgain(vault: Vault, { seq, manifest }: LogEntry
   return summary.open.filter((open) => open > first.head).length < summary.seq - first.head;
 }
 
-/** The sizes of all objects that these backups of a node may have. */
-export async function listSetObjectSizes(
+/** What a listing shows of a node's objects. */
+export interface SetObjects {
+  readonly sizes: ReadonlyMap<string, number>;
+  /** The keys of those in an archive class. */
+  readonly archived: ReadonlySet<string>;
+}
+
+export async function listObjects(vault: Vault, prefixes: readonly string[]): Promise<SetObjects> {
+  const objects = (await mapConcurrent(prefixes, (prefix) => Array.fromAsync(vault.list(prefix)))).flat();
+  return {
+    sizes: new Map(objects.map(({ key, size }) => [key, size])),
+    archived: new Set(objects.flatMap(({ key, isArchived }) => (isArchived === true ? key : []))),
+  };
+}
+
+/** Lists all objects that these backups of a node may have. */
+export function listSetObjects(
   vault: Vault,
   node: string,
   entries: readonly Pick<LogEntry, 'seq' | 'manifest'>[],
-): Promise<ReadonlyMap<string, number>> {
+): Promise<SetObjects> {
   const newest = entries.at(-1);
-  if (newest === undefined) return new Map();
+  if (newest === undefined) return listObjects(vault, []);
   const isMostOfLog = entries.length > 1 && newest.seq - entries.length < EXPIRED_PER_SUMMARY;
   const runs = isMostOfLog
     ? [`sets/${node}/runs/`]
     : entries.flatMap(({ manifest }) =>
         manifest ? getAttemptPrefix(node, manifest.value.slot, manifest.value.fence) : [],
       );
-  const listings = await mapConcurrent([...runs, getChunksPrefix(node)], (prefix) => listObjectSizes(vault, prefix));
-  return new Map(listings.flatMap((sizes) => [...sizes]));
+  return listObjects(vault, [...runs, getChunksPrefix(node)]);
 }

@@ -8,7 +8,7 @@ import type { BackupKind } from '../../core/kinds/kind.ts';
 import { findBase, getKindOfId, isInRepository, listData } from '../../core/kinds/kinds.ts';
 import { formatSetId, toInstant } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
-import { listFaults } from '../../core/restore/faults.ts';
+import { type BackupFacts, listFaults, listRecordedFaults } from '../../core/restore/faults.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import { listIdentities } from '../../core/sets/node-identities.ts';
@@ -40,7 +40,7 @@ import { readGivenUpIdentities } from '../rollbacks.ts';
 import { resolveTrustedKeys, type Trust } from '../trust.ts';
 import { readChunksOrAddFinding } from '../verify-chunks.ts';
 import { SIGNER_UNTRUSTED } from '../verify-log.ts';
-import { explainDiscarded, readTimelines } from './discarded.ts';
+import { openCatalogue } from './catalogue.ts';
 import {
   type AttemptContents,
   type ExpirePorts,
@@ -52,12 +52,13 @@ import {
   sweepLeftovers,
 } from './expire.ts';
 import { readActiveHolds } from './holds.ts';
-import { listSetObjectSizes, verifyOpenLog } from './open-log.ts';
+import { listSetObjects, type SetObjects, verifyOpenLog } from './open-log.ts';
 import { areExpiredDocumentsUntouched, isSummaryDue, putRetentionSummary } from './put-summary.ts';
 import { DAY_MS, listSlotObjectsSince } from './slots.ts';
 import { isCopyExpected } from './stored.ts';
 import { readRetentionSummary } from './summary.ts';
 import { deleteUnreferencedChunks, getChunkRunPrefix } from './sweep-chunks.ts';
+import { loadCitedReceipts } from './verify-set.ts';
 
 /** How many sets to keep of each node, from the config. Without any count, all are kept. */
 export type KeepCounts = Pick<RetentionPolicy, 'keepLast' | 'daily' | 'weekly'>;
@@ -161,12 +162,12 @@ async function planRetentionSinceSummary(
   const volumes = request.volumes?.snapshots ?? [];
   const store = { name: vault.url, network: (await readVaultFormat(vault))?.network };
   const { proven, foreign, entries } = await partitionSetsByTrust(request, store.network, trust, summary);
-  const sizes = await listSetObjectSizes(vault, node, entries);
+  const { sizes, archived } = await listSetObjects(vault, node, entries);
   const { all = [], copies = [] } = Object.groupBy(
     proven.map((set) => attachSnapshots(set, snapshots, volumes)),
     (set) => (hasOnlySnapshotCopies(set, sizes) ? 'copies' : 'all'),
   );
-  const { decided, damaged } = await decideSets(request, { all, sizes, store, trust, summary });
+  const { decided, damaged } = await decideSets(request, { all, sizes, archived, store, trust, summary });
   const decidedSets = new Set(decided.map(({ set }) => set.stored));
   // Leave out sets that have expired already.
   const unknown = foreign
@@ -224,17 +225,16 @@ function hasOnlySnapshotCopies({ stored, snapshots }: SetWithSnapshots, sizes: S
 }
 
 /** One node's sets in one vault. */
-interface StoredSets {
+interface StoredSets extends SetObjects {
   /** The trusted ones, oldest first. */
   readonly all: readonly SetWithSnapshots[];
-  readonly sizes: ReadonlyMap<string, number>;
   readonly store: BackupStore;
   readonly trust: Trust;
   readonly summary: RetentionSummary | undefined;
 }
 
 /** Applies the policy to the whole sets, and asks the gate about each set that would go. */
-async function decideSets(request: RetentionRequest, { all, sizes, store, trust, summary }: StoredSets) {
+async function decideSets(request: RetentionRequest, { all, sizes, archived, store, trust, summary }: StoredSets) {
   const { vault, firstVault, network, node, keep, timeZone, now, inspected } = request;
   const role = firstVault === undefined ? 'first' : 'second';
   const recorded = await readEvidence({ vault: firstVault ?? vault, network, trust }, node, now);
@@ -246,15 +246,17 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
   // A chunk that is recorded as damaged for one set is damaged for all that share it.
   const trustedSizes = new Map(sizes);
   for (const damage of evidence.damage) if (damage.vault === role) trustedSizes.delete(damage.file);
+  const catalogue = openCatalogue(node, { vault, now, readEvidence: async () => evidence });
+  const known = new Map<number, BackupFacts>();
   const intact: LiveSet[] = [];
   /** Damaged, and only in the second vault. Their other files may be whole, so they stay as long as they would have. */
   const lastCopies: LiveSet[] = [];
   const damaged: RetentionPlan['damaged'][number][] = [];
   for (const set of all.filter(({ stored }) => !hasLeftVault(stored)).map(toLiveSet)) {
     const files = inspected?.get(set.seq);
-    const faults = listFaults({ seq: set.seq, data: getData(set.stored), evidence, role }).flatMap(
-      ({ about }) => about ?? [],
-    );
+    const facts = await catalogue.describe(set.stored.manifest.value, { role, replaced: HELD_ANYWAY });
+    known.set(set.seq, { ...facts, archived: facts.files.filter((key) => archived.has(key)) });
+    const faults = listRecordedFaults(evidence, { ...facts, files: [] }).flatMap(({ about }) => about ?? []);
     const changed = files === undefined ? faults.find((id) => !isInRepository(id)) : files.damaged[0]?.key;
     const inRepository = role === 'first' ? faults.find(isInRepository) : undefined;
     const key =
@@ -270,7 +272,9 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
   }
   const live = [...intact, ...damaged.map(({ set }) => set), ...lastCopies];
   const inUse = await findReasonsBlockingSetDeletion(request, live, summary);
-  const faulty = intact.filter(({ seq, stored }) => listFaults({ seq, data: getData(stored), evidence, role })[0]);
+  const faulty = intact.filter(
+    ({ seq, stored }) => listRecordedFaults(evidence, { seq, data: getData(stored), role })[0],
+  );
   const guards = { inUse, faulty: new Set(faulty.map(({ seq }) => seq)), maxGapHours: getMaxGapHours(request, intact) };
   const decide = (sets: readonly LiveSet[]) =>
     decideRetention(sets, { ...keep, ...createCalendar(timeZone) }, now, guards);
@@ -293,13 +297,14 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
     firstVault ?? vault,
     live.map(({ stored }) => stored.manifest.value),
   );
-  const timelines = await readTimelines(vault, node);
+  const chosen = wanted.every(({ keep }) => keep) ? undefined : await findSetThatRestoreChooses(vault, intact, known);
   const backups = live.map((set, index) => ({
     seq: set.seq,
     isWhole: index < intact.length,
     isVerified: set.verdict === 'proven' && (isTakenOnTrust || findUnlistedBackup(set.stored, request) === undefined),
     data: getData(set.stored),
-    discarded: explainDiscarded(timelines, set.stored.manifest.value.sealedAt, now),
+    discarded: known.get(set.seq)?.discarded,
+    isChosen: set === chosen,
     identities: listIdentities(set.stored.manifest.value, givenUp),
     recipients: getRecipients(set.stored.manifest.value),
     isWholeElsewhere: inspected?.get(set.seq)?.isWholeElsewhere,
@@ -312,6 +317,25 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
     return each.keep || reasons === undefined ? each : { ...each, keep: true, reasons };
   });
   return { decided, damaged: damaged.filter(({ set }) => decided.some((each) => each.set === set && each.keep)) };
+}
+
+const HELD_ANYWAY = { notChecked: 'a replaced source puts all earlier backups on hold' };
+
+/** Neither the config nor a backup's age counts here. Reads receipts, which a listing cannot vouch for. */
+async function findSetThatRestoreChooses(
+  vault: Vault,
+  intact: readonly LiveSet[],
+  known: ReadonlyMap<number, BackupFacts>,
+): Promise<LiveSet | undefined> {
+  for (const set of intact.filter(({ verdict }) => verdict === 'proven').toReversed()) {
+    const facts = known.get(set.seq);
+    // Damage on record is dated. A set that is intact in spite of it has just been read again.
+    if (facts === undefined || listFaults(facts).some(({ at }) => at === undefined)) continue;
+    const findings: Finding[] = [];
+    await loadCitedReceipts(vault, set.stored.manifest.value, findings);
+    if (findings.length === 0) return set;
+  }
+  return undefined;
 }
 
 /**

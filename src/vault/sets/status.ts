@@ -7,14 +7,19 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import type { EndReceipt } from '../../core/sets/receipts.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { getAttemptPrefix, getChunksPrefix, getManifestKey } from '../layout.ts';
+import { readVaultFormat } from '../format.ts';
+import { FORMAT_KEY, getAttemptPrefix, getChunksPrefix, getManifestKey } from '../layout.ts';
 import { readManifest, type StoredManifest } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
+import { verifyReceiptContents } from '../verify/verify-artifacts.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
-import { readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
+import { type LogEntry, readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
 import { verifySize } from '../verify-size.ts';
+import { listObjects, listSetObjects, type SetObjects, verifyOpenLog } from './open-log.ts';
+import { readRetentionSummary } from './summary.ts';
 import { type SetVerification, verifyBackupContents } from './verify-set.ts';
 
 /** The status of one set, from its documents, its link in the manifest log, and whether its artifacts exist. */
@@ -31,10 +36,13 @@ export interface SetStatus {
   readonly archived: readonly string[];
   /** End receipts, by component. */
   readonly receipts: ReadonlyMap<string, EndReceipt>;
+  /** What a restore works from. Undefined without a manifest. */
+  readonly documents: { readonly manifest: StoredManifest; readonly proof: SetVerification } | undefined;
 }
 
 interface SetStatusOptions {
-  readonly network: string;
+  /** Undefined: any. */
+  readonly network: string | undefined;
   readonly trust: Trust;
   readonly lookupProtocol: (name: string) => Protocol;
 }
@@ -55,44 +63,75 @@ export async function verifySetWithoutReadingArtifacts(
   if (seq > 1 && before === undefined && findings.length === 0) {
     findings.push(createViolation('MANIFEST_MISSING', key, `${key} is missing, but newer manifests exist`));
   }
-  const { manifest, tombstone, findings: ofEntry } = await verifyLogEntry(context, seq, before);
-  findings.push(...ofEntry);
+  const entry = await verifyLogEntry(context, seq, before);
+  return verifyEntry(vault, { ...entry, findings: [...findings, ...entry.findings] }, lookupProtocol);
+}
+
+export interface SetSelection {
+  /** These are read even if they expired long ago. */
+  readonly named?: readonly number[];
+  /** The others. `kept` may include expired sets, and `history` adds those around a break in the node's positions. */
+  readonly others: 'none' | 'kept' | 'history';
+}
+
+/** Checks several sets and the log between them, oldest first. Resolves to none if the vault has a newer format. */
+export async function verifyStoredSets(
+  vault: Vault,
+  node: string,
+  { named = [], others }: SetSelection,
+  { trust, lookupProtocol }: Omit<SetStatusOptions, 'network'>,
+): Promise<SetStatus[]> {
+  const findings: Finding[] = [];
+  const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(vault)))?.network;
+  if (findings.some(({ level }) => level === 'unknown')) return [];
+  const summary = await readRetentionSummary(vault, node, { trust });
+  const breaks = others === 'history' ? (summary?.breaks ?? []) : [];
+  const log = await verifyOpenLog({ vault, node, network, trust }, summary, [...named, ...breaks]);
+  const entries = log.entries.filter(({ seq }) => others !== 'none' || named.includes(seq));
+  const objects = await listSetObjects(vault, node, entries);
+  return mapConcurrent(entries, (entry) => verifyEntry(vault, entry, lookupProtocol, objects));
+}
+
+/** `listed`: the node's objects, if the caller has listed them. */
+async function verifyEntry(
+  vault: Vault,
+  { seq, manifest, tombstone, findings: ofLog }: LogEntry,
+  lookupProtocol: SetStatusOptions['lookupProtocol'],
+  listed?: SetObjects,
+): Promise<SetStatus> {
   if (manifest === undefined) {
-    const expired = tombstone !== undefined;
-    return { seq, manifest, sealedAt: undefined, findings, expired, files: [], archived: [], receipts: new Map() };
+    const nothing = { sealedAt: undefined, documents: undefined, files: [], archived: [], receipts: new Map() };
+    return { ...nothing, seq, manifest, findings: ofLog, expired: tombstone !== undefined };
   }
-  const proof = await verifyBackupContents(vault, manifest, lookupProtocol);
-  const { missing, ...files } = await findFiles(vault, manifest, proof);
-  // A second vault may still have all files of a set that has expired in the first.
-  const expired = tombstone !== undefined && missing.length > 0;
-  findings.push(...proof.findings, ...(expired ? [] : missing));
-  const ended = [...proof.receipts].flatMap(([component, { end }]) => (end ? [[component, end.value] as const] : []));
   const { value } = manifest;
+  const proof = await verifyBackupContents(vault, manifest, lookupProtocol);
+  const { sizes, archived } = listed ?? (await listOwnObjects(vault, value, proof));
+  const isRemoved = tombstone !== undefined && !proof.artifacts.some(({ artifact }) => sizes.has(artifact.key));
+  const missing: Finding[] = [];
+  const parts = isRemoved ? [] : await listArtifactsWithTheirChunks(vault, proof.artifacts, missing);
+  missing.push(...parts.flatMap(({ artifact }) => verifySize(artifact, sizes)));
+  // A second vault may still have all files of a set that has expired in the first.
+  const expired = isRemoved || (tombstone !== undefined && missing.length > 0);
+  // A tombstone of a newer format may explain why files are missing.
+  const isExplained = expired || ofLog.some(({ code }) => code === 'FORMAT_UNKNOWN');
+  const files = parts.map(({ artifact }) => artifact.key);
+  const ended = [...proof.receipts].flatMap(([component, { end }]) => (end ? [[component, end.value] as const] : []));
   return {
     seq,
     manifest: value,
     sealedAt: new Date(value.sealedAt),
-    findings,
+    findings: [...ofLog, ...proof.findings, ...verifyReceiptContents(proof), ...(isExplained ? [] : missing)],
     expired,
-    ...files,
+    files,
+    archived: files.filter((key) => archived.has(key)),
     receipts: new Map(ended),
+    documents: { manifest, proof },
   };
 }
 
-/** Lists a set's files, and finds those that are missing or incomplete. */
-async function findFiles(vault: Vault, { value }: StoredManifest, { artifacts }: SetVerification) {
+function listOwnObjects(vault: Vault, { node, slot, fence }: Manifest, { artifacts }: SetVerification) {
   const hasChunks = artifacts.some(({ artifact }) => isChunked(artifact));
-  const stored = [
-    ...(await Array.fromAsync(vault.list(getAttemptPrefix(value.node, value.slot, value.fence)))),
-    ...(hasChunks ? await Array.fromAsync(vault.list(getChunksPrefix(value.node))) : []),
-  ];
-  const sizes = new Map(stored.map(({ key, size }) => [key, size]));
-  const missing: Finding[] = [];
-  const parts = await listArtifactsWithTheirChunks(vault, artifacts, missing);
-  missing.push(...parts.flatMap(({ artifact }) => verifySize(artifact, sizes)));
-  const files = parts.map(({ artifact }) => artifact.key);
-  const archived = new Set(stored.flatMap(({ key, isArchived }) => (isArchived === true ? key : [])));
-  return { files, missing, archived: files.filter((key) => archived.has(key)) };
+  return listObjects(vault, [getAttemptPrefix(node, slot, fence), ...(hasChunks ? [getChunksPrefix(node)] : [])]);
 }
 
 /** Finds the RDS snapshots of a set whose ids are not among the available ones. */

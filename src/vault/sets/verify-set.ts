@@ -131,7 +131,7 @@ function reportAbsentComponents(
 const toStableVerdictBytes = ({ status, comparisons }: Verdict): Uint8Array =>
   toCanonicalBytes({ status, comparisons });
 
-async function loadCitedReceipts(vault: Vault, manifest: Manifest, findings: Finding[]): Promise<Receipts> {
+export async function loadCitedReceipts(vault: Vault, manifest: Manifest, findings: Finding[]): Promise<Receipts> {
   const pairs = new Map<string, ReceiptPair>();
   for (const { component, start, end } of manifest.components) {
     for (const [half, cited] of [

@@ -1,23 +1,25 @@
 import { formatSetId } from '../../core/names.ts';
-import type { Finding } from '../../core/proof.ts';
+import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { NoSuchSet, readManifest, type StoredManifest } from '../manifests.ts';
-import { type SetVerification, verifyBackupContents } from '../sets/verify-set.ts';
+import { type SetStatus, verifyStoredSets } from '../sets/status.ts';
+import type { SetVerification } from '../sets/verify-set.ts';
+import { resolveTrustedKeys } from '../trust.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
-import { type SetReport, verifySets } from './verify.ts';
+import type { SetReport } from './verify.ts';
 import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
 
 /** A set whose documents have been verified. The bytes of its artifacts are checked when they are read. */
 export interface VerifiedSet {
   readonly manifest: StoredManifest;
-  readonly report: SetReport;
+  readonly report: Pick<SetReport, 'set' | 'status' | 'expired' | 'findings'>;
   readonly proof: SetVerification;
 }
 
 export interface VerifySetOptions {
-  /** Looks up a set's snapshots when one is chosen for a restore. Default: they are taken to exist. */
+  /** Looks up a set's snapshots when one is chosen for a restore. Without it, they are not checked. */
   readonly verifySnapshots?: (manifest: Manifest) => Promise<readonly Finding[]>;
   readonly vault: Vault;
   /** PEM, from outside the vault. */
@@ -28,21 +30,19 @@ export interface VerifySetOptions {
 
 /** Verifies one set's documents and its link in the manifest log. Rejects with `NoSuchSet`. */
 export async function loadCheckedSet(node: string, seq: number, options: VerifySetOptions): Promise<VerifiedSet> {
-  const id = formatSetId(node, seq);
-  const [report] = await verifySets({ ...options, sets: [id], depth: 'structure' });
-  if (report === undefined) throw new NoSuchSet(id, []);
-  return loadVerifiedSet(report, options);
+  const { vault, publicKeys, lookupProtocol } = options;
+  const trust = await resolveTrustedKeys(vault, publicKeys);
+  const [status] = await verifyStoredSets(vault, node, { named: [seq], others: 'none' }, { trust, lookupProtocol });
+  // Rejects with the reason why the manifest cannot be read.
+  if (status !== undefined && status.manifest === undefined) await readManifest(vault, node, seq);
+  return toVerifiedSet(formatSetId(node, seq), status);
 }
 
-/** Loads the set that a verification report of the same vault is about. Rejects with `NoSuchSet`. */
-export async function loadVerifiedSet(
-  report: SetReport,
-  { vault, lookupProtocol }: VerifySetOptions,
-): Promise<VerifiedSet> {
-  const [node = '', seq = ''] = report.set.split('/');
-  const manifest = await readManifest(vault, node, Number(seq));
-  if (manifest === undefined) throw new NoSuchSet(report.set, []);
-  return { manifest, report, proof: await verifyBackupContents(vault, manifest, lookupProtocol) };
+/** Throws `NoSuchSet` if the set has no manifest. */
+export function toVerifiedSet(set: string, status: SetStatus | undefined): VerifiedSet {
+  if (status?.documents === undefined) throw new NoSuchSet(set, []);
+  const { documents, expired, findings } = status;
+  return { ...documents, report: { set, status: getWorstFindingStatus(findings), expired, findings } };
 }
 
 /** Reads every byte that a set has of one component. */

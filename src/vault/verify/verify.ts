@@ -23,7 +23,7 @@ import {
   verifyMemberDeliveries,
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
-import { listSetObjectSizes, verifyOpenLogWith } from '../sets/open-log.ts';
+import { listSetObjects, verifyOpenLogWith } from '../sets/open-log.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifyBackupContents } from '../sets/verify-set.ts';
 import { resolveTrustedKeys, type Trust } from '../trust.ts';
@@ -293,7 +293,7 @@ async function verifySetsOfLog(
   }
   const wanted = log.entries.filter(isSetSelectedForVerification);
   for (const { manifest, tombstone } of wanted) if (manifest && !tombstone) found.stored.push(manifest.value);
-  const sizes = await listSetObjectSizes(vault, node, wanted);
+  const { sizes } = await listSetObjects(vault, node, wanted);
   const reportOnEntry = (entry: LogEntry) =>
     buildSetReport(formatSetId(node, entry.seq), entry, { sizes, read }, options);
   const reports = await mapConcurrent(wanted, reportOnEntry, getSetConcurrency(options));

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
+import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
 import { createViolation } from '../../../src/core/proof.ts';
 import {
   type Candidate,
@@ -15,7 +16,20 @@ const set = (seq: number, days: number, more: Partial<Candidate> = {}): Candidat
   id: `validator-1/${seq}`,
   seq,
   sealedAt: daysAgo(days),
+  takenAt: daysAgo(days),
   expired: false,
+  role: 'first',
+  evidence: NO_EVIDENCE,
+  replaced: undefined,
+  discarded: undefined,
+  data: [],
+  files: [],
+  findings: [],
+  archived: [],
+  gone: [],
+  uncopied: [],
+  lacking: [],
+  moved: [],
   ...more,
 });
 const UNKNOWN = { level: 'unknown', code: 'POSITIONS_UNKNOWN', about: 'app', text: 'no position' } as const;
@@ -134,7 +148,7 @@ test('by default, restore picks the newest backup that is consistent, complete a
       const sets = list.map(({ days, ...more }, i) => set(i + 1, days, more as Partial<Candidate>));
       const choice = choose(sets);
       const good = sets.filter(
-        (each, i) => each.findings?.length === 0 && !each.expired && (list[i]?.days ?? 99) <= 30,
+        (each, i) => list[i]?.findings.length === 0 && !each.expired && (list[i]?.days ?? 99) <= 30,
       );
       expect(choice.ok ? choice.chosen : undefined).toBe(good.at(-1));
     }),

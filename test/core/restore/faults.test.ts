@@ -4,7 +4,7 @@ import { judgeCopy, judgeRead } from '../../../src/core/evidence/confirmations.t
 import { NO_EVIDENCE, type Result } from '../../../src/core/evidence/record.ts';
 import { getKindOfId } from '../../../src/core/kinds/kinds.ts';
 import { ComponentName, toInstant } from '../../../src/core/names.ts';
-import { listFaults } from '../../../src/core/restore/faults.ts';
+import { listRecordedFaults } from '../../../src/core/restore/faults.ts';
 
 const repository = 'pgbackrest:my_db:repo1';
 const toId = (label: string) => `${repository}/${label}`;
@@ -33,13 +33,13 @@ test.each<[string, Result[], number[]]>([
 ])('with %s, only the backups that do not need it count', (_, results, sound) => {
   const evidence = toEvidence(results);
   expect(
-    IDS.flatMap((id, n) => (listFaults({ seq: n + 1, data: [{ id }], evidence }).length > 0 ? [] : n + 1)),
+    IDS.flatMap((id, n) => (listRecordedFaults(evidence, { seq: n + 1, data: [{ id }] }).length > 0 ? [] : n + 1)),
   ).toEqual(sound);
 });
 
 test('damage that was found before a failed test is no read that clears the base backup of that test', () => {
   const listCauses = (...results: Result[]) =>
-    listFaults({ data: [{ id: toId('2F') }], evidence: toEvidence(results) }).map(({ cause }) => cause);
+    listRecordedFaults(toEvidence(results), { data: [{ id: toId('2F') }] }).map(({ cause }) => cause);
   expect(listCauses(found(['1F']), failed)).toEqual(['test-failed']);
   expect(listCauses(found(['1F']), failed, read(3))).toEqual([]);
 });

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
 import { toInstant } from '../../../core/names.ts';
-import { listFaults } from '../../../core/restore/faults.ts';
+import { listRecordedFaults } from '../../../core/restore/faults.ts';
 import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
 import { formatPgBackRestId, PGBACKREST_BACKUP, PGBACKREST_FACT } from '../../../core/sets/pgbackrest.ts';
 import { omitKeptNeeds } from '../../../core/sets/pgbackrest-needs.ts';
@@ -47,8 +47,9 @@ export function createPgBackRestCaptures(prepared: PreparedNode, ports: CaptureP
     const canBuildOn = (full: Backup) =>
       full.timestamp.stop + fullEvery > now.getTime() / 1000 &&
       // This label sorts after those of all backups on the full one, as the next one's will.
-      listFaults({ evidence, data: [{ id: formatPgBackRestId({ stanza, repo, label: `${full.label}_next` }) }] })
-        .length === 0;
+      listRecordedFaults(evidence, {
+        data: [{ id: formatPgBackRestId({ stanza, repo, label: `${full.label}_next` }) }],
+      }).length === 0;
     const options = { environment, signal };
     const found = await readPgBackRestNeeds(openServerShell(repository, options), stanza, data);
     const needs = omitKeptNeeds(found, ports.encryption.encoding !== undefined);

@@ -2,17 +2,16 @@ import { isChainNode } from '../../../config/order.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { listData } from '../../../core/kinds/kinds.ts';
 import { formatSetId } from '../../../core/names.ts';
+import { listFaults } from '../../../core/restore/faults.ts';
 import { getIdentitiesState } from '../../../core/sets/absent-identities.ts';
 import { getComponentBytes, getSetBytes } from '../../../core/sets/chunks.ts';
 import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
 import { NoSuchKey, type Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readDocument } from '../../../vault/documents.ts';
-import type { StoredEvidence } from '../../../vault/evidence.ts';
 import { getManifestKey } from '../../../vault/layout.ts';
 import { NoSuchSet, readManifest, readTombstone, type StoredManifest } from '../../../vault/manifests.ts';
-import { findUnacceptedSource } from '../../../vault/rollbacks.ts';
-import { explainDiscarded, readTimelines, type Timelines } from '../../../vault/sets/discarded.ts';
+import { type Catalogue, openCatalogue } from '../../../vault/sets/catalogue.ts';
 import { RetentionRefused } from '../../../vault/sets/retain.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { getNodeRetention } from '../../backup/snapshot-budget.ts';
@@ -37,14 +36,12 @@ export async function readBackups(reader: VaultReader, query: ViewQuery<'backups
   const { node } = query;
   const newest = reader.nodes.find(({ name, isChain }) => name === node && !isChain)?.newest ?? 0;
   const from = Math.min(query.from ?? newest, newest);
-  const evidence = await readNodeEvidence(reader, node);
-  const verifyPhysical = createPhysicalBackupVerifier(reader.ctx);
-  const timelines = await readTimelines(reader.vault, node);
+  const catalogue = openNodeCatalogue(reader, node);
   const readRow = async (seq: number) => {
     try {
       const manifest = await readManifest(reader.vault, node, seq);
       if (manifest === undefined) throw new NoSuchKey(getManifestKey(node, seq));
-      return await summarizeBackup(reader, node, seq, manifest, evidence, verifyPhysical, timelines);
+      return await summarizeBackup(reader, node, seq, manifest, catalogue);
     } catch (error) {
       if (!(error instanceof LedgerholdError) || error.kind === 'external') throw error;
       return { id: formatSetId(node, seq), seq, problem: toProblem(error) };
@@ -64,7 +61,7 @@ export async function readBackup(reader: VaultReader, { node, seq }: ViewQuery<'
   if (manifest === undefined) throw new NoSuchSet(id);
   const { protocol, signer, facts, verdict, components } = manifest.value;
   return {
-    ...(await summarizeBackup(reader, node, seq, manifest, await readNodeEvidence(reader, node))),
+    ...(await summarizeBackup(reader, node, seq, manifest, openNodeCatalogue(reader, node))),
     protocol,
     signer,
     facts,
@@ -96,30 +93,29 @@ export async function readRetention(
   };
 }
 
+const openNodeCatalogue = (reader: VaultReader, node: string): Catalogue =>
+  openCatalogue(node, {
+    vault: reader.vault,
+    now: reader.ctx.clock.now(),
+    readEvidence: () => readNodeEvidence(reader, node),
+    verifySnapshots: createPhysicalBackupVerifier(reader.ctx),
+  });
+
 async function summarizeBackup(
   reader: VaultReader,
   node: string,
   seq: number,
   manifest: StoredManifest,
-  evidence: StoredEvidence,
-  verifyPhysical = createPhysicalBackupVerifier(reader.ctx),
-  timelines?: Timelines,
+  catalogue: Catalogue,
 ) {
   const id = formatSetId(node, seq);
-  const { slot, reason, sealedAt, verdict, components } = manifest.value;
-  const files = components.flatMap(({ artifacts }) => artifacts.map(({ key }) => key));
+  const { slot, reason, sealedAt, verdict } = manifest.value;
   const [tombstone, signature] = await Promise.all([
     readTombstone(reader.vault, node, seq),
     checkSignature(reader, manifest),
   ]);
-  const outside = tombstone === undefined ? await verifyPhysical(manifest.value) : [];
-  const findings = outside.filter(({ level }) => level === 'violation');
-  const replaced = await findUnacceptedSource(reader.vault, manifest.value);
-  const discarded = explainDiscarded(
-    timelines ?? (await readTimelines(reader.vault, node)),
-    sealedAt,
-    reader.ctx.clock.now(),
-  );
+  const outside = tombstone === undefined ? await catalogue.lookOutside(manifest.value) : {};
+  const facts = await catalogue.describe(manifest.value, outside);
   return {
     id,
     seq,
@@ -131,12 +127,7 @@ async function summarizeBackup(
     expiredBecause: tombstone?.value.reasons ?? null,
     lacksIdentities: getIdentitiesState(manifest.value)?.state === 'missing',
     signature,
-    read: describeRead(
-      reader,
-      evidence,
-      { seq },
-      { seq, files, findings, replaced, discarded, data: listData(manifest.value) },
-    ),
+    read: describeRead(reader, facts.evidence, { seq }, listFaults(facts), listData(manifest.value)),
   };
 }
 

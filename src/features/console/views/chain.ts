@@ -1,6 +1,7 @@
 import { getInitialChainSettings } from '../../../config/every.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { type ChainManifest, HistoryDamaged } from '../../../core/chain/chain.ts';
+import { listChainFaults } from '../../../core/restore/faults.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { HISTORY, readAgreement, readCitedRecord } from '../../../vault/chain/history.ts';
@@ -44,7 +45,9 @@ export async function readChain(reader: VaultReader, query: ViewQuery<'chain'>):
     evidence: agreement?.value.evidence ?? null,
     files,
     more: newest > backups && backups < MAX_CHAIN_BACKUPS ? Math.min(4 * backups, MAX_CHAIN_BACKUPS) : null,
-    read: last?.head ? describeRead(reader, records, { blocks: [0, last.head.number] }, { isChain: true }) : null,
+    read: last?.head
+      ? describeRead(reader, records, { blocks: [0, last.head.number] }, listChainFaults(records))
+      : null,
     commands: {
       schedule: ctx.formatCommand(['nodes', 'set', node, '--enable', '--times-a-day', `${schedule?.timesADay ?? 1}`]),
       history: ctx.formatCommand(['history', '--node', node], location === undefined ? {} : { vault: location }),

@@ -1,55 +1,73 @@
 import { listDamage } from '../../../core/evidence/queries.ts';
 import type { Damage } from '../../../core/evidence/record.ts';
-import { isInRepository, listData } from '../../../core/kinds/kinds.ts';
+import { isInRepository } from '../../../core/kinds/kinds.ts';
 import { parseSetSeq } from '../../../core/names.ts';
-import type { Candidate } from '../../../core/restore/choose-set.ts';
-import { explainUnacceptedSource } from '../../../core/restore/source-ids.ts';
+import { describeDamage } from '../../../core/restore/choose-set.ts';
+import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
-import { readManifest } from '../../../vault/manifests.ts';
-import { readOpenReplacements } from '../../../vault/rollbacks.ts';
-import { explainDiscarded, readTimelines } from '../../../vault/sets/discarded.ts';
-import { listBackupFiles } from '../../../vault/verify/file-checks.ts';
+import { type Backup, type Catalogue, openCatalogue } from '../../../vault/sets/catalogue.ts';
+import { type SetSelection, verifyStoredSets } from '../../../vault/sets/status.ts';
+import { resolveTrustedKeys } from '../../../vault/trust.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
-import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
+import { verifySets } from '../../../vault/verify/verify.ts';
 
-interface EvidenceOptions extends VerifySetOptions {
+export interface CandidateOptions extends VerifySetOptions {
   readonly now: Date;
-  /** A restore to an earlier time follows the history of that time. */
+  /** Only sets that were sealed before this. */
   readonly to?: Date | undefined;
+  /** The time whose history counts. Default: `to`, or else now. */
   readonly historyAt?: number | undefined;
+  /** Where RDS databases are restored. Default: their original account and Region. */
+  readonly place?: RdsLocation | undefined;
   /** The backups that are read again if damage is on record. So are those whose damaged files were all replaced. */
   readonly rereads?: (id: string) => boolean;
 }
 
-/** Adds what earlier reads and restore tests have found to the reports on a node's backups. */
-export async function addEvidence(node: string, reports: readonly SetReport[], options: EvidenceOptions) {
-  const { vault, now, rereads } = options;
-  const evidence = await readEvidenceWithKeys(vault, options.publicKeys, node, now);
-  const replacements = await readOpenReplacements(vault, node);
-  const timelines = await readTimelines(vault, node);
-  const historyAt = new Date(options.historyAt ?? options.to ?? now);
-  const isReplaced = async ({ file, at }: Damage) => ((await vault.stat(file))?.modifiedAt ?? 0) > new Date(at);
-  const { damage: all, repositoryDamage = [], restores } = evidence;
-  const hasBadNews =
-    all.length + repositoryDamage.length + replacements.length > 0 || restores.some(({ failure }) => failure);
-  return mapConcurrent(reports, async (report): Promise<{ report: SetReport; candidate: Candidate }> => {
-    const { set: id, sealedAt = 'never', expired, findings, status } = report;
-    const discarded = explainDiscarded(timelines, sealedAt, historyAt);
-    const stored = { id, seq: parseSetSeq(id), sealedAt, expired, findings, discarded };
-    const isOpen = hasBadNews && status !== 'violated' && report.sealedAt !== undefined;
-    const manifest = isOpen ? (await readManifest(vault, node, stored.seq))?.value : undefined;
-    if (manifest === undefined) return { report, candidate: stored };
-    const known = { ...stored, replaced: explainUnacceptedSource(manifest, replacements) };
-    if (expired) return { report, candidate: known };
-    const files = all.length === 0 ? [] : await listBackupFiles(vault, manifest);
-    const candidate = { ...known, evidence, files, data: listData(manifest) };
-    // Only `verify` reads a repository again.
-    const damage = listDamage(evidence, candidate).filter(({ file }) => !isInRepository(file));
-    if (damage.length === 0 || !(rereads?.(id) === true || (await Promise.all(damage.map(isReplaced))).every(Boolean)))
-      return { report, candidate };
-    const [reread = report] = await verifySets({ ...options, sets: [id], depth: 'bytes' });
-    const rest = { ...evidence, damage: all.filter((each) => !damage.includes(each)) };
-    return { report: reread, candidate: { ...candidate, findings: reread.findings, evidence: rest } };
+/** A node's catalogue, as a plan reads it. */
+export interface Candidates {
+  /** Oldest first. The `history` also has the backups that were restored. */
+  read(selection: SetSelection): Promise<Backup[]>;
+  /** Adds the facts about a backup's data outside the vault, unless it is ruled out already. */
+  lookOutside(backup: Backup): Promise<Backup>;
+}
+
+export function openCandidates(node: string, options: CandidateOptions): Candidates {
+  const { vault, publicKeys, lookupProtocol, now } = options;
+  const catalogue: Catalogue = openCatalogue(node, {
+    ...options,
+    now: new Date(options.historyAt ?? options.to ?? now),
+    readEvidence: () => readEvidenceWithKeys(vault, publicKeys, node, now),
   });
+  return {
+    async read({ named = [], others }) {
+      const log = others === 'history' ? await catalogue.readRestoreLog() : [];
+      const restored = log.flatMap(({ set }) => (set === undefined ? [] : parseSetSeq(set)));
+      const verifying = { trust: await resolveTrustedKeys(vault, publicKeys), lookupProtocol };
+      const sets = await verifyStoredSets(vault, node, { named: [...named, ...restored], others }, verifying);
+      return mapConcurrent(sets, async (set) => reviewRecordedDamage(await catalogue.describeVerified(set), options));
+    },
+    async lookOutside(backup) {
+      if (backup.expired || describeDamage(backup, backup.id) !== undefined) return backup;
+      return { ...backup, ...(await catalogue.lookOutside(backup.status.manifest)) };
+    },
+  };
+}
+
+/** A damaged file may have been put back since it was found. */
+async function reviewRecordedDamage(backup: Backup, options: CandidateOptions): Promise<Backup> {
+  const { evidence } = backup;
+  const isReplaced = async ({ file, at }: Damage) => ((await options.vault.stat(file))?.modifiedAt ?? 0) > new Date(at);
+  // Only `verify` reads a repository again.
+  const damage = listDamage(evidence, backup).filter(({ file }) => !isInRepository(file));
+  if (damage.length === 0 || backup.findings.some(({ level }) => level === 'violation')) return backup;
+  if (options.rereads?.(backup.id) !== true && !(await Promise.all(damage.map(isReplaced))).every(Boolean))
+    return backup;
+  const rest = evidence.damage.filter((each) => !damage.includes(each));
+  return { ...(await readEveryByte(backup, options)), evidence: { ...evidence, damage: rest } };
+}
+
+export async function readEveryByte(backup: Backup, options: VerifySetOptions): Promise<Backup> {
+  const [report] = await verifySets({ ...options, sets: [backup.id], depth: 'bytes' });
+  return { ...backup, findings: report?.findings ?? backup.findings };
 }

@@ -1,5 +1,4 @@
-import { formatSetId, parseSetSeq } from '../../../core/names.ts';
-import type { Finding } from '../../../core/proof.ts';
+import { parseSetSeq } from '../../../core/names.ts';
 import {
   type AcceptableHazard,
   type Candidate,
@@ -10,26 +9,20 @@ import {
   type PassedOver,
   type SetChoice,
 } from '../../../core/restore/choose-set.ts';
-import type { RdsLocation } from '../../../core/restore/other-region.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { findSnapshotsRestorableInLocation } from '../../../vault/copies/usable-copy.ts';
-import { getAttemptPrefix } from '../../../vault/layout.ts';
 import {
   findNewestSetSeq,
   listManifestSeqsNewestFirst,
   listVaultSubfolderNames,
   NoSuchSet,
-  readManifest,
 } from '../../../vault/manifests.ts';
+import type { Backup } from '../../../vault/sets/catalogue.ts';
 import { describeNestedVaults } from '../../../vault/uncited.ts';
-import { loadCheckedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
-import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
+import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { getEarliestCaptureStart } from '../shared/age.ts';
 import { assertKnownSigner } from '../shared/errors.ts';
-import { addEvidence } from './candidates.ts';
+import { type CandidateOptions, openCandidates, readEveryByte } from './candidates.ts';
 
 export interface SetCriteria {
   /** The set's id. Default: the newest usable set. */
@@ -39,17 +32,15 @@ export interface SetCriteria {
   readonly accept: readonly AcceptableHazard[];
 }
 
-export interface ChooseOptions extends VerifySetOptions {
+export interface ChooseOptions extends Omit<CandidateOptions, 'now'> {
   /** Reads every byte of the chosen set, and skips damaged ones. */
   readonly full: boolean;
   readonly note: (line: string) => void;
-  /** Where RDS databases are restored. Default: their original account and Region. */
-  readonly place?: RdsLocation;
   /** The result of comparing each set with other nodes, by set id. */
   readonly compared?: ReadonlyMap<string, Pick<Candidate, 'conflicts' | 'isAgeless'>>;
 }
 
-export type Chosen = Extract<SetChoice<Candidate>, { ok: true }>;
+export type Chosen = Extract<SetChoice<Backup>, { ok: true }>;
 
 /**
  * Chooses a node's set to restore, and says why newer ones were skipped. Rejects with `NoSafeSet`, or with
@@ -61,25 +52,28 @@ export async function chooseStoredSet(
   now: Date,
   options: ChooseOptions,
 ): Promise<Chosen> {
-  const reports = await verifySets({ ...options, depth: 'structure' }, [node]);
-  // Sets that expired long ago are read only by name.
-  if (criteria.set !== undefined && !reports.some(({ set }) => set === criteria.set))
-    reports.unshift(...(await verifySets({ ...options, sets: [criteria.set], depth: 'structure' })));
-  const policy = await readAgePolicy(node, reports, options);
   const rereads = (id: string) => options.full || id === criteria.set;
-  const known = await addEvidence(node, reports, { ...options, now, rereads, to: criteria.to });
-  const candidates = new Map<string, Candidate>(known.map(({ candidate }) => [candidate.id, candidate]));
-  // Each iteration verifies the best remaining set in detail, until one passes or none is left.
+  const candidates = openCandidates(node, { ...options, now, rereads, to: criteria.to });
+  const named = criteria.set === undefined ? [] : [parseSetSeq(criteria.set)];
+  const stored = await candidates.read({ named, others: 'kept' });
+  const backups = new Map(stored.map((each) => [each.id, { ...each, ...options.compared?.get(each.id) }]));
+  const policy = getAgePolicy(stored, options);
+  const completed = new Set<string>();
+  // Each iteration reads the costly facts of the best remaining set, until one passes or none is left.
   for (;;) {
-    const all = [...candidates.values()].map((each) => ({ ...each, ...options.compared?.get(each.id) }));
-    const choice = chooseSetToRestore(all, { ...criteria, now, policy });
+    const choice = chooseSetToRestore([...backups.values()], { ...criteria, now, policy });
     if (!choice.ok) {
-      const requested = reports.filter(({ set }) => criteria.set === undefined || set === criteria.set);
-      for (const { set, findings } of requested.toReversed()) assertKnownSigner(`backup ${set}`, findings);
+      const requested = stored.filter(({ id }) => criteria.set === undefined || id === criteria.set);
+      for (const { id, findings } of requested.toReversed()) assertKnownSigner(`backup ${id}`, findings);
       throw new NoSafeSet(choice);
     }
-    if (choice.chosen.takenAt !== undefined) return choice;
-    candidates.set(choice.chosen.id, await verifyCandidateInDetail(node, choice.chosen, options));
+    const { id, status } = choice.chosen;
+    if (completed.has(id)) return choice;
+    completed.add(id);
+    const backup = await candidates.lookOutside(choice.chosen);
+    const readsBytes = options.full && status.archived.length === 0;
+    if (readsBytes) options.note(`reading every byte of ${id}`);
+    backups.set(id, readsBytes ? await readEveryByte(backup, options) : backup);
   }
 }
 
@@ -87,37 +81,11 @@ export async function chooseStoredSet(
 const NO_LIMIT: ChooseSetOptions['policy'] = { maxAgeDays: Number.POSITIVE_INFINITY, maxAgeReason: '' };
 
 /** The policy of the protocol in the newest set without violations. */
-async function readAgePolicy(
-  node: string,
-  reports: readonly SetReport[],
-  options: VerifySetOptions,
-): Promise<ChooseSetOptions['policy']> {
-  const newestValid = reports.findLast(({ sealedAt, status }) => sealedAt !== undefined && status !== 'violated');
-  const manifest = newestValid && (await readManifest(options.vault, node, parseSetSeq(newestValid.set)));
-  return manifest === undefined ? NO_LIMIT : options.lookupProtocol(manifest.value.protocol).restore;
+function getAgePolicy(backups: readonly Backup[], { lookupProtocol }: VerifySetOptions): ChooseSetOptions['policy'] {
+  const valid = backups.filter(({ findings }) => findings.every(({ level }) => level !== 'violation'));
+  const manifest = valid.flatMap(({ status }) => status.manifest ?? []).at(-1);
+  return manifest === undefined ? NO_LIMIT : lookupProtocol(manifest.protocol).restore;
 }
-
-async function verifyCandidateInDetail(node: string, chosen: Candidate, options: ChooseOptions): Promise<Candidate> {
-  const set = await loadCheckedSet(node, chosen.seq, options);
-  const { place } = options;
-  const { uncopied } =
-    place === undefined ? chosen : await findSnapshotsRestorableInLocation(options.vault, set.manifest, place);
-  const gone = await listMissingSnapshots(set.manifest.value, options);
-  const { slot, fence } = set.manifest.value;
-  const stored = await Array.fromAsync(options.vault.list(getAttemptPrefix(node, slot, fence)));
-  const archived = stored.flatMap(({ key, isArchived }) => (isArchived === true ? key : []));
-  const details = { ...chosen, archived, ...(uncopied && { uncopied }), takenAt: getEarliestCaptureStart(set) };
-  if (!options.full || archived.length > 0) return { ...details, findings: [...(chosen.findings ?? []), ...gone] };
-  options.note(`reading every byte of ${chosen.id}`);
-  const [report = set.report] = await verifySets({ ...options, sets: [chosen.id], depth: 'bytes' });
-  return { ...details, findings: [...report.findings, ...gone] };
-}
-
-/** The findings about data outside the vault that is gone. A place that does not answer is no reason against a plan. */
-export const listMissingSnapshots = async (
-  manifest: Manifest,
-  { verifySnapshots }: VerifySetOptions,
-): Promise<Finding[]> => ((await verifySnapshots?.(manifest)) ?? []).filter(({ level }) => level === 'violation');
 
 /**
  * Finds the newest set without violations, and says why newer ones were skipped. Accepts unverified and old sets.
@@ -130,20 +98,20 @@ export async function findNewestUsableSet(
 ): Promise<{ node: string; seq: number; passedOver: readonly PassedOver[] }> {
   const node = await resolveBackedUpNode(options.vault, requestedNodeName);
   const passedOver: PassedOver[] = [];
-  const reports: SetReport[] = [];
+  const rejected: Backup[] = [];
+  const candidates = openCandidates(node, { ...options, now });
   for await (const seq of listManifestSeqsNewestFirst(options.vault, node)) {
     if (seq > upTo) continue;
-    const id = formatSetId(node, seq);
-    const sets = await verifySets({ ...options, sets: [id], depth: 'structure' });
-    const known = await addEvidence(node, sets, { ...options, now });
-    const objections = known.flatMap(({ candidate }) => listObjections(candidate, { now, policy: NO_LIMIT }));
+    const [backup] = await candidates.read({ named: [seq], others: 'none' });
+    if (backup === undefined) return { node, seq, passedOver };
+    const objections = listObjections(backup, { now, policy: NO_LIMIT });
     const why = objections.filter(({ hazard }) => hazard !== 'unproven').map((objection) => objection.why);
-    why.push(...known.flatMap(({ candidate }) => (seq === upTo ? [] : (candidate.discarded ?? []))));
+    if (seq !== upTo && backup.discarded !== undefined) why.push(backup.discarded);
     if (why.length === 0) return { node, seq, passedOver };
-    passedOver.push({ id, why });
-    reports.push(...sets);
+    passedOver.push({ id: backup.id, why });
+    rejected.push(backup);
   }
-  for (const { set, findings } of reports) assertKnownSigner(`backup ${set}`, findings);
+  for (const { id, findings } of rejected) assertKnownSigner(`backup ${id}`, findings);
   const hazards = [{ hazard: 'absent' as const, why: 'every backup has violations' }];
   throw new NoSafeSet({ ok: false, hazards, passedOver });
 }

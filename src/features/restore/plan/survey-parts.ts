@@ -13,15 +13,15 @@ import {
   queryPromotionTimes,
 } from '../../../io/postgres/replication/promotion.ts';
 import { readRestoredOrTrustedEntries } from '../../../vault/restores.ts';
-import type { SetReport } from '../../../vault/verify/verify.ts';
+import type { Backup } from '../../../vault/sets/catalogue.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { listCompletedRestores } from '../shared/marks.ts';
 import {
   type AssessedParts,
   addCandidateStatesFromSets,
+  findEndReceipt,
   readStoredSets,
-  type SurveyedSet,
   type SurveyOptions,
 } from './network/stored-sets.ts';
 import {
@@ -41,8 +41,8 @@ export const PositionUnread = defineError('PositionUnread', 'unknown', (part: st
 
 /** The input for choosing a state for each part. */
 export interface PartSurvey extends AssessedParts {
-  /** The verification report of each set. */
-  readonly reports: ReadonlyMap<string, SetReport>;
+  /** By id. */
+  readonly backups: ReadonlyMap<string, Backup>;
   /** Parts that survive and whose position cannot be read, and why. They cannot be chosen as they are. */
   readonly unread: ReadonlyMap<string, string>;
 }
@@ -106,9 +106,9 @@ export async function surveyAffectedParts(
     };
   });
   const assessed = addCandidateStatesFromSets(bare, stored, { ...options, laws: listInvariants(configured), lost });
-  const reports = [...stored.values()].flat().map(({ report }) => [report.set, report] as const);
+  const backups = [...stored.values()].flat().map((backup) => [backup.id, backup] as const);
   const unread = [...present].flatMap(([id, { unread: why }]) => (why === undefined ? [] : [[id, why] as const]));
-  return { ...assessed, reports: new Map(reports), unread: new Map(unread) };
+  return { ...assessed, backups: new Map(backups), unread: new Map(unread) };
 }
 
 /** A part's current state, and its earlier restores. */
@@ -121,7 +121,7 @@ interface CurrentState extends Pick<Part, 'states' | 'restored'> {
 interface PartContext {
   readonly prepared: PreparedNode;
   readonly isLost: boolean;
-  readonly sets: readonly SurveyedSet[];
+  readonly sets: readonly Backup[];
 }
 
 async function readCurrentState(
@@ -141,7 +141,8 @@ async function readCurrentState(
   try {
     const marks = await listCompletedRestores(source, { environment });
     const restored = marks.flatMap(({ set, artifact, at }) => {
-      const artifacts = sets.find(({ candidate }) => candidate.id === set)?.endReceipts.get(part.component)?.artifacts;
+      const backup = sets.find(({ id }) => id === set);
+      const artifacts = backup && findEndReceipt(backup, part.component)?.artifacts;
       return artifacts?.some(({ sha256 }) => sha256 === artifact) === true ? [{ at: Date.parse(at), set }] : [];
     });
     if (isLost) return { states: [], restored };

@@ -1,7 +1,7 @@
 import type { Evidence } from '../../../core/evidence/record.ts';
 import { listData } from '../../../core/kinds/kinds.ts';
 import type { Finding } from '../../../core/proof.ts';
-import { listFaults } from '../../../core/restore/faults.ts';
+import { listRecordedFaults } from '../../../core/restore/faults.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { memoize } from '../../../io/async/memoize.ts';
@@ -107,7 +107,7 @@ export const toReadableSet = (set: StoredSet, signature: SignatureStatus | undef
 });
 
 export const isKnownDamaged = (evidence: Evidence, manifest: Manifest): boolean =>
-  listFaults({ seq: manifest.seq, data: listData(manifest), evidence }).length > 0;
+  listRecordedFaults(evidence, { seq: manifest.seq, data: listData(manifest) }).length > 0;
 
 export const isDataGone = ({ physical = [] }: ReadableSet): boolean =>
   physical.some(({ level }) => level === 'violation');

@@ -68,6 +68,19 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
   });
   afterEach(() => rm(folder, { recursive: true }));
 
+  test('a plan names the database that the backup lacks', async () => {
+    const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
+    const mediator = 'mediator: { postgres: { url: "postgres://canton@localhost/mediator?host=/nowhere" } }';
+    await writeFile(join(folder, 'ledgerhold.yaml'), config.replace('components: {', `components: { ${mediator},`));
+    const { exit, stderr, json } = await runCli(['restore', 'plan', '--json'], {
+      cwd: folder,
+      now: () => new Date('2026-11-02T00:00:00Z'),
+    });
+    expect(exit).toBe(0);
+    expect(stderr).toContain('bank/3: it has no mediator, so that is not restored');
+    expect(JSON.stringify(json()['plan'])).toContain('all of mediator, which the backup does not have');
+  });
+
   test('`restore plan --lost` falls back to an older backup if the newest is unreadable', async () => {
     const ctx = await loadTestContext({ cwd: folder, env: {}, clock: { now: () => new Date('2026-11-02T00:00:00Z') } });
     const vault = createFolderVault(join(folder, 'vault'));

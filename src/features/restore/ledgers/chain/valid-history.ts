@@ -1,7 +1,7 @@
 import { type ChainManifest, type ChainRecord, HistoryDamaged } from '../../../../core/chain/chain.ts';
 import { formatSetId } from '../../../../core/names.ts';
 import type { Finding } from '../../../../core/proof.ts';
-import { listFaults } from '../../../../core/restore/faults.ts';
+import { listChainFaults } from '../../../../core/restore/faults.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
@@ -82,7 +82,7 @@ export async function readSoundHistory(
   const { vault, publicKeys, signal } = options;
   const history = await readValidHistory(node, options, lastSeq);
   const digests = new Map(history.records.map(({ file }) => [getChainFileKey(node, file.name), file.sha256]));
-  const faults = listFaults({ isChain: true, evidence: await readEvidenceWithKeys(vault, publicKeys, node, now) });
+  const faults = listChainFaults(await readEvidenceWithKeys(vault, publicKeys, node, now));
   for (const { about = '', text } of faults)
     if (digests.has(about) && (await hashObject(vault, about, signal)) !== digests.get(about))
       await assertDamageCovered(node, history.records, [{ about, text }], options);

@@ -4,9 +4,9 @@ import { type BackupGuard, deriveBackupRestrictions, type Move } from '../../../
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { takesOldNames } from '../../../../core/restore/rds.ts';
 import { sha256 } from '../../../../io/digest.ts';
-import { readSourceAddressesFromReceipts } from '../../../../vault/checks/sets.ts';
 import { computePlanDigest } from '../../../../vault/restores.ts';
 import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
+import { readSourceAddressesFromReceipts } from '../../../../vault/sets/config-facts.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import { type Addresses, listAllSourceAddresses } from '../../../backup/source-addresses.ts';
 import type { Context } from '../../../shared/context.ts';

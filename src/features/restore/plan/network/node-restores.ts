@@ -5,11 +5,10 @@ import { findEarliestRestorePoint, toPointInTimePlan } from '../../../../core/re
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { NoSuchSet } from '../../../../vault/manifests.ts';
-import { loadVerifiedSet } from '../../../../vault/verify/verified-set.ts';
+import { toVerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
 import { addNeeds } from '../../kinds/kinds.ts';
 import type { RdsOptions } from '../../kinds/rds/choices.ts';
-import { getEarliestCaptureStart } from '../../shared/age.ts';
 import { buildRecovery, toDeploymentSteps } from '../../steps/build.ts';
 import { formatApplyCommands } from '../commands.ts';
 import { buildSetPlan } from '../node/set-plan.ts';
@@ -56,12 +55,13 @@ async function planSetRestore(
   const { vault, now, folder, identity } = options;
   const [{ set, byLog } = { set: '', byLog: false }] = parts;
   const [node = '', seq = ''] = set.split('/');
-  const report = surveyed.reports.get(set);
-  if (report === undefined) throw new NoSuchSet(set, []);
-  const verified = await loadVerifiedSet(report, options);
+  const backup = surveyed.backups.get(set);
+  if (backup === undefined) throw new NoSuchSet(set, []);
+  const verified = toVerifiedSet(set, backup.status);
   const fitting = parts.map(({ component }) => component);
   const accepted = [...(surveyed.accepted.get(set) ?? [])];
   const { plan: setPlan } = await buildSetPlan(ctx, { fitting, identity, usesLogs: logs !== undefined }, ctx, {
+    backup,
     set: verified,
     accepted,
     vault,
@@ -78,7 +78,7 @@ async function planSetRestore(
   const { steps } = await buildRecovery({ ctx, vault, identity }, plan, join(folder, file));
   plan.deployment = toDeploymentSteps(ctx, plan, steps);
   const { restore } = getRestoreSettings(ctx, node).lookupProtocol(decided.protocol);
-  const until = toInstant(getAgeLimitDeadline(to ?? getEarliestCaptureStart(verified), restore));
+  const until = toInstant(getAgeLimitDeadline(to ?? backup.takenAt, restore));
   const { apply, approve } = formatApplyCommands(ctx, ctx.config, plan, join(folder, file), identity);
   return {
     plan,

@@ -42,7 +42,7 @@ export async function planNetworkRestore(ctx: Context, request: RestorePlanReque
     accept,
     now,
     // A restore by transaction logs uses no snapshot.
-    ...(request.at === undefined && { verifySnapshots: createSnapshotExistenceVerifier(ctx) }),
+    verifySnapshots: request.at === undefined ? createSnapshotExistenceVerifier(ctx) : async () => [],
   };
   const chosen = await chooseNetworkStates(ctx, request, options);
   const { configured, decisions, fits } = chosen;

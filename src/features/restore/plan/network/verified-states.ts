@@ -9,7 +9,7 @@ import type { Invariant } from '../../../../core/sets/positions.ts';
 import { VaultUnavailable } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { getManifestKey } from '../../../../vault/layout.ts';
-import { loadVerifiedSet, type VerifySetOptions, verifyComponentBytes } from '../../../../vault/verify/verified-set.ts';
+import { toVerifiedSet, type VerifySetOptions, verifyComponentBytes } from '../../../../vault/verify/verified-set.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import { type PartSurvey, PositionUnread } from '../survey-parts.ts';
 
@@ -80,16 +80,16 @@ function markDamagedStates(part: Part, damage: ReadonlyMap<string, string | unde
  */
 async function findStateDamage(
   ctx: BaseContext,
-  { reports }: PartSurvey,
+  { backups }: PartSurvey,
   { part, choice }: Decision,
   verify: VerifySetOptions,
 ): Promise<string | undefined> {
   const set = getSetId(choice) ?? '';
-  const report = reports.get(set);
-  if (report === undefined) return undefined;
+  const backup = backups.get(set);
+  if (backup === undefined) return undefined;
   ctx.report({ type: 'progress', message: `reading every byte of ${part.id} in ${set}` });
   const component = part.id.slice(part.node.length + 1);
-  const verified = await loadVerifiedSet(report, verify);
+  const verified = toVerifiedSet(set, backup.status);
   for (let isRetry = false; ; isRetry = true) {
     try {
       const findings = await verifyComponentBytes(verified, component, verify);

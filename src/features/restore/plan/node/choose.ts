@@ -1,9 +1,8 @@
-import { isInRepository } from '../../../../core/kinds/kinds.ts';
 import { ACCEPTABLE_HAZARDS, type PassedOver } from '../../../../core/restore/choose-set.ts';
 import { LogMissing, type Point } from '../../../../core/restore/points.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { requireSetBySelector } from '../../../../vault/manifests.ts';
-import { loadCheckedSet, type VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
+import { toVerifiedSet, type VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
 import { parseRequestTime } from '../../../shared/request-time.ts';
 import { createSnapshotExistenceVerifier } from '../../../verify/snapshots.ts';
@@ -45,7 +44,7 @@ export async function chooseNodeSet(
     lookupProtocol: getProtocol,
     signal: ctx.signal,
     // A restore by transaction logs uses no snapshot.
-    ...(request.at === undefined && { verifySnapshots: createSnapshotExistenceVerifier(ctx) }),
+    verifySnapshots: request.at === undefined ? createSnapshotExistenceVerifier(ctx) : async () => [],
   };
   if (verify.publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingPublicKeyError();
   const set = request.set === undefined ? undefined : (await requireSetBySelector(vault, request.set, request.node)).id;
@@ -77,10 +76,9 @@ export async function chooseNodeSet(
     const acceptable = ACCEPTABLE_HAZARDS.find((each) => each === hazard);
     return acceptable === undefined ? [] : [{ hazard: acceptable, why }];
   });
-  const verified = await loadCheckedSet(node, choice.chosen.seq, verify);
-  for (const { level, about, text } of (await verify.verifySnapshots?.(verified.manifest.value)) ?? [])
-    if (level === 'unknown' && isInRepository(about)) ctx.report({ type: 'warning', message: text });
-  return { set: verified, accepted, vault, now, configured, verify, points, network, passedOver: choice.passedOver };
+  const { chosen: backup, passedOver } = choice;
+  const verified = toVerifiedSet(backup.id, backup.status);
+  return { backup, set: verified, accepted, vault, now, configured, verify, points, network, passedOver };
 }
 
 /** Chooses the points in time of a node's components, by name. Rejects with `LogMissing` if one has no log. */

@@ -12,7 +12,6 @@ import { formatVaultAddress } from '../../../shared/vaults.ts';
 import { addNeeds } from '../../kinds/kinds.ts';
 import type { ChainPlanResult } from '../../ledgers/chain/plan.ts';
 import { findOwnBackup } from '../../ledgers/ledgers.ts';
-import { getEarliestCaptureStart } from '../../shared/age.ts';
 import { buildRecovery, toDeploymentSteps } from '../../steps/build.ts';
 import { applyDefaultNode, listRestorableNodes } from '../choose-set.ts';
 import { formatApplyCommands, formatPlanCommand } from '../commands.ts';
@@ -110,7 +109,7 @@ async function createNodePlan(
     facts,
     names,
     file,
-    until: getAgeLimitDeadline(at ?? getEarliestCaptureStart(set), policy).toISOString(),
+    until: getAgeLimitDeadline(at ?? chosen.backup.takenAt, policy).toISOString(),
     conflicts: conflicts.map(({ text }) => text),
     network: { otherNodes, aboutOthers, outside },
     passedOver: chosen.passedOver,

@@ -1,11 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { toInstant } from '../../../../core/names.ts';
+import { getIfChecked, listUnchecked } from '../../../../core/restore/faults.ts';
 import { buildRestorePlan, PartialRestore, type PlanInput, type RestorePlan } from '../../../../core/restore/plan.ts';
 import type { CurrentNames } from '../../../../core/restore/targets.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
+import type { Backup } from '../../../../vault/sets/catalogue.ts';
+import { compareWithConfig } from '../../../../vault/sets/config-facts.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
+import { listAllSourceAddresses } from '../../../backup/source-addresses.ts';
 import { requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
 import type { PlannedPart, Planning } from '../../kinds/kind.ts';
@@ -24,6 +28,7 @@ export interface SetPlanOptions {
 }
 
 export interface ChosenSet {
+  readonly backup: Backup;
   readonly set: VerifiedSet;
   readonly accepted: RestorePlan['accepted'];
   readonly vault: Vault;
@@ -38,7 +43,7 @@ export async function buildSetPlan(
   ctx: VaultContext,
   request: SetPlanOptions,
   configured: Context | undefined,
-  { set, accepted, vault, now }: ChosenSet,
+  { backup, set, accepted, vault, now }: ChosenSet,
 ): Promise<{ plan: RestorePlan; names: ReadonlyMap<string, CurrentNames> }> {
   const { network, node: name, protocol } = set.manifest.value;
   const known = configured !== undefined && (ctx.access.vault === undefined || configured.config.network === network);
@@ -60,8 +65,9 @@ export async function buildSetPlan(
     identity: request.identity,
     usesLogs: request.usesLogs === true,
   };
-  const parts = await chooseTargets(planning);
   const { only, fitting } = request;
+  const lacking = await reportWhatStatusHolds(planning, backup, fitting ?? (only === undefined ? undefined : [only]));
+  const parts = await chooseTargets(planning);
   const restored = (await findChangesSinceBackup(ctx, vault, set.manifest.value, found?.node)).filter(
     ({ component }) => fitting?.includes(component) ?? component === (only ?? component),
   );
@@ -86,9 +92,31 @@ export async function buildSetPlan(
   const changes = Object.fromEntries(restored.map((each) => [each.component, each.changes]));
   const built = await buildContinuablePlan(input, request, planning);
   const losses = RESTORE_KINDS.flatMap((kind) => kind.plan.listLosses?.(built, planning) ?? []);
-  const plan = { ...built, changes, loses: [...built.loses, ...losses] };
+  const plan = { ...built, changes, loses: [...lacking, ...built.loses, ...losses] };
   const names = await Promise.all(RESTORE_KINDS.map(async (kind) => kind.plan.queryNames?.(plan, planning)));
   return { plan, names: new Map(names.flatMap((each) => [...(each ?? [])])) };
+}
+
+/**
+ * A restore goes on with a backup that differs from the config, or was not checked in full, but it says so. Returns a
+ * sentence for each database that will not come back. `wanted`: the components to restore; default: all.
+ */
+async function reportWhatStatusHolds(
+  { ctx, vault, set, configured, node }: Planning,
+  backup: Backup,
+  wanted: readonly string[] | undefined,
+): Promise<string[]> {
+  let facts = backup;
+  if (configured !== undefined && node !== undefined) {
+    const databases = wanted ?? Object.keys(node.node.components);
+    const addresses = [...listAllSourceAddresses(configured.config, node)].filter(([name]) => databases.includes(name));
+    facts = { ...backup, ...(await compareWithConfig(vault, set, databases, new Map(addresses))) };
+  }
+  const lacking = getIfChecked(facts.lacking) ?? [];
+  const missed = lacking.map((name) => `it has no ${name}, so that is not restored`);
+  for (const text of [...missed, ...(getIfChecked(facts.moved) ?? []), ...listUnchecked(facts)])
+    ctx.report({ type: 'warning', message: `${backup.id}: ${text}` });
+  return lacking.map((name) => `all of ${name}, which the backup does not have`);
 }
 
 async function chooseTargets(planning: Planning): Promise<PlannedPart[]> {

@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../../../../core/errors.ts';
 import { type Evidence, NO_EVIDENCE } from '../../../../../core/evidence/record.ts';
 import { isInRepository, listData } from '../../../../../core/kinds/kinds.ts';
-import { listFaults } from '../../../../../core/restore/faults.ts';
+import { listRecordedFaults } from '../../../../../core/restore/faults.ts';
 import { formatPgBackRestId } from '../../../../../core/sets/pgbackrest.ts';
 import { type Archive, readArchiveRecoverableSpans } from '../../../../../io/postgres/wal/archive.ts';
 import { type Backrest, createPgBackRestClient, type Stanza } from '../../../../../io/postgres/wal/backrest.ts';
@@ -43,7 +43,7 @@ export async function readSoundArchive(
   };
   const backup = info.backup.filter(({ database, label }) => {
     const id = toId(database['repo-key'], label);
-    const [fault] = listFaults({ seq: seqs?.get(id), data: [{ id }], evidence });
+    const [fault] = listRecordedFaults(evidence, { seq: seqs?.get(id), data: [{ id }] });
     return isSound(id, gone.has(id) ? 'it, or a backup that it builds on, has vanished' : fault?.text);
   });
   const damaged = new Set(evidence.repositoryDamage);

@@ -1,0 +1,140 @@
+import { NO_EVIDENCE } from '../../core/evidence/record.ts';
+import { listData } from '../../core/kinds/kinds.ts';
+import { formatSetId } from '../../core/names.ts';
+import type { Finding } from '../../core/proof.ts';
+import type { Candidate } from '../../core/restore/choose-set.ts';
+import type { BackupFacts, NotChecked } from '../../core/restore/faults.ts';
+import type { RdsLocation } from '../../core/restore/other-region.ts';
+import type { RestoreEntry } from '../../core/restore/restore-log.ts';
+import { explainUnacceptedSource, getSourceIds } from '../../core/restore/source-ids.ts';
+import { getStateTime } from '../../core/sets/ledger-time.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import type { Vault } from '../../core/vault.ts';
+import { memoize } from '../../io/async/memoize.ts';
+import { listUncopiedComponents } from '../copies/usable-copy.ts';
+import type { StoredEvidence } from '../evidence.ts';
+import { getRollbacksPrefix } from '../layout.ts';
+import { readOpenRollbacks } from '../rollbacks.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+import { readRestoreLog } from './backup-guard.ts';
+import { explainDiscarded, readTimelines } from './discarded.ts';
+import type { SetStatus } from './status.ts';
+
+/** A backup whose documents were verified, and whose files were listed. */
+export interface Backup extends Candidate {
+  readonly findings: readonly Finding[];
+  readonly expired: boolean;
+  readonly status: SetStatus;
+}
+
+export interface CataloguePorts {
+  readonly vault: Vault;
+  /** The time whose history counts: a restore to an earlier time follows the history of that time. */
+  readonly now: Date;
+  readonly readEvidence: () => Promise<StoredEvidence>;
+  /** Looks for a set's data outside the vault. What cannot be looked up is `unknown`. */
+  readonly verifySnapshots?: ((manifest: Manifest) => Promise<readonly Finding[]>) | undefined;
+  /** Where RDS databases are restored. Default: their original account and Region. */
+  readonly place?: RdsLocation | undefined;
+}
+
+/**
+ * The one reader of the facts about a node's backups. It reads the node's records once. The costly facts are not
+ * checked until a caller asks for them, with `lookOutside` and `compareWithConfig`.
+ */
+export interface Catalogue {
+  /** A backup of which only the manifest was read. `known`: what the caller has found out itself. */
+  describe(manifest: Manifest, known?: Partial<BackupFacts>): Promise<BackupFacts>;
+  describeVerified(status: SetStatus): Promise<Backup>;
+  /** The facts about a backup's data outside the vault. */
+  lookOutside(manifest: Manifest | undefined): Promise<Pick<BackupFacts, 'gone' | 'uncopied'>>;
+  readRestoreLog(): Promise<RestoreEntry[]>;
+}
+
+export const NO_CONFIG: NotChecked = {
+  notChecked: 'cannot check whether it has the databases that the node has now: no config names the node',
+};
+const UNVERIFIED: NotChecked = { notChecked: 'its documents and files were not verified' };
+const UNSEEN: NotChecked = { notChecked: 'its data outside the vault was not looked for' };
+
+const UNREADABLE: Finding = {
+  level: 'unknown',
+  code: 'MANIFEST_UNREAD',
+  about: '',
+  text: 'its manifest cannot be read',
+};
+
+export function openCatalogue(node: string, ports: CataloguePorts): Catalogue {
+  const { vault, now, verifySnapshots } = ports;
+  const readEvidence = once(ports.readEvidence);
+  const readLog = once(() => readRestoreLog(vault, node));
+  const readHistory = once(async () => readTimelines(vault, node, await readLog()));
+  const readRollbacks = once(() =>
+    readOrAddFinding([], getRollbacksPrefix(node), () => readOpenRollbacks(vault, node)),
+  );
+  const explainReplaced = async (manifest: Manifest) => {
+    const open = getSourceIds(manifest).size === 0 ? [] : await readRollbacks();
+    if (open !== undefined) return explainUnacceptedSource(manifest, open);
+    return { notChecked: `cannot check whether its source was replaced: ${getRollbacksPrefix(node)} is damaged` };
+  };
+  const describe = async (seq: number, manifest: Manifest | undefined, known: Partial<BackupFacts> = {}) => {
+    const data = manifest === undefined ? [] : listData(manifest);
+    const outside = data.some(({ kind }) => kind.outside) ? UNSEEN : [];
+    return {
+      seq,
+      role: 'first',
+      data,
+      files: manifest?.components.flatMap(({ artifacts }) => artifacts.map(({ key }) => key)) ?? [],
+      takenAt: manifest?.sealedAt ?? 'never',
+      evidence: known.evidence ?? (await readEvidence()),
+      replaced: known.replaced ?? (manifest && (await explainReplaced(manifest))),
+      discarded: manifest && explainDiscarded(await readHistory(), manifest.sealedAt, now),
+      expired: UNVERIFIED,
+      findings: UNVERIFIED,
+      archived: UNVERIFIED,
+      gone: outside,
+      uncopied: outside,
+      lacking: NO_CONFIG,
+      moved: NO_CONFIG,
+      ...known,
+    } satisfies BackupFacts;
+  };
+  return {
+    readRestoreLog: readLog,
+    describe: (manifest, known) => describe(manifest.seq, manifest, known),
+    async describeVerified(status) {
+      const { seq, manifest, documents, expired, files, archived } = status;
+      const isUnexplained = manifest === undefined && status.findings.every(({ level }) => level === 'note');
+      return {
+        // What was found in files that are gone must not discredit the receipts, which show the node's history.
+        ...(await describe(seq, manifest, { files, archived, ...(expired && { evidence: NO_EVIDENCE }) })),
+        ...(documents && { takenAt: getEarliestCaptureStart(documents) }),
+        id: formatSetId(node, seq),
+        sealedAt: manifest?.sealedAt ?? 'never',
+        findings: isUnexplained ? [UNREADABLE] : status.findings,
+        expired,
+        status,
+      };
+    },
+    async lookOutside(manifest) {
+      if (manifest === undefined) return { gone: [], uncopied: [] };
+      const uncopied = await listUncopiedComponents(vault, manifest, ports.place);
+      if (verifySnapshots === undefined || uncopied.length > 0) return { gone: UNSEEN, uncopied };
+      const { violation, unknown } = Object.groupBy(await verifySnapshots(manifest), ({ level }) => level);
+      return { gone: violation ?? (unknown?.[0] ? { notChecked: unknown[0].text } : []), uncopied };
+    },
+  };
+}
+
+const once = <T>(read: () => Promise<T>): (() => Promise<T>) => memoize<void, Promise<T>>(read);
+
+/** When the first capture of a set started, or one of its sources came to stand still. ISO 8601, UTC. */
+export function getEarliestCaptureStart({ manifest, proof }: NonNullable<SetStatus['documents']>): string {
+  const starts = [...proof.receipts.values()].flatMap(({ start, end }) => [
+    ...(start === undefined ? [] : [start.value.startedAt]),
+    // Includes the start time in the capture's end receipt: an imported dump was taken before it was imported.
+    ...(end === undefined ? [] : [getStateTime(end.value)]),
+  ]);
+  const { sealedAt } = manifest.value;
+  return starts.reduce<string>((first, each) => (Date.parse(each) < Date.parse(first) ? each : first), sealedAt);
+}
