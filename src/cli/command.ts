@@ -41,6 +41,8 @@ export interface GlobalFlags {
   readonly config: string;
   /** The stack from which `config` was fetched. */
   readonly stack?: string;
+  /** The name of the command, unless it only tests or reads. A config for a rehearsal refuses it. */
+  readonly changingCommand?: string;
   readonly json: boolean;
   readonly quiet: boolean;
   readonly verbose?: boolean;

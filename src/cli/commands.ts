@@ -138,3 +138,32 @@ export const OLD_COMMANDS: readonly CommandEntry[] = [
 ];
 
 export const COMMANDS: readonly CommandEntry[] = [...Object.values(COMMAND_GROUPS).flat(), ...OLD_COMMANDS];
+
+/** A command that is not listed counts as one that changes a node or a vault. `restore` alone extracts a file. */
+const HARMLESS_COMMANDS = [
+  'status',
+  'list',
+  'sets',
+  'show',
+  'verify',
+  'plan',
+  'report',
+  'history',
+  'console',
+  'postgres install',
+  'restore',
+  'restore plan',
+  'restore test',
+  'restore check',
+  'drill',
+  'rotation status',
+  'nodes list',
+  'members list',
+  'members receipts',
+  'lightning records',
+];
+
+/** Whether a command only tests or reads, so that it may be part of a rehearsal. `prune` always needs the signing key. */
+export const isHarmless = (name: string, { dryRun, allowActions, store }: Record<string, unknown>): boolean =>
+  (dryRun === true && name !== 'prune') ||
+  (HARMLESS_COMMANDS.includes(name) && allowActions !== true && store !== true);

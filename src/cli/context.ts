@@ -7,12 +7,16 @@ import {
   type VaultAccess,
   type VaultContext,
 } from '../features/shared/context.ts';
+import { RehearsalOnly } from '../features/shared/rehearsal.ts';
 import { createBaseContext } from './base-context.ts';
 import { type CliContext } from './command.ts';
 
-/** Loads the config. Rejects with `ConfigMissing` or `ConfigInvalid`. */
+/** Loads the config. Rejects with `ConfigMissing`, `ConfigInvalid` or `RehearsalOnly`. */
 export async function loadContext(cli: CliContext, access: VaultAccess = {}): Promise<Context> {
-  return createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli), pickAccess(access));
+  const { config: file, changingCommand } = cli.flags;
+  const loaded = await loadConfig(file, cli);
+  if (loaded.config.rehearsal === true && changingCommand !== undefined) throw new RehearsalOnly(changingCommand, file);
+  return createContext(createBaseContext(cli), loaded, pickAccess(access));
 }
 
 /** Loads the config if there is one. With `--vault`, an invalid config only fails a command that reads it. */
@@ -20,7 +24,7 @@ export async function loadVaultContext(cli: CliContext, access: VaultAccess): Pr
   try {
     return await loadContext(cli, access);
   } catch (error) {
-    if (access.vault !== undefined) {
+    if (access.vault !== undefined && !(error instanceof RehearsalOnly)) {
       return createVaultContext(createBaseContext(cli), pickAccess(access), () => {
         if (error instanceof ConfigMissing) return undefined;
         throw error;

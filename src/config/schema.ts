@@ -4,6 +4,7 @@ import { DrillTaskSize } from '../core/drills/task.ts';
 import { NetworkName } from '../core/names.ts';
 import { KEY_ARN, REGION_NAME } from '../core/partitions.ts';
 import { RegionNameMap } from '../core/restore/other-region.ts';
+import { RolePath } from '../core/role-path.ts';
 import { listOwnFiles } from '../protocols/ethereum/schema.ts';
 import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
 import { LOCATION_SCHEMAS } from '../stores/kinds.ts';
@@ -160,6 +161,9 @@ const Aws = z.strictObject({
     .describe(
       'If this network is deployed in another Region of the account already: gives roles and the dashboard names with this Region',
     ),
+  rolePath: RolePath.optional().describe(
+    'The path of all IAM roles, such as /company/. Set it before the first deployment',
+  ),
   tags: z
     .record(z.string().min(1).max(128), z.string().max(256))
     .optional()
@@ -220,6 +224,12 @@ const MAX_NODES = 1000;
 
 const Parts = z.strictObject({
   network: NetworkName,
+  rehearsal: z
+    .boolean()
+    .optional()
+    .describe(
+      'On a spare machine: only tests, dry runs and reading work. `ledgerhold init --vault --rehearsal` writes it',
+    ),
   vault: VaultLocation,
   secondVault: defineExactlyOneSchema(LOCATION_SCHEMAS, {
     retention: Retention.describe(

@@ -14,7 +14,7 @@ import {
 import { type RecoverRequest, recoverConfig } from '../../features/setup/recover-config.ts';
 import { takeOverForConstruct, takeOverSecondVault } from '../../features/setup/take-over.ts';
 import { writeRecoveryPage } from '../../features/setup/write-page.ts';
-import { refuseOptions } from '../../features/shared/usage-error.ts';
+import { refuseOptions, UsageError } from '../../features/shared/usage-error.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
@@ -74,6 +74,12 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--identity <file>', 'with --vault: your age identity file, which opens the config’s commands')
     .option('--node <name>', 'with --vault: a node of the config, if the vault has several configs')
     .addOption(
+      new Option(
+        '--rehearsal',
+        'with --vault: write a config that only tests and reads, for a spare machine',
+      ).conflicts('takeOver'),
+    )
+    .addOption(
       new Option('--page', 'write the page to keep offline again, from the config').conflicts([
         ...OTHER_MODES,
         'vault',
@@ -106,6 +112,14 @@ async function runInit(cli: CliContext, flags: Flags, args: readonly string[]): 
   return createConfigFromAddresses(cli, { ...flags, addresses, configFile: cli.flags.config });
 }
 
+/** Without a terminal it is a recovery, which scripts rely on. There is no default, because each mistake is costly. */
+async function askIfRehearsal({ ask }: CliContext): Promise<boolean> {
+  const answer = await ask?.('Is this a real recovery? Answer no for a rehearsal while the node runs. (yes/no) ');
+  if (answer === undefined || /^(y|yes|recovery)$/i.test(answer)) return false;
+  if (/^(n|no|rehearsal)$/i.test(answer)) return true;
+  throw new UsageError('the answer is neither yes nor no, so nothing was written', 'Run the command again.');
+}
+
 async function runInitWithoutAddress(
   cli: CliContext,
   {
@@ -119,6 +133,7 @@ async function runInitWithoutAddress(
     publicKey,
     identity,
     node,
+    rehearsal,
   }: Flags & { readonly protocol: string },
 ): Promise<CommandResult> {
   const configFile = cli.flags.config;
@@ -128,11 +143,18 @@ async function runInitWithoutAddress(
   }
   if (vault !== undefined) {
     const ctx = createBaseContext(cli);
-    const data = await recoverConfig(ctx, { configFile, vault, publicKey, identity, node });
+    const request = { configFile, vault, publicKey, identity, node };
+    // Without a key the request is refused, so a question would be in vain.
+    const isRehearsal = rehearsal ?? (publicKey !== undefined && (await askIfRehearsal(cli)));
+    const data = await recoverConfig(ctx, { ...request, rehearsal: isRehearsal });
     const text = formatRecoveredConfig(data, ctx.formatCommand, identity, publicKey);
     return { exit: 0, code: 'WRITTEN', data, schema: RecoveredConfigJson, text };
   }
-  refuseOptions({ publicKey, identity, node }, 'needs --vault', 'Add --vault URL to fetch the config of your backups.');
+  refuseOptions(
+    { publicKey, identity, node, rehearsal },
+    'needs --vault',
+    'Add --vault URL to fetch the config of your backups.',
+  );
   if (page === true) {
     const data = { page: await writeRecoveryPage(await loadContext(cli)) };
     return {

@@ -45,11 +45,28 @@ export function formatRecoveredConfig(
   const [signingKey, publicKey] = keys;
   const takeOver = `  ${formatCommand(['init', '--take-over'])}`;
   // `restore run` ends with a backup, which needs a vault that can be written.
-  const plan = ['restore', asOf ? 'plan' : 'run', ...(nodes.length > 1 ? ['--node', 'NAME'] : [])];
-  return [
+  const verb = asOf ? 'plan' : 'run';
+  const formatRestore = (subcommand: string) =>
+    `  ${formatCommand(['restore', subcommand, ...(nodes.length > 1 ? ['--node', 'NAME'] : [])], { ...(identity && { identity }), ...(asOf && { publicKey: trusted }) })}`;
+  const wrote =
     storedAt === null
       ? `Wrote ${basename(file)} from an example, because ${vault} has no verified config. Describe ${nodes[0]} in it.`
-      : `Wrote ${basename(file)}: the config of ${storedAt} from ${vault}, verified with your public key.`,
+      : `Wrote ${basename(file)}: the config of ${storedAt} from ${vault}, verified with your public key.`;
+  const placeholders = placeholderLines.length === 0 ? [] : [formatPlaceholderAdvice(placeholderLines, basename(file))];
+  if (recovered.isRehearsal === true)
+    return [
+      wrote,
+      'This is a rehearsal: only tests, dry runs and reading work, and nothing is written to the vault.',
+      '',
+      ...placeholders,
+      ...(missing.length + omitted.length === 0
+        ? []
+        : [`A real recovery would also need these, which this machine lacks: ${[...missing, ...omitted].join(', ')}.`]),
+      'Restore the newest backup into a temporary server:',
+      formatRestore('test'),
+    ];
+  return [
+    wrote,
     ...(isMemberCopy
       ? [
           'That is a member’s copy. The config only reads it (`vault.readOnly`), so deliveries go on.',
@@ -72,7 +89,7 @@ export function formatRecoveredConfig(
         ]
       : []),
     '',
-    ...(placeholderLines.length === 0 ? [] : [formatPlaceholderAdvice(placeholderLines, basename(file))]),
+    ...placeholders,
     ...(missing.length === 0 ? [] : [`The config needs these, and this machine lacks them: ${missing.join(', ')}.`]),
     ...(moved?.outdated.length
       ? [`Replace these with resources in ${moved.account}, ${moved.region}: ${moved.outdated.join(', ')}.`]
@@ -80,7 +97,7 @@ export function formatRecoveredConfig(
     ...(moved && asOf ? ['First shut the thief out:', takeOver] : []),
     ...(moved && !asOf ? ['Take the vault over, and deploy the backups in this account:', takeOver, DEPLOY] : []),
     `Check the addresses of ${nodes.join(', ')} in the config. Then restore:`,
-    `  ${formatCommand(plan, { ...(identity && { identity }), ...(asOf && { publicKey: trusted }) })}`,
+    formatRestore(verb),
     ...(moved && asOf
       ? ['When the nodes run, and the config names their databases, back them up in this account:', DEPLOY]
       : []),

@@ -17,12 +17,13 @@ export interface UsedSet {
  * restore.
  */
 export async function withSetProtectedFromRetention<T>(
-  { actor, clock, report }: BaseContext,
+  { actor, clock, report, isRehearsal }: BaseContext,
   vault: Vault,
   { node, seq }: UsedSet,
   purpose: 'restore' | 'drill',
   work: () => Promise<T>,
 ): Promise<T> {
+  if (isRehearsal === true) return work();
   const by = `${purpose} by ${actor} on ${hostname()}, process ${process.pid}`;
   const tryHoldSetForHours = async (hours: number): Promise<boolean> => {
     try {

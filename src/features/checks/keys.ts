@@ -26,6 +26,7 @@ export const signingCheck: Check = {
   id: 'signing',
   title: 'signing key',
   run: async (ctx) => {
+    if (ctx.config.rehearsal === true) return [toOkFinding('a rehearsal signs nothing')];
     const fingerprint = await (await openSigner(ctx)).fingerprint();
     const problem = await findSigningKeyMismatch(ctx, ctx.vault);
     if (problem !== undefined) return [(problem.blocks ? toFailFinding : toWarnFinding)(problem.text, problem.remedy)];

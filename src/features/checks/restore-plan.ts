@@ -5,6 +5,7 @@ import { RestorePlanJson } from '../restore/plan/json.ts';
 import type { RestorePlanResult } from '../restore/plan/plan.ts';
 import { planRestore } from '../restore/plan/plan.ts';
 import type { RestorePlanRequest } from '../restore/plan/request.ts';
+import { assertNewestSignerKnown } from '../restore/shared/unknown-signer.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { assessNetwork } from './assess.ts';
 import { ALL_CHECKS } from './registry.ts';
@@ -36,6 +37,7 @@ export async function planAssessedRestore(
   request: RestorePlanRequest,
 ): Promise<AssessedRestorePlan> {
   const assessment = await assessBeforeRestore(ctx, request);
+  await assertNewestSignerKnown(ctx, request);
   return { result: await planRestore(ctx, request), assessment };
 }
 

@@ -40,6 +40,7 @@ import {
 } from './create-config.ts';
 import { createSigningKeys, readRecipients } from './create-keys.ts';
 import type { RecoveredConfigJson } from './json.ts';
+import { isRenamedConfig } from './renamed-config.ts';
 import { describeStoredChain } from './stored-chain.ts';
 import { writeRecoveryPage } from './write-page.ts';
 
@@ -55,6 +56,8 @@ export interface RecoverRequest {
   readonly identity?: string | undefined;
   /** Chooses among configs that share the vault. */
   readonly node?: string | undefined;
+  /** Writes a config that cannot change production, and no signing key. */
+  readonly rehearsal?: boolean | undefined;
 }
 
 export type RecoveredConfig = Json<typeof RecoveredConfigJson>;
@@ -69,7 +72,7 @@ type Draft = Pick<
  * signing key if there is none, but never a decryption key. Writes nothing to the vault, and overwrites no file but the page.
  */
 export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): Promise<RecoveredConfig> {
-  const { configFile, publicKey, identity } = request;
+  const { configFile, publicKey, identity, rehearsal = false } = request;
   if (publicKey === undefined) {
     const remedy = 'Add --public-key FILE, or the fingerprint from your recovery page. Never take it from the vault.';
     throw new UsageError('a stored config is used only if your own public key verifies it', remedy);
@@ -103,13 +106,14 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
   await writeGitignore(file);
   const { keyFile, earlier: older = [] } = draft.signing;
   const hasSigner = moved !== undefined || (asOf === undefined && (keyFile === undefined || existsSync(path(keyFile))));
-  const keys = hasSigner ? [] : await createSigningKeys(dirname(file));
+  const keys = hasSigner || rehearsal ? [] : await createSigningKeys(dirname(file));
   const { earlier: _, ...signing } = {
     earlier: undefined,
     ...(moved?.signing ?? (hasSigner ? draft.signing : { keyFile: './signing-key.pem' })),
   };
   const earlier = [...new Set([...publicKeys.map(toFingerprint), ...older.filter(isFingerprint)])];
   const config = {
+    ...(rehearsal && { rehearsal }),
     ...draft,
     // A second vault may have many backups that the first one's rule would delete within the hour.
     ...(retention && !isSecondVault && { retention }),
@@ -129,12 +133,13 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
   const text = formatConfig(config);
   // What was decrypted is for its owner only.
   await (stored === chosen ? writeNewConfig : writeNewFile)(file, text);
-  if (moved !== undefined) await writeCdkApp(file);
+  if (moved !== undefined && !rehearsal) await writeCdkApp(file);
   return {
     file,
     vault: formatVaultLocation(location, path),
     isSecondVault,
     ...(isMemberCopy && { isMemberCopy }),
+    ...(rehearsal && { isRehearsal: true }),
     storedAt: stored?.storedAt ?? null,
     nodes: config.nodes.map(({ name }) => name),
     keys,
@@ -149,7 +154,7 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
       configFile,
       path,
       config,
-      fingerprint: config.signing.kms && earlier[0],
+      fingerprint: rehearsal ? earlier[0] : config.signing.kms && earlier[0],
     }),
   };
 }
@@ -197,9 +202,15 @@ export async function chooseStoredConfig(
   }
   const { current, findings } = await readStoredConfigs(vault, trust);
   for (const { text } of findings) ctx.report({ type: 'warning', message: `a stored config is not used: ${text}` });
-  const [only, another] = current.filter(({ nodes }) => node === undefined || nodes.includes(node as never));
-  if (another === undefined) return only;
-  const names = current.map(({ nodes }) => nodes[0]).join(', ');
+  const configs: StoredConfig[] = [];
+  for (const config of current.filter(({ nodes }) => node === undefined || nodes.includes(node as never))) {
+    const renames = await Promise.all(configs.map((newer) => isRenamedConfig(vault, config, newer)));
+    const message = `${config.nodes.join(', ')} was renamed since ${config.storedAt}. For the config of that time, add --node ${config.nodes[0]}`;
+    if (renames.includes(true)) ctx.report({ type: 'progress', message });
+    else configs.push(config);
+  }
+  if (configs.length <= 1) return configs[0];
+  const names = configs.map(({ nodes }) => nodes[0]).join(', ');
   throw new UsageError(`${vault.url} has several configs`, `Name a node of one with --node: ${names}.`);
 }
 

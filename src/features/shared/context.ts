@@ -38,6 +38,8 @@ export interface BaseContext {
   readonly actor: string;
   /** The CloudFormation stack that the config comes from. */
   readonly stack?: string | undefined;
+  /** Nothing may be written to a vault, and nothing be recorded. */
+  readonly isRehearsal?: boolean;
   readonly clock: Clock;
   /** When it aborts, the use case stops its work cleanly and rejects. */
   readonly signal: AbortSignal;
@@ -70,7 +72,11 @@ export interface Context extends VaultContext, LoadedConfig {}
 
 export function createContext(base: BaseContext, loaded: LoadedConfig, access: VaultAccess = {}): Context {
   const childEnv = omitSecretVariables(base.childEnv, loaded.config);
-  return { ...createVaultContext(base, access, () => loaded), ...loaded, childEnv };
+  const { config } = loaded;
+  if (config.rehearsal !== true) return { ...createVaultContext(base, access, () => loaded), ...loaded, childEnv };
+  const readOnly = { ...loaded, config: { ...config, vault: { ...config.vault, readOnly: true } } };
+  const reader = createVaultContext(base, { ...access, record: false }, () => readOnly);
+  return { ...reader, ...readOnly, childEnv, isRehearsal: true };
 }
 
 /** Without `access.vault`, `findConfig` must return a config. */

@@ -17,6 +17,9 @@ export type PageSource = Pick<LoadedConfig, 'configFile' | 'path'> & {
   readonly fingerprint?: string | undefined;
 };
 
+/** Begins the last part of the page, which older pages lack. */
+export const REHEARSAL_HEADING = 'REHEARSE';
+
 /** What a person needs on a new machine. It has no secret. */
 export async function formatRecoveryPage(source: PageSource): Promise<string> {
   const { vault, secondVault, encryption } = source.config;
@@ -25,6 +28,8 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
   const recipients = encryption === 'none' ? [] : (encryption.recipients ?? []);
   const kms = encryption === 'none' ? undefined : encryption.kms;
   const identity = recipients.length > 0 ? ' --identity identity.txt' : '';
+  const init = `  ledgerhold init --vault ${quoteShellArg(address)} --public-key ${fingerprint}${identity}`;
+  const options = `${source.config.nodes.length > 1 ? ' --node NAME' : ''}${identity || (kms === undefined ? '' : ' --identity kms')}`;
   return [
     'LEDGERHOLD: RESTORE ON A NEW MACHINE',
     '',
@@ -42,8 +47,8 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     ...formatKeptOfNodes(source.config),
     'Install Ledgerhold, and run this in an empty folder. The first command fetches your config, and the second recovers a node:',
     '',
-    `  ledgerhold init --vault ${quoteShellArg(address)} --public-key ${fingerprint}${identity}`,
-    `  ledgerhold restore run${source.config.nodes.length > 1 ? ' --node NAME' : ''}${identity || (kms === undefined ? '' : ' --identity kms')}`,
+    init,
+    `  ledgerhold restore run${options}`,
     '',
     ...(source.config.nodes.length > 1
       ? ['If several nodes of a Canton network are lost, name them all with --lost instead of --node.']
@@ -53,6 +58,15 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
       ? ['If the account or Region of your own CDK app is lost, also add --take-over, and follow what it prints.']
       : []),
     'Do not run `ledgerhold init` without --vault: it makes a new key, which opens none of your backups.',
+    '',
+    REHEARSAL_HEADING,
+    '',
+    'While the node runs, do not use the commands above: they pause its backups. Use an empty folder on a spare machine.',
+    '',
+    '1. Fetch a config that can change neither the node nor the vault:',
+    `   ${init} --rehearsal`,
+    '2. Restore the newest backup into a temporary server:',
+    `     ledgerhold restore test${options}`,
     '',
   ].join('\n');
 }

@@ -195,7 +195,13 @@ async function verifyTrustedSignature(
 ): Promise<Finding[]> {
   const checked = await checkTrustedSignature(vault, trust, { key, bytes }, value.signer);
   if (checked === 'good' || (checked === 'untrusted' && trust.size === 0)) return [];
-  return [createViolation('SIGNATURE_WRONG', key, `${key} has no valid signature by a trusted key (${checked})`)];
+  const wrong = createViolation('SIGNATURE_WRONG', key, `${key} has no valid signature by a trusted key (${checked})`);
+  if (checked !== 'untrusted') return [wrong];
+  const text =
+    `a restore test or a recovery was signed by the unknown key ${value.signer}. If that was your own rehearsal, delete ` +
+    'signing-key.pem on its machine, and add this fingerprint to `signing.earlier` in the config, or to --public-key. ' +
+    'If not, find out who can write to the vault.';
+  return [wrong, { level: 'note', code: SIGNER_UNTRUSTED, about: getPublicKeyObjectKey(value.signer), text }];
 }
 
 async function verifySetNamedByDrillRecord(

@@ -2,10 +2,11 @@ import type { Command } from 'commander';
 import { ConfigMissing } from '../../../config/missing.ts';
 import { DrillJson, toDrillJson } from '../../../features/restore/drill/json.ts';
 import type { DrillRequest } from '../../../features/restore/drill/request.ts';
-import { resolveDrillFolder, runDrill } from '../../../features/restore/drill/run-drill.ts';
+import { type DrillReport, resolveDrillFolder, runDrill } from '../../../features/restore/drill/run-drill.ts';
 import type { DrillResult } from '../../../features/restore/drill/steps.ts';
 import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
+import { rehearseOnNewMachine } from '../../../features/shared/rehearsal.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
@@ -57,12 +58,17 @@ export async function runDrillCommand(cli: CliContext, flags: DrillFlags): Promi
       'It tests a whole backup: name one with --set.',
     );
   assertSetBelongsToNode(flags.node, flags.set);
-  const ctx = await loadVaultContext(cli, flags).catch(async (error: unknown) => {
+  const given = await loadVaultContext(cli, flags).catch(async (error: unknown) => {
     if (error instanceof ConfigMissing && flags.dir !== undefined)
       await resolveDrillFolder(createBaseContext(cli), flags.dir);
     throw error;
   });
-  const report = await runDrill(ctx, { ...flags, ...createDrillProgress(cli) });
+  const ctx = await rehearseOnNewMachine(given);
+  const tested = await runDrill(ctx, { ...flags, ...createDrillProgress(cli) });
+  const reason =
+    given.isRehearsal === true ? 'this is a rehearsal' : 'this machine has not recovered or backed up a node';
+  const report: DrillReport =
+    ctx.isRehearsal === true && tested.record === null ? { ...tested, unrecorded: { reason } } : tested;
   const { outcome } = report.result;
   const recordFailure = report.unrecorded?.kind;
   return {

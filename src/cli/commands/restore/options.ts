@@ -24,11 +24,17 @@ const UNTIL = [
   'the latest time of the backup, such as 2026-11-21T08:00, by default in the config’s time zone',
 ] as const;
 const ONLY = ['--only <component>', 'only this component; refused if that would fork the node'] as const;
+const OLDER = ['--older', 'pass over newer backups that an unknown key has signed'] as const;
 
-/** Those that mean something else in a subcommand. */
+/** Those that mean something else in a subcommand, or that several have. */
 const MEANINGS: Readonly<Record<string, readonly (readonly [flags: string, description: string])[]>> = {
-  run: [UNTIL, ONLY, ['--no-record', 'do not record that the backup was read; the recovery itself is always recorded']],
-  plan: [UNTIL, ONLY],
+  run: [
+    UNTIL,
+    ONLY,
+    OLDER,
+    ['--no-record', 'do not record that the backup was read; the recovery itself is always recorded'],
+  ],
+  plan: [UNTIL, ONLY, OLDER],
   apply: [
     ['--to <folder>', 'for a chain: the new data directory'],
     ['--node <name>', 'refuse a plan for another node'],
@@ -41,7 +47,7 @@ const MEANINGS: Readonly<Record<string, readonly (readonly [flags: string, descr
 
 /** In the order of the help. Any other option comes first, under `Options`. */
 const GROUPS = Object.entries({
-  'What to restore:': 'node lost set to only at apart timeline with-repairs accept',
+  'What to restore:': 'node lost set to older only at apart timeline with-repairs accept',
   'The old node:': 'fenced because fenced-by set-aside look-only',
   'Waiting and continuing:': 'done skip timeout stay tolerance take-over abandon',
   'Vault and keys:': 'identity vault public-key no-record',

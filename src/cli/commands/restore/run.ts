@@ -7,11 +7,13 @@ import { RESTORE_LEDGERS } from '../../../features/restore/ledgers/ledgers.ts';
 import { CLOSE_CHANNELS } from '../../../features/restore/ledgers/lightning/files.ts';
 import type { RestorePlanRequest } from '../../../features/restore/plan/request.ts';
 import { AbandonedJson, RecoveryRunJson, toRecoveryRunJson } from '../../../features/restore/run/json.ts';
+import { askForNewPage, describeLiveSchedulers } from '../../../features/restore/run/new-machine.ts';
 import { abandonRecovery, type RunRequest, runRecovery } from '../../../features/restore/run/run.ts';
 import { describeRunningNodes } from '../../../features/restore/run/running.ts';
 import { chooseRecoveryVault } from '../../../features/restore/run/vaults.ts';
 import { FenceMissing } from '../../../features/restore/shared/errors.ts';
 import type { FenceConfirmation } from '../../../features/restore/shared/fence-statement.ts';
+import { assertNewestSignerKnown } from '../../../features/restore/shared/unknown-signer.ts';
 import type { Recovery } from '../../../features/restore/steps/recovery.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
@@ -122,7 +124,9 @@ export async function runRestore(
       if (!nodes.some(({ protocol }) => RESTORE_LEDGERS[protocol]?.buildRecovery !== undefined))
         warnOfIgnoredOptions(ctx, { datadir }, 'no node is restored into a folder');
     }
-    for (const message of isContinued ? [] : await describeRunningNodes(ctx, recovery)) cli.warn(message);
+    if (isContinued) return;
+    for (const message of await describeRunningNodes(ctx, recovery)) cli.warn(message);
+    for (const message of await describeLiveSchedulers(ctx, recovery.nodes)) cli.warn(message);
   };
   const request: RunRequest = {
     ...flags,
@@ -140,7 +144,7 @@ export async function runRestore(
     reloadContext: () => loadContext(cli).then(vault.adapt),
     maySetAside: createSetAsideQuestion(ask, flags.setAside),
     openProgress: (components) => openRestoreProgress(cli, components),
-    onPlan: () => assessBeforeRestore(ctx, choice),
+    onPlan: () => assessBeforeRestore(ctx, choice).then(() => assertNewestSignerKnown(ctx, choice)),
     onStep: (event) => print(formatStepEvent(event)),
     askDone:
       ask && (async () => /^y(es)?$/i.test(await ask('      Is this done, or is there nothing to do? (yes/no) '))),
@@ -151,7 +155,7 @@ export async function runRestore(
       return toFenceConfirmation(flags) ?? (await askForFence(ask, recovery, ctx.config.network));
     },
   };
-  const result = await vault.run(() => runRecovery(ctx, request));
+  const result = await askForNewPage(ctx, await vault.run(() => runRecovery(ctx, request)));
   const data = toRecoveryRunJson(result);
   if (result.status === 'CHECKED') {
     const { recovery, record, checks = [] } = result;

@@ -1,0 +1,51 @@
+import { getIntervalSeconds } from '../../../config/every.ts';
+import type { AnyNode } from '../../../config/nodes.ts';
+import { isChainNode } from '../../../config/order.ts';
+import { getAgeSeconds } from '../../../core/time/age.ts';
+import { formatSeconds } from '../../../core/time/format-seconds.ts';
+import { getLossLimitSeconds } from '../../../core/time/loss-limit.ts';
+import { readChainManifestsNewestFirst } from '../../../vault/chain/newest-history.ts';
+import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
+import type { Context } from '../../shared/context.ts';
+import { getRecoveryPagePath } from '../../shared/recovery-page.ts';
+import { readMachineKey } from '../../shared/rehearsal.ts';
+import type { RunResult } from './run.ts';
+
+/** Of these nodes' newest backups from before a time, those that another machine has signed. */
+async function listBackupsOfOtherMachines(ctx: Context, names: readonly string[], before: Date) {
+  const list = async () => {
+    const own = await readMachineKey(ctx);
+    const vault = await ctx.openVault();
+    const found: { node: AnyNode; sealedAt: string }[] = [];
+    for (const node of own === undefined ? [] : ctx.config.nodes.filter(({ name }) => names.includes(name))) {
+      const read = isChainNode(node) ? readChainManifestsNewestFirst : readManifestsNewestFirst;
+      for await (const { value } of read(vault, node.name)) {
+        if (Date.parse(value.sealedAt) > before.getTime()) continue;
+        if (value.signer !== own) found.push({ node, sealedAt: value.sealedAt });
+        break;
+      }
+    }
+    return found;
+  };
+  return (await queryWithFallback(list, [])).answer;
+}
+
+/** A warning for each node whose backups by another machine are not overdue. That machine may not be lost at all. */
+export async function describeLiveSchedulers(ctx: Context, nodes: readonly string[]): Promise<string[]> {
+  const now = ctx.clock.now();
+  return (await listBackupsOfOtherMachines(ctx, nodes, now)).flatMap(({ node, sealedAt }) => {
+    const age = getAgeSeconds(sealedAt, now);
+    if (age > getLossLimitSeconds(getIntervalSeconds(node))) return [];
+    return `another machine backed up ${node.name} ${formatSeconds(age)} ago, so production and its scheduler may still be running. This recovery pauses their backups. To rehearse, stop here, and use \`ledgerhold restore test\``;
+  });
+}
+
+/** After a recovery that has changed the signing key, the page that is kept offline does not verify new backups. */
+export async function askForNewPage(ctx: Context, result: RunResult): Promise<RunResult> {
+  const { status, recovery, record } = result;
+  if (status !== 'RECOVERED' || ctx.config.vault.readOnly === true) return result;
+  if ((await listBackupsOfOtherMachines(ctx, recovery.nodes, new Date(record.startedAt))).length === 0) return result;
+  const request = `Put the new recovery page away offline, in place of the old one: ${getRecoveryPagePath(ctx)}. This machine signs with a new key, which the old page does not know. \`${ctx.formatCommand(['init', '--page'])}\` writes it again.`;
+  return { ...result, recovery: { ...recovery, after: [...recovery.after, request] } };
+}

@@ -1,0 +1,64 @@
+import { defineError } from '../../../core/errors.ts';
+import { formatSetId } from '../../../core/names.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { listVaultSubfolderNames } from '../../../vault/manifests.ts';
+import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
+import { resolveTrustedKeys, type Trust } from '../../../vault/trust.ts';
+import type { VaultContext } from '../../shared/context.ts';
+import { parseRequestTime } from '../../shared/request-time.ts';
+import { findValidConfig } from '../../shared/vaults.ts';
+
+export const NewerSignerUnknown = defineError(
+  'NewerSignerUnknown',
+  'refused',
+  ({ node, seq, sealedAt, signer }: Manifest, older: Manifest, option: string) => [
+    `the newest backup, ${formatSetId(node, seq)} of ${sealedAt}, is signed by an unknown key, ${signer}`,
+    'Every recovery on a new machine makes a key, so look for a newer recovery page. If the key is yours, add its ' +
+      'fingerprint to `signing.earlier` in the config. To get the newer config too, run `ledgerhold init --vault` in an ' +
+      `empty folder, with both keys after --public-key. To restore the backup of ${older.sealedAt} instead, and lose ` +
+      `what came after it, add ${option}`,
+  ],
+);
+
+interface Choice {
+  readonly node?: string;
+  readonly lost?: readonly string[];
+  readonly set?: string;
+  readonly to?: string;
+  readonly at?: string;
+  /** The operator has chosen to pass over newer backups under an unknown key. */
+  readonly older?: boolean;
+}
+
+/**
+ * Rejects with `NewerSignerUnknown` if a plan would fall back to an older backup that nobody has chosen. A chain needs
+ * no such guard: its history does not verify without all its keys.
+ */
+export async function assertNewestSignerKnown(ctx: VaultContext, choice: Choice): Promise<void> {
+  const { node, lost, set = 'latest', to = choice.at ?? 'latest' } = choice;
+  if (choice.older === true || set !== 'latest') return;
+  const vault = await ctx.openVault();
+  const trust = await resolveTrustedKeys(vault, await ctx.readTrustedKeys());
+  const config = findValidConfig(ctx)?.config;
+  const limit = to === 'latest' ? undefined : parseRequestTime(to, config?.timeZone ?? 'UTC');
+  // The loss of one node may take others back too.
+  const listAll = async () => config?.nodes.map(({ name }) => name) ?? listVaultSubfolderNames(vault);
+  for (const name of trust.size === 0 ? [] : node === undefined ? await listAll() : [node]) {
+    const [newest, older] = (await findFallback(vault, trust, name, limit)) ?? [];
+    if (newest === undefined || older === undefined) continue;
+    const option = (lost ?? choice.at ?? choice.to) === undefined ? `--set ${formatSetId(name, older.seq)}` : '--older';
+    throw new NewerSignerUnknown(newest, older, option);
+  }
+}
+
+/** The newest backup up to `limit`, if its signer is unknown, and the newest one whose signer is known. */
+async function findFallback(vault: Vault, trust: Trust, node: string, limit: Date | undefined) {
+  let unknown: Manifest | undefined;
+  for await (const { value } of readManifestsNewestFirst(vault, node)) {
+    if (limit !== undefined && Date.parse(value.sealedAt) > limit.getTime()) continue;
+    if (trust.has(value.signer)) return unknown && ([unknown, value] as const);
+    unknown ??= value;
+  }
+  return undefined;
+}
