@@ -1,6 +1,6 @@
-import type { AwsAlarm } from '../../src/core/alarms/alarms.ts';
+import { type AwsAlarm, getCloudWatchAlarmRule } from '../../src/core/alarms/alarms.ts';
 import type { GaugeName } from '../../src/core/alarms/gauges.ts';
-import { isOutage } from '../../src/core/checks/results.ts';
+import { isAlarmWaiting, isOutage } from '../../src/core/checks/results.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import type { HealthFinding } from '../../src/core/findings.ts';
 import type { Gauges } from '../../src/core/ports.ts';
@@ -10,7 +10,7 @@ import { isInFuture } from '../../src/core/time/future.ts';
 import { getLossLimitSeconds } from '../../src/core/time/loss-limit.ts';
 import { CHAIN_COMPONENT } from '../../src/vault/checks/chain.ts';
 import type { Inspector } from '../../src/vault/checks/inspect.ts';
-import type { CheckedNode } from '../../src/vault/checks/ports.ts';
+import type { CheckedNode, NodeBackups } from '../../src/vault/checks/ports.ts';
 import { measureScheduleSilence } from '../../src/vault/checks/schedule.ts';
 import { readAdoptionMarks } from '../../src/vault/sets/adoptions.ts';
 
@@ -45,10 +45,32 @@ export function emitFindingCounts(
 ): void {
   for (const alarm of listCountedAlarms(watched)) {
     const count = findings.filter((finding) => finding.alarm === alarm).length;
-    if (count === 0 && findings.some(isOutage)) continue;
+    if ((count === 0 && findings.some(isOutage)) || isAlarmWaiting(findings, alarm)) continue;
     const isUnchecked = alarm === 'IDENTITY_UNREADABLE' && !areSecretsChecked;
     gauges.set(COUNTED_ALARMS[alarm], isUnchecked ? 1 : count, { network, node: watched.node });
   }
+}
+
+/** The alarms that get no value now. They keep their state, so waiting neither raises nor ends one. */
+export function listWaitingAlarms(findings: readonly HealthFinding[], { newest }: NodeBackups): AwsAlarm[] {
+  const isFirstExpected = newest === undefined && !findings.some(({ alarm }) => alarm === 'RPO_EXCEEDED');
+  return (['RPO_EXCEEDED', 'SCHEDULE_SILENT'] as const).filter(
+    (alarm) => isAlarmWaiting(findings, alarm) || (alarm === 'RPO_EXCEEDED' && isFirstExpected),
+  );
+}
+
+/** Keeps values back until it is known which alarms wait. */
+export function holdGauges(gauges: Gauges): Gauges & { release(waiting: readonly AwsAlarm[]): void } {
+  const values: Parameters<Gauges['set']>[] = [];
+  return {
+    set: (...value) => void values.push(value),
+    release: (waiting) => {
+      const metrics = waiting.map((alarm) => getCloudWatchAlarmRule(alarm).metric);
+      for (const value of values)
+        if (value[1] === 0 || !metrics.some((metric) => 'name' in metric && metric.name === value[0]))
+          gauges.set(...value);
+    },
+  };
 }
 
 interface GaugePorts {
@@ -105,7 +127,10 @@ export async function emitDrillOutcome(node: CheckedNode, inspector: Inspector, 
   const { network, now } = inspector;
   const drill = (await inspector.readDrill(node))?.record;
   if (drill === undefined) return;
-  if (!isInFuture(new Date(drill.endedAt), now))
+  // A test that could not run condemns no backup. Without an age, DRILL_OVERDUE reports it.
+  if (drill.outcome !== 'unknown' && !isInFuture(new Date(drill.endedAt), now))
     gauges.set('DrillAge', getElapsedSeconds(drill.endedAt, now), { network, node: node.name });
-  gauges.set('DrillFailed', drill.outcome === 'passed' ? 0 : 1, { network, node: node.name });
+  const hasFailed =
+    drill.outcome === 'failed' || (await inspector.readEvidence(node)).restores.at(-1)?.failure !== undefined;
+  gauges.set('DrillFailed', Number(hasFailed), { network, node: node.name });
 }

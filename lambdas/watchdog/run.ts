@@ -9,15 +9,15 @@ import type { SnapshotInventory } from '../../src/core/snapshots/copies.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { memoize } from '../../src/io/async/memoize.ts';
-import type { Inspector } from '../../src/vault/checks/inspect.ts';
 import { createInspector, NOT_SEEN_FROM_AWS } from '../../src/vault/checks/inspect.ts';
 import { checkKmsKeys, KEYS_CHECK } from '../../src/vault/checks/keys.ts';
 import { createVaultCheckJobs, VAULT_CHECKS } from '../../src/vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../src/vault/checks/ports.ts';
 import { runCheckJob } from '../../src/vault/checks/run.ts';
+import { addWaits, createWaitPorts, type WaitPorts } from '../../src/vault/checks/waits.ts';
 import { hasAllCopies } from '../../src/vault/copies/usable-copy.ts';
 import { findMissingRdsSnapshots } from '../../src/vault/sets/status.ts';
-import { resolveTrustedKeys } from '../../src/vault/trust.ts';
+import { resolveTrustedKeys, type Trust } from '../../src/vault/trust.ts';
 import type { watchdog } from './contract.ts';
 import {
   emitBackupAge,
@@ -25,6 +25,8 @@ import {
   emitFindingCounts,
   emitRunTimes,
   emitWaitForFirstDrill,
+  holdGauges,
+  listWaitingAlarms,
 } from './node-gauges.ts';
 import type { WatchdogPorts } from './ports.ts';
 import { emitRdsReplicationFaultCount } from './watch-replication.ts';
@@ -46,11 +48,14 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
     snapshots ? ports.fetchSnapshotInventory(network) : { available: new Set(), keys: new Set() },
   );
   const checked = new Map(nodes.map((watched) => [watched, toCheckedNode(watched)]));
+  const readTrust = memoize<void, Promise<Trust>>(async () =>
+    resolveTrustedKeys(vault, [await ports.publicKeyPem(), ...(input.earlierKeys ?? [])]),
+  );
   const inspector = createInspector([...checked.values()], {
     ...ports,
     network,
     now: clock.now(),
-    readTrust: async () => resolveTrustedKeys(vault, [await ports.publicKeyPem(), ...(input.earlierKeys ?? [])]),
+    readTrust,
     verifySnapshots: async (manifest) => [
       ...(listData(manifest, 'aws').length > 0 && !(await hasAllCopies(vault, manifest, (await getInventory()).copies))
         ? findMissingRdsSnapshots(manifest, (await getInventory()).available)
@@ -61,8 +66,9 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
     ],
     inspectSecret: ports.secretState,
   });
+  const waitPorts = createWaitPorts(inspector, readTrust);
   const [seen] = await Promise.all([
-    mapConcurrent(checked, ([watched, node]) => watchNode(watched, node, inspector, ports, measurer), NODE_CONCURRENCY),
+    mapConcurrent(checked, ([watched, node]) => watchNode(watched, node, waitPorts, ports, measurer), NODE_CONCURRENCY),
     // A vault that was taken over has an earlier key.
     mapConcurrent(input.earlierKeys?.length ? checked.values() : [], (node) =>
       measurer.tryMeasure('DrillAge', { node: node.name }, () => emitWaitForFirstDrill(node, inspector, gauges)),
@@ -76,12 +82,15 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
   ]);
   const assessments = seen.flatMap((assessment) => assessment ?? []);
   const watched = assessments.length;
-  const failed = assessments.flatMap(({ findings }) => findings).filter(isReportedByCheckFailed);
+  const findings = assessments.flatMap((each) => each.findings);
+  const failed = findings.filter(isReportedByCheckFailed);
   const unreadable = nodes.length - watched;
   const unmeasured = measurer.failed.filter((name) => OUTSIDE_VAULT.includes(name));
   // WATCHDOG_SILENT stands for all of them. A 0 would end a raised alarm, which would page again afterwards.
   const isBlind = watched === 0 && unreadable > 0;
   if (!isBlind) gauges.set('FailedChecks', failed.length + unreadable + unmeasured.length, { network });
+  const unconfirmed = findings.filter(({ alarm }) => alarm === 'KEY_UNCONFIRMED');
+  if (!isBlind) gauges.set('KeysUnconfirmed', unconfirmed.length, { network });
   // Each stack has its own schedule, so its run must not speak for the others.
   if (!ofNetwork && nodes[0]) gauges.set('WatchdogRuns', 1, { network, node: nodes[0].node });
   const isSilent = isBlind && !(await isReportedByKeyEndangered(ports, measurer));
@@ -104,8 +113,8 @@ async function isReportedByKeyEndangered(ports: WatchdogPorts, { failed, tryMeas
 }
 
 /** An alarm for each node would count against the 500 resources of a stack, so the newer alarms share one. */
-const isReportedByCheckFailed = ({ alarm }: Assessment['findings'][number]): boolean =>
-  alarm !== undefined && (alarm === 'CHECK_FAILED' || !awsAlarms.some((name) => name === alarm));
+const isReportedByCheckFailed = ({ level, alarm }: Assessment['findings'][number]): boolean =>
+  level === 'page' && (alarm === 'CHECK_FAILED' || !awsAlarms.some((name) => name === alarm));
 
 const toCheckedNode = ({ node, everySeconds, timeZone, chain, credentials, identities }: WatchedNode): CheckedNode => ({
   name: node,
@@ -118,22 +127,26 @@ const toCheckedNode = ({ node, everySeconds, timeZone, chain, credentials, ident
 async function watchNode(
   watched: WatchedNode,
   node: CheckedNode,
-  inspector: Inspector,
+  waitPorts: WaitPorts,
   ports: WatchdogPorts,
   { tryMeasure }: Measurer,
 ): Promise<Assessment | undefined> {
   const { clock, gauges, journal } = ports;
+  const { inspector } = waitPorts;
   const { network, now } = inspector;
   const about = { node: node.name };
   // Query RDS even if the vault is unreadable.
   await tryMeasure('ReplicationFaults', about, () => emitRdsReplicationFaultCount(network, watched, ports));
-  const hasBackups = await tryMeasure('RpoAge', about, () => emitBackupAge(watched, node, inspector, gauges));
-  const hasRuns = await tryMeasure('ScheduleSilence', about, () => emitRunTimes(node, inspector, gauges));
+  const held = holdGauges(gauges);
+  const hasBackups = await tryMeasure('RpoAge', about, () => emitBackupAge(watched, node, inspector, held));
+  const hasRuns = await tryMeasure('ScheduleSilence', about, () => emitRunTimes(node, inspector, held));
   await tryMeasure('DrillAge', about, () => emitDrillOutcome(node, inspector, gauges));
-  if (!hasBackups || !hasRuns) return undefined;
+  if (!hasBackups || !hasRuns) return void held.release([]);
   const options = { clock, timeoutSeconds: CHECK_TIMEOUT_SECONDS };
-  const results = await mapConcurrent(createVaultCheckJobs(node, inspector), (job) => runCheckJob(job, options), 1);
+  const found = await mapConcurrent(createVaultCheckJobs(node, inspector), (job) => runCheckJob(job, options), 1);
+  const results = await addWaits(found, [node], waitPorts);
   const assessment = toAssessment({ now, results, skipped: [], recovery: [await inspector.readRecovery(node)] });
+  held.release(listWaitingAlarms(assessment.findings, await inspector.readBackups(node)));
   logAssessment(journal, assessment);
   const areSecretsChecked = !assessment.notChecked.some(({ id }) => id === 'secrets');
   emitFindingCounts(watched, assessment.findings, areSecretsChecked, { gauges, network });
@@ -142,8 +155,11 @@ async function watchNode(
 
 function logAssessment(journal: Journal, { recovery, findings, notChecked }: Assessment): void {
   for (const { node, restorable, backup = '' } of recovery) journal.note('recovery', { node, restorable, backup });
-  for (const { id, subject, severity, code = '', alarm = '', message, remedy = '' } of findings)
-    journal.note('found', { node: subject, check: id, severity, code, alarm, text: message, remedy });
+  for (const { id, subject, severity, level, code = '', alarm = '', waits, message, remedy = '' } of findings) {
+    // The logger has a `level` of its own.
+    const urgency = { alarmLevel: level, ...(waits && { waitsUntil: waits.until, waitsFor: waits.for }) };
+    journal.note('found', { node: subject, check: id, severity, code, alarm, ...urgency, text: message, remedy });
+  }
   for (const { id, subject = '', reason } of notChecked)
     journal.note('not checked', { node: subject, check: id, reason });
 }

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { Maintenance } from './maintenance.ts';
 
 /** `unknown`: the check could not run, or could not decide. */
 export const Severity = z.enum(['ok', 'warn', 'fail', 'unknown']);
@@ -77,6 +78,8 @@ export const Assessment = z.object({
   /** Whether a person must act. */
   needsAttention: z.boolean(),
   recovery: z.array(Recovery),
+  /** The announced maintenance that is under way, for each node. Absent if there is none. */
+  maintenance: z.array(Maintenance).optional(),
   /** The problems, worst first. */
   findings: z.array(HealthFinding),
   /** The checks that did not run, and what each lacked. */

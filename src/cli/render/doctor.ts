@@ -2,6 +2,7 @@ import { WORST_SEVERITY_FIRST } from '../../core/checks/results.ts';
 import type { Severity } from '../../core/findings.ts';
 import { formatCount } from '../../core/format-count.ts';
 import type { DoctorReport } from '../../features/doctor/doctor.ts';
+import { formatLevel } from './assessment.ts';
 
 type Finding = DoctorReport['checks'][number]['findings'][number];
 
@@ -15,12 +16,16 @@ export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): st
   const shown = counted.filter(
     ({ level, text, remedy }) => isVerbose || level !== 'ok' || remedy !== undefined || report.restarted.includes(text),
   );
+  const getLevel = (text: string) => {
+    const assessed = report.assessment?.findings.find(({ message }) => message === text);
+    return assessed === undefined ? '' : formatLevel(assessed);
+  };
   const lines = WORST_SEVERITY_FIRST.map((severity) => shown.filter(({ level }) => level === severity)).flatMap(
     (findings) => [
       ...(findings.length === 0 ? [] : ['']),
       ...findings.flatMap(({ level, check, text, remedy }) => [
         // The one finding about this machine is a list of sentences.
-        ...(check.id === 'machine' ? text.split(/(?<=\.) /) : [text]).map(
+        ...(check.id === 'machine' ? text.split(/(?<=\.) /) : [`${text}${getLevel(text)}`]).map(
           (line, index) =>
             `${(index === 0 ? `${(level === 'ok' && remedy !== undefined ? 'note' : level).padEnd(7)}  ${check.title}` : '').padEnd(9 + TITLE_WIDTH)}  ${line}`,
         ),

@@ -351,10 +351,11 @@ export const ALARMS = {
     level: 'notify',
     means: 'the recipients have changed and no key has opened a new backup, or the key that was tried does not open it',
     serve: true,
+    aws: { ...newestSetRule, metric: createGaugeMetric('KeysUnconfirmed'), each: 'network' },
   },
   DRILL_FAILED: {
     level: 'page',
-    means: 'the last restore test of a node did not pass: its newest backup could perhaps not be restored',
+    means: 'a restore test of a node has failed, and none has passed since: newer backups may have the same fault',
     serve: true,
     aws: {
       metric: createGaugeMetric('DrillFailed'),

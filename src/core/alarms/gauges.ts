@@ -7,7 +7,7 @@ export const GAUGES = {
    * Time since the component's capture in the newest verified set began: newer data is in no set. For a chain:
    * since its newest run, or since the first block that this run left out. If its
    * `timesADay` was changed in the vault, the age is scaled to the configured value, which its alarm uses. 0 while the
-   * chain is switched off, and a year if there is no backup.
+   * chain is switched off, and a year if there is no backup. No value while its alarm waits.
    */
   RpoAge: { unit: 'Seconds', of: ['network', 'node', 'component'] },
   /** Time since the newest slot was due; 0 once a run has claimed it. */
@@ -30,12 +30,14 @@ export const GAUGES = {
   IdentityFaults: { unit: 'Count', of: ['network', 'node'] },
   /** Time since the newest recorded drill ended. Without one: since a take-over, for its first day. */
   DrillAge: { unit: 'Seconds', of: ['network', 'node'] },
-  /** 1 if the newest recorded drill did not pass. */
+  /** 1 if the newest recorded drill has failed. */
   DrillFailed: { unit: 'Count', of: ['network', 'node'] },
   /** Databases in RDS that do not replicate as the config declares. Only for nodes that declare it. */
   ReplicationFaults: { unit: 'Count', of: ['network', 'node'] },
   /** Keys that backups need and that are disabled or scheduled for deletion. */
   KeysEndangered: { unit: 'Count', of: ['network'] },
+  /** Nodes whose newest backup no key of an operator has opened since its recipients changed. */
+  KeysUnconfirmed: { unit: 'Count', of: ['network'] },
   /** Used share of the account's quota of manual snapshots, for instances or clusters, whichever is larger. */
   SnapshotQuotaUsed: { unit: 'Percent', of: ['network'] },
   /** Findings whose alarm CloudWatch does not have for each node, such as CLOCK_WRONG. */

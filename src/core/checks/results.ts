@@ -1,6 +1,6 @@
 import { ALARMS, type AlarmName, getRunbookPath } from '../alarms/alarms.ts';
 import { type ErrorKind, getErrorMessage, LedgerholdError } from '../errors.ts';
-import type { Assessment, HealthFinding, Recovery, Severity } from '../findings.ts';
+import { type Assessment, type HealthFinding, Level, type Recovery, type Severity } from '../findings.ts';
 
 /** What a check needs besides the vault, and how a caller that lacks it says so. */
 export const NEEDS = {
@@ -38,6 +38,8 @@ export interface CheckFinding {
   readonly isSkipped?: boolean;
   /** The node's next backup ends it. Its alarm waits while a scheduler is expected to take that backup. */
   readonly endsWithBackup?: boolean;
+  /** With `endsWithBackup`: the time of the last backup without this problem. Default: the one that a restore takes. */
+  readonly lastGoodAt?: Date | undefined;
   readonly waits?: HealthFinding['waits'];
 }
 
@@ -135,6 +137,12 @@ export function replaceRefusedAdvice(results: readonly CheckResult[]): CheckResu
 export const isOutage = ({ severity, code }: HealthFinding): boolean =>
   severity === 'unknown' && (code === 'VaultUnavailable' || code === 'CheckTimedOut');
 
+/** Whether there are findings with this alarm, and all of them wait. */
+export function isAlarmWaiting(findings: readonly HealthFinding[], alarm: string): boolean {
+  const own = findings.filter((each) => each.alarm === alarm);
+  return own.length > 0 && own.every(({ waits }) => waits !== undefined);
+}
+
 export const WORST_SEVERITY_FIRST: readonly Severity[] = ['fail', 'unknown', 'warn', 'ok'];
 
 /** Everything that one pass over the checks yields. */
@@ -144,16 +152,18 @@ export interface CheckRun {
   /** The checks whose needs the caller does not meet. */
   readonly skipped: readonly CheckInfo[];
   readonly recovery: readonly Recovery[];
+  readonly maintenance?: Assessment['maintenance'];
 }
 
-export function toAssessment({ now, results, skipped, recovery }: CheckRun): Assessment {
+export function toAssessment({ now, results, skipped, recovery, maintenance = [] }: CheckRun): Assessment {
   const problems = replaceRefusedAdvice(results).flatMap((result) =>
     result.findings.flatMap((found) => (found.level === 'ok' ? [] : [{ result, found }])),
   );
   const { unchecked = [], checked = [] } = Object.groupBy(problems, ({ result, found }) =>
     isUnchecked(result.check, found) ? 'unchecked' : 'checked',
   );
-  const rank = ({ severity, alarm }: HealthFinding) => 2 * WORST_SEVERITY_FIRST.indexOf(severity) + (alarm ? 0 : 1);
+  const rank = ({ severity, level }: HealthFinding) =>
+    WORST_SEVERITY_FIRST.length * Level.options.indexOf(level) + WORST_SEVERITY_FIRST.indexOf(severity);
   const findings = checked
     .map(({ result, found }) => toFinding(result, found))
     // An unreachable vault fails every check in the same words.
@@ -171,6 +181,7 @@ export function toAssessment({ now, results, skipped, recovery }: CheckRun): Ass
     checkedAt: now.toISOString(),
     needsAttention: findings.some(({ alarm }) => alarm !== undefined) || recovery.some(isAtRisk),
     recovery: [...recovery],
+    ...(maintenance.length > 0 && { maintenance }),
     findings,
     notChecked,
   };

@@ -5,7 +5,7 @@ import type { Manifest } from '../sets/manifest.ts';
 import { getAgeSeconds } from '../time/age.ts';
 import { formatSeconds } from '../time/format-seconds.ts';
 import { findKeyTest, findLastGoodRestore, getDataReadAt, getReadAt, listDamage, STALE_SECONDS } from './queries.ts';
-import { getRecipients, RECIPIENTS_CHANGED_IN } from './recipients.ts';
+import { getRecipients, hasAllRecipients, RECIPIENTS_CHANGED_IN } from './recipients.ts';
 import type { Evidence, Extent } from './record.ts';
 
 const formatAgo = (at: string, now: Date): string => `${formatSeconds(Math.floor(getAgeSeconds(at, now)))} ago`;
@@ -94,7 +94,12 @@ export function judgeRestore(evidence: Evidence, node: string, now: Date, staleS
 export function judgeKey(evidence: Evidence, manifest: Manifest, now: Date): Confirmation {
   const { node, seq, facts } = manifest;
   const recipients = getRecipients(manifest);
-  const test = findKeyTest(evidence, { seq, recipients });
+  // An added recipient takes nothing from the key that was confirmed.
+  const test =
+    findKeyTest(evidence, { seq, recipients }) ??
+    evidence.keys.findLast(
+      (each) => each.opened && each.recipients !== undefined && hasAllRecipients(recipients, each.recipients),
+    );
   if (test !== undefined) {
     const { at, opened } = test;
     const backup = formatSetId(node, test.seq);

@@ -8,7 +8,11 @@ export const buildRecipientsNote = (recipients: readonly string[]): Record<strin
 export const getRecipients = ({ components, facts }: Pick<Manifest, 'components' | 'facts'>): string | undefined =>
   components.map(({ component }) => facts[`${component}.recipients`]).find(Boolean);
 
-/** The fact with the number of the newest backup whose recipients differ from those of the one before. */
+/** Whether every key that opens a backup with the `earlier` recipients opens one with these too. */
+export const hasAllRecipients = (recipients: string | undefined, earlier: string): boolean =>
+  earlier.split(' ').every((each) => recipients?.split(' ').includes(each));
+
+/** The fact with the number of the newest backup that lacks a recipient of the one before. */
 export const RECIPIENTS_CHANGED_IN = 'recipients-changed-in';
 
 /** Each manifest repeats the fact, so that the change is known when the backups before it have long expired. */
@@ -18,7 +22,7 @@ export function buildRecipientsChangeFact(
 ): Record<string, string> {
   if (previous === undefined) return {};
   const [before, now] = [previous, next].map(getRecipients);
-  const isChanged = before !== undefined && before !== now;
+  const isChanged = before !== undefined && !hasAllRecipients(now, before);
   const changedIn = isChanged ? String(previous.seq + 1) : previous.facts[RECIPIENTS_CHANGED_IN];
   return changedIn === undefined ? {} : { [RECIPIENTS_CHANGED_IN]: changedIn };
 }

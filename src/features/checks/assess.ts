@@ -11,17 +11,21 @@ import {
 } from '../../core/checks/results.ts';
 import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import type { Assessment, Recovery } from '../../core/findings.ts';
+import { isUnderWay, type Maintenance } from '../../core/maintenance.ts';
 import { createCache } from '../../io/async/cache.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { withTimeLimit } from '../../io/async/time-limit.ts';
+import { memoize } from '../../io/async/memoize.ts';
+import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { createInspector, type Inspector, toRecovery } from '../../vault/checks/inspect.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
+import { MAINTENANCE_CHECK, toMaintenanceFindings } from '../../vault/checks/maintenance.ts';
 import { createVaultCheckJobs } from '../../vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../vault/checks/ports.ts';
 import { type CheckJob, runCheckJob } from '../../vault/checks/run.ts';
+import { addWaits, createWaitPorts } from '../../vault/checks/waits.ts';
 import { readVaultFormat } from '../../vault/format.ts';
-import { resolveTrustedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys, type Trust } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { createSnapshotExistenceVerifier } from '../verify/snapshots.ts';
@@ -97,12 +101,15 @@ export function createCheckRunner(
     const selected = all.filter(
       ({ name, schedule }) => options.nodes?.some((each) => [name, schedule?.chain].includes(each)) ?? true,
     );
+    const readTrust = memoize<void, Promise<Trust>>(async () =>
+      resolveTrustedKeys(vault, await readKeysIfAny(base, ctx, options)),
+    );
     const inspector = createInspector(all, {
       vault,
       network,
       now,
       lookupProtocol: getProtocol,
-      readTrust: async () => resolveTrustedKeys(vault, await readKeysIfAny(base, ctx, options)),
+      readTrust,
       readChainState: reads.readChainState,
       movedTo: ctx !== undefined && usesFormerSecondVault(ctx.config) ? ctx.config.aws : undefined,
       verifySnapshots: createSnapshotExistenceVerifier(base),
@@ -114,6 +121,13 @@ export function createCheckRunner(
       inspectSecret: async (id) =>
         (await import('../../aws/secret-states.ts')).inspectSecret(id, ctx?.config.aws?.region),
     });
+    const waitPorts = createWaitPorts(inspector, readTrust);
+    let maintenance: Maintenance[] = [];
+    const checkMaintenance = async () => {
+      const isShown = (each: Maintenance) => isUnderWay(each, now) && selected.some(({ name }) => name === each.node);
+      maintenance = (await waitPorts.readMaintenance()).filter(isShown);
+      return toMaintenanceFindings(maintenance);
+    };
     const jobs: CheckJob[] = [
       ...(ctx
         ? createConfigCheckJobs(
@@ -125,9 +139,17 @@ export function createCheckRunner(
       ...selected.flatMap((node) => createVaultCheckJobs(node, inspector)),
       { check: KEYS_CHECK, subject: network, run: () => checkKeys(selected, inspector) },
       { check: MEMBERS_CHECK, subject: network, run: () => checkMembers(reads, ctx?.config) },
+      { check: MAINTENANCE_CHECK, subject: network, run: checkMaintenance },
     ];
     if (ctx === undefined && all.length === 0) jobs.push(createEmptyVaultJob(vault.url));
-    const results = await runJobs(jobs.filter(({ check }) => reach.includes(check.needs)));
+    const found = await runJobs(jobs.filter(({ check }) => reach.includes(check.needs)));
+    const seconds = options.deadlineSeconds ?? VAULT_TIMEOUT_SECONDS;
+    const results = await withTimeLimit(seconds, signal, () => addWaits(found, selected, waitPorts)).catch(
+      (error: unknown) => {
+        if (error instanceof CheckTimedOut) return found;
+        throw error;
+      },
+    );
     const hasRun = new Set(results.map(({ check }) => check.id));
     // Without a config, nothing says which of the other checks apply.
     const applicable = ctx
@@ -136,6 +158,7 @@ export function createCheckRunner(
     return {
       now,
       results,
+      maintenance,
       skipped: [...applicable].filter(({ id }) => !hasRun.has(id)),
       recovery: await mapConcurrent(selected, (node) => readRecoveryOrUnknown(node, inspector, results)),
     };

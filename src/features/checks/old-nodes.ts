@@ -1,5 +1,6 @@
 import { type CheckFinding, toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { RestoreUnfinished } from '../../core/restore/backup-guard.ts';
+import { describeOpenRun } from '../../core/restore/open-step.ts';
 import { findOutcome, RESUME_STEP } from '../../core/restore/run-record.ts';
 import { buildBackupGuardFromRestoreLog } from '../../vault/sets/backup-guard.ts';
 import { findReplacedNodeAddressWarning } from '../backup/old-node.ts';
@@ -36,9 +37,6 @@ async function checkOpenRecovery(ctx: CheckContext, node: string): Promise<Check
   if ((await buildBackupGuardFromRestoreLog(ctx.vault, node)).unfinished !== undefined) return [];
   const { run, by } = last;
   const mayBeDown = run.steps.some(({ id }) => id.startsWith('stop-')) && findOutcome(run, RESUME_STEP) === undefined;
-  const finding = (mayBeDown ? toFailFinding : toWarnFinding)(
-    `the recovery of ${run.nodes.join(', ')} by ${by} is open since ${run.startedAt}`,
-    `Continue it with \`ledgerhold restore run --node ${node}\`, or add --abandon to give it up.`,
-  );
-  return [{ ...finding, code: 'RECOVERY_OPEN' }];
+  const { text, remedy } = describeOpenRun(node, by, run);
+  return [{ ...(mayBeDown ? toFailFinding : toWarnFinding)(text, remedy), code: 'RECOVERY_OPEN' }];
 }

@@ -5,6 +5,7 @@ import { type CheckInfo, createFirstOccurrenceFilter, toOkFinding } from '../../
 import type { ComponentConfig, SetNode } from '../../protocols/node-schema.ts';
 import { getProtocol, getSetLedger } from '../../protocols/registry.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
+import { MAINTENANCE_CHECK } from '../../vault/checks/maintenance.ts';
 import { VAULT_CHECKS } from '../../vault/checks/node-checks.ts';
 import type { CheckJob } from '../../vault/checks/run.ts';
 import { findPgBackRestConfig } from '../restore/kinds/pgbackrest/plan/servers.ts';
@@ -129,9 +130,13 @@ export const CHECKS: readonly ListedCheck[] = [
 ];
 
 /** No command has other checks. One that several ledgers share is listed once. */
-export const ALL_CHECKS: readonly CheckInfo[] = [...CHECKS, ...VAULT_CHECKS, KEYS_CHECK, MEMBERS_CHECK].filter(
-  createFirstOccurrenceFilter(({ id }) => id),
-);
+export const ALL_CHECKS: readonly CheckInfo[] = [
+  ...CHECKS,
+  ...VAULT_CHECKS,
+  KEYS_CHECK,
+  MEMBERS_CHECK,
+  MAINTENANCE_CHECK,
+].filter(createFirstOccurrenceFilter(({ id }) => id));
 
 /** Creates the jobs of `CHECKS` for the given nodes. Without `live`, those that need a running node must not be run. */
 export function createConfigCheckJobs(

@@ -1,12 +1,12 @@
 import { getChainCompanionNode } from '../../config/payloads.ts';
+import { isPassingError } from '../../core/checks/grace.ts';
 import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
-import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { createGuardedHttp } from '../../io/http.ts';
 import { createOriginAllowlist } from '../../io/http-guard.ts';
 import { pause } from '../../local/timers.ts';
 import { formatAlarmReason, getAlarmForRunError } from '../../vault/checks/node-checks.ts';
-import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
-import { PROCESS_GONE, readNodeBackupStatus } from '../backup/node-status.ts';
+import { findNewestManifest } from '../../vault/sets/newest.ts';
+import { PROCESS_GONE, readNewestAttempts } from '../backup/node-status.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { Interrupted } from '../shared/interrupted.ts';
@@ -87,33 +87,21 @@ async function restoreAlarmsForRecordedFailures(
   alarms: AlarmBoard,
 ): Promise<void> {
   for (const { name } of nodes) {
-    const missing = await findMissingIdentitiesError(ctx, name);
-    if (missing !== undefined) alarms.adopt('IDENTITIES_MISSING', name, missing);
     const payloads = getChainCompanionNode(requireNamedOrOnlyNode(ctx.config, name));
     const failed = (await findLastFailure(ctx, name)) ?? (payloads && (await findLastFailure(ctx, payloads.name)));
     // No notification was sent for an interruption or a killed process.
     if (failed === undefined || [Interrupted.name, PROCESS_GONE].includes(failed.error)) continue;
+    // Nor perhaps for a node that did not answer. The state folder knows.
+    if (isPassingError(failed.error)) continue;
     alarms.adopt(getAlarmForRunError(failed.error), name, formatAlarmReason(failed.slot, failed.error));
   }
-}
-
-/** The error for which the newest set, if scheduled, has no identities. Ignores an unreadable vault: a run reports it. */
-async function findMissingIdentitiesError({ vault }: ServeContext, node: string): Promise<string | undefined> {
-  try {
-    for await (const { value } of readManifestsNewestFirst(vault, node)) {
-      const identities = getIdentitiesState(value);
-      return value.reason === 'schedule' && identities?.state === 'missing' ? identities.error : undefined;
-    }
-  } catch (error) {
-    if (!(error instanceof LedgerholdError)) throw error;
-  }
-  return undefined;
 }
 
 /** The slot and error name of a node's latest failed run. Undefined if there is none, or if the vault cannot be read. */
 async function findLastFailure(ctx: ServeContext, node: string) {
   try {
-    const { failed } = await readNodeBackupStatus(ctx.vault, node, ctx.clock.now());
+    const { sealedAt } = (await findNewestManifest(ctx.vault, node)) ?? {};
+    const { failed } = await readNewestAttempts(ctx.vault, node, { now: ctx.clock.now(), sealedAt }, []);
     return failed?.error === undefined ? undefined : { slot: failed.slot, error: failed.error.name };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

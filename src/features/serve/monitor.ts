@@ -1,5 +1,5 @@
 import { ALARMS, isServeAlarm } from '../../core/alarms/alarms.ts';
-import { isOutage } from '../../core/checks/results.ts';
+import { isAlarmWaiting, isOutage } from '../../core/checks/results.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { Assessment, HealthFinding } from '../../core/findings.ts';
 import type { Pause } from '../../io/async/time-limit.ts';
@@ -53,7 +53,7 @@ export async function refreshAlarms(ports: MonitorPorts, signal: AbortSignal): P
   return assessment;
 }
 
-/** If damage or a fork leaves a node without a restorable backup, the alarm of that cause says so too. */
+/** If damage, a fork or a failed test leaves a node without a restorable backup, the alarm of that cause says so too. */
 function joinCause(
   finding: HealthFinding,
   all: readonly HealthFinding[],
@@ -69,7 +69,8 @@ function joinCause(
 }
 
 const isCauseOfLoss = ({ id, alarm }: HealthFinding): boolean =>
-  alarm === 'SET_DAMAGED' || alarm === 'ORDER_VIOLATED' || (alarm !== undefined && id === 'positions');
+  ['SET_DAMAGED', 'ORDER_VIOLATED', 'DRILL_FAILED'].includes(alarm ?? '') ||
+  (alarm !== undefined && id === 'positions');
 
 const isUnreadable = ({ severity, alarm }: HealthFinding): boolean =>
   severity === 'unknown' && alarm === 'CHECK_FAILED';
@@ -96,8 +97,10 @@ const ALARM_CHECKS: readonly Omit<ListedCheck, 'run'>[] = [...CHECKS, KEYS_CHECK
 
 /** An alarm that was raised before its finding began to wait ends only with its cause. */
 const isWaiting = ({ findings }: Assessment, { alarm, node }: RaisedAlarm): boolean =>
-  findings.some((each) => each.alarm === alarm && each.subject === node) &&
-  findings.every((each) => each.alarm !== alarm || each.subject !== node || each.waits !== undefined);
+  isAlarmWaiting(
+    findings.filter(({ subject }) => subject === node),
+    alarm,
+  );
 
 /** An alarm stays raised while the check that could end it cannot run. */
 function couldNotCheck({ findings, notChecked }: Assessment, { alarm, node, reason }: RaisedAlarm): boolean {

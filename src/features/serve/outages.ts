@@ -1,13 +1,12 @@
+import { GRACE_MS, isPassingError } from '../../core/checks/grace.ts';
 import { isOutage } from '../../core/checks/results.ts';
 import type { Assessment, HealthFinding } from '../../core/findings.ts';
 import type { Clock } from '../../core/ports.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { succeeds } from '../../io/async/succeeds.ts';
 import type { ValueStore } from '../../local/json-store.ts';
+import { MAINTENANCE_CHECK } from '../../vault/checks/maintenance.ts';
 import type { AlarmBoard } from './alarm-board.ts';
-
-/** Like the three periods of the alarms on AWS. */
-const GRACE_MS = 15 * 60_000;
 
 /** What the next process cannot learn from a vault that is down. In epoch milliseconds. */
 export interface OutageState {
@@ -28,7 +27,7 @@ interface OutagePorts {
   readonly bucketAlarms: readonly string[];
 }
 
-/** Holds back the alarms of a store that does not answer, while that is brief and every backup is fresh. */
+/** Holds back the alarms of a node or a store that does not answer, while that is brief. For a store, every backup must be fresh. */
 export interface OutageWatch {
   /** The findings that need a person. A vault that is down gives one for the whole network. */
   selectFindings(assessment: Assessment): Promise<HealthFinding[]>;
@@ -42,16 +41,26 @@ export async function openOutageWatch(ports: OutagePorts): Promise<OutageWatch> 
   let state: OutageState = (await file.read().catch(() => undefined)) ?? {};
   const failingSince = new Map<string, number>();
   let foundSince = new Map<string, number>();
+  let last: Assessment | undefined;
   const now = () => clock.now().getTime();
   const isBrief = (since = now()) => Math.abs(now() - since) < GRACE_MS && now() < (state.staleAt ?? Infinity);
   /** The second vault, a run's store, or the place of a snapshot did not answer. */
   const mayPass = ({ id, code = '', alarm = '', severity }: HealthFinding) =>
     (bucketAlarms.includes(alarm) && /^unreachable$| VaultUnavailable$/.test(code)) ||
     (id === 'restorable' && severity === 'warn' && alarm === 'CHECK_FAILED');
+  /** As during maintenance or a recovery. */
+  const isWaiting = (alarm: string, node: string) =>
+    last?.findings.some(
+      (each) => each.alarm === alarm && each.subject === node && Date.parse(each.waits?.until ?? '') > now(),
+    ) === true;
   const getKey = ({ id, subject }: HealthFinding) => `${subject}/${id}`;
 
   return {
     selectFindings: async (assessment) => {
+      for (const { id, message } of isOnce ? [] : assessment.findings)
+        if (id === MAINTENANCE_CHECK.id && last?.findings.some((each) => each.message === message) !== true)
+          log(message);
+      last = assessment;
       const outage = assessment.findings.find(isOutage);
       state = outage ? { downSince: now(), ...state } : { staleAt: computeStaleTime(assessment) };
       const isRemembered = (await succeeds(file.write(state))) && state.staleAt !== undefined;
@@ -68,15 +77,23 @@ export async function openOutageWatch(ports: OutagePorts): Promise<OutageWatch> 
       return others;
     },
     excuses: (alarm, node, error) => {
-      if (isOnce || !(error instanceof VaultUnavailable) || !bucketAlarms.includes(alarm)) return false;
-      const since = failingSince.get(`${node}/${alarm}`) ?? now();
-      failingSince.set(`${node}/${alarm}`, since);
+      const isOfNode = error instanceof Error && isPassingError(error.name) && NODE_ALARMS.includes(alarm);
+      if (isOnce || !(isOfNode || (error instanceof VaultUnavailable && bucketAlarms.includes(alarm)))) return false;
+      const key = getWorkKey(alarm, node);
+      const since = failingSince.get(key) ?? now();
+      failingSince.set(key, since);
+      if (isOfNode) return Math.abs(now() - since) < GRACE_MS || isWaiting(alarm, node);
       // While the checks cannot read the vault either, their one alarm stands for all.
       return state.downSince !== undefined || isBrief(since);
     },
-    noteSuccess: (alarm, node) => void failingSince.delete(`${node}/${alarm}`),
+    noteSuccess: (alarm, node) => void failingSince.delete(getWorkKey(alarm, node)),
   };
 }
+
+const NODE_ALARMS = ['RUN_FAILED', 'CONSENSUS_STALLED'];
+
+/** One successful run ends both alarms of a node. */
+const getWorkKey = (alarm: string, node: string): string => `${node}/${NODE_ALARMS.includes(alarm) ? 'run' : alarm}`;
 
 function computeStaleTime({ checkedAt, recovery }: Assessment): number {
   const times = recovery.flatMap(({ maxLossSeconds: limit, lossSeconds }) =>

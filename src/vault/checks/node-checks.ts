@@ -1,27 +1,33 @@
 import type { AlarmName } from '../../core/alarms/alarms.ts';
 import { getRunbookPath } from '../../core/alarms/alarms.ts';
 import { describeReplacedFinalBlocks, describeSplit, SPLIT_REMEDY } from '../../core/chain/observations.ts';
+import { isPassingError } from '../../core/checks/grace.ts';
 import type { CheckFinding } from '../../core/checks/results.ts';
 import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { Finding } from '../../core/proof.ts';
 import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
-import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
+import { describeOpenRun } from '../../core/restore/open-step.ts';
 import { describeRollback } from '../../core/sets/rollback.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { findObservedSplit, findRecentFinalBlockReplacement } from '../chain/observations.ts';
+import { readStoredConfigs } from '../configs.ts';
 import { readOpenRollbacks } from '../rollbacks.ts';
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
+import { findFirstAttemptTime } from '../sets/first-attempt.ts';
 import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
+import { identitiesCheck } from './identities.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 import { getLossSeconds, NOT_SEEN_FROM_AWS } from './inspect.ts';
 import { toCopyFindings } from './ledger-copies.ts';
 import type { CheckedNode, Rejection } from './ports.ts';
+import { findLastRecovery, isOpen } from './recoveries.ts';
 import { restoreNeedsCheck } from './restore-needs.ts';
 import type { CheckJob } from './run.ts';
 import { scheduleCheck } from './schedule.ts';
+import { getOldestTime } from './sets.ts';
 import { listStandstills, STANDSTILL_REMEDY, standstillCheck } from './standstill.ts';
 
 const formatBackupRemedy = (node: string): string =>
@@ -37,6 +43,16 @@ function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection
   if (rejection.isPruned === true)
     return `Run \`ledgerhold backup --node ${name}\`, and let its source prune only what is older than its backups.`;
   return `If ${name} has forked, run \`ledgerhold restore plan --lost ${name}\`. Otherwise check that this machine’s clock is right. Then run \`ledgerhold backup --node ${name}\`.`;
+}
+
+/** A backup that was ruled out for any other cause needs a person, whatever comes next. */
+const MENDED_BY_BACKUP: readonly Rejection['cause'][] = ['other-source', 'not-fitting', 'discarded', 'too-old'];
+
+/** When the wait for a node's first backup on AWS began: with its first stored config, or its first run. */
+async function findDeploymentTime({ name }: CheckedNode, { vault, now, readTrust }: Inspector) {
+  const { verified } = await readStoredConfigs(vault, await readTrust());
+  const stored = verified.findLast(({ nodes }) => nodes.some((node) => node === name));
+  return stored ? new Date(stored.storedAt) : findFirstAttemptTime(vault, name, new Date(0), now);
 }
 
 export const restorableCheck: VaultCheck = {
@@ -59,18 +75,27 @@ export const restorableCheck: VaultCheck = {
       at !== undefined && !isInFuture(at, now) && getAgeSeconds(at, now) <= limit;
     // After a change of its settings, or while it catches up, a chain gets the time that its next run needs.
     const isExpected = isRecent(schedule?.changedAt) || (isCatchingUp === true && isRecent(newest?.sealedAt));
-    const toProblem = (text: string) =>
-      (schedule?.enabled === false || isExpected ? toWarnFinding : toFailFinding)(text, remedy);
+    const toProblem = (text: string): CheckFinding => ({
+      ...(schedule?.enabled === false || isExpected ? toWarnFinding : toFailFinding)(text, remedy),
+      endsWithBackup: rejections.every(({ cause }) => MENDED_BY_BACKUP.includes(cause)),
+    });
     if (newest === undefined) {
       if (schedule?.enabled === false) return [];
-      const isLate = schedule?.enabled === true && !isExpected && !isRecent(schedule.since);
+      const since = schedule?.isOnAws === true ? await findDeploymentTime(node, inspector) : undefined;
+      const isLate = schedule?.enabled === true && !isExpected && !isRecent(since ?? schedule.since);
       const advice = `${remedy} If it had backups, the vault was moved or deleted: put it back first.`;
-      return [{ ...toWarnFinding(`${name} has no backup yet`, advice), ...(isLate && { alarm: 'RPO_EXCEEDED' }) }];
+      return [
+        {
+          ...toWarnFinding(`${name} has no backup yet`, advice),
+          ...(isLate && { alarm: 'RPO_EXCEEDED', endsWithBackup: true }),
+        },
+      ];
     }
     if (usable === undefined) {
       const text = `${name} cannot be restored: ${rejection?.text}`;
       // The next run ends these two by itself, and `doctor` is run before it.
-      if (rejection?.cause === 'other-source') return [{ ...toOtherSourceFinding(name, text), alarm: 'RPO_EXCEEDED' }];
+      if (rejection?.cause === 'other-source')
+        return [{ ...toOtherSourceFinding(name, text), alarm: 'RPO_EXCEEDED', endsWithBackup: true }];
       if (rejection?.cause === 'unverified' && isRecent(newest.sealedAt)) return [toWarnFinding(text, remedy)];
       return [toProblem(text)];
     }
@@ -110,7 +135,8 @@ async function checkLossWithSources(node: CheckedNode, inspector: Inspector): Pr
   if (fitting === undefined || maxLossSeconds === undefined || lossSeconds <= maxLossSeconds) return [];
   const text = `${node.name}: ${fitting.id} is its newest backup that fits those of ${fitting.sourceNodes.join(', ')}, and would lose more than ${formatSeconds(maxLossSeconds)}`;
   const commands = fitting.sourceNodes.map((source) => `\`ledgerhold backup --node ${source}\``);
-  return [toFailFinding(text, `Run ${commands.join(' and ')}: a source’s backup must be newer than its readers’.`)];
+  const remedy = `Run ${commands.join(' and ')}: a source’s backup must be newer than its readers’.`;
+  return [{ ...toFailFinding(text, remedy), endsWithBackup: true, lastGoodAt: getOldestTime(fitting.capturedAt) }];
 }
 
 const toOtherSourceFinding = (node: string, text: string): CheckFinding => ({
@@ -171,6 +197,7 @@ export const RUN_ALARMS = {
   OrderViolated: 'ORDER_VIOLATED',
   ConsensusStalled: 'CONSENSUS_STALLED',
   DiskTooFull: 'DISK_TOO_FULL',
+  NodeNotContinued: 'NODE_WENT_BACK',
 } as const satisfies Record<string, AlarmName>;
 
 export const getAlarmForRunError = (errorName: string) =>
@@ -196,21 +223,15 @@ const lastRunCheck: VaultCheck = {
     // Only a warning, because the cause may be mended by now. A run that a person stopped raises no alarm.
     const finding = toWarnFinding(`${node.name}: the backup for ${lease.slot} failed: ${name}: ${message}`, remedy);
     if (name === 'Interrupted') return [finding];
-    return [{ ...finding, alarm: getAlarmForRunError(name), code: formatAlarmReason(lease.slot, name) }];
-  },
-};
-
-const identitiesCheck: VaultCheck = {
-  id: 'backup-identities',
-  title: 'identities in the backup',
-  needs: 'vault',
-  run: async (node, inspector) => {
-    const { id, set } = (await inspector.readBackups(node)).newest ?? {};
-    const identities = set?.manifest && getIdentitiesState(set.manifest);
-    if (identities?.state !== 'missing') return [];
-    const { error = '', why = '', remedy = '' } = identities;
-    const finding = toWarnFinding(`${id} was stored without the node’s identities: ${why}`, remedy);
-    return [{ ...finding, alarm: 'IDENTITIES_MISSING', code: error }];
+    return [
+      {
+        ...finding,
+        alarm: getAlarmForRunError(name),
+        code: formatAlarmReason(lease.slot, name),
+        endsWithBackup: isPassingError(name),
+        lastGoodAt: sealedAt,
+      },
+    ];
   },
 };
 
@@ -278,6 +299,11 @@ const restoreLogCheck: VaultCheck = {
   run: async ({ name, readSources }, { vault }) => {
     const addresses = (await readSources?.()) ?? new Map<string, string>();
     const guard = await buildBackupGuardFromRestoreLog(vault, name);
+    const recovery = guard.unfinished && (await findLastRecovery(vault, name));
+    if (recovery !== undefined && isOpen(recovery)) {
+      const { text, remedy } = describeOpenRun(name, recovery.by, recovery.run);
+      return [{ ...toFailFinding(`RestoreUnfinished: ${text}`, remedy), code: 'RestoreUnfinished', kind: 'refused' }];
+    }
     assertBackupAllowed(name, guard, (component) => addresses.get(component));
     return listPossiblyReplacedSources(name, guard, addresses).map(({ message, remedy }) =>
       toWarnFinding(message, remedy),

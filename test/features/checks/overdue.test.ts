@@ -1,17 +1,24 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { describe, expect, test } from '@jest/globals';
 import { getConfiguredSchedule } from '../../../src/config/every.ts';
-import { ComponentName, Instant } from '../../../src/core/names.ts';
+import { ComponentName, Instant, NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
+import { noteOpenStep } from '../../../src/core/restore/open-step.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { pruneBackups } from '../../../src/features/serve/prune.ts';
 import { serveOnce } from '../../../src/features/serve/serve.ts';
 import { openHeartbeat, tryRecordSchedules } from '../../../src/features/shared/schedules.ts';
+import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { getScheduleKey } from '../../../src/vault/layout.ts';
+import { recordRefusalAsFailedLease } from '../../../src/vault/leases.ts';
+import { updateMaintenance } from '../../../src/vault/maintenance.ts';
+import { SETS } from '../../../src/vault/manifest-log.ts';
+import { appendRestoreEntry } from '../../../src/vault/restores.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
-import { buildToyRun, createToySteps } from '../../support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys } from '../../support/sets/toy-sets.ts';
 import { BACKED_UP_AT, CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
@@ -154,4 +161,130 @@ test('the data-loss (RPO) alarm allows extra time if the last backup took hours 
   expect([alarms, findings.some(({ message }) => message.includes('would lose'))]).toEqual([[], false]);
   expect((await assess(3.5)).findings).toMatchObject([{ message: expect.stringMatching(/up to 7 h 45 min may be/) }]);
   expect(await assess(8)).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
+});
+
+describe('alarms that wait', () => {
+  const node = NodeName.parse('toy-1');
+  const network = NetworkName.parse('toy-net');
+  const toTime = (hour: number) => toInstant(atHour(hour));
+
+  async function failRun(slotHour: number, hour: number, name = 'DatabaseUnavailable') {
+    const ports = { vault: folder.openVault(), clock: { now: () => atHour(hour) }, isHolderGone: () => true };
+    await recordRefusalAsFailedLease(
+      ports,
+      SETS,
+      'test',
+      { node, slot: toSlot(atHour(slotHour)) },
+      { name, message: 'no' },
+    );
+  }
+
+  /** The level of each alarm's finding, beside a `serve` that has run since the backup. */
+  async function readLevels(hours: number, { isService = true, config = SET_NODE } = {}) {
+    const ctx = await folder.load([config], { hours });
+    await openHeartbeat(ctx).write({ at: toTime(hours), isService, nodes: [node] });
+    const assessment = await assessNetwork(ctx, { reach: ['vault'], watchedSince: BACKED_UP_AT });
+    const levels = Object.fromEntries(
+      assessment.findings.flatMap(({ alarm, level }) => (alarm ? [[alarm, level]] : [])),
+    );
+    return { ...assessment, levels };
+  }
+
+  async function announce(from: number, until: number, { signer, publicKey } = folder.keys) {
+    const vault = folder.openVault();
+    const trust = await resolveTrustedKeys(vault, [publicKey]);
+    const maintenance = { node, reason: 'new disks', by: 'ann', from: toTime(from), until: toTime(until) };
+    await updateMaintenance({ vault, network, trust, signer, clock: { now: () => atHour(from) } }, () => [maintenance]);
+  }
+
+  test('a node that does not answer notifies after 15 minutes, and pages at the loss limit', async () => {
+    await backUp(0);
+    await failRun(4, 4);
+    expect((await readLevels(4.2)).levels).toEqual({ RUN_FAILED: 'show' });
+    expect((await readLevels(4.3)).levels).toEqual({ RUN_FAILED: 'notify' });
+    await failRun(6, 6);
+    expect((await readLevels(6.01)).levels).toEqual({ RUN_FAILED: 'notify', RPO_EXCEEDED: 'page' });
+  });
+
+  test('a wrong password notifies at once', async () => {
+    await backUp(0);
+    await failRun(4, 4, 'WrongPassword');
+    expect((await readLevels(4.01)).levels).toEqual({ RUN_FAILED: 'notify' });
+  });
+
+  test('after a long shutdown the missed backup gets 15 minutes, and the loss is stated as it is', async () => {
+    await backUp(0);
+    await failRun(8, 9);
+    expect(await readLevels(9.1)).toMatchObject({
+      levels: { RUN_FAILED: 'show', RPO_EXCEEDED: 'show' },
+      needsAttention: true,
+      recovery: [{ lossSeconds: 9.1 * 3600 }],
+    });
+    expect((await readLevels(9.1, { isService: false })).levels).toMatchObject({ RPO_EXCEEDED: 'page' });
+    expect((await readLevels(9.3)).levels).toMatchObject({ RPO_EXCEEDED: 'page' });
+  });
+
+  test('a database that was added to the config pages only if its backup does not come', async () => {
+    await backUp(0);
+    const config = SET_NODE.replace(
+      'components: {',
+      "components: { app: { role: app, postgres: { url: 'postgres://a@127.0.0.1:9/app' } },",
+    );
+    expect(await readLevels(1, { config })).toMatchObject({
+      levels: { RPO_EXCEEDED: 'show' },
+      recovery: [{ restorable: 'no' }],
+    });
+    expect((await readLevels(6.1, { config })).levels).toEqual({ RPO_EXCEEDED: 'page' });
+    await failRun(1, 1);
+    expect((await readLevels(1.3, { config })).levels).toMatchObject({ RPO_EXCEEDED: 'page' });
+  });
+
+  test('maintenance is shown, and holds an overdue backup back until 15 minutes after its end', async () => {
+    await backUp(0);
+    await announce(3, 8);
+    const during = await readLevels(7, { isService: false });
+    expect(during).toMatchObject({ levels: { RPO_EXCEEDED: 'show' }, maintenance: [{ node, until: toTime(8) }] });
+    expect(during.findings).toContainEqual(
+      expect.objectContaining({ id: 'maintenance', message: expect.stringMatching(/ann: new disks/) }),
+    );
+    const after = await readLevels(8.2);
+    expect([after.levels, after.maintenance]).toEqual([{ RPO_EXCEEDED: 'show' }, undefined]);
+    expect((await readLevels(8.3)).levels).toEqual({ RPO_EXCEEDED: 'page' });
+  });
+
+  test('maintenance under an unknown key silences nothing', async () => {
+    await backUp(0);
+    await announce(3, 8, generateKeys());
+    expect((await readLevels(7)).levels).toEqual({ RPO_EXCEEDED: 'page' });
+  });
+
+  test('damage pages during maintenance', async () => {
+    await backUp(0);
+    await announce(1, 8);
+    await rm(folder.resolve(`vault/sets/toy-1/runs/${toSlot(atHour(0))}/1/participant.bin`));
+    expect((await readLevels(2)).levels).toEqual({ SET_DAMAGED: 'page', RPO_EXCEEDED: 'page' });
+  });
+
+  test.each([
+    ['its own', 'show', () => folder.keys],
+    ['an unknown', 'page', generateKeys],
+  ])(
+    'an open recovery under %s key has the level %s, names its step, and pages once it has stalled',
+    async (_, level, getKeys) => {
+      await backUp(0);
+      const notes = {};
+      noteOpenStep(notes, { id: 'fence-toy-1', title: 'Stop toy-1' }, true);
+      const entry = { network, node, plan: sha256(Buffer.of()), at: toTime(1), user: 'ann', by: 'ann' };
+      const run = { turn: 1, holder: '', nodes: [node], startedAt: toTime(1), file: '', options: {}, steps: [], notes };
+      const { signer } = getKeys();
+      await appendRestoreEntry(folder.openVault(), signer, { ...entry, act: 'begun' });
+      await appendRestoreEntry(folder.openVault(), signer, { ...entry, act: 'run', run: { ...run, state: 'stopped' } });
+      expect((await readLevels(1.9)).levels).toEqual({ CHECK_FAILED: level });
+      expect((await readLevels(2.1)).findings[0]).toMatchObject({
+        level: 'page',
+        message: expect.stringMatching(/waits at step fence-toy-1 \(Stop toy-1\)/),
+        remedy: expect.stringMatching(/restore run --node toy-1 --done fence-toy-1/),
+      });
+    },
+  );
 });

@@ -8,6 +8,7 @@ import { refreshAlarms } from '../../../src/features/serve/monitor.ts';
 import { type OutageState, openOutageWatch } from '../../../src/features/serve/outages.ts';
 import { runSlotWork, type SlotSteps } from '../../../src/features/serve/slot-work.ts';
 import { CheckTimedOut } from '../../../src/io/async/time-limit.ts';
+import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
 
 const DOWN = new VaultUnavailable('the bucket answered 503', 'Wait.');
 const OUTAGE = [toErrorFinding(DOWN)];
@@ -102,6 +103,22 @@ test('a bucket that refuses only the runs is reported after 15 minutes, and any 
   await work(36);
   await work(37, new Error('no database'));
   expect(sent).toEqual(['35 a RUN_FAILED raised', '37 a RUN_FAILED raised']);
+});
+
+test('a database that does not answer is reported after 15 minutes in a row, even if the backup is old', async () => {
+  const { sent, check, work } = await startService();
+  await check(70);
+  for (const at of [70, 80, 81, 90, 100, 105])
+    await work(at, at === 81 ? undefined : new DatabaseUnavailable('down', ''));
+  expect(sent).toEqual(['105 a RUN_FAILED raised']);
+});
+
+test('a finding that waits raises no alarm, and ends none', async () => {
+  const { sent, check } = await startService();
+  const wrong = { ...toFailFinding('wrong', ''), subject: 'a' };
+  const waiting = { ...wrong, waits: { until: '', for: '' } };
+  for (const [at, findings] of [[waiting], [wrong], [waiting], []].entries()) await check(at, findings);
+  expect(sent).toEqual(['1 a CHECK_FAILED raised', '3 a CHECK_FAILED cleared']);
 });
 
 test('a second bucket that does not answer is reported once for all nodes, after 15 minutes', async () => {

@@ -3,7 +3,7 @@ import type { WatchdogPorts } from '../../../lambdas/watchdog/ports.ts';
 import { run } from '../../../lambdas/watchdog/run.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
-import { NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
+import { NetworkName, NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
 import type { Gauges, Journal } from '../../../src/core/ports.ts';
 import { buildCopyNotes } from '../../../src/core/sets/ledger-copies.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
@@ -13,8 +13,11 @@ import type { StoredObject } from '../../../src/core/vault.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { OUTSIDE_PARTS } from '../../../src/protocols/multichain/multichain.ts';
+import { storeConfig } from '../../../src/vault/configs.ts';
+import { updateMaintenance } from '../../../src/vault/maintenance.ts';
 import { addAdoptionMark, readAdoptionMarks } from '../../../src/vault/sets/adoptions.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 import { buildToyRun, createToySteps, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
@@ -109,6 +112,7 @@ describe('one watchdog run', () => {
       'Unproven toy-1': 0,
       'Damages toy-1': 0,
       FailedChecks: 0,
+      KeysUnconfirmed: 0,
       KeysEndangered: 0,
       SnapshotQuotaUsed: 12,
       NodesWatched: 1,
@@ -300,6 +304,36 @@ describe('one watchdog run', () => {
     expect(values.has('DrillAge toy-1')).toBe(false);
   });
 
+  test('a new node’s age gets no value until its first backup is overdue', async () => {
+    const vault = new WatchedVault();
+    const config = { network, nodes: [NodeName.parse('toy-1')], text: '', omitted: [] };
+    await storeConfig(vault, keys.signer, { ...config, storedAt: toInstant(new Date(SLOT)) });
+    const { values, turn } = fixture(vault);
+    await turn(['toy-1']);
+    expect(values.get('RpoAge toy-1 app')).toBeUndefined();
+    await turn(['toy-1'], { clock: { now: () => new Date('2026-11-01T14:01:00Z') } });
+    expect(values.get('RpoAge toy-1 app')).toBe(365 * 86_400);
+  });
+
+  test('during maintenance, the age and the silence of the schedule get no value', async () => {
+    const vault = new WatchedVault();
+    await seal(vault, 'toy-1', '2026-11-01T00:00:00Z');
+    const { values, log, ports, turn } = fixture(vault);
+    const trust = await resolveTrustedKeys(vault, [keys.publicKey]);
+    const at = (time: string) => new Date(`2026-11-01T${time}Z`);
+    const times = { from: toInstant(at('03:00')), until: toInstant(at('09:00')) };
+    await updateMaintenance({ ...ports, network, trust, signer: keys.signer }, () => [
+      { node: NodeName.parse('toy-1'), reason: 'new disks', by: 'ann', ...times },
+    ]);
+    const measure = async (time: string) => {
+      await turn(['toy-1'], { clock: { now: () => at(time) } });
+      return ['RpoAge toy-1 app', 'ScheduleSilence toy-1', 'Damages toy-1'].map((name) => values.get(name));
+    };
+    expect(await measure('08:30')).toEqual([undefined, undefined, 0]);
+    expect(log.join('\n')).toContain('new disks');
+    expect(await measure('09:30')).toEqual([9.5 * 3600 - 60, 5400, 0]);
+  });
+
   test('after a take-over, a node without a restore test has a day for its first one', async () => {
     const vault = new WatchedVault();
     await addAdoptionMark(vault, 'toy-1', { part: 'app', state: 'lost', asOf: 1 }, 'tester');
@@ -328,6 +362,7 @@ describe('one watchdog run', () => {
     for (let n = 1; n <= 20; n += 1) {
       await seal(vault, 'toy-1', `2026-10-${String(n + 10)}T00:00:00Z`);
     }
+    await seal(vault, 'toy-1', '2026-11-01T08:05:00Z');
     vault.calls.clear();
     vault.pause = 0;
     await turn(['toy-1']);

@@ -694,6 +694,10 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     gauge: ['KeysEndangered', 0],
     refusal: ON_AWS,
   },
+  maintenance: {
+    cause: afterUsers((site) => site.run('nodes', 'maintenance', '--reason', 'new disks', '--for', '2h')),
+    message: /maintenance of users until .*: new disks/,
+  },
   members: {
     cause: async (site) => {
       await backUpChain(site);

@@ -1,4 +1,3 @@
-import { isOutage } from '../../../core/checks/results.ts';
 import { settlesWithin } from '../../../io/async/time-limit.ts';
 import { pingIfAllIsWell, refreshAlarms } from '../monitor.ts';
 import { type RunQueue } from '../turns.ts';
@@ -31,9 +30,9 @@ export function createMonitorLoop(ports: ServePorts, queue: RunQueue, signal: Ab
       hasSucceeded = false;
       if (untilPing <= 0) untilPing = pingSeconds;
       const assessment = await refreshAlarms(ports, signal);
-      if (isPingDue) await pingIfAllIsWell(assessment, ports, signal);
-      // The next ping may be hours away, so one that an outage has prevented is made up for.
-      hasSucceeded ||= isPingDue && assessment.findings.some(isOutage);
+      // No backup ends during planned work, so each pass stands in for one.
+      const isPlanned = assessment.maintenance !== undefined || assessment.findings.some(({ waits }) => waits);
+      if (isPingDue || isPlanned) await pingIfAllIsWell(assessment, ports, signal);
     }
   };
   return { request, run };

@@ -1,0 +1,62 @@
+import { type CheckFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { listDamage } from '../../core/evidence/queries.ts';
+import { parseSetSeq } from '../../core/names.ts';
+import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
+import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import { type SetStatus, verifySetWithoutReadingArtifacts } from '../sets/status.ts';
+import type { VaultCheck } from './inspect.ts';
+import type { VaultCheckPorts } from './ports.ts';
+
+type Ports = Pick<VaultCheckPorts, 'vault' | 'network' | 'readTrust' | 'lookupProtocol'>;
+
+/** Whether a backup should have the node's identities, and no earlier one has them for the keys that it found. */
+export const lacksIdentities = async (ports: Ports, manifest: Manifest): Promise<boolean> =>
+  getIdentitiesState(manifest)?.state === 'missing' && !covers(await readLastWithIdentities(ports, manifest), manifest);
+
+async function readLastWithIdentities(ports: Ports, manifest: Manifest): Promise<SetStatus | undefined> {
+  const { lastIn } = getIdentitiesState(manifest) ?? {};
+  if (lastIn === undefined) return undefined;
+  const options = { ...ports, trust: await ports.readTrust() };
+  return verifySetWithoutReadingArtifacts(ports.vault, manifest.node, parseSetSeq(lastIn), options);
+}
+
+/** Whether an earlier backup is whole, and is of the same participant with all of the later one's keys. */
+function covers(earlier: SetStatus | undefined, { components, facts }: Manifest): boolean {
+  const before = earlier?.manifest?.facts;
+  if (before === undefined || earlier?.expired !== false) return false;
+  if (earlier.findings.some(({ level }) => level === 'violation')) return false;
+  const participants = components.filter(({ role }) => role === 'participant').map(({ component }) => component);
+  const isSame = (component: string) => {
+    const identity = facts[`${component}.identity`];
+    const held = getSetKeyFingerprints(before, component) ?? [];
+    const keys = getSetKeyFingerprints(facts, component) ?? [];
+    const isSameNode = identity !== undefined && identity === before[`${component}.identity`];
+    return isSameNode && keys.length >= Math.min(1, held.length) && keys.every((key) => held.includes(key));
+  };
+  return participants.length > 0 && participants.every(isSame);
+}
+
+export const identitiesCheck: VaultCheck = {
+  id: 'backup-identities',
+  title: 'identities in the backup',
+  needs: 'vault',
+  run: async (node, inspector): Promise<CheckFinding[]> => {
+    const { id, set } = (await inspector.readBackups(node)).newest ?? {};
+    const identities = set?.manifest && getIdentitiesState(set.manifest);
+    if (set?.manifest === undefined || identities?.state !== 'missing') return [];
+    const { error = '', why = '', remedy = '', lastIn } = identities;
+    const text = `${id} was stored without the node’s identities: ${why}`;
+    const earlier = await readLastWithIdentities(inspector, set.manifest);
+    const isDamaged = earlier !== undefined && listDamage(await inspector.readEvidence(node), earlier).length > 0;
+    if (!isDamaged && covers(earlier, set.manifest)) {
+      const kept = `${lastIn} has the identities for the present keys of ${node.name}`;
+      // The download of keys should be off. Any other error would show only after the next change of a key.
+      return [error === 'KeysNotGivenOut' ? toOkFinding(kept) : toWarnFinding(`${kept}, but ${text}`, remedy)];
+    }
+    const lastGoodAt = earlier?.sealedAt ?? new Date(0);
+    return [
+      { ...toWarnFinding(text, remedy), alarm: 'IDENTITIES_MISSING', code: error, endsWithBackup: true, lastGoodAt },
+    ];
+  },
+};

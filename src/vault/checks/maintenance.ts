@@ -1,0 +1,18 @@
+import { type CheckFinding, type CheckInfo, toWarnFinding } from '../../core/checks/results.ts';
+import type { Maintenance } from '../../core/maintenance.ts';
+
+export const MAINTENANCE_CHECK: CheckInfo = { id: 'maintenance', title: 'maintenance', needs: 'vault' };
+
+/** One finding for each announcement, however many nodes it has. */
+export function toMaintenanceFindings(underWay: readonly Maintenance[]): CheckFinding[] {
+  return [...Map.groupBy(underWay, ({ by, until, reason }) => `${by} ${until} ${reason}`).values()].flatMap((group) => {
+    const nodes = group.map(({ node }) => node);
+    return group.slice(0, 1).map(({ node, by, until, reason }) => ({
+      ...toWarnFinding(
+        `maintenance of ${nodes.join(', ')} until ${until.replace(/\.\d+/, '')}, announced by ${by}: ${reason}`,
+        'No scheduled backup starts meanwhile. `ledgerhold nodes end-maintenance` ends it early.',
+      ),
+      ...(nodes.length === 1 && { subject: node }),
+    }));
+  });
+}
