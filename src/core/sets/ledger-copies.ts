@@ -13,7 +13,8 @@ export interface LedgerCopy {
 
 /** What a ledger says about such a part. */
 export interface OutsidePart {
-  readonly remedy: string;
+  /** A function gets the text of the copy. */
+  readonly remedy: string | ((text: string) => string);
   /** A copy that is as old as the backup is still of use, so an outage counts only once a backup has seen it. */
   readonly mayLag?: true;
 }
@@ -38,8 +39,8 @@ export function parseCopyNotes(facts: Readonly<Record<string, string>>): { copie
   return { copies, accepted: entries.find(([key]) => key.endsWith('.acceptLoss'))?.[1].split(',') ?? [] };
 }
 
-export const formatCopyRemedy = (part: string, { remedy }: OutsidePart): string =>
-  `${remedy} Or accept the loss: add \`acceptLoss: [${part}]\` to the node in the config.`;
+export const formatCopyRemedy = (part: string, { remedy }: OutsidePart, text = ''): string =>
+  `${typeof remedy === 'string' ? remedy : remedy(text)} Or accept the loss: add \`acceptLoss: [${part}]\` to the node in the config.`;
 
 /** What `backup` says about the set that it has just stored. */
 export function warnOfMissingCopies(
@@ -50,7 +51,7 @@ export function warnOfMissingCopies(
   const { copies, accepted } = parseCopyNotes(facts);
   return copies.flatMap(({ part, state, text }) =>
     state === 'missing' && parts[part] && !accepted.includes(part)
-      ? `${node}: ${text}. ${formatCopyRemedy(part, parts[part])}`
+      ? `${node}: ${text}. ${formatCopyRemedy(part, parts[part], text)}`
       : [],
   );
 }

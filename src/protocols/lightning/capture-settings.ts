@@ -8,10 +8,10 @@ import type { Captured } from '../../core/sets/receipts.ts';
 import { ignoreNodeError } from '../answers.ts';
 import type { LocalFetchPorts } from '../fetched.ts';
 import { readNodeFiles } from '../node-files.ts';
-import { readChannelsCopy, readOptions, toCommandLine, UNREAD_REPLICA } from './options.ts';
+import { listNeededPlugins, readChannelsCopy, readOptions, toCommandLine, UNREAD_REPLICA } from './options.ts';
 import type { LightningRpc } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
-import { findReplicaPin, parseSettingsReading, SETTINGS_CONTENT, SETTINGS_FILE, StoredSettings } from './settings.ts';
+import { CERTIFICATES, findReplicaPin, parseSettingsReading, SETTINGS_CONTENT, SETTINGS_FILE, StoredSettings } from './settings.ts';
 
 /** Stores what it can learn: no failed call here may cost the backup of the secret. */
 export async function captureSettings(
@@ -21,11 +21,15 @@ export async function captureSettings(
 ): Promise<Omit<Captured, 'endedAt'>> {
   const startedAt = toInstant(ports.now());
   const { isEncrypted = false } = ports;
-  const options = (isEncrypted ? await ignoreNodeError(readOptions(rpc)) : undefined) ?? [];
+  const all = (await ignoreNodeError(readOptions(rpc))) ?? [];
+  const plugins = (await ignoreNodeError(listNeededPlugins(rpc, all))) ?? [];
+  const options = isEncrypted ? all : [];
   const named = options
     .flatMap(({ name, value = '', source }) => /^\/.+?(?=(:\d+)?$)/.exec(name === 'conf' ? value : source)?.[0] ?? [])
     .map((file) => toStoredName(folder, file));
-  const configs = isEncrypted ? ['../config', 'config', 'config.setconfig', ...named] : [];
+  const rest = options.find(({ name }) => name === 'clnrest-certs')?.value ?? '';
+  const certificates = CERTIFICATES.flatMap((name) => [name, toStoredName(folder, resolve(folder, rest, name))]);
+  const configs = isEncrypted ? ['../config', 'config', 'config.setconfig', ...named, ...certificates] : [];
   const read = await readWithIncludes(folder, [SETTINGS_FILE, ...configs]);
   const { [SETTINGS_FILE]: text = '', ...files } = read.files;
   const plugin = StoredSettings.shape.plugin.safeParse(tryParseJson(text)).data;
@@ -47,6 +51,7 @@ export async function captureSettings(
     ...buildCopyNotes([copy], acceptLoss),
     ...('isExternal' in copy && { database: 'external' }),
     ...(settings.args.length > 0 && { args: String(settings.args.length) }),
+    ...(plugins.length > 0 && { plugins: plugins.join(', ') }),
     ...read.notes,
   };
   return { startedAt, artifacts: [artifact], reading: parseSettingsReading(bytes), versions: {}, notes };

@@ -26,7 +26,12 @@ export const lightning: Protocol = {
   // Channels normally close one by one. A sudden drop to zero suggests that the node started without its database.
   losses: { 'emergency-recover.channels': (now, before) => now === 0 && before > 0 },
   outside: {
-    channels: { remedy: 'Keep a replica running on another machine: `ledgerhold lightning setup` prints the steps.' },
+    channels: {
+      remedy: (text) =>
+        text.includes('PostgreSQL')
+          ? 'Keep the wallet on a PostgreSQL server on another machine, with a synchronous standby.'
+          : 'Keep a replica running on another machine: `ledgerhold lightning setup` prints the steps.',
+    },
   },
   restore: {
     maxAgeDays: 3650,

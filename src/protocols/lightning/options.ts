@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import * as z from 'zod';
 import type { LedgerCopy } from '../../core/sets/ledger-copies.ts';
 import { isThisMachine } from '../../io/system/local-host.ts';
@@ -8,21 +9,23 @@ export interface RunningOption {
   readonly name: string;
   readonly value: string | undefined;
   readonly source: string;
+  /** The path of the plugin that has this option. */
+  readonly plugin?: string | undefined;
 }
 
 const Configs = z.object({
   configs: z.record(
     z.string(),
-    z.looseObject({ source: z.string().optional(), sources: z.array(z.string()).optional() }),
+    z.looseObject({ source: z.string().optional(), sources: z.array(z.string()).optional(), plugin: z.string().optional() }),
   ),
 });
 
 export async function readOptions(rpc: LightningRpc): Promise<RunningOption[]> {
   const { configs } = await rpc('listconfigs', {}, Configs);
-  return Object.entries(configs).flatMap(([name, { source = 'default', sources = [], ...fields }]) => {
+  return Object.entries(configs).flatMap(([name, { source = 'default', sources = [], plugin, ...fields }]) => {
     const [, found] = Object.entries(fields).find(([key]) => key.startsWith('value')) ?? [];
     const values = found === undefined ? [undefined] : [found].flat().map(String);
-    return values.map((value, at) => ({ name, value, source: sources[at] ?? source }));
+    return values.map((value, at) => ({ name, value, source: sources[at] ?? source, plugin }));
   });
 }
 
@@ -34,6 +37,17 @@ export const toCommandLine = (options: readonly RunningOption[]): string[] =>
 export const PLUGIN_FILE = /(?:^|\/)ledgerhold-lightning-plugin(?:\.js)?$/;
 
 const Plugins = z.object({ plugins: z.array(z.object({ name: z.string() })) });
+
+/** The plugins that do not come with lightningd, and without which it refuses these options and does not start. */
+export async function listNeededPlugins(rpc: LightningRpc, options: readonly RunningOption[]): Promise<string[]> {
+  const running = (await rpc('plugin', { subcommand: 'list' }, Plugins)).plugins.map(({ name }) => name);
+  const builtIn = dirname(running.find((path) => path.endsWith('/topology')) ?? '');
+  const named = options
+    .filter(({ source }) => source !== 'default')
+    .map(({ name, value, plugin }) => (name === 'plugin' || name === 'important-plugin' ? value : plugin));
+  return running.filter((path) => named.includes(path) && dirname(path) !== builtIn && !PLUGIN_FILE.test(path));
+}
+
 const StaticBackup = z.object({ scb: z.array(z.unknown()).optional() });
 
 export const toChannelsCopy = (state: LedgerCopy['state'], text: string): LedgerCopy => ({

@@ -13,11 +13,15 @@ const DISABLED = '# After the first start: ';
 
 export const hasFirstStartOptions = (text: string): boolean => text.includes(BEGIN);
 
+/** What multichaind writes at any start where there is no such file: a random login, or nothing in the parent folder. */
+export const isGeneratedConf = (text: string): boolean => /^(rpcuser=multichainrpc\nrpcpassword=\w+\n)?$/.test(text);
+
 /** With `addnode`, a node asks for a grant although `key` has one. */
-export function addFirstStartOptions(text: string, key: string | undefined): string {
+export function addFirstStartOptions(text: string, key: string | undefined, rpcPort?: string): string {
   if (hasFirstStartOptions(text)) return text;
-  if (key === undefined) return [BEGIN, 'paused=4', END, text].join('\n');
-  return [BEGIN, 'paused=4', `initprivkey=${key}`, END, text.replace(/^[ \t]*addnode/gm, `${DISABLED}$&`)].join('\n');
+  const first = [BEGIN, 'paused=4', ...(rpcPort === undefined ? [] : [`rpcport=${rpcPort}`])];
+  if (key === undefined) return [...first, END, text].join('\n');
+  return [...first, `initprivkey=${key}`, END, text.replace(/^[ \t]*addnode/gm, `${DISABLED}$&`)].join('\n');
 }
 
 export const removeFirstStartOptions = (text: string): string =>

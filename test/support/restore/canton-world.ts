@@ -133,6 +133,8 @@ export class CantonWorld implements World {
   /** `old`: a copy on another machine, which the deployment's commands do not reach. */
   running: 'own' | 'old' | undefined;
   staysOffline = false;
+  /** Canton lets go of its database for some seconds at each start. */
+  isInStartGap = false;
   /** The start command of the run ends with this, and the node is not up yet. */
   startError: Error | undefined;
   #isAppUp = false;
@@ -359,7 +361,7 @@ export class CantonWorld implements World {
         { ...this.database, name: 'participant' },
         ...this.#kept.map((each) => ({ ...each, name: each.oid })),
       ],
-      listClients: async () => (this.running === undefined ? [] : [{ text: 'canton', mayWrite: true, ours: false }]),
+      listClients: async () => (this.running === undefined || this.isInStartGap ? [] : [{ text: 'canton', mayWrite: true, ours: false }]),
     };
   }
 

@@ -106,6 +106,7 @@ export class MultiChainWorld implements World {
     const conf = this.#read('multichain.conf');
     if (!this.#disks.has(this.#read('wallet.dat'))) {
       const joins = readOption(conf, 'initprivkey') === MINER.text;
+      if (joins && readOption(conf, 'rpcport') !== String(PORTS.node)) this.#harms.push('it listens on its built-in port');
       const id = makeId();
       mkdirSync(this.#folder, { recursive: true });
       writeFileSync(join(this.#folder, 'wallet.dat'), id);
@@ -118,6 +119,13 @@ export class MultiChainWorld implements World {
     const disk = this.#disks.get(this.#read('wallet.dat')) as Disk;
     const { node } = this.#launch('node', disk, readOption(this.#read('params.dat'), 'genesis-hash'));
     if (isPaused || readOption(conf, 'paused') === '4') node.answer('pause', 'mining');
+  }
+
+  /** A service's start without a peer's address. multichaind ends at once. */
+  startTooEarly(): void {
+    mkdirSync(join(this.#folder, 'permissions.db'), { recursive: true });
+    writeFileSync(join(this.#folder, 'multichain.conf'), 'rpcuser=multichainrpc\nrpcpassword=random\n');
+    writeFileSync(join(this.#folder, '../multichain.conf'), '');
   }
 
   stop(place: Place = 'node'): void {

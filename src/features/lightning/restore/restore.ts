@@ -37,6 +37,8 @@ export interface LightningRestoreOptions {
   readonly spools?: string | undefined;
   /** Saves the lease that the restored node needs in order to write. Called before the database appears at `to`. */
   readonly saveLease: (lease: number) => Promise<void>;
+  /** Called after the download, for what has appeared at `to` meanwhile. */
+  readonly makeRoom?: (() => Promise<void>) | undefined;
 }
 
 export interface Restored extends NewestState {
@@ -58,6 +60,7 @@ export async function restoreNewestDatabase({
   to,
   spools = join(dirname(to), SPOOLS_FOLDER),
   saveLease,
+  makeRoom,
 }: LightningRestoreOptions): Promise<Restored | Exclude<RestoreDecision, { kind: 'newest' }>> {
   await assertNoDatabaseFiles(to);
   const replica = lost.includes('replica') ? undefined : await connect().catch(toUnavailableOrRethrow);
@@ -85,7 +88,7 @@ export async function restoreNewestDatabase({
     const { isStopped = false, spoolId } = await replica.status();
     // The replica has all that the old spool had, so the restored node starts without it.
     if (spoolId !== undefined) await replica.endSpool(minVersion);
-    return { kind: 'restored', lease, isStopped, ...(await downloadDatabase(replica, to, minVersion)) };
+    return { kind: 'restored', lease, isStopped, ...(await downloadDatabase(replica, to, minVersion, makeRoom)) };
   } finally {
     if (replica !== undefined && !('away' in replica)) await replica.close();
   }
@@ -174,6 +177,7 @@ async function downloadDatabase(
   replica: Pick<Replica, 'download'>,
   targetFile: string,
   minVersion: number,
+  makeRoom: LightningRestoreOptions['makeRoom'],
 ): Promise<NewestState> {
   const unfinished = `${targetFile}.unfinished`;
   await mkdir(dirname(targetFile), { recursive: true, mode: 0o700 });
@@ -181,6 +185,7 @@ async function downloadDatabase(
   try {
     const state = await replica.download(unfinished);
     if (getVersionDelta(minVersion, state.version) < 0) throw new OlderState(state.version, minVersion);
+    await makeRoom?.();
     // Unlike `rename`, `link` never replaces a file.
     await link(unfinished, targetFile).catch((error: unknown) => {
       throw getErrorCode(error) === 'EEXIST' ? new DatabaseExists(targetFile) : error;

@@ -8,13 +8,13 @@ import { TargetAway } from '../errors.ts';
 import { writeSettings } from '../plugin/settings.ts';
 import { readSpoolReplicaPin, SPOOLS_FOLDER } from '../plugin/spool.ts';
 import type { RestoreSourceName } from '../restore/decide.ts';
-import { type Restored, type RestoreSource, restoreNewestDatabase } from '../restore/restore.ts';
+import { type LightningRestoreOptions, type Restored, type RestoreSource, restoreNewestDatabase } from '../restore/restore.ts';
 import { readNewestEntry } from '../vault/log.ts';
 import { type LocalNode, loadConfiguredNode, type NodeRequest } from './local-node.ts';
 import { explainLostChannels, listStepsAfterRestore, UNCLEAN_STOP_WARNING } from './restore-steps.ts';
 import { compareHsmSecretWithNodeId } from './secret.ts';
 
-export interface DatabaseRestoreRequest extends NodeRequest {
+export interface DatabaseRestoreRequest extends NodeRequest, Pick<LightningRestoreOptions, 'makeRoom'> {
   /** The path or URL of the vault that the replica ships to. If given, it is checked for newer changes. */
   readonly vault?: string;
   /** The sources that the operator has declared lost. */
@@ -53,6 +53,7 @@ export async function restoreDatabase(ctx: BaseContext, request: DatabaseRestore
     lost,
     to,
     spools,
+    makeRoom: request.makeRoom,
     saveLease: (lease) => writeSettings(folder, { ...settings, lease }),
   });
   if (result.kind === 'restored') return toRestoredDatabase(local, result, args);

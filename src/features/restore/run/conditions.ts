@@ -77,7 +77,8 @@ async function judgeCondition(condition: RunCondition, watch: Watch): Promise<Ob
   watch.lasting.delete(id);
   if (isSkipped) return waitForSkippedWork(condition, seen, watch);
   if (condition.leavesToPerson === true) return { handOver: byHand(condition.remedy, seen.detail ?? condition.title) };
-  if (restoredBy.length === 0 && isOutage) return waitOutOutage(condition, seen, watch);
+  if ((restoredBy.length === 0 && isOutage) || (seen.isPassing === true && watch.timeoutSeconds > 0))
+    return waitOutOutage(condition, seen, watch);
   if (restoredBy.length === 0 || restored.filter((each) => each === id).length >= MAX_RESTORES) {
     await condition.contain?.(watch.run);
     throw new ConditionFailed(condition, seen.detail);
@@ -120,7 +121,7 @@ async function askPerson(
 async function waitOutOutage(condition: RunCondition, first: StepCheck, watch: Watch): Promise<PendingStep | 'waited'> {
   const check = async () => {
     const [seen, isOutage] = await readCheck(condition.read, watch.run);
-    return isOutage ? seen : DONE;
+    return isOutage || seen.isPassing === true ? seen : DONE;
   };
   const end = await waitForStep({ ...toStep(condition, 'wait'), check }, first, watch);
   return typeof end === 'object' ? end : 'waited';

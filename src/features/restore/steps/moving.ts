@@ -67,6 +67,10 @@ export const checkDeployed = async (
 ): Promise<StepCheck | undefined> =>
   done?.includes(`start-${name}`) === true ? undefined : checkDeploymentUp(ctx, name);
 
+/** The time of the restore, or of the last restart since. */
+export const getStartTime = ({ notes }: RunState, { name }: RecoveredNode): number =>
+  Math.max(...[notes['restoredAt'] ?? '', notes[`restarted ${name}`] ?? []].flat().map((at) => Date.parse(at)));
+
 /** Done when each database has an event from after the start. A node that only replays older ones may still crash. */
 async function checkMoving(run: RunState, node: RecoveredNode, all: readonly RecoveredNode[]): Promise<StepCheck> {
   const { ctx, notes } = run;
@@ -74,9 +78,7 @@ async function checkMoving(run: RunState, node: RecoveredNode, all: readonly Rec
   if (deployed?.state === 'not-done') return deployed;
   const positions = await readPositions(ctx, node);
   if (positions.length === 0) return cannotTell('its positions cannot be read');
-  const since = Math.max(
-    ...[notes['restoredAt'] ?? '', notes[`restarted ${node.name}`] ?? []].flat().map((at) => Date.parse(at)),
-  );
+  const since = getStartTime(run, node);
   for (const { id, role, sum, time } of positions) {
     const before = notes[`position ${id}`];
     if (before === undefined) return cannotTell(`the position of ${id} before its start is not known`);

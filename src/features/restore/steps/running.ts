@@ -5,7 +5,7 @@ import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { assertNoChangesSincePlan } from '../plan/node/changes.ts';
 import { isInUse, mayBeNode } from './clients.ts';
 import { checkDeploymentDown, commandsOrPerson } from './control.ts';
-import { checkDeployed, isCantonNode, noteRestart } from './moving.ts';
+import { checkDeployed, getStartTime, isCantonNode, noteRestart, readPositions } from './moving.ts';
 import { listClients, type RecoveredNode, reachDatabases } from './node.ts';
 import type { RunCondition, RunState, Step } from './recovery.ts';
 
@@ -72,13 +72,42 @@ export const requireNoOtherCopy = (node: RecoveredNode, start: string): RunCondi
 });
 
 /** A node that runs holds connections. Apps of others may run elsewhere, so they do not count. */
-export async function checkRunning(run: RunState, node: RecoveredNode, withApps: boolean): Promise<StepCheck> {
+async function checkRunning(
+  run: RunState,
+  node: RecoveredNode,
+  withApps: boolean,
+): Promise<[StepCheck, idle: string[]]> {
   const databases = await reachDatabases(run.ctx, node);
-  if (databases.length === 0) return cannotTell('its databases cannot be reached');
+  if (databases.length === 0) return [cannotTell('its databases cannot be reached'), []];
   const own = databases.filter((each) => isCantonNode(each) || (withApps && each.role.endsWith('-app')));
   const idle: string[] = [];
   for (const each of own.length > 0 ? own : databases) if (!(await isInUse(run, each))) idle.push(each.component);
-  return idle.length === 0 ? DONE : notDone(`nothing is connected to the database of ${idle.join(', ')}`);
+  return [idle.length === 0 ? DONE : notDone(`nothing is connected to the database of ${idle.join(', ')}`), idle];
+}
+
+/** At each start Canton connects for a moment, and then lets go of its database: for up to 11 s on a busy machine. */
+const START_GAP_MS = 30_000;
+
+const getGapNote = ({ name }: RecoveredNode): string => `gap ${name}`;
+
+/** The check of a start step. Each start may have its own gap. */
+export async function checkStarted(run: RunState, node: RecoveredNode, withApps: boolean): Promise<StepCheck> {
+  Reflect.deleteProperty(run.notes, getGapNote(node));
+  return (await checkRunning(run, node, withApps))[0];
+}
+
+/** A node has crashed if its deployment says so, if it had an event already, or if the gap is too long or comes back. */
+async function mayBeStarting(run: RunState, node: RecoveredNode, idle: readonly string[]): Promise<boolean> {
+  if (!node.parts.some(isCantonNode)) return false;
+  const now = run.ctx.clock.now();
+  const began = (run.notes[getGapNote(node)] ??= now.toISOString());
+  if (now.getTime() - Date.parse(began) > START_GAP_MS) return false;
+  if (!run.done?.includes(`start-${node.name}`) && (await checkDeploymentDown(run.ctx, node.name))?.state === 'done')
+    return false;
+  const since = getStartTime(run, node);
+  return !(await readPositions(run.ctx, node)).some(
+    ({ id, time = 0 }) => time > since && idle.some((component) => id === `${node.name}/${component}`),
+  );
 }
 
 /** `start`: the step that has started what must run. */
@@ -89,7 +118,12 @@ export function requireRunning(node: RecoveredNode, start = `start-${node.name}`
   return {
     id: `up-${name}`,
     title: `${name} stays up`,
-    read: async (run) => noteRestart(run, node, await checkRunning(run, node, start === `start-${name}`)),
+    read: async (run) => {
+      const [seen, idle] = await checkRunning(run, node, start === `start-${name}`);
+      return idle.length > 0 && (await mayBeStarting(run, node, idle))
+        ? { ...notDone(`${seen.detail}, as happens while Canton starts`), isPassing: true }
+        : noteRestart(run, node, seen);
+    },
     remedy: `Correct what the log of ${name} gives as the cause, and run this again.`,
     restoredBy: again.map((step) => `${step}-${name}`),
     answeredBy: start,

@@ -10,7 +10,7 @@ import { isCantonNode } from './moving.ts';
 import type { RecoveredNode } from './node.ts';
 import { findSetOf, listReadableParts, reachDatabases } from './node.ts';
 import { getRanNote, type RunState, type Step } from './recovery.ts';
-import { checkRunning, isPartlyRunning, requireDown, requireNoOtherCopy, requireRunning } from './running.ts';
+import { checkStarted, isPartlyRunning, requireDown, requireNoOtherCopy, requireRunning } from './running.ts';
 
 const STAY_OFFLINE = byHand(
   'keep the participant from connecting, with canton.participants.NAME.parameters.connect-to-synchronizers-on-startup = false',
@@ -20,6 +20,12 @@ const CONNECT = byHand(
   'connect the participant with synchronizers.reconnect_all',
   'then turn connect-to-synchronizers-on-startup on again',
 );
+
+const VET_AGAIN = byHand(
+  'once it is connected, upload each of these DARs again with vetAllPackages = true',
+  'the sequencer went back too, and may have lost their approval, without which they cannot be used',
+);
+const UPLOAD_UNVETTED = 'use dars.upload, and turn its vetting off, which needs a connection';
 
 /** What a synchronizer cannot give back to a restored node. */
 const ADDITIONS = [
@@ -46,7 +52,7 @@ const NO_CHANGES: Changes = { keys: [], packages: [], keyChanges: 0 };
  * A restored participant first replays what its synchronizer has sequenced since the backup. If that needs a package or
  * a key that it lacks, it crashes at every start. So it gets them before it connects, and before an app connects it.
  */
-export function buildStartSteps(node: RecoveredNode, catchUp: readonly Step[]): Step[] {
+export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode[], catchUp: readonly Step[]): Step[] {
   const { name, control, protocol } = node;
   const hasParticipant = node.parts.some(({ role }) => role === 'participant');
   const hasApps = node.parts.some(({ role }) => role.endsWith('app'));
@@ -69,7 +75,7 @@ export function buildStartSteps(node: RecoveredNode, catchUp: readonly Step[]): 
             requireNotBegun(`${id}-${name}`, (run) => isPartlyRunning(run, node)),
           ]
         : control && [requireNoOtherCopy(node, `${id}-${name}`)],
-    check: listReadableParts(node).length === 0 ? undefined : (run) => checkRunning(run, node, id === 'start'),
+    check: listReadableParts(node).length === 0 ? undefined : (run) => checkStarted(run, node, id === 'start'),
     isSkippable: true,
   });
   const whole = start(
@@ -87,7 +93,11 @@ export function buildStartSteps(node: RecoveredNode, catchUp: readonly Step[]): 
   const last = isSplit ? guardSteps(running, [...catchUp, whole]) : [];
   const usual = control?.split === undefined ? [whole] : [first, ...last];
 
-  const added = buildAdditionsStep(node, hasParticipant);
+  const additions = listAdditions(node);
+  const mayLackDars = additions.some((part) => part.role === 'participant' && (!part.isComplete || part.packages.length > 0));
+  const losesVetting = mayLackDars && all.some(({ parts }) => parts.some(({ role }) => role === 'sequencer'));
+  const connect = losesVetting ? [CONNECT, VET_AGAIN] : [CONNECT];
+  const added = buildAdditionsStep(node, additions, mayLackDars, losesVetting);
   if (added === undefined) return usual;
   if (!hasParticipant) return [...usual, { ...added, requires: [requireRunning(node)] }];
   // Nothing is known to be missing, so one question covers the whole detour.
@@ -95,7 +105,8 @@ export function buildStartSteps(node: RecoveredNode, catchUp: readonly Step[]): 
     const alone = control?.split?.nodes ?? [
       byHand('start only the participant, and keep its apps stopped', 'an app would connect it'),
     ];
-    return [{ ...added, directions: [STAY_OFFLINE, ...alone, ...(added.directions ?? []), CONNECT] }, ...usual];
+    const { directions = [] } = added;
+    return [{ ...added, directions: [STAY_OFFLINE, ...alone, ...directions, ...connect] }, ...usual];
   }
   const person = { action: 'person', phase: 'start' } as const;
   return [
@@ -112,7 +123,7 @@ export function buildStartSteps(node: RecoveredNode, catchUp: readonly Step[]): 
       ...person,
       id: `connect-${name}`,
       title: `Connect ${name}`,
-      directions: [CONNECT],
+      directions: connect,
       requires: [...running, requireStillDone(added, `${name} has what was added since the backup`, [added.id])],
     },
     ...last,
@@ -127,20 +138,29 @@ function insistOnOwnStart(start: Step, node: RecoveredNode, checkAdded: NonNulla
   return { ...start, alwaysActs: true, requires: [{ ...down, read }, ...(start.requires ?? [])] };
 }
 
-/** Undefined if the old databases have shown that nothing was added. It has no check if nothing is known. */
-function buildAdditionsStep(node: RecoveredNode, hasParticipant: boolean): Step | undefined {
-  const parts = node.parts.filter(isCantonNode).map(({ component }) => {
+const listAdditions = (node: RecoveredNode) =>
+  node.parts.filter(isCantonNode).map(({ component, role }) => {
     const set = findSetOf(node, component);
     const { keySerial } = getBackupInventory(set?.manifest.facts ?? {}, component);
-    return { component, keySerial, ...NO_CHANGES, isComplete: false, ...set?.plan.changes?.[component] };
+    return { component, role, keySerial, ...NO_CHANGES, isComplete: false, ...set?.plan.changes?.[component] };
   });
+
+/** Undefined if the old databases have shown that nothing was added. It has no check if nothing is known. */
+function buildAdditionsStep(
+  node: RecoveredNode,
+  parts: ReturnType<typeof listAdditions>,
+  mayLackDars: boolean,
+  losesVetting: boolean,
+): Step | undefined {
   const isComplete = parts.every((part) => part.isComplete);
-  const directions = ADDITIONS.flatMap(({ field, what, how }) => {
+  const directions = ADDITIONS.flatMap(({ field, what, how: usual }) => {
+    const how = field === 'packages' && losesVetting ? UPLOAD_UNVETTED : usual;
+    const isAll = parts.every((part) => part.isComplete || (field === 'packages' && part.role !== 'participant'));
     const known = parts.flatMap((part) =>
       describeChanges({ ...NO_CHANGES, [field]: part[field] }).map((text) => `${text} of ${part.component}`),
     );
-    if (known.length > 0) return byHand(`${what}, ${isComplete ? 'that is' : 'at least'} ${known.join(' and ')}`, how);
-    return isComplete || (field === 'packages' && !hasParticipant) ? [] : byHand(what, how);
+    if (known.length > 0) return byHand(`${what}, ${isAll ? 'that is' : 'at least'} ${known.join(' and ')}`, how);
+    return isAll ? [] : byHand(what, how);
   });
   if (directions.length === 0) return undefined;
   const step = {
@@ -154,7 +174,7 @@ function buildAdditionsStep(node: RecoveredNode, hasParticipant: boolean): Step 
   if (changed.length === 0)
     return {
       ...step,
-      title: `If ${node.name} has got a ${hasParticipant ? 'DAR or ' : ''}key since the restored state, add it again`,
+      title: `If ${node.name} has got a ${mayLackDars ? 'DAR or ' : ''}key since the restored state, add it again`,
     };
   const check = async ({ ctx }: RunState) => {
     const databases = await reachDatabases(ctx, node);

@@ -101,7 +101,7 @@ export async function writeMissingFiles(
 
 /** Renames those of `paths` that exist, in order. `suffixes` are those of the files that belong to each. */
 export async function setAside(
-  { ctx }: Run,
+  { ctx }: RunState,
   paths: readonly string[],
   suffixes: readonly string[] = [],
 ): Promise<void> {
@@ -116,7 +116,7 @@ export async function setAside(
         });
       });
     }
-    ctx.report({ type: 'warning', message: `${path} was of another identity, and is kept as ${kept}` });
+    ctx.report({ type: 'warning', message: `${path} was not that of the backup, and is kept as ${kept}` });
   }
 }
 

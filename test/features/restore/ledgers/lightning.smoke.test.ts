@@ -1,6 +1,7 @@
 import { chownSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, test } from '@jest/globals';
+import type { Replica } from '../../../../src/features/lightning/connect.ts';
 import { createWorld, DATABASE, folder } from '../../../support/restore/lightning-lab.ts';
 import type { LightningWorld as World } from '../../../support/restore/lightning-world.ts';
 
@@ -26,6 +27,20 @@ test.each([
   expect(await run()).toBeUndefined();
   expect(world.replica.lease).toBe(2);
   expect(world.explainNotRecovered()).toBeUndefined();
+});
+
+test('the empty database of a start during the download is set aside', async () => {
+  const connect = world.connect.bind(world);
+  world.connect = () => ({
+    ...connect(),
+    download: async (file) => {
+      await world.start();
+      return (connect() as Replica).download(file);
+    },
+  });
+  expect(await run()).toBeUndefined();
+  expect(world.explainNotRecovered()).toBeUndefined();
+  expect(readdirSync(folder)).toContainEqual(expect.stringContaining(`${DATABASE}.set-aside-`));
 });
 
 test('a fresh Lightning identity is set aside only after a yes, and is kept', async () => {

@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
 import { readFile, rename, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { defineError, LedgerholdError } from '../../../../core/errors.ts';
 import { tryParseJson } from '../../../../core/json.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { quoteShellArg } from '../../../../core/shell-quote.ts';
 import { PLUGIN_FILE } from '../../../../protocols/lightning/options.ts';
-import { StoredSettings } from '../../../../protocols/lightning/settings.ts';
+import { CERTIFICATES, StoredSettings } from '../../../../protocols/lightning/settings.ts';
+import { type NodeFiles, readNodeFiles } from '../../../../protocols/node-files.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import { TargetAway, WriteRefused } from '../../../lightning/errors.ts';
 import { generatePrivateKey } from '../../../lightning/identity.ts';
@@ -50,13 +51,24 @@ async function restorePart(run: RunState, target: LightningTarget, part: string,
 /** Puts the secret, the config and the plugin's settings in place. */
 export async function restoreFiles(run: Run, target: LightningTarget): Promise<void> {
   // The settings come first: they name the database, and their plugin refuses an early start with the secret.
-  if (hasPart(target, 'settings')) await restoreSettings(run, target);
+  const files = hasPart(target, 'settings') ? await restoreSettings(run, target) : {};
   await setAside(run, await confirmFreshFiles(run, target), SIDE_FILE_SUFFIXES);
+  if (run.root === undefined && !(await hasDatabase(run, target))) await replaceCertificates(run, target, files);
   await writeMissingFiles(run, target.folder, { hsm_secret: await readPart(run, target, 'hsm-secret') });
   run.notes['files for closing'] = String(target.isClosing);
 }
 
-async function restoreSettings(run: RunState, target: LightningTarget): Promise<void> {
+/** An early start makes its own certificates, which no client trusts. */
+async function replaceCertificates(run: RunState, { folder }: LightningTarget, stored: NodeFiles): Promise<void> {
+  const names = Object.keys(stored).filter((name) => CERTIFICATES.includes(basename(name)));
+  const { files } = await readNodeFiles(folder, names);
+  const others = names.filter((name) => files[name] !== stored[name]).map((name) => resolve(folder, name));
+  await setAside(run, others);
+  await writeMissingFiles(run, folder, stored);
+}
+
+/** Resolves to the stored files. */
+async function restoreSettings(run: RunState, target: LightningTarget): Promise<NodeFiles> {
   const { folder } = target;
   const { plugin, files, args, spools, firstBlock } = StoredSettings.parse(
     tryParseJson(await readPart(run, target, 'settings')),
@@ -77,6 +89,7 @@ async function restoreSettings(run: RunState, target: LightningTarget): Promise<
     ...(spools !== undefined && { spools }),
     ...(firstBlock !== undefined && { firstBlock: String(firstBlock) }),
   });
+  return files;
 }
 
 export async function checkReplica(run: RunState, target: LightningTarget): Promise<StepCheck> {
@@ -132,12 +145,15 @@ async function downloadDatabase(run: RunState, target: LightningTarget): Promise
   const { ctx, notes } = run;
   const args = getArgs(run, target);
   const { settings, database } = await loadConfiguredNode(ctx, args);
-  // SQLite itself discards the journal of an empty file.
-  if (existsSync(database))
-    for (const suffix of [...SIDE_FILE_SUFFIXES, '']) await rm(database + suffix, { force: true });
+  // Each start that the plugin refuses leaves an empty file, and a supervisor may try at any time.
+  const makeRoom = async () => {
+    if (!(await hasDatabase(run, target))) await setAside(run, [database], SIDE_FILE_SUFFIXES);
+  };
+  await makeRoom();
   const spool = notes['spools'];
   const result = await restoreDatabase(ctx, {
     args,
+    makeRoom,
     ...(spool !== undefined && existsSync(join(spool, settings.node)) && { spool }),
   });
   if (result.status === 'CLOSE_ONLY') throw new ChannelsLost(result.why);

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import * as z from 'zod';
 import type { Command } from '../../../../core/restore/plan.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
@@ -58,6 +59,7 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
       test: { name: 'put back hsm_secret and the settings' },
       requires: [requireDown(target)],
     },
+    ...buildPluginSteps(target),
   ];
   const start: Step = {
     id: `start-${name}`,
@@ -118,6 +120,21 @@ function describeStart({ folder, isClosing, manifest: { facts } }: LightningTarg
   const passphrase = /encrypted|passphrase/.test(facts['hsm-secret.form'] ?? '') ? ' It needs its passphrase.' : '';
   const unit = isClosing ? 'remove `lightning check` from its unit' : '`ledgerhold lightning setup` prints its lines';
   return { run: words.map(quoteShellArg).join(' '), why: `${what}.${passphrase} For systemd, ${unit}` };
+}
+
+/** No backup has a plugin's program. */
+function buildPluginSteps({ manifest }: LightningTarget): Step[] {
+  const plugins = manifest.facts['settings.plugins'];
+  if (plugins === undefined) return [];
+  const check = async () => {
+    const missing = plugins.split(', ').filter((path) => !existsSync(path));
+    return missing.length === 0 ? DONE : cannotTell(`there is no ${missing.join(', ')}`);
+  };
+  const install = byHand(
+    `install ${plugins}, or remove their lines and options from the config`,
+    'lightningd does not start with an option that no plugin knows',
+  );
+  return [{ id: 'plugins', title: 'Install the node’s other plugins', action: 'person', directions: [install], check }];
 }
 
 const EXTERNAL_DATABASE: Step = {

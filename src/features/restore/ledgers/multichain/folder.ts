@@ -3,21 +3,24 @@ import { existsSync } from 'node:fs';
 import { chmod, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
+import { isListening } from '../../../../io/is-listening.ts';
 import { rewriteFile } from '../../../../io/system/replace-file.ts';
 import { ignoreNodeError } from '../../../../protocols/answers.ts';
 import type { NodePorts } from '../../../../protocols/fetched.ts';
 import {
   addFirstStartOptions,
+  CONF_FILES,
   hasFirstStartOptions,
+  isGeneratedConf,
   readOption,
   removeFirstStartOptions,
 } from '../../../../protocols/multichain/conf.ts';
 import type { KeysDocument } from '../../../../protocols/multichain/document.ts';
 import type { MultiChainNode } from '../../../../protocols/multichain/schema.ts';
-import { readNodeFiles } from '../../../../protocols/node-files.ts';
+import { type NodeFiles, readNodeFiles } from '../../../../protocols/node-files.ts';
 import { unpackSecretFolder } from '../../shared/secret-files.ts';
 import type { PlannedSet, RunState, Step } from '../../steps/recovery.ts';
-import { hasPart, openPart, writeMissingFiles } from '../../steps/wallet.ts';
+import { hasPart, openPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';
 
 /** Set until the import. A new wallet may have the only key already, but not the subscriptions. */
 export const NEW_WALLET_NOTE = 'new wallet';
@@ -61,7 +64,7 @@ export const buildMakeRoomStep = (
   check: async (run) => {
     const names: string[] = await readdir(folder).catch(() => []);
     // The next step sets that aside.
-    if (names.length > 0 && (await describeFresh(run)) !== undefined) return DONE;
+    if (isLeftByEarlyStart(names) || (names.length > 0 && (await describeFresh(run)) !== undefined)) return DONE;
     if (!names.includes('wallet.dat')) return names.length === 0 ? DONE : notDone('it is not empty');
     return cannotTell('it has a wallet, and would get only the keys. Keep it only if it has all off-chain items');
   },
@@ -79,6 +82,7 @@ export async function prepareFolder(run: RunState, folder: string, { live, set, 
   } = keys;
   const isNew = () => !existsSync(join(folder, 'wallet.dat'));
   if (isNew()) run.notes[NEW_WALLET_NOTE] = 'yes';
+  if (isNew() && live !== undefined) await setEarlyStartAside(run, folder, files, hasPart(set, 'state'));
   if (!isNew()) run.ctx.report({ type: 'warning', message: `${folder} has a wallet, so it keeps its data` });
   else if (hasPart(set, 'state')) await unpackSecretFolder(folder, await openPart(run, set, 'state'), run.ctx);
   const password = live && (await ignoreNodeError(live.ports.secret(live.node.auth.password)));
@@ -87,21 +91,46 @@ export async function prepareFolder(run: RunState, folder: string, { live, set, 
   await writeMissingFiles(run, folder, {
     'multichain.conf': [...login, ...(port === '' ? [] : [`rpcport=${port}`]), ''].join('\n'),
     ...files,
-    ...(isNew() && seeds.length > 0 && { 'seed.dat': `seed=${seeds[0]}\n` }),
   });
-  if (isNew() && seeds.length === 0)
-    run.ctx.report({
-      type: 'warning',
-      message: `the backup names no peer: write seed=HOST:PORT into ${folder}/seed.dat`,
-    });
+  if (isNew() && !existsSync(join(folder, 'seed.dat'))) await writeSeed(run, folder, seeds, live !== undefined);
+  // Without the chain's parameters, a node opens its RPC on a built-in port, and stays there.
+  const lacksPort = isNew() && readOption((await readNodeFiles(folder, CONF_FILES)).files, 'rpcport') === undefined;
+  const firstPort = lacksPort ? port || keys.parameters['default-rpc-port']?.toString() : undefined;
   const key = isNew() ? keys.keys.find(({ address }) => address === identity)?.key : undefined;
   if (key !== undefined) await chmod(join(folder, 'multichain.conf'), 0o600);
   await editConf(folder, (found) => {
     // An earlier attempt may have had no need for the key.
     const text = key === undefined ? found : removeFirstStartOptions(found);
     const isCurrent = password === undefined || password === readOption(text, 'rpcpassword');
-    return addFirstStartOptions(isCurrent ? text : [...login, text].join('\n'), key);
+    return addFirstStartOptions(isCurrent ? text : [...login, text].join('\n'), key, firstPort);
   });
+}
+
+/** A start without a peer ends at once. It leaves a login of its own and an empty database, but no wallet. */
+const isLeftByEarlyStart = (names: readonly string[]): boolean =>
+  names.includes('permissions.db') && !names.includes('wallet.dat') && !names.includes('params.dat');
+
+async function setEarlyStartAside(run: RunState, folder: string, stored: NodeFiles, needsRoom: boolean): Promise<void> {
+  if (needsRoom && isLeftByEarlyStart(await readdir(folder).catch(() => []))) await setAside(run, [folder]);
+  for (const [name, text] of Object.entries((await readNodeFiles(folder, CONF_FILES)).files))
+    if (isGeneratedConf(text) && text !== (stored[name] ?? text)) await setAside(run, [join(folder, name)]);
+}
+
+const SEED_TIMEOUT_MS = 3000;
+
+/** A new node tries only one peer. If that is down, it exits and deletes its folder. A restore test asks no peer. */
+async function writeSeed(run: RunState, folder: string, seeds: readonly string[], isLive: boolean): Promise<void> {
+  const answers = await Promise.all(
+    seeds.map((seed) => {
+      const [, host = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(seed) ?? [];
+      return !isLive || isListening({ host, port: Number(port), timeout: SEED_TIMEOUT_MS }).catch(() => false);
+    }),
+  );
+  const seed = seeds[answers.indexOf(true)] ?? seeds[0];
+  if (seed !== undefined) await writeMissingFiles(run, folder, { 'seed.dat': `seed=${seed}\n` });
+  if (answers.includes(true)) return;
+  const why = seed === undefined ? 'the backup names no peer' : `no peer of the backup answers (${seeds.join(', ')})`;
+  run.ctx.report({ type: 'warning', message: `${why}: write seed=HOST:PORT of a running node into ${folder}/seed.dat` });
 }
 
 export const releaseFolder = (folder: string): Promise<void> => editConf(folder, removeFirstStartOptions);

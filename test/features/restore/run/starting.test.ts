@@ -1,0 +1,71 @@
+import { expect, test } from '@jest/globals';
+import type { StepEvent } from '../../../../src/features/restore/run/loop.ts';
+import type { RecoveredNode } from '../../../../src/features/restore/steps/node.ts';
+import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
+import type { CantonWorld } from '../../../support/restore/canton-world.ts';
+
+const World = await loadCantonWorld();
+const { buildStartSteps } = await import('../../../../src/features/restore/steps/start.ts');
+const { canton } = await import('../../../../src/protocols/canton/canton.ts');
+
+/** Each start has its gap before the first event. `onWait` is called when the run waits in it. */
+function runWithGap(world: CantonWorld, onWait: () => void) {
+  world.staysOffline = true;
+  const onStep = ({ type, step }: StepEvent) => {
+    if (type === 'acting') world.isInStartGap = false;
+    if (type === 'ended' && step.id === 'start-bank') world.isInStartGap = true;
+    if (type === 'waiting' && step.id === 'up-bank') onWait();
+  };
+  return world.run({ onStep, timeoutSeconds: 600 });
+}
+
+test('a Canton node that lets go of its database while it starts is not stopped', async () => {
+  await using world = await World.create();
+  const result = await runWithGap(world, () => {
+    world.now += 11_000;
+    world.isInStartGap = false;
+    world.doByHand('connect-bank');
+  });
+  expect(result.status).toBe('RECOVERED');
+  expect(world.acts).toEqual(['stop-bank', 'restore', 'start-bank', 'backup']);
+});
+
+test('a node that never comes back from that gap is started again, and then named', async () => {
+  await using world = await World.create();
+  await expect(runWithGap(world, () => (world.now += 31_000))).rejects.toMatchObject({ name: 'ConditionFailed' });
+  expect(world.acts.filter((act) => act === 'start-bank')).toHaveLength(3);
+});
+
+test.each([
+  ['after its first event', {}, 'start-bank'],
+  ['as its deployment shows', { isSplit: true }, 'start-nodes-bank'],
+])('a node that has died %s is started again without a wait', async (_, setup, start) => {
+  await using world = await World.create(setup);
+  world.staysOffline = 'isSplit' in setup;
+  const onStep = ({ type, step }: StepEvent) => {
+    if (type === 'ended' && step.id === start) world.die();
+    if (type === 'waiting') throw new Error('it waits');
+  };
+  await expect(world.run({ onStep, timeoutSeconds: 600 })).rejects.toMatchObject({ name: 'ConditionFailed' });
+});
+
+/** The directions for a participant, and for the sequencer in the same node if it has one. */
+function listDirections(changes: Record<string, { packages?: string[]; isComplete: boolean }>): string {
+  const parts = Object.keys(changes).map((role) => ({ component: role, role }));
+  const sets = [{ plan: { components: parts, changes }, manifest: { facts: {} } }];
+  const node = { name: 'net', protocol: canton, parts, sets } as unknown as RecoveredNode;
+  return JSON.stringify(buildStartSteps(node, [node], []).map(({ title, directions }) => [title, directions]));
+}
+
+test('a DAR is approved again after the participant has connected, if its sequencer goes back too', () => {
+  const participant = { packages: ['abc=loans-1.2'], isComplete: true };
+  expect(listDirections({ participant })).toMatch(/loans-1\.2.*vetAllPackages = false/);
+  const both = listDirections({ participant, sequencer: { isComplete: true } });
+  expect(both).toMatch(/loans-1\.2.*reconnect_all.*vetAllPackages = true/);
+  expect(both).not.toContain('already approved');
+});
+
+test('no DAR is asked for if the participant’s old database shows that none was added', () => {
+  expect(listDirections({ participant: { isComplete: true }, sequencer: { isComplete: false } })).not.toContain('DAR');
+  expect(listDirections({ participant: { isComplete: false }, sequencer: { isComplete: true } })).toContain('each DAR');
+});
