@@ -33,15 +33,27 @@ export const STATES_KEPT = 2;
 
 export const isStateEncrypted = ({ archive }: StoredState): boolean => archive.encodings.at(-1) !== 'zstd';
 
+/** False if either is unknown. */
+export const isOlderVersion = (version: string | undefined, other: string | undefined): boolean =>
+  version !== undefined && other !== undefined && version.localeCompare(other, 'en', { numeric: true }) < 0;
+
+/** With the unpacking of a large state, a recovery then stays within the hour after which `status` warns. */
+export const DEFAULT_IMPORT_BUDGET_SECONDS = 30 * 60;
+
 export interface StateNeeds {
   readonly database: string;
   readonly lastBlock: number;
   readonly needsPrivateState: boolean;
+  /** Of the installed client, if that is known. */
+  readonly version?: string | undefined;
 }
 
 /** Why a restore cannot start from this state, as far as its document tells. */
 export function explainStateUnfit(state: StoredState, needs: StateNeeds): string | undefined {
   if (state.database !== needs.database) return `it is a database of ${state.database}, not of ${needs.database}`;
   if (state.head.number > needs.lastBlock) return `the backup ends at block ${needs.lastBlock}`;
+  // Clients upgrade an older database, but promise nothing about a newer one.
+  if (isOlderVersion(needs.version, state.clientVersion))
+    return `version ${state.clientVersion} has made it, and ${needs.version} is installed`;
   return state.lacksPrivateState && needs.needsPrivateState ? 'it was built without private state' : undefined;
 }

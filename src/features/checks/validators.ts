@@ -8,7 +8,9 @@ import {
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import { fetchHeadsOfRespondingNodes } from '../../protocols/ethereum/nodes/agreement.ts';
+import { ignoreNodeFailure } from '../../protocols/ethereum/nodes/backlog.ts';
 import type { NodeHead } from '../../protocols/ethereum/nodes/chain-source.ts';
+import { fetchConsensusHeader } from '../../protocols/ethereum/nodes/consensus-header.ts';
 import { fetchNodeIds, fetchValidatorTest } from '../../protocols/ethereum/nodes/node-id.ts';
 import { findSplit } from '../../protocols/ethereum/nodes/split.ts';
 import { type EthereumNode, listOwnFiles } from '../../protocols/ethereum/schema.ts';
@@ -33,7 +35,7 @@ async function checkValidators(ctx: CheckContext, chain: EthereumNode): Promise<
   const split = await findSplit(heads, ctx.signal);
   const ofOwnNode = await catchErrorAsFinding(async () => {
     const own = await readOwnNode(ctx.vault, chain, await ctx.readTrustedKeys());
-    return [...(await checkNodeId(ctx, chain, own, heads)), ...(await checkStoredFiles(ctx, chain, own))];
+    return [...(await checkNodeId(ctx, chain, own, heads)), ...(await checkStoredFiles(ctx, chain, own, heads))];
   });
   const ofNetwork: CheckFinding[] = split
     ? [{ ...toFailFinding(describeSplit(split), SPLIT_REMEDY), alarm: 'BLOCKS_REPLACED', code: 'SPLIT' }]
@@ -65,10 +67,13 @@ async function checkNodeId(
 }
 
 async function checkStoredFiles(
-  { reads, decrypt }: CheckContext,
+  ctx: CheckContext,
   chain: EthereumNode,
-  { name, stored }: OwnNode,
+  own: OwnNode,
+  heads: readonly NodeHead[],
 ): Promise<CheckFinding[]> {
+  const { reads, decrypt } = ctx;
+  const { name, stored } = own;
   const missing = listOwnFiles(chain).filter((path) => !stored.has(path));
   if (missing.length > 0) {
     const remedy = `Run \`ledgerhold backup --node ${chain.name}\` on the machine of ${name}, and read its warnings.`;
@@ -76,11 +81,21 @@ async function checkStoredFiles(
     return [(hasBackup ? toFailFinding : toWarnFinding)(`no backup has ${missing.join(', ')}`, remedy)];
   }
   if (decrypt !== undefined) for (const record of stored.values()) await decryptNodeFile(record, decrypt);
-  return [
-    toOkFinding(
-      chain.restore?.keyFile === undefined
-        ? `the key of ${name} is kept by you; \`restore.keyFile\` would back it up`
-        : `the vault has the key of ${name}`,
-    ),
-  ];
+  const { keyFile, keyKeptElsewhere = false } = chain.restore ?? {};
+  if (keyFile !== undefined) return [toOkFinding(`the vault has the key of ${name}`)];
+  // A member's copy cannot hold a key.
+  if (keyKeptElsewhere || ctx.config.vault.readOnly === true || !(await maySign(ctx, own, heads)))
+    return [toOkFinding(`the key of ${name} is kept by you; \`restore.keyFile\` would back it up`)];
+  const remedy =
+    'Name its file as `restore.keyFile`, which needs `encryption`. If you keep it safe yourself, set `restore.keyKeptElsewhere: true`.';
+  return [toWarnFinding(`no backup has the key of ${name}, without which a restored validator signs nothing`, remedy)];
+}
+
+/** Whether nodes sign blocks with their node key, and nothing shows that the own node is not among them. */
+async function maySign({ signal }: CheckContext, { name, id }: OwnNode, heads: readonly NodeHead[]): Promise<boolean> {
+  const own = heads.find(({ node }) => node.name === name);
+  const header = own && (await fetchConsensusHeader(own.node, own.head, signal).catch(ignoreNodeFailure));
+  if (own === undefined || header?.isFinal !== true) return false;
+  const known = id ?? (await fetchNodeIds([own.node], signal)).get(name);
+  return known === undefined || (await fetchValidatorTest(own.node, own.head, signal))(known) !== false;
 }

@@ -26,10 +26,12 @@ export async function writeServiceUnit(
   const command = [process.execPath, join(PACKAGE_ROOT, 'dist/ledgerhold.js'), 'serve', '--config', configFile];
   const writable = ['/var/lib/ledgerhold', ...(vaultFolder === undefined ? [] : [vaultFolder])];
   const isInTemp = [...command, ...writable, ...sockets].some((path) => /^(\/var)?\/tmp(\/|$)/.test(path));
+  // Restore tests start the node's programs, and Besu's start script looks for Java by JAVA_HOME.
+  const inherited = ['PATH', 'JAVA_HOME'].filter((name) => childEnv[name]);
   const settings: Readonly<Record<string, string>> = {
     Documentation: `file:${escapeSpecifiers(encodeURI(join(MANUAL_FOLDER, 'serve.md')))}`,
     ExecStart: command.map((word) => quote(word).replaceAll('$', '$$$$')).join(' '),
-    User: childEnv['PATH'] ? `${actor}\nEnvironment=${quote(`PATH=${childEnv['PATH']}`)}` : actor,
+    User: [actor, ...inherited.map((name) => `Environment=${quote(`${name}=${childEnv[name]}`)}`)].join('\n'),
     EnvironmentFile: `-${escapeSpecifiers(join(folder, SECRETS_FOLDER, 'env'))}`,
     ReadWritePaths: writable.map(quote).join(' '),
     ProtectHome: 'read-only',

@@ -4,6 +4,7 @@ import { NodeId } from '../../core/chain/identity.ts';
 import { ComponentName } from '../../core/names.ts';
 import { Deployment } from '../deployment-schema.ts';
 import { common, Postgres } from '../node-fields.ts';
+import { Seconds } from '../values.ts';
 import { getRpcAddressComparisonKey, rpcNode } from './rpc-schema.ts';
 
 export const PAYLOAD_NODE_SUFFIX = '-tessera';
@@ -24,6 +25,10 @@ const ChainRestoreConfig = z.strictObject({
     .boolean()
     .optional()
     .describe('A passed restore test stores its data directory, and later tests and recoveries start from it'),
+  importBudget: z
+    .union([z.literal(0), Seconds])
+    .optional()
+    .describe('A test stores a new state once the blocks since the last take this long to import; default: 30 minutes'),
   stateFolder: z.string().min(1).optional().describe('A folder for that state instead of the vault, as a member needs'),
   args: z.array(z.string()).default([]).describe('Options for every command of the client, such as --cache=4096'),
   datadir: z.string().optional().describe('The data directory of your own node, which `restore run` fills'),
@@ -34,6 +39,10 @@ const ChainRestoreConfig = z.strictObject({
     .refine((path) => !/^(?:0x)?[0-9a-f]{64}$/i.test(path), { error: 'write the path of the file, never the key' })
     .optional()
     .describe('The key of your own node. It is stored encrypted, and `restore run` puts it back'),
+  keyKeptElsewhere: z
+    .boolean()
+    .optional()
+    .describe('You keep the key of your validator safe yourself, so no check asks for `keyFile`'),
   files: z
     .array(z.string().min(1))
     .max(50)

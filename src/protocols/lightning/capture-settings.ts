@@ -11,7 +11,14 @@ import { readNodeFiles } from '../node-files.ts';
 import { listNeededPlugins, readChannelsCopy, readOptions, toCommandLine, UNREAD_REPLICA } from './options.ts';
 import type { LightningRpc } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
-import { CERTIFICATES, findReplicaPin, parseSettingsReading, SETTINGS_CONTENT, SETTINGS_FILE, StoredSettings } from './settings.ts';
+import {
+  CERTIFICATES,
+  findReplicaPin,
+  parseSettingsReading,
+  SETTINGS_CONTENT,
+  SETTINGS_FILE,
+  StoredSettings,
+} from './settings.ts';
 
 /** Stores what it can learn: no failed call here may cost the backup of the secret. */
 export async function captureSettings(

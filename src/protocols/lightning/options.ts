@@ -16,7 +16,11 @@ export interface RunningOption {
 const Configs = z.object({
   configs: z.record(
     z.string(),
-    z.looseObject({ source: z.string().optional(), sources: z.array(z.string()).optional(), plugin: z.string().optional() }),
+    z.looseObject({
+      source: z.string().optional(),
+      sources: z.array(z.string()).optional(),
+      plugin: z.string().optional(),
+    }),
   ),
 });
 

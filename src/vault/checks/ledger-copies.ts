@@ -28,7 +28,7 @@ export async function judgeLedgerCopies(
     const copy = then && now ? weighOutage(then, now, isSilent, rule) : (now ?? (then && toEarlier(then)));
     return copy === undefined
       ? []
-      : { ...copy, isAccepted: accepted.includes(part), remedy: formatCopyRemedy(part, rule) };
+      : { ...copy, isAccepted: accepted.includes(part), remedy: formatCopyRemedy(part, rule, copy.text) };
   });
 }
 

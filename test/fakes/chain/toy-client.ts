@@ -17,7 +17,8 @@ const getFlagValue = (flag: string): string => args[args.indexOf(flag) + 1] ?? '
 const datadir = getFlagValue('--datadir');
 const { TOY_HEAD = '{}', TOY_REFUSES, TOY_STATELESS, TOY_HANGS, TOY_LOG, TOY_COMMANDS, TOY_PAYLOAD } = process.env;
 if (args[0] === 'version') {
-  process.stdout.write(`Geth\nVersion: ${process.env['TOY_VERSION'] ?? '1.13.15'}-stable\n`);
+  const version = process.env['TOY_VERSION'] ?? process.env['TOY_CLIENT']?.split('/v')[1] ?? '1.13.15';
+  process.stdout.write(`Geth\nVersion: ${version}-stable\n`);
   process.exit(0);
 }
 if (args.includes('--help')) process.exit(0);

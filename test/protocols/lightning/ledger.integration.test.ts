@@ -200,6 +200,41 @@ describe('a Core Lightning node', () => {
     expect(await expectSameSteps(cli, join(cwd, 'plan'))).toContain('replica');
   });
 
+  test('a recovery puts the certificates back over those of an early start, and asks for a plugin that the config needs', async () => {
+    const builtIn = '/opt/cln/plugins/cln-grpc';
+    const other = join(cwd, 'no-such-plugin');
+    const configs = {
+      'grpc-port': { value_int: 9736, source: 'config:1', plugin: builtIn },
+      'summary-currency': { value_str: 'EUR', source: 'config:2', plugin: other },
+    };
+    const plugins = [PLUGIN, builtIn, '/opt/cln/plugins/topology', other].map((name) => ({ name }));
+    const answers = { listconfigs: { result: { configs } }, plugin: { result: { plugins } } };
+    await using own = await startLightningRpc({ ...node.answers, ...answers });
+    const config = (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8')).replace('./signing', `${cwd}/signing`);
+    const file = join(own.folder, 'ledgerhold.yaml');
+    const fresh = join(own.folder, 'new/regtest');
+    await writeFile(file, config.replace(node.folder, own.folder));
+    await writeFile(join(own.folder, 'hsm_secret'), secret);
+    await writeFile(join(own.folder, 'ca.pem'), 'trusted');
+    await json('backup', '--config', file);
+    await writeFile(file, config.replace(node.folder, fresh));
+    await mkdir(fresh, { recursive: true });
+    await writeFile(join(fresh, 'ca.pem'), 'of an early start');
+    const { stderr, json: result } = await cli(
+      'restore',
+      'run',
+      '--config',
+      file,
+      '--identity',
+      'identity.txt',
+      '--fenced',
+      '--json',
+    );
+    expect(result()).toMatchObject({ step: { id: 'plugins', detail: `there is no ${other}` } });
+    expect(await readFile(join(fresh, 'ca.pem'), 'utf8')).toBe('trusted');
+    expect(stderr).toContain('ca.pem.set-aside-');
+  });
+
   test('closing the channels starts lightningd with its old options, and never on an old database', async () => {
     const values = { 'bitcoin-rpcpassword': 'not to be shown', 'important-plugin': PLUGIN, rescan: '9', hidden: '...' };
     const configs = Object.fromEntries(

@@ -205,6 +205,8 @@ export const DEPLOYABLE: readonly object[] = [
       args: ['--own-flag'],
       datadir: '/own/datadir',
       stateFolder: '/own/state',
+      importBudget: '20 minutes',
+      keyKeptElsewhere: true,
       validator: 'bank-b',
     },
   }),

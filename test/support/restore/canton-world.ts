@@ -361,7 +361,8 @@ export class CantonWorld implements World {
         { ...this.database, name: 'participant' },
         ...this.#kept.map((each) => ({ ...each, name: each.oid })),
       ],
-      listClients: async () => (this.running === undefined || this.isInStartGap ? [] : [{ text: 'canton', mayWrite: true, ours: false }]),
+      listClients: async () =>
+        this.running === undefined || this.isInStartGap ? [] : [{ text: 'canton', mayWrite: true, ours: false }],
     };
   }
 

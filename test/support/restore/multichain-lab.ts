@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, jest } from '@jest/globals';
@@ -27,8 +27,6 @@ const { backUpWallet } = await import('./wallet-backup.ts');
 
 const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-multichain-'));
 export const folder = join(cwd, 'node/chain-1');
-/** As `multichain-util create` leaves it, and a line of the operator's. */
-export const CONF = 'rpcuser=multichainrpc\nrpcpassword=old\nrpcallowip=10.0.0.0/24\n';
 export let ctx: Context;
 export let recovery: Recovery;
 export let build: () => Promise<Recovery>;
@@ -37,9 +35,6 @@ beforeAll(async () => {
   const at = (port: number) => ({ rpc: `http://127.0.0.1:${port}`, auth: { password: { env: 'PASSWORD' } } });
   world = new MultiChainWorld(folder);
   world.startOldMaster('node');
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, 'multichain.conf'), CONF);
-  writeFileSync(join(folder, '../multichain.conf'), 'maxconnections=9\n');
   const backup = await backUpWallet(cwd, {
     protocol: 'multichain',
     blockchain: 'chain-1',

@@ -106,7 +106,8 @@ export class MultiChainWorld implements World {
     const conf = this.#read('multichain.conf');
     if (!this.#disks.has(this.#read('wallet.dat'))) {
       const joins = readOption(conf, 'initprivkey') === MINER.text;
-      if (joins && readOption(conf, 'rpcport') !== String(PORTS.node)) this.#harms.push('it listens on its built-in port');
+      if (joins && readOption(conf, 'rpcport') !== String(PORTS.node))
+        this.#harms.push('it listens on its built-in port');
       const id = makeId();
       mkdirSync(this.#folder, { recursive: true });
       writeFileSync(join(this.#folder, 'wallet.dat'), id);

@@ -8,7 +8,12 @@ import { TargetAway } from '../errors.ts';
 import { writeSettings } from '../plugin/settings.ts';
 import { readSpoolReplicaPin, SPOOLS_FOLDER } from '../plugin/spool.ts';
 import type { RestoreSourceName } from '../restore/decide.ts';
-import { type LightningRestoreOptions, type Restored, type RestoreSource, restoreNewestDatabase } from '../restore/restore.ts';
+import {
+  type LightningRestoreOptions,
+  type Restored,
+  type RestoreSource,
+  restoreNewestDatabase,
+} from '../restore/restore.ts';
 import { readNewestEntry } from '../vault/log.ts';
 import { type LocalNode, loadConfiguredNode, type NodeRequest } from './local-node.ts';
 import { explainLostChannels, listStepsAfterRestore, UNCLEAN_STOP_WARNING } from './restore-steps.ts';

@@ -104,7 +104,9 @@ export async function buildDatabaseRecovery(
     ...kinds.flatMap((each) => each.switch ?? []),
     ...guardSteps(
       ready,
-      nodes.flatMap((node) => buildStartSteps(node, nodes, ledgers[node.protocol.name]?.buildCatchUp?.(node, plan) ?? [])),
+      nodes.flatMap((node) =>
+        buildStartSteps(node, nodes, ledgers[node.protocol.name]?.buildCatchUp?.(node, plan) ?? []),
+      ),
     ),
     ...guardSteps(
       [...ready, ...nodes.map((node) => requireRunning(node))],

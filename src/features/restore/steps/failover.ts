@@ -74,7 +74,9 @@ export async function buildFailoverRecovery(
       ...guardSteps(down, [...buildCompareSteps(source, plan, file, nodes), endpoints]),
       ...guardSteps(
         [unused, ...ready],
-        nodes.flatMap((node) => buildStartSteps(node, nodes, ledgers[node.protocol.name]?.buildCatchUp?.(node, plan) ?? [])),
+        nodes.flatMap((node) =>
+          buildStartSteps(node, nodes, ledgers[node.protocol.name]?.buildCatchUp?.(node, plan) ?? []),
+        ),
       ),
       ...guardSteps(
         [...ready, ...nodes.map((node) => requireRunning(node))],

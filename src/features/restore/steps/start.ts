@@ -94,7 +94,9 @@ export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode
   const usual = control?.split === undefined ? [whole] : [first, ...last];
 
   const additions = listAdditions(node);
-  const mayLackDars = additions.some((part) => part.role === 'participant' && (!part.isComplete || part.packages.length > 0));
+  const mayLackDars = additions.some(
+    (part) => part.role === 'participant' && (!part.isComplete || part.packages.length > 0),
+  );
   const losesVetting = mayLackDars && all.some(({ parts }) => parts.some(({ role }) => role === 'sequencer'));
   const connect = losesVetting ? [CONNECT, VET_AGAIN] : [CONNECT];
   const added = buildAdditionsStep(node, additions, mayLackDars, losesVetting);

@@ -20,8 +20,7 @@ import { BESU_STORAGE_UNKNOWN } from '../../../protocols/ethereum/restore/storag
 import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
 import { readListedValidators } from '../../../protocols/ethereum/seals/read-seals.ts';
 import { systemRetryTiming } from '../../../protocols/retry.ts';
-import { requireClientBinary } from '../../restore/ledgers/chain/client.ts';
-import { requireCompatibleClientBinary } from '../../restore/ledgers/chain/compatible-client.ts';
+import { askClient, requireCompatibleClientBinary } from '../../restore/ledgers/chain/compatible-client.ts';
 import { ClientTooNew } from '../../restore/ledgers/chain/errors.ts';
 import { createHttpCalls } from '../../shared/ledger-ports.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -62,7 +61,7 @@ export async function discoverChain(
   const restore = { ...(genesis && { genesis: GENESIS }), ...(args.length > 0 && { args }), storeState: true };
   const binary = CLIENT_COMMANDS[client].program;
   const found = genesis && requireCompatibleClientBinary(client, { binary, genesis: genesis.path }, ctx.childEnv);
-  await (found ?? requireClientBinary(binary, ctx.childEnv)).catch((error: unknown) => {
+  await (found ?? askClient(client, binary, ctx.childEnv)).catch((error: unknown) => {
     const wanted = error instanceof ClientTooNew ? `geth ${LAST_PRE_POS_GETH}` : 'the client';
     const message = `Restore tests cannot run: ${getErrorMessage(error)}. Install ${wanted}, and put its path into the config as \`restore.binary\`.`;
     ctx.report({ type: 'warning', message });
@@ -88,6 +87,9 @@ export async function discoverChain(
       },
     ],
     postgresVersions: [],
+    finish: async () => [
+      'The blocks do not contain your node’s key. If node-1 is your validator, name its key file as `restore.keyFile`: docs/validator-key.md.',
+    ],
   };
 }
 

@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isOlderVersion } from '../../../core/chain/stored-state.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import { buildAgentJar } from '../../../io/java-agent.ts';
 import type { ProgramEnd } from '../../../io/process/program.ts';
@@ -8,6 +9,9 @@ import { getLowercasedGenesisConfig } from './rules.ts';
 // A Besu node chooses its signature algorithm once, when it starts. `blocks import` leaves that out, so it builds a new
 // crypto provider for every seal, and ignores the genesis's curve. A Java agent makes the same choice before the import.
 // It changes no class, and Besu validates every block.
+
+/** From here on the import makes that choice itself, and the class that the agent calls is gone. */
+const FAST_BESU = '26.4.0';
 
 const CRYPTO = 'org/hyperledger/besu/crypto';
 const ALGORITHM = `${CRYPTO}/SignatureAlgorithmType`;
@@ -25,15 +29,18 @@ export interface ImportSetup {
   /** A folder for temporary files, which the client can read. */
   readonly work: string;
   readonly environment: NodeJS.ProcessEnv;
+  /** Of the installed Besu, if it tells. */
+  readonly version?: string | undefined;
   readonly warn: (message: string) => void;
 }
 
 /** Runs the client's import command. `onLine` gets each line of its standard output. */
 export type RunImport = (environment: NodeJS.ProcessEnv, onLine?: (line: string) => void) => Promise<ProgramEnd>;
 
-/** Runs Besu's import with the agent. Where that has no effect, it warns as the import begins, and goes on without. */
+/** Runs Besu's import with the agent, if it needs one. Where that has no effect, it warns as the import begins, and goes on without. */
 export async function importWithAgent(setup: ImportSetup, run: RunImport): Promise<ProgramEnd> {
-  const { environment, warn } = setup;
+  const { environment, version, warn } = setup;
+  if (version !== undefined && !isOlderVersion(version, FAST_BESU)) return run(environment);
   const jar = join(setup.work, 'ledgerhold-agent.jar');
   const { eccurve } = getLowercasedGenesisConfig(JSON.parse(await readFile(setup.genesis, 'utf8')));
   await writeFile(jar, buildBesuAgent(typeof eccurve === 'string' ? eccurve : 'secp256k1'));

@@ -14,7 +14,7 @@ export interface ClientPaths {
 export interface Isolation {
   /** The JSON-RPC port on the loopback address. */
   readonly rpc: number;
-  /** A second loopback port, for geth's engine API. With GoQuorum, nothing listens on it. */
+  /** A second loopback port, for the engine API. With GoQuorum, nothing listens on it. */
   readonly spare: number;
   /** Path of the config file that contains `ClientCommands.isolation`. */
   readonly config: string;
@@ -33,6 +33,10 @@ export interface ClientCommands {
   readonly reads: readonly FileCompression[];
   /** Environment variables that the client needs, unless they are already set. */
   readonly environment: Readonly<Record<string, string>>;
+  /** The argument that makes it print its version, and where the number is in that output. */
+  readonly version: readonly [argument: string, number: RegExp];
+  /** The user's options for a client that we run beside a live node: without that node's ports and key. */
+  readonly isolateArgs: (args: readonly string[], work: string) => string[];
   /** Undefined if the client creates its database itself from the genesis in every command. */
   readonly init: ((paths: ClientPaths) => readonly string[]) | undefined;
   readonly importFile: (paths: ClientPaths, file: string) => readonly string[];
@@ -40,6 +44,7 @@ export interface ClientCommands {
   readonly isolation: string | undefined;
   /**
    * Starts the client without contact to others: no peers, no discovery, and JSON-RPC with `eth` on one loopback port.
+   * Its options must have gone through `isolateArgs`.
    */
   readonly serve: (paths: ClientPaths, isolation: Isolation) => readonly string[];
   /** Completes "start the node …" for an operator, so that it neither meets a peer nor commits a block with others. */
@@ -107,16 +112,32 @@ const buildBesuArgv = ({ binary, datadir, genesis, args }: ClientPaths): string[
   `--genesis-file=${genesis}`,
 ];
 
-const BESU_KEY_OPTION = '--node-private-key-file';
+/** Also drops a value that is the next argument. */
+const omitOptions = (args: readonly string[], name: RegExp): string[] =>
+  args.filter((arg, n) => !name.test(arg.startsWith('-') ? arg : (args[n - 1] ?? '').replace(/.*=.*/, '')));
 
-const buildBesuIsolationArgs = ({ rpc }: Isolation): string[] => [
-  '--p2p-enabled=false',
+const GETH_LISTENERS = /^--?(?:port|ws|graphql|metrics|pprof|authrpc|http|discovery\.port)(?:[.=]|$)/;
+const BESU_LISTENERS =
+  /^--(?:(?:p2p|discovery|rpc-http|rpc-ws|graphql-http|engine-rpc|metrics|nat)-|host-(?:allow|white)list|node-private-key-file)/;
+
+/** Besu refuses an option that is given twice, and the command line overrides its config file. Its import serves metrics too. */
+const isolateBesuArgs = (args: readonly string[], work: string): string[] => [
+  ...omitOptions(args, BESU_LISTENERS),
+  ...['p2p', 'rpc-ws', 'graphql-http', 'metrics', 'metrics-push'].map((name) => `--${name}-enabled=false`),
+  // With the node's own key, a network's only validator would make blocks.
+  `--node-private-key-file=${work}/key`,
+];
+
+const buildBesuIsolationArgs = ({ rpc, spare }: Isolation): string[] => [
   '--discovery-enabled=false',
   '--nat-method=NONE',
   '--rpc-http-enabled',
   '--rpc-http-host=127.0.0.1',
   `--rpc-http-port=${rpc}`,
   '--rpc-http-api=ETH,WEB3',
+  '--rpc-http-authentication-enabled=false',
+  '--rpc-http-tls-enabled=false',
+  `--engine-rpc-port=${spare}`,
   '--host-allowlist=localhost,127.0.0.1',
 ];
 
@@ -131,6 +152,8 @@ const geth: ClientCommands = {
   program: 'geth',
   reads: ['none', 'gzip'],
   environment: {},
+  version: ['version', /^Version: *(\d+\.\d+\.\d+)/m],
+  isolateArgs: (args) => omitOptions(args, GETH_LISTENERS),
   init: (paths) => [...buildGethArgv(paths), 'init', paths.genesis],
   importFile: (paths, file) => [...buildGethArgv(paths), 'import', file],
   isolation: LOOPBACK_P2P_CONFIG,
@@ -164,6 +187,7 @@ const quorum: ClientCommands = {
   ...geth,
   title: 'GoQuorum',
   environment: { PRIVATE_CONFIG: 'ignore' },
+  version: ['version', /^Quorum Version: *v?(\d+\.\d+\.\d+)/m],
   serve: (paths, isolation) => [
     ...buildGethArgv(paths),
     ...buildGethIsolationArgs(isolation),
@@ -189,6 +213,8 @@ const besu: ClientCommands = {
   program: 'besu',
   reads: ['none'],
   environment: {},
+  version: ['--version', /besu\/v(\d+\.\d+\.\d+)/],
+  isolateArgs: isolateBesuArgs,
   init: undefined,
   importFile: (paths, file) => [...buildBesuArgv(paths), 'blocks', 'import', '--format=RLP', `--from=${file}`],
   isolation: undefined,
@@ -197,12 +223,7 @@ const besu: ClientCommands = {
   nodeKey: 'key',
   database: ['database', 'private', 'caches', 'DATABASE_METADATA.json', 'VERSION_METADATA.json'],
   ownFiles: ['key', 'jwt.hex', 'besu.ports', 'besu.networks'],
-  serve: (paths, isolation) => [
-    ...buildBesuArgv(paths),
-    ...buildBesuIsolationArgs(isolation),
-    // The directory may have the node's own key by now, with which a network's only validator would make blocks.
-    ...(paths.args.some((arg) => arg.startsWith(BESU_KEY_OPTION)) ? [] : [`${BESU_KEY_OPTION}=${isolation.work}/key`]),
-  ],
+  serve: (paths, isolation) => [...buildBesuArgv(paths), ...buildBesuIsolationArgs(isolation)],
   hazards: [
     ONE_AT_A_TIME,
     'Besu exits with status 0 even after an error in one of several files: always check the newest block.',

@@ -120,8 +120,45 @@ test.each([
   await run('backup');
   const recorded = readFileSync(join(RECORDINGS, 'import', `${name}.txt`), 'utf8');
   const [stdout, stderr, status] = recorded.split(/^--- (?:stderr|exit)\s/m);
-  const script = `#!/bin/sh\n/bin/cat <<'END'\n${stdout}END\n/bin/cat >&2 <<'END'\n${stderr}END\nexit ${status}`;
+  const script = `#!/bin/sh\n[ "$1" = --version ] && exit\n/bin/cat <<'END'\n${stdout}END\n/bin/cat >&2 <<'END'\n${stderr}END\nexit ${status}`;
   writeFileSync(join(cwd, 'besu'), script, { mode: 0o755 });
   await run('restore', 'plan', '--out', 'plan.json', '--binary', './besu');
   expect((await run('restore', 'apply', 'plan.json', '--to', 'data')).stdout).toMatch(expected);
+});
+
+const installBesu = (script: string) => writeFileSync(join(cwd, 'besu'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+
+test('a Besu that does not start leaves the backup untested, and its own reason is shown', async () => {
+  await init('qbft');
+  await run('backup');
+  installBesu('echo; echo "this needs Java 25"; exit 1');
+  expect((await run('restore', 'test', '--binary', './besu')).json()).toMatchObject({ outcome: 'unknown' });
+  for (const command of ['test', 'plan'])
+    expect((await run('restore', command, '--binary', './besu')).stdout).toContain(
+      'does not start: this needs Java 25',
+    );
+});
+
+test('a plan names another version of Besu, and a genesis that was edited since the backup', async () => {
+  await init('qbft');
+  await run('backup');
+  const plan = async (out: string) => (await run('restore', 'plan', '--binary', './besu', '--out', out)).stdout;
+  installBesu('echo besu/v26.2.0/linux-x86_64/openjdk-java-25');
+  expect(await plan('same.json')).not.toMatch(/is version|differs from the genesis/);
+  installBesu('echo besu/v25.12.0/linux-x86_64/openjdk-java-21');
+  const genesis = JSON.parse(readFileSync(join(cwd, 'genesis.json'), 'utf8'));
+  genesis.config.qbft.epochlength += 1;
+  writeFileSync(join(cwd, 'genesis.json'), JSON.stringify(genesis));
+  expect(await plan('other.json')).toMatch(
+    /is version 25\.12\.0, but the network ran 26\.2\.0.*differs from the genesis/,
+  );
+});
+
+test('`doctor` warns that no backup has a validator’s key, until the config says that it is kept elsewhere', async () => {
+  await init('qbft');
+  expect((await run('doctor')).stdout).toContain('no backup has the key of node-1');
+  const config = parse(readFileSync(join(cwd, 'ledgerhold.yaml'), 'utf8'));
+  config.nodes[0].restore.keyKeptElsewhere = true;
+  writeFileSync(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
+  expect((await run('doctor')).stdout).toContain('the key of node-1 is kept by you');
 });

@@ -189,7 +189,7 @@ describe('the stored genesis', () => {
     rmSync(at('genesis.json'));
     expect(JSON.stringify((await run('doctor')).json)).toContain('the genesis in the vault gives');
     expect(await backUpTo(8)).toMatchObject(FOUND);
-    const client = `#!/bin/sh\n/bin/cp "\${2#--genesis-file=}" '${at('given.json')}'\nexit 1\n`;
+    const client = `#!/bin/sh\nfor a; do case $a in --genesis-file=*) /bin/cp "\${a#*=}" '${at('given.json')}'; exit 1;; esac; done\n`;
     writeFileSync(at('client'), client, { mode: 0o755 });
     await run('restore', 'test', '--binary', './client');
     expect(readJson(at('given.json'))).toEqual(outdated);

@@ -84,7 +84,7 @@ const passedOver = (imported: string, why: string) => ({ imported, stderr: expec
 
 beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-state-'));
-  settings = { client: 'geth', restore: { storeState: true }, top: {} };
+  settings = { client: 'geth', restore: { storeState: true, importBudget: 0 }, top: {} };
   await installToyClient(cwd);
   await writeFile(at('key.pem'), keys.privateKey, { mode: 0o600 });
   await backUp(buildToyChain(buildBranch(10, 1)));
@@ -169,6 +169,16 @@ describe('stored state', () => {
     expect(JSON.parse(await readFile(at('plan.json'), 'utf8'))).toMatchObject({ recoveryTime });
     await expectEachBlockOnce();
     expect(existsSync(at('data/geth/nodekey'))).toBe(false);
+  });
+
+  test('is stored again only for a new version of the client, while the newer blocks import within the budget', async () => {
+    await configure({ restore: { storeState: true } });
+    await runTest([], { TOY_CLIENT: 'Toy/v1.9.0' });
+    await grow(2);
+    expect(await runTest([], { TOY_CLIENT: 'Toy/v1.9.0' })).toMatchObject({ imported: '10 to 11' });
+    expect(listStoredBlocks()).toEqual([9]);
+    await runTest([], { TOY_CLIENT: 'Toy/v1.10.0' });
+    expect(listStoredBlocks()).toEqual([9, 11]);
   });
 
   test('is passed over if it is damaged, unsigned, or of another branch, format, client or a newer version', async () => {

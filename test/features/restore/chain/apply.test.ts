@@ -50,7 +50,7 @@ await replace('client', {
     writeDatabase({ ...plan.head, stateRoot: last.getStateRoot() });
   },
 });
-await replace('compatible-client', { requireCompatibleClientBinary: async () => 'geth' });
+await replace('compatible-client', { requireCompatibleClientBinary: async () => ({ binary: 'geth' }) });
 await replace('running-client', {
   withRunningClient: (_chain: unknown, _mode: unknown, use: (call: unknown) => unknown) => use(callClient),
 });

@@ -5,7 +5,6 @@ import { serveTcp } from '../../../support/loopback.ts';
 import { after, listMissingGuards, readGuard } from '../../../support/restore/guards.ts';
 import {
   build,
-  CONF,
   createWorld,
   ctx,
   folder,
@@ -17,7 +16,9 @@ import {
 
 const { applyRestore } = await import('../../../../src/features/restore/apply/apply.ts');
 const { getSetLedger } = await import('../../../../src/protocols/registry.ts');
-const { NEW_WALLET_NOTE, prepareFolder } = await import('../../../../src/features/restore/ledgers/multichain/folder.ts');
+const { NEW_WALLET_NOTE, prepareFolder, releaseFolder } = await import(
+  '../../../../src/features/restore/ledgers/multichain/folder.ts'
+);
 
 test('a MultiChain node that still waits for a grant is set aside only after a yes, and is kept', async () => {
   const { commands } = createWorld();
@@ -29,19 +30,34 @@ test('a MultiChain node that still waits for a grant is set aside only after a y
   expect(readdirSync(dirname(folder))).toEqual(['chain-1']);
   world.maySetAside = true;
   expect(await run()).toMatchObject({ step: { id: 'new-block' } });
-  const kept = readdirSync(dirname(folder)).find((name) => name.includes('.set-aside-')) ?? '';
+  const [, kept = ''] = readdirSync(dirname(folder)).sort();
   expect(readFileSync(join(dirname(folder), kept, 'wallet.dat'), 'utf8')).toBe('fresh');
 });
 
-test('the config files of an early start are set aside for the stored ones, and the first start has the config’s port', async () => {
-  const { commands } = createWorld();
-  world.startTooEarly();
-  expect(await commands.run({ timeoutSeconds: 0, staySeconds: 0 })).toMatchObject({ step: { id: 'new-block' } });
-  const read = (name = '') => readFileSync(join(folder, name), 'utf8');
-  expect(read('multichain.conf').slice(-CONF.length)).toBe(CONF);
-  expect(read('multichain.conf')).not.toContain('rpcport');
-  expect(read('../multichain.conf')).toBe('maxconnections=9\n');
-  expect(read(readdirSync(folder).find((name) => name.includes('.set-aside-')))).toContain('rpcpassword=random');
+/** As `multichain-util create` leaves it, and a line of the operator's. */
+const CONF = 'rpcuser=multichainrpc\nrpcpassword=old\nrpcallowip=10.0.0.0/24\n';
+const readInFolder = (name = '') => readFileSync(join(folder, name), 'utf8');
+
+/** From an encrypted backup, since only that has the config files. */
+const prepare = (seeds: string[] = []) =>
+  prepareFolder({ ctx, identity: undefined, notes: {} }, folder, {
+    live: { node: ctx.config.nodes[0], ports: { secret: async () => 'old' } },
+    set: { manifest: { components: [] } },
+    keys: { keys: [], runtime: {}, seeds, files: { 'multichain.conf': CONF, '../multichain.conf': 'txindex=1\n' } },
+  } as never);
+
+test('the config files of an early start are set aside for the stored ones, and only the first start gets a port', async () => {
+  createWorld().startTooEarly();
+  await prepare();
+  expect(readInFolder('multichain.conf')).toContain(`\nrpcport=${PORTS.node}\n`);
+  await releaseFolder(folder);
+  expect(['multichain.conf', '../multichain.conf'].map(readInFolder)).toEqual([CONF, 'txindex=1\n']);
+  expect(readInFolder(readdirSync(folder).find((name) => name.includes('.set-aside-')))).toContain('=random');
+});
+
+test('after an early start, the node is started on the config’s port', async () => {
+  createWorld().startTooEarly();
+  expect(await world.commands.run({ timeoutSeconds: 0 })).toMatchObject({ step: { id: 'new-block' } });
   expect(world.listHarms()).toEqual([]);
 });
 
@@ -50,14 +66,9 @@ test('a new node joins the first peer that answers, and keeps a config file that
   await using peer = await serveTcp((socket) => socket.destroy());
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'multichain.conf'), 'rpcport=7\n');
-  const seeds = [`127.0.0.1:${PORTS.peer}`, `127.0.0.1:${peer.port}`];
-  await prepareFolder({ ctx, identity: undefined, notes: {} }, folder, {
-    live: { node: ctx.config.nodes[0], ports: { secret: async () => 'secret' } },
-    set: { manifest: { components: [] } },
-    keys: { keys: [], runtime: {}, seeds, files: { 'multichain.conf': CONF } },
-  } as never);
-  expect(readFileSync(join(folder, 'seed.dat'), 'utf8')).toBe(`seed=${seeds[1]}\n`);
-  expect(readFileSync(join(folder, 'multichain.conf'), 'utf8').match(/rpcport.*/g)).toEqual(['rpcport=7']);
+  await prepare([`127.0.0.1:${PORTS.peer}`, `127.0.0.1:${peer.port}`]);
+  expect(readInFolder('seed.dat')).toBe(`seed=127.0.0.1:${peer.port}\n`);
+  expect(readInFolder('multichain.conf').match(/rpcport.*/g)).toEqual(['rpcport=7']);
 });
 
 test('a MultiChain node stops mining if the old master returns, and mines again when that is gone', async () => {

@@ -13,12 +13,18 @@ const AGENT = 'ledgerhold: the signature algorithm is set';
 const BEGUN = '| main | INFO  | BlocksSubCommand | Import RLP block data from 1 files';
 const REFUSED = 'agent library failed Agent_OnLoad: instrument';
 
-async function play(runs: [status: number, ...lines: string[]][], config: object = {}) {
+async function play(runs: [status: number, ...lines: string[]][], config: object = {}, version = '26.2.0') {
   const genesis = join(work, 'genesis.json');
   writeFileSync(genesis, JSON.stringify({ config }));
   const warnings: string[] = [];
   const options: unknown[] = [];
-  const setup = { genesis, work, environment: { BESU_OPTS: '-Xmx1g' }, warn: (text: string) => warnings.push(text) };
+  const setup = {
+    genesis,
+    work,
+    version,
+    environment: { BESU_OPTS: '-Xmx1g' },
+    warn: (text: string) => warnings.push(text),
+  };
   const end = await importWithAgent(setup, async (environment, onLine) => {
     const [status, ...lines] = runs[options.length] ?? [99];
     options.push(environment['BESU_OPTS']);
@@ -38,6 +44,10 @@ test.each([0, 1])('an import with the agent keeps the user’s options, and its 
 
 test('an import that the agent does not reach goes on, with one warning', async () => {
   expect(await play([[0, BEGUN, BEGUN]])).toMatchObject({ status: 0, warnings: [SLOW_IMPORT] });
+});
+
+test.each(['26.4.0', '26.10.1'])('Besu %s gets no agent, and no warning', async (version) => {
+  expect(await play([[0, BEGUN]], {}, version)).toEqual({ status: 0, warnings: [], options: ['-Xmx1g'] });
 });
 
 test('a JVM that refuses the agent is run again without it', async () => {

@@ -7,7 +7,7 @@ import { getStepLabel } from '../../../../core/sets/drill-step-labels.ts';
 import { type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
-import { requireCompatibleClientBinary } from './compatible-client.ts';
+import { type InstalledClient, requireCompatibleClientBinary } from './compatible-client.ts';
 import { allowDamageInRestore } from './covered-damage.ts';
 import { assertDatadirUsable, forgetEmptiedDatadir, giveFilesToOwner, markRestored, WORK_FOLDER } from './datadir.ts';
 import { withDatadirLock } from './datadir-lock.ts';
@@ -29,8 +29,7 @@ export interface ChainApplyOptions
 }
 
 /** The result of `checkChainPlan` for a valid plan. */
-export interface CheckedPlan {
-  readonly binary: string;
+export interface CheckedPlan extends InstalledClient {
   /** The files to import. */
   readonly records: readonly ChainRecord[];
   /** The number of the vault's newest block, which may have come after the plan. */
@@ -38,33 +37,33 @@ export interface CheckedPlan {
 }
 
 /**
- * Checks everything that needs no changes. Rejects with `ClientMissing`, `ClientTooNew`, `DatadirNotEmpty`,
+ * Checks everything that needs no changes. Rejects with `ClientMissing`, `ClientFailed`, `ClientTooNew`, `DatadirNotEmpty`,
  * `PrivateStateMissing`, `NoRoomForChain`, `PlanOutdated`, `SetNotProven` or `HistoryDamaged`.
  */
 export async function checkChainPlan(
   plan: ChainRestorePlan,
   options: ChainApplyOptions,
-  verified?: Omit<CheckedPlan, 'binary'>,
+  verified?: Omit<CheckedPlan, keyof InstalledClient>,
 ): Promise<CheckedPlan> {
-  const binary = await requireCompatibleClientBinary(plan.client, options.places, options.environment);
-  const chain = { ...options, client: plan.client };
+  const { binary, version } = await requireCompatibleClientBinary(plan.client, options.places, options.environment);
+  const chain = { ...options, client: plan.client, version };
   await assertDatadirUsable(chain, plan);
   if (options.hasTessera) assertTesseraConfiguredOrWaived(chain, `${plan.node} has a Tessera`);
-  const planned = verified ?? (await readPlannedRecords(plan, options));
+  const planned = verified ?? (await readPlannedRecords(plan, chain));
   const lack = await explainLackOfRoom({ ...chain, ...planned });
   if (lack !== undefined) throw new NoRoomForChain(lack);
-  return { binary, ...planned };
+  return { binary, version, ...planned };
 }
 
 /** Brings the data directory up to the plan's last block. May be repeated. Rejects like `restoreChain`. */
 export function applyChainPlan(
   plan: ChainRestorePlan,
-  { binary, records }: CheckedPlan,
+  { binary, version, records }: CheckedPlan,
   options: ChainApplyOptions,
 ): Promise<RestoredChain> {
   const { datadir } = options.places;
   const work = join(datadir, WORK_FOLDER);
-  const job = { ...options, places: { ...options.places, binary }, work, client: plan.client, records };
+  const job = { ...options, places: { ...options.places, binary }, work, client: plan.client, version, records };
   const runStep = createReportingStepRunner((message) => options.report?.({ type: 'detail', message }));
   return withDatadirLock(work, async () => {
     try {
@@ -85,8 +84,8 @@ export function applyChainPlan(
 /** The plan's files. Rejects if one is no longer part of the chain; newer files do not matter. */
 async function readPlannedRecords(
   plan: ChainRestorePlan,
-  options: ChainApplyOptions,
-): Promise<Omit<CheckedPlan, 'binary'>> {
+  options: ChainApplyOptions & Pick<ChainRestore, 'version'>,
+): Promise<Omit<CheckedPlan, keyof InstalledClient>> {
   const reading = { ...options, ...allowDamageInRestore(plan, options) };
   const history = await readSoundHistory(plan.node, reading, options.now, plan.earlierBranch && plan.seq);
   if (plan.accepted.length === 0) assertHistoryVerified(history);

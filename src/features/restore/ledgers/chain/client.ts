@@ -3,7 +3,7 @@ import { delimiter, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { succeeds } from '../../../../io/async/succeeds.ts';
 import type { ProgramEnd } from '../../../../io/process/program.ts';
-import { startSupervisedProgram } from '../../../../io/process/supervised-program.ts';
+import { type SupervisedProgram, startSupervisedProgram } from '../../../../io/process/supervised-program.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import { importWithAgent, type RunImport } from '../../../../protocols/ethereum/restore/besu-agent.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
@@ -15,6 +15,8 @@ import { parseImportedBlock } from './progress.ts';
 /** The client that a chain is restored to. */
 export interface ChainClient {
   readonly client: Client;
+  /** As `askClient` has returned it. */
+  readonly version?: string | undefined;
   readonly places: ClientPaths;
   /** A folder for temporary files. */
   readonly work: string;
@@ -37,12 +39,16 @@ export async function requireClientBinary(program: string, environment: NodeJS.P
 export async function initChain(chain: ChainClient): Promise<void> {
   const { init, title } = CLIENT_COMMANDS[chain.client];
   if (init === undefined) return;
-  const end = await runClientUntilExit(init(chain.places), chain);
+  const end = await runClientUntilExit(init(isolatePlaces(chain)), chain);
   if (end.status !== 0) throw new ClientFailed(`${title} does not accept the genesis`, summarizeErrorOutput(end));
 }
 
 /** Errors of the machine, which say nothing about the blocks. */
 export const MACHINE_ERROR = /no space left|cannot allocate|out of memory/i;
+
+/** The client, its options or Java stand in the way, whatever the blocks are. */
+const SETUP_ERROR =
+  /Unknown option|Database format mismatch|already used by another process|err=interrupted|already in use|TOML|Java Virtual Machine|initialization of VM/;
 
 /** Why Besu refuses a block is only in its log. */
 const BESU_REASON = /\| ((?:Invalid|Insufficient|Failed to process|Block \d+ does not connect)\b[^|]{0,300})/;
@@ -80,10 +86,7 @@ export async function importFile(chain: ChainClient, { file, first, last, onBloc
       `${reason ?? 'it gives no reason'} (at ${block === undefined ? `or shortly before block ${number}` : `block ${block}`})`,
   );
   const machine =
-    MACHINE_ERROR.test(output) ||
-    /Unknown option|Database format mismatch|already used by another process|err=interrupted/.test(end.stderr) ||
-    end.signal !== null ||
-    end.status === 127;
+    MACHINE_ERROR.test(output) || SETUP_ERROR.test(end.stderr) || end.signal !== null || end.status === 127;
   throw machine
     ? new ClientFailed(`${blockRangeLabel} were not imported`, output)
     : new ImportRefused(blockRangeLabel, output);
@@ -96,7 +99,8 @@ async function runImportCommand(
   isTail: boolean,
   onLine: (line: string) => void,
 ): Promise<ProgramEnd> {
-  const { client, places } = chain;
+  const { client } = chain;
+  const places = isolatePlaces(chain);
   const plain = { argv: CLIENT_COMMANDS[client].importFile(places, file), environment: chain.environment };
   const command = client === 'geth' && isTail ? await skipCompaction(plain) : plain;
   const run: RunImport = (environment, onOwnLine) =>
@@ -117,7 +121,7 @@ async function runClientUntilExit(
 ): Promise<ProgramEnd> {
   const { signal } = chain;
   signal?.throwIfAborted();
-  const program = startSupervisedProgram(argv, buildClientEnvironment(chain), onLine);
+  const program = startClient(argv, chain, onLine);
   const terminateClientProcess = () => void program.stop();
   signal?.addEventListener('abort', terminateClientProcess, { once: true });
   try {
@@ -129,10 +133,26 @@ async function runClientUntilExit(
   }
 }
 
-export const buildClientEnvironment = ({ client, environment }: ChainClient): NodeJS.ProcessEnv => ({
-  ...CLIENT_COMMANDS[client].environment,
-  ...environment,
+export const isolatePlaces = ({ client, places, work }: ChainClient): ClientPaths => ({
+  ...places,
+  args: CLIENT_COMMANDS[client].isolateArgs(places.args, work),
 });
+
+/** Besu and its start script give their reasons on standard output, so its last lines stand in for an empty `stderr`. */
+export function startClient(
+  argv: readonly string[],
+  { client, environment }: Pick<ChainClient, 'client' | 'environment'>,
+  onLine?: (line: string) => void,
+): SupervisedProgram {
+  const tail: string[] = [];
+  const program = startSupervisedProgram(argv, { ...CLIENT_COMMANDS[client].environment, ...environment }, (line) => {
+    if (tail.push(line) > 20) tail.shift();
+    onLine?.(line);
+  });
+  const addTail = (end: ProgramEnd) =>
+    end.stderr.trim() === '' ? { ...end, stderr: stripVTControlCharacters(tail.join('\n')) } : end;
+  return { stop: program.stop, ended: program.ended.then(addTail) };
+}
 
 /** The lines with errors, else the last lines of the output. */
 export function summarizeErrorOutput({ stderr: output, status, signal }: ProgramEnd): string {

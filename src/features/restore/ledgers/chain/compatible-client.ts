@@ -1,34 +1,61 @@
 import { runProgram } from '../../../../io/process/program.ts';
-import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import type { Client } from '../../../../protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import {
   isProofOfStakeOnlyGeth,
   LAST_PRE_POS_GETH,
   needsPreMergeGeth,
 } from '../../../../protocols/ethereum/restore/geth-versions.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
-import { requireClientBinary } from './client.ts';
-import { ClientTooNew } from './errors.ts';
+import { requireClientBinary, summarizeErrorOutput } from './client.ts';
+import { ClientFailed, ClientMissing, ClientTooNew } from './errors.ts';
 
-/** Time limit for a program to print its version. */
-const VERSION_TIMEOUT_MS = 10_000;
+/** Java needs half a minute on a busy machine. */
+const VERSION_TIMEOUT_MS = 60_000;
 
-/** The version that `geth version` prints, such as 1.17.8; undefined if it prints none. */
-export async function queryGethVersion(binary: string, environment: NodeJS.ProcessEnv): Promise<string | undefined> {
-  const signal = AbortSignal.timeout(VERSION_TIMEOUT_MS);
-  const end = await runProgram({ argv: [binary, 'version'], environment }, { signal }).catch(() => undefined);
-  return /^Version: *(\d+\.\d+\.\d+)/m.exec(end?.stdout.toString() ?? '')?.[1];
+export interface InstalledClient {
+  /** The program's path. */
+  readonly binary: string;
+  /** Such as 1.17.8. Undefined if it prints none. */
+  readonly version: string | undefined;
 }
 
-/** The path of the client's program. Rejects with `ClientMissing`; with `ClientTooNew` if it does not support the chain. */
+/** Starts the program once, for its version. Rejects with `ClientMissing`, or with `ClientFailed` and its own words. */
+export async function askClient(client: Client, program: string, given: NodeJS.ProcessEnv): Promise<InstalledClient> {
+  const binary = await requireClientBinary(program, given);
+  const {
+    version: [argument, number],
+    environment,
+  } = CLIENT_COMMANDS[client];
+  const command = { argv: [binary, argument], environment: { ...environment, ...given } };
+  const end = await runProgram(command, { signal: AbortSignal.timeout(VERSION_TIMEOUT_MS) }).catch(() => undefined);
+  const stdout = end?.stdout.toString() ?? '';
+  if (end === undefined || end.status === 0) return { binary, version: number.exec(stdout)?.[1] };
+  throw new ClientFailed(
+    `${binary} does not start`,
+    summarizeErrorOutput({ ...end, stderr: `${stdout}\n${end.stderr}` }),
+  );
+}
+
+/** For a plan, which may be made on another machine than the client's. `problem`: it is there, but does not start. */
+export const askClientIfInstalled = (
+  ...args: Parameters<typeof askClient>
+): Promise<{ readonly version?: string | undefined; readonly problem?: string }> =>
+  askClient(...args).catch((error: unknown) => {
+    if (error instanceof ClientFailed) return { problem: error.message };
+    if (error instanceof ClientMissing) return {};
+    throw error;
+  });
+
+/** Rejects like `askClient`, or with `ClientTooNew` if the client does not support the chain. */
 export async function requireCompatibleClientBinary(
-  client: string,
+  client: Client,
   { binary: named, genesis }: Pick<ClientPaths, 'binary' | 'genesis'>,
   environment: NodeJS.ProcessEnv,
-): Promise<string> {
-  const binary = await requireClientBinary(named, environment);
-  if (client !== 'geth' || !needsPreMergeGeth(await readGenesisJson(genesis))) return binary;
-  const version = await queryGethVersion(binary, environment);
-  if (version !== undefined && isProofOfStakeOnlyGeth(version))
+): Promise<InstalledClient> {
+  const { binary, version } = await askClient(client, named, environment);
+  const mayBeTooNew = client === 'geth' && version !== undefined && isProofOfStakeOnlyGeth(version);
+  if (mayBeTooNew && needsPreMergeGeth(await readGenesisJson(genesis)))
     throw new ClientTooNew(binary, version, LAST_PRE_POS_GETH);
-  return binary;
+  return { binary, version };
 }

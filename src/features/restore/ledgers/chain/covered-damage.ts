@@ -3,6 +3,7 @@ import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
 import type { VaultContext } from '../../../shared/context.ts';
+import { askClientIfInstalled } from './compatible-client.ts';
 import type { ChainRestore } from './import-job.ts';
 import { isTesseraConnected } from './private-state.ts';
 import { type ClientOverrides, resolveClientSettings } from './settings.ts';
@@ -22,15 +23,16 @@ export const allowDamageInPlan = (
   findStateBlock: async (records) => {
     const found = await findStates(ctx, vault, node);
     if (found.length === 0) return undefined;
-    const { client, args } = await resolveClientSettings(ctx, request, node, async () => records.at(-1));
-    const needs = { database: describeDatabaseFormat(client, args), needsPrivateState: false };
+    const { client, binary, args } = await resolveClientSettings(ctx, request, node, async () => records.at(-1));
+    const { version } = await askClientIfInstalled(client, binary, ctx.childEnv);
+    const needs = { database: describeDatabaseFormat(client, args), version, needsPrivateState: false };
     return findFittingBlock(found, { vault, records }, needs);
   },
 });
 
 export const allowDamageInRestore = (
   { client, files }: ChainRestorePlan,
-  job: Pick<ChainRestore, 'vault' | 'states' | 'places' | 'environment' | 'acceptsNoPrivateState'>,
+  job: Pick<ChainRestore, 'vault' | 'states' | 'places' | 'environment' | 'version' | 'acceptsNoPrivateState'>,
 ): Allowance => ({
   findStateBlock: (records) => {
     const { found = [], decrypt } = job.states ?? {};
@@ -38,7 +40,7 @@ export const allowDamageInRestore = (
     return findFittingBlock(
       found.filter(({ state }) => decrypt !== undefined || !isStateEncrypted(state)),
       { vault: job.vault, records: records.slice(0, files.length) },
-      { database, needsPrivateState: isTesseraConnected({ ...job, client }) },
+      { database, version: job.version, needsPrivateState: isTesseraConnected({ ...job, client }) },
     );
   },
 });

@@ -91,6 +91,13 @@ export async function assertDatadirUsable(chain: Datadir, plan: ChainRestorePlan
     throw new DatadirNotEmpty(datadir, 'was used by a node after an earlier restore');
 }
 
+/** Lets an import begin although files are put into the directory first. False if it is somebody else's. */
+export async function claimDatadir(datadir: string): Promise<boolean> {
+  const names = await listFolderEntries(datadir);
+  if (names.length === 0) await mkdir(join(datadir, WORK_FOLDER), { recursive: true, mode: 0o700 });
+  return names.length === 0 || names.includes(WORK_FOLDER) || names.includes(MARK_FILE);
+}
+
 function wasUsedAfterRestore({ client, places: { datadir } }: Datadir): boolean {
   const getModifiedMs = (name: string) => lstatSync(join(datadir, name), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const restoredAt = getModifiedMs(MARK_FILE);

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isChainNode } from '../../../../config/order.ts';
@@ -32,8 +33,9 @@ import { type Run, TESTED } from '../../steps/recovery.ts';
 import { checkChainPlan } from './apply.ts';
 import { verifyHeadWithClient } from './check-head.ts';
 import { isTesseraMissingAllPayloads } from './check-payloads.ts';
+import type { InstalledClient } from './compatible-client.ts';
 import { markRestored, readMark } from './datadir.ts';
-import { NoRoomForChain, TestUnfinished } from './errors.ts';
+import { ClientFailed, NoRoomForChain, TestUnfinished } from './errors.ts';
 import type { BetweenBatches } from './import-blocks.ts';
 import type { ChainRestore } from './import-job.ts';
 import type { Job } from './job.ts';
@@ -62,6 +64,8 @@ export interface ChainDrillOptions extends TestOptions {
   readonly states?: StateSource;
   /** Absent if the test stores no state. */
   readonly openStateStore?: () => Promise<StateStore>;
+  /** In seconds. A new state is stored once the blocks since the last one take this long to import. */
+  readonly importBudget?: number | undefined;
   /** After this time, a test that has stored its state leaves the remaining blocks to the next. */
   readonly maxSeconds?: number | undefined;
   /** Replaces `places.args`. */
@@ -81,14 +85,23 @@ export async function openStateOptions(
   decrypt: Decryption | undefined,
   recipient?: string,
 ): Promise<
-  Pick<ChainDrillOptions, 'states' | 'openStateStore' | 'maxSeconds' | 'storageArgs' | 'report' | 'hasPassingKey'>
+  Pick<
+    ChainDrillOptions,
+    'states' | 'openStateStore' | 'importBudget' | 'maxSeconds' | 'storageArgs' | 'report' | 'hasPassingKey'
+  >
 > {
   const vault = await ctx.openVault();
   const states = { found: await findStates(ctx, vault, node), decrypt };
   const options = { states, report: ctx.report, ...ctx.stateTask };
   const loaded = ctx.findConfig();
-  const { stateFolder: folder, storeState = ctx.stateTask !== undefined } = findRestoreConfig(ctx, node) ?? {};
-  const isReadOnly = folder === undefined && (ctx.access.vault !== undefined || ctx.access.record === false);
+  const {
+    stateFolder: folder,
+    storeState = ctx.stateTask !== undefined,
+    importBudget,
+  } = findRestoreConfig(ctx, node) ?? {};
+  const isReadOnly =
+    ctx.isRehearsal === true ||
+    (folder === undefined && (ctx.access.vault !== undefined || ctx.access.record === false));
   if (loaded === undefined || !storeState || isReadOnly) return options;
   const openStateStore = async (): Promise<StateStore> => ({
     vault: folder === undefined ? vault : await openVault({ folder }, loaded),
@@ -96,7 +109,7 @@ export async function openStateOptions(
     signer: await openSigner(loaded),
     encryption: await openEncryption(loaded, recipient),
   });
-  return { ...options, openStateStore, hasPassingKey: recipient !== undefined };
+  return { ...options, openStateStore, importBudget, hasPassingKey: recipient !== undefined };
 }
 
 /**
@@ -183,18 +196,26 @@ async function buildTestJob(history: ValidHistory, options: ChainDrillOptions): 
 
 /** The checks and the import of `restore apply`, without its survey of the live nodes. */
 function createTemporaryImport(
-  { plan, paths }: Job,
+  { plan, paths, identity }: Job,
   records: readonly ChainRecord[],
   options: ChainDrillOptions,
   runStep: RunStep,
   writer: StateWriter | undefined,
 ): Run['apply'] {
-  let { binary } = paths;
+  let installed: InstalledClient = { binary: paths.binary, version: undefined };
+  // The options name the node's files, such as its config file, where the live node has them.
+  const toTestedPath = (path: string) => [identity?.locate(path)].find((each) => each && existsSync(each)) ?? path;
   return async (_plan, _file, { genesis, checksOnly } = {}) => {
     const job = {
       ...options,
       now: options.clock.now(),
-      places: { ...paths, binary, genesis: requireGenesis({ genesis }) },
+      version: installed.version,
+      places: {
+        ...paths,
+        binary: installed.binary,
+        args: paths.args.map((arg) => arg.replace(/(?<=^|=)\/.+/, toTestedPath)),
+        genesis: requireGenesis({ genesis }),
+      },
       work: join(options.dir, 'work'),
       records,
       states: options.states && { ...options.states, ...(writer && { onTried: writer.onTried }) },
@@ -203,9 +224,12 @@ function createTemporaryImport(
       acceptsNoPrivateState: true,
     };
     if (checksOnly === true) {
-      ({ binary } = await checkChainPlan(plan, job, { records, newest: plan.head.number }).catch((error: unknown) => {
-        throw error instanceof NoRoomForChain ? new NoRoomForTest(error.message) : error;
-      }));
+      try {
+        installed = await checkChainPlan(plan, job, { records, newest: plan.head.number });
+      } catch (error) {
+        if (error instanceof ClientFailed) await runStep('start the client', () => Promise.reject(error));
+        else throw error instanceof NoRoomForChain ? new NoRoomForTest(error.message) : error;
+      }
       // The client would fail without the file, and the backup would be blamed.
       await readGenesisJson(job.places.genesis);
       return TESTED;

@@ -18,6 +18,7 @@ import { FileNotWritten } from '../../../shared/new-file.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { writeSecretFile } from '../../shared/secret-files.ts';
 import type { RunState } from '../../steps/recovery.ts';
+import { claimDatadir } from './datadir.ts';
 
 /** Who the recovered node must be, and where its files belong on this machine. */
 export interface NodeIdentity {
@@ -28,6 +29,8 @@ export interface NodeIdentity {
   readonly keyPath: string;
   /** What the config names, by absolute path. Undefined for what the vault lacks. */
   readonly files: ReadonlyMap<string, StoredNodeFile | undefined>;
+  /** Where a path of the config is on this machine. */
+  readonly locate: (file: string) => string;
 }
 
 /** Paths come from the config, never from the vault. Those in its data directory move with `--datadir`. */
@@ -47,6 +50,7 @@ export function locateNodeFiles(
     isListed: chain.validators.some((each) => each.name === name),
     keyPath: keyFile === undefined ? join(datadir, CLIENT_COMMANDS[chain.client].nodeKey) : locate(keyFile),
     files: new Map(listOwnFiles(chain).map((file) => [locate(file), stored.get(file)])),
+    locate,
   };
 }
 
@@ -98,10 +102,24 @@ export async function readMissingFiles(
   return missing;
 }
 
+/** For an import whose options name the node's files. Without its key, a node that starts too early signs nothing. */
+export async function putBackSettings(run: RunState, node: NodeIdentity, datadir: string): Promise<void> {
+  const isInside = (path: string) => !relative(datadir, path).startsWith('..');
+  const missing = [...(await readMissingFiles(run, node))].filter(([path]) => path !== node.keyPath);
+  const mayEnter = missing.some(([path]) => isInside(path)) && (await claimDatadir(datadir));
+  await writeNodeFiles(
+    run,
+    missing.filter(([path]) => mayEnter || !isInside(path)),
+  );
+}
+
+export const putBackNodeFiles = async (run: RunState, node: NodeIdentity): Promise<void> =>
+  writeNodeFiles(run, await readMissingFiles(run, node));
+
 /** Another key is renamed, because it may be the only copy. */
-export async function putBackNodeFiles(run: RunState, node: NodeIdentity): Promise<void> {
+async function writeNodeFiles(run: RunState, files: Iterable<[path: string, bytes: Uint8Array]>): Promise<void> {
   const { report, signal } = run.ctx;
-  for (const [path, bytes] of await readMissingFiles(run, node)) {
+  for (const [path, bytes] of files) {
     try {
       await createFolders(dirname(path));
       if (existsSync(path)) {

@@ -1,17 +1,19 @@
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isDeepStrictEqual } from 'node:util';
 import { type ChainRecord, getEndBlock } from '../../../../core/chain/chain.ts';
+import { toPublicGenesis } from '../../../../core/chain/public-genesis.ts';
+import { isOlderVersion } from '../../../../core/chain/stored-state.ts';
+import { tryParseJson } from '../../../../core/json.ts';
 import { formatSetId, toInstant } from '../../../../core/names.ts';
 import type { ChainRestorePlan, PlannedChainFile } from '../../../../core/restore/chain-plan.ts';
 import { type ListedStep, toListedStep } from '../../../../core/restore/steps.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import { readTextFile } from '../../../../io/text-file.ts';
 import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import {
-  describeGethIncompatibility,
-  needsPreMergeGeth,
-} from '../../../../protocols/ethereum/restore/geth-versions.ts';
+import { describeGethIncompatibility } from '../../../../protocols/ethereum/restore/geth-versions.ts';
 import { chooseImportMethod, type ImportMethod } from '../../../../protocols/ethereum/restore/import-method.ts';
 import { detectTesseraLinkSetting } from '../../../../protocols/ethereum/restore/private-state.ts';
 import { buildManualRestoreSteps } from '../../../../protocols/ethereum/restore/restore.ts';
@@ -22,18 +24,17 @@ import {
 } from '../../../../protocols/ethereum/restore/storage.ts';
 import { getDownloadCommand } from '../../../../stores/kinds.ts';
 import type { ChainSet } from '../../../../vault/chain/chain-set.ts';
+import { readStoredGenesis } from '../../../../vault/chain/genesis.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
-import type { Environment, VaultContext } from '../../../shared/context.ts';
+import type { VaultContext } from '../../../shared/context.ts';
 import { writeNewFile } from '../../../shared/new-file.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
 import { pickAccessBeyondPlan } from '../../plan/commands.ts';
 import { writePlan } from '../../plan/plan-file.ts';
 import type { RestorePlanRequest } from '../../plan/request.ts';
-import { requireClientBinary } from './client.ts';
-import { queryGethVersion } from './compatible-client.ts';
+import { askClientIfInstalled } from './compatible-client.ts';
 import { allowDamageInPlan } from './covered-damage.ts';
-import { ClientFailed, ClientMissing } from './errors.ts';
 import { findOwnNode, NO_DATADIR } from './job.ts';
 import { readRecoveryTime } from './recovery-time.ts';
 import { type ClientOverrides, type ClientSettings, provideGenesisFile, resolveClientSettings } from './settings.ts';
@@ -56,7 +57,7 @@ export interface ChainPlanResult {
 }
 
 /**
- * Plans a chain's restore from the vault, the config, and the surviving nodes and copies. Runs only `geth version`.
+ * Plans a chain's restore from the vault, the config, and the surviving nodes and copies. Asks the client for its version.
  * Writes the plan to a file, and beside it the survivors' newer blocks, and the genesis if it comes from the vault or
  * the import needs a changed one.
  */
@@ -119,8 +120,12 @@ export async function planChainRestore(
     getObjectLocation: createObjectLocator(vault.url),
     getDownloadCommand,
   };
-  const gethHazard = client === 'geth' ? await describeGethHazard(binary, genesis, ctx.childEnv) : undefined;
-  const needs = { database: describeDatabaseFormat(client, args), needsPrivateState: hasTessera };
+  const installed = await askClientIfInstalled(client, binary, ctx.childEnv);
+  const needs = {
+    database: describeDatabaseFormat(client, args),
+    version: installed.version,
+    needsPrivateState: hasTessera,
+  };
   const lastBlock = (saved?.last ?? described.head).number;
   const plan: ChainRestorePlan = {
     ...described,
@@ -137,7 +142,8 @@ export async function planChainRestore(
         : buildManualRestoreSteps({ ...manual, files: described.files }),
     hazards: [
       ...(set?.isEarlierBranch === true ? [EARLIER_BRANCH] : []),
-      ...(gethHazard === undefined ? [] : [gethHazard]),
+      ...listClientHazards(settings, installed, genesis),
+      ...(await listGenesisHazards(settings, (await readStoredGenesis(vault, node, publicKeys))?.value.text)),
       ...(client === 'besu' && !setsBesuStorage(args) ? [BESU_STORAGE_UNKNOWN] : []),
       ...CLIENT_COMMANDS[client].hazards,
       ...(client === 'quorum' ? listImportMethodHazards(method) : []),
@@ -212,20 +218,29 @@ function listImportMethodHazards(method: ImportMethod | undefined): string[] {
   ];
 }
 
-/** Describes why geth cannot run this genesis, if so. Queries its version only if that matters. */
-async function describeGethHazard(program: string, genesis: unknown, env: Environment): Promise<string | undefined> {
-  const binary = needsPreMergeGeth(genesis)
-    ? await requireClientBinary(program, env).catch(ignoreClientError)
-    : undefined;
-  return describeGethIncompatibility(
-    genesis,
-    binary === undefined ? undefined : { binary, version: await queryGethVersion(binary, env) },
-  );
+function listClientHazards(
+  { client, binary, version: network }: ClientSettings,
+  { version, problem }: Awaited<ReturnType<typeof askClientIfInstalled>>,
+  genesis: unknown,
+): string[] {
+  if (problem !== undefined) return [problem];
+  const unfit = client === 'geth' ? describeGethIncompatibility(genesis, { binary, version }) : undefined;
+  if (unfit !== undefined) return [unfit];
+  if (version === undefined || version === (network ?? version)) return [];
+  const risk = isOlderVersion(version, network)
+    ? 'It may not know the chain’s newest rules'
+    : 'An older node may not start on its database';
+  return [`${binary} is version ${version}, but the network ran ${network}. ${risk}.`];
 }
 
-/** Swallows the error for a missing client or genesis: a plan does not need them. */
-function ignoreClientError(error: unknown): undefined {
-  if (!(error instanceof ClientMissing || error instanceof ClientFailed)) throw error;
+/** Restore tests use the vault's genesis, so none has tried a file that was edited since the last backup. */
+async function listGenesisHazards({ genesis }: ClientSettings, stored: string | undefined): Promise<string[]> {
+  const text = genesis === undefined ? '' : await readTextFile(genesis).catch(() => '');
+  if (stored === undefined || tryParseJson(text) === undefined) return [];
+  if (isDeepStrictEqual(JSON.parse(toPublicGenesis(text)), tryParseJson(stored))) return [];
+  return [
+    `${genesis} differs from the genesis of the last backup. Unless the members have agreed on that change, move the file away, and plan again with the stored one.`,
+  ];
 }
 
 /** The part of a plan that comes from the vault. */

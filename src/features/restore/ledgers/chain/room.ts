@@ -11,12 +11,18 @@ const MIN_SHARE_OF_BLOCK_BYTES = 1 / 4;
 
 /** Says how much room is missing, if the data directory's disk is certainly too small. */
 export async function explainLackOfRoom(
-  { client, places, records, states }: Pick<ChainRestore, 'client' | 'places' | 'records' | 'states'>,
+  {
+    client,
+    version,
+    places,
+    records,
+    states,
+  }: Pick<ChainRestore, 'client' | 'version' | 'places' | 'records' | 'states'>,
   readFree: (path: string) => Promise<number> = readFreeBytes,
 ): Promise<string | undefined> {
   const { reached } = await readMark(places.datadir);
   const database = describeDatabaseFormat(client, places.args);
-  const needs = { database, lastBlock: records.at(-1)?.end.number ?? 0, needsPrivateState: false };
+  const needs = { database, version, lastBlock: records.at(-1)?.end.number ?? 0, needsPrivateState: false };
   const fitting = states?.found.find((each) => explainStateUnfit(each.state, needs) === undefined)?.state;
   const state = reached === undefined ? fitting : undefined;
   const needed = records

@@ -5,9 +5,9 @@ import { LedgerholdError } from '../../../../core/errors.ts';
 import { createGuardedHttp } from '../../../../io/http.ts';
 import { createJsonRpcClient, type RpcOutcome } from '../../../../io/json-rpc.ts';
 import type { ProgramEnd } from '../../../../io/process/program.ts';
-import { reserveFreePorts, startSupervisedProgram } from '../../../../io/process/supervised-program.ts';
+import { reserveFreePorts } from '../../../../io/process/supervised-program.ts';
 import { CLIENT_COMMANDS, type Isolation } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { buildClientEnvironment, type ChainClient, summarizeErrorOutput } from './client.ts';
+import { type ChainClient, isolatePlaces, startClient, summarizeErrorOutput } from './client.ts';
 import { ClientFailed } from './errors.ts';
 
 /** Calls a method of the running client. Rejects with `ClientFailed` if the client has ended. */
@@ -43,10 +43,7 @@ export async function startIsolatedClient(chain: ChainClient, mode: Isolation['m
   const { serve, isolation } = CLIENT_COMMANDS[chain.client];
   const config = join(chain.work, 'isolated.toml');
   if (isolation !== undefined) await writeFile(config, isolation);
-  const program = startSupervisedProgram(
-    serve(chain.places, { rpc: port, spare, config, work: chain.work, mode }),
-    buildClientEnvironment(chain),
-  );
+  const program = startClient(serve(isolatePlaces(chain), { rpc: port, spare, config, work: chain.work, mode }), chain);
   let end: ProgramEnd | undefined;
   void program.ended.then((ended) => (end = ended));
   const origin = `http://127.0.0.1:${port}`;

@@ -12,7 +12,7 @@ import { checkKeyInPlace } from './identity.ts';
 import { type Job, NO_DATADIR, prepareJob } from './job.ts';
 import { checkSurvivingBlocks } from './late-blocks.ts';
 import { checkOwnNode, checkSurvivorsFound, withLastBlock } from './network.ts';
-import { putBackNodeFiles, readMissingFiles } from './node-files.ts';
+import { putBackNodeFiles, putBackSettings, readMissingFiles } from './node-files.ts';
 import { describePlannedTime } from './recovery-time.ts';
 import { listRestartSteps } from './restart-steps.ts';
 import { provideGenesisFile, resolveClientSettings } from './settings.ts';
@@ -114,8 +114,10 @@ function listImportSteps(job: Job): Step[] {
       // Blocks that turn up during the import are found by the conditions of later steps, which come back here.
       alwaysActs: true,
       action: async (run) => {
-        if ((await checkImported()).state !== 'done')
-          await run.apply(plan, file, { ...(await buildRequest(run)), takesSurvivors: true });
+        if ((await checkImported()).state === 'done') return;
+        if (identity !== undefined && job.paths.args.some((arg) => /^--config|\//.test(arg)))
+          await putBackSettings(run, identity, datadir);
+        await run.apply(plan, file, { ...(await buildRequest(run)), takesSurvivors: true });
       },
       check: withLastBlock(job, datadir === NO_DATADIR ? checkOwnNode : async () => DONE),
     },

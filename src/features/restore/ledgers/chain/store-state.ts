@@ -1,6 +1,11 @@
 import type { ChainManifest } from '../../../../core/chain/chain.ts';
 import { CHECK_HEAD_STEP, sumImportSteps, UNPACK_STEP } from '../../../../core/chain/recovery-time.ts';
-import { isStateEncrypted, STATES_KEPT, type StoredState } from '../../../../core/chain/stored-state.ts';
+import {
+  DEFAULT_IMPORT_BUDGET_SECONDS,
+  isStateEncrypted,
+  STATES_KEPT,
+  type StoredState,
+} from '../../../../core/chain/stored-state.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { formatBytes } from '../../../../core/format-bytes.ts';
 import { toInstant } from '../../../../core/names.ts';
@@ -39,6 +44,7 @@ export interface TestSoFar {
   readonly manifest: ChainManifest;
   readonly steps: readonly DrillStep[];
   readonly found: readonly FoundState[];
+  readonly importBudget?: number | undefined;
   readonly clock: Clock;
   readonly elapsed: () => number;
 }
@@ -58,6 +64,7 @@ export function createStateWriter(openStore: () => Promise<StateStore>, test: Te
     },
     store: async (job, head, isPartial) => {
       if (head.number === (base?.state.head.number ?? 0)) return base;
+      if (!isPartial && base !== undefined && isGoodEnough(base, head, test)) return base;
       try {
         const store = await openStore();
         const earlier = await listStates(store.vault, test.manifest.node);
@@ -79,6 +86,13 @@ export function createStateWriter(openStore: () => Promise<StateStore>, test: Te
       }
     },
   };
+}
+
+/** A state is a whole database, so a new one must save a recovery some time, or replace one that cannot be used as it is. */
+function isGoodEnough(base: FoundState, head: RestoredHead, test: TestSoFar): boolean {
+  const { found, steps, importBudget = DEFAULT_IMPORT_BUDGET_SECONDS } = test;
+  const isCurrent = base === found[0] && base.state.clientVersion === parseClientVersion(head.client);
+  return isCurrent && sumImportSteps(steps).milliseconds < importBudget * 1000;
 }
 
 function warnOfFailure({ signal, report }: ChainRestore, what: string, error: unknown): void {

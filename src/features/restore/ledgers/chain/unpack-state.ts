@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isOlderVersion } from '../../../../core/chain/stored-state.ts';
 import { getErrorCode, LedgerholdError } from '../../../../core/errors.ts';
 import { formatBytes } from '../../../../core/format-bytes.ts';
 import type { Artifact } from '../../../../core/sets/receipts.ts';
@@ -61,7 +62,8 @@ export async function unpackBestState(
 async function tryUnpackState(job: PreparedImport, found: FoundState): Promise<string | undefined> {
   const database = describeDatabaseFormat(job.client, job.places.args);
   try {
-    const why = await explainPassingOver(found.state, job, { database, needsPrivateState: isTesseraConnected(job) });
+    const needs = { database, version: job.version, needsPrivateState: isTesseraConnected(job) };
+    const why = await explainPassingOver(found.state, job, needs);
     if (why === OTHER_BRANCH) job.states?.onTried?.(found, 'unusable');
     if (why === undefined) await unpackCheckedState(job, found);
     return why;
@@ -83,8 +85,8 @@ async function unpackCheckedState(job: PreparedImport, found: FoundState): Promi
   const staged = { ...job, places: { ...job.places, datadir } };
   await applyGenesis(staged, job.importGenesis);
   const installed = parseClientVersion((await verifyHeadWithClient(staged, head)).client);
-  // Clients upgrade an older database, but promise nothing about a newer one.
-  if (installed !== undefined && installed.localeCompare(madeBy ?? installed, 'en', { numeric: true }) < 0)
+  // A program that prints no version tells it only now.
+  if (isOlderVersion(installed, madeBy))
     throw new ClientFailed(`version ${madeBy} has made it, and ${installed} is installed`, '');
   for (const path of CLIENT_COMMANDS[job.client].ownFiles)
     await rm(join(datadir, path), { recursive: true, force: true });

@@ -130,7 +130,10 @@ async function writeSeed(run: RunState, folder: string, seeds: readonly string[]
   if (seed !== undefined) await writeMissingFiles(run, folder, { 'seed.dat': `seed=${seed}\n` });
   if (answers.includes(true)) return;
   const why = seed === undefined ? 'the backup names no peer' : `no peer of the backup answers (${seeds.join(', ')})`;
-  run.ctx.report({ type: 'warning', message: `${why}: write seed=HOST:PORT of a running node into ${folder}/seed.dat` });
+  run.ctx.report({
+    type: 'warning',
+    message: `${why}: write seed=HOST:PORT of a running node into ${folder}/seed.dat`,
+  });
 }
 
 export const releaseFolder = (folder: string): Promise<void> => editConf(folder, removeFirstStartOptions);

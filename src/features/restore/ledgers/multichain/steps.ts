@@ -57,7 +57,9 @@ export const buildMultiChainSteps: WalletRecovery = (source, set, { name, prepar
       if (await node.isRunning(run)) return DONE;
       const { seeds = [] } = await node.readKeys(run);
       if (folder !== undefined && NEW_WALLET_NOTE in run.notes && !existsSync(folder))
-        return notDone('multichaind has deleted its folder, as it does if its peer is down. Start a peer, and run this again');
+        return notDone(
+          'multichaind has deleted its folder, as it does if its peer is down. Start a peer, and run this again',
+        );
       return notDone(
         `no node accepts the config’s login at ${node.connect(run).node.rpc}${seeds.length > 0 ? `. Its peers were ${seeds.join(', ')}` : ''}`,
       );
