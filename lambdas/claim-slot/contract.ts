@@ -6,19 +6,20 @@ import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
- * Claims a run's slot, or reports that the slot is already sealed or running. A claim gets the next fence (attempt
+ * Claims a run's slot, or reports that it is already sealed or running, or waits for maintenance.
+ * A claim gets the next fence (attempt
  * number). Fails if the newest set is damaged, because a new manifest could not link to it.
  */
 export const claimSlot = defineStep({
   name: 'claim-slot',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK'],
+  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'SIGNING_KEY'],
   /** `holder`: the execution's id (`$$.Execution.Id`), unique to this run. */
   input: z.strictObject({ run: RunRequest, holder: z.string().min(1) }),
   output: z.strictObject({
     /** The run with its slot normalized, for the later steps. */
     run: Run,
-    outcome: z.enum(['taken', 'sealed', 'running']),
-    /** Attempt number, by `outcome`: this run's (`taken`), the lease holder's (`running`), or the set's (`sealed`). */
+    outcome: z.enum(['taken', 'sealed', 'running', 'postponed']),
+    /** Attempt number, by `outcome`: this run's (`taken`), the lease holder's (`running`), the set's (`sealed`), or 1. */
     fence: Fence,
     /** Id of the set if the slot is sealed, otherwise empty. */
     set: z.string(),

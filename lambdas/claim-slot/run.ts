@@ -1,20 +1,37 @@
+import { ignoreError, LedgerholdError } from '../../src/core/errors.ts';
+import { findOpenMaintenance } from '../../src/core/maintenance.ts';
 import { Fence, formatSetId } from '../../src/core/names.ts';
-import { normalizeRunRequest } from '../../src/core/sets/run.ts';
+import { normalizeRunRequest, type Run } from '../../src/core/sets/run.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { initOrAssertVaultNetwork } from '../../src/vault/format.ts';
 import { claimSlotLease, type LeasePorts } from '../../src/vault/leases.ts';
 import { SETS } from '../../src/vault/manifest-log.ts';
+import { readMaintenanceIfAny } from '../../src/vault/sets/extra-backup.ts';
 import type { claimSlot } from './contract.ts';
+
+export interface ClaimSlotPorts extends LeasePorts {
+  /** The keys that may announce maintenance. Absent for `serve`, which looks before it prepares a run. */
+  readonly readKeys?: () => Promise<readonly string[]>;
+}
 
 export async function run(
   { run: requested, holder }: InputOf<typeof claimSlot>,
-  ports: LeasePorts,
+  ports: ClaimSlotPorts,
 ): Promise<OutputOf<typeof claimSlot>> {
   const run = normalizeRunRequest(requested);
   await initOrAssertVaultNetwork(ports.vault, run.network);
+  if (await isPostponed(run, ports)) return { run, outcome: 'postponed', fence: Fence.parse(1), set: '' };
   const claimed = await claimSlotLease(ports, SETS, holder, run);
   if (claimed.outcome === 'taken') return { run, outcome: 'taken', fence: Fence.parse(claimed.fence), set: '' };
   if (claimed.outcome === 'running') return { run, outcome: 'running', fence: claimed.lease.fence, set: '' };
   const { node, seq, fence } = claimed.manifest.value;
   return { run, outcome: 'sealed', fence, set: formatSetId(node, seq) };
+}
+
+/** A run that a person starts has no `schedule`, and never waits. */
+async function isPostponed({ node, schedule }: Run, { vault, clock, readKeys }: ClaimSlotPorts): Promise<boolean> {
+  if (schedule === undefined || readKeys === undefined) return false;
+  // If the record cannot be verified now, a backup too many is the smaller harm.
+  const all = await readMaintenanceIfAny(vault, readKeys, clock.now()).catch(ignoreError(LedgerholdError));
+  return findOpenMaintenance(all ?? [], node, clock.now()) !== undefined;
 }

@@ -1,4 +1,5 @@
 import { Duration } from 'aws-cdk-lib';
+import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import { claimSlot } from '../../lambdas/claim-slot/contract.ts';
 import { finishCapture } from '../../lambdas/finish-capture/contract.ts';
@@ -9,6 +10,7 @@ import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
+import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { type DumpTasks, TASK_RECORDS } from './dump-tasks.ts';
@@ -68,14 +70,24 @@ class ClaimSlot extends StepLambda<typeof claimSlot> {
     super(scope, 'ClaimSlot', {
       step: claimSlot,
       timeout: Duration.minutes(1),
-      environment: storage.lockingEnvironment,
-      grant: (role) =>
+      environment: { ...storage.lockingEnvironment, SIGNING_KEY: storage.signingKey.keyArn },
+      grant: (role) => {
         storage.grant(role, {
-          read: ['format.json', 'leases/*', 'sets/*/manifests/*'],
+          read: ['format.json', 'leases/*', 'sets/*/manifests/*', 'maintenance/*', 'keys/*'],
           writeOnce: ['format.json', 'leases/*'],
-        }),
+        });
+        allowReadingPublicKey(role, storage);
+      },
     });
   }
+}
+
+export function allowReadingPublicKey(role: Role, { signingKey }: Storage): void {
+  addRolePermission(role, {
+    because: 'It believes an announced maintenance only if the stack’s key has signed it.',
+    actions: ['kms:GetPublicKey'],
+    resources: [signingKey.keyArn],
+  });
 }
 
 /** Pure computation, so it needs no permissions. */

@@ -1,4 +1,5 @@
 import { Duration } from 'aws-cdk-lib';
+import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { preflight, type SnapshotsByNode } from '../../lambdas/preflight/contract.ts';
 import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
@@ -14,7 +15,8 @@ export interface PreflightProps {
 }
 
 export class Preflight extends StepLambda<typeof preflight> {
-  constructor(scope: Construct, { network, captures, copiedElsewhere }: PreflightProps) {
+  constructor(scope: Construct, props: PreflightProps) {
+    const { captures, copiedElsewhere } = props;
     const snapshots = getSnapshotSourcesByNode(captures);
     super(scope, 'Preflight', {
       step: preflight,
@@ -24,18 +26,21 @@ export class Preflight extends StepLambda<typeof preflight> {
         SNAPSHOTS: JSON.stringify(snapshots),
         COPIED_ELSEWHERE: copiedElsewhere === true ? 'yes' : 'no',
       },
-      grant: (role) => {
-        const resources = buildRdsArns(scope, network, captures);
-        allowDescribingSources(role, resources);
-        if (copiedElsewhere === true) allowDescribingKmsKeys(role, resources);
-        addRolePermission(role, {
-          because: 'It reads how many manual snapshots the account has and may have. RDS has no narrower resource.',
-          actions: ['rds:DescribeAccountAttributes'],
-          resources: Object.keys(snapshots).length > 0 ? ['*'] : [],
-        });
-      },
+      grant: (role) => allowPreflight(role, props),
     });
   }
+}
+
+/** Allows looking whether the snapshots of a run can be taken. */
+export function allowPreflight(role: Role, { network, captures, copiedElsewhere }: PreflightProps): void {
+  const resources = buildRdsArns(role, network, captures);
+  allowDescribingSources(role, resources);
+  if (copiedElsewhere === true) allowDescribingKmsKeys(role, resources);
+  addRolePermission(role, {
+    because: 'It reads how many manual snapshots the account has and may have. RDS has no narrower resource.',
+    actions: ['rds:DescribeAccountAttributes'],
+    resources: resources.instances.length + resources.clusters.length > 0 ? ['*'] : [],
+  });
 }
 
 /** The databases of each node that are captured as snapshots. Nodes without any are left out. */

@@ -1,4 +1,4 @@
-import { Stack, TimeZone, Validations } from 'aws-cdk-lib';
+import { Stack, TimeZone } from 'aws-cdk-lib';
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import {
   ContextAttribute,
@@ -13,6 +13,7 @@ import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { toCron } from '../../src/core/time/cron.ts';
 import { toRecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
+import { acknowledge } from '../acknowledge.ts';
 import { addRolePermission } from '../grants.ts';
 
 /** A node with scheduled runs. `run` is their input without the slot. */
@@ -85,11 +86,11 @@ function buildCronExpression(everySeconds: number, timeZone: string): ScheduleEx
 function createDeadLetterQueue(scope: Construct): Queue {
   const queue = new Queue(scope, 'DeadLetters', { encryption: QueueEncryption.SQS_MANAGED, enforceSSL: true });
   const reason = 'It is the dead-letter queue. Only a person reads it.';
-  Validations.of(queue).acknowledge({ id: 'AwsSolutions-SQS3', reason });
+  acknowledge(queue, 'AwsSolutions-SQS3', reason);
   return queue;
 }
 
-/** EventBridge's role, which can only start runs. Schedules of others cannot use it. */
+/** EventBridge's role, which can only start runs, and the step that starts missing ones. Schedules of others cannot use it. */
 function createSchedulerRole(scope: Construct, { stateMachineArn }: StateMachine, { queueArn }: Queue): Role {
   const { account, region, partition } = Stack.of(scope);
   const group = `arn:${partition}:scheduler:${region}:${account}:schedule-group/default`;

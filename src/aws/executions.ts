@@ -1,6 +1,7 @@
 import {
   DescribeExecutionCommand,
   type DescribeExecutionOutput,
+  DescribeStateMachineCommand,
   GetExecutionHistoryCommand,
   type HistoryEvent,
   ListExecutionsCommand,
@@ -53,6 +54,13 @@ export const createDeploymentExecutionsClient = (
 /** Opens a state machine's executions from a Lambda step, with the Lambda's Region and short timeouts. */
 export const createLambdaExecutionsClient = (stateMachineArn: string, settings: SFNClientConfig = {}): Executions =>
   createExecutionsClient(new SFNClient({ ...STEP_LIMITS, ...settings }), stateMachineArn);
+
+/** For a Lambda step. An update of the state machine keeps this date. */
+export async function fetchMachineCreationDate(stateMachineArn: string): Promise<Date> {
+  const command = new DescribeStateMachineCommand({ stateMachineArn });
+  const { creationDate } = await callStepFunctions(stateMachineArn, () => new SFNClient(STEP_LIMITS).send(command));
+  return creationDate ?? new Date();
+}
 
 function createExecutionsClient(client: SFNClient, machine: string): Executions {
   const callMachine = <Output>(send: () => Promise<Output>) => callStepFunctions(machine, send);

@@ -54,6 +54,8 @@ export interface Fetched {
   /** The volume that the component's captures snapshot. Retention deletes each snapshot with its set. */
   readonly volume?: Volume;
   capture(ports: LocalFetchPorts): Promise<Captured>;
+  /** For a component that a backup may lack. Fetches it and keeps nothing; rejects if a capture would lack it now. */
+  probe?(ports: NodePorts): Promise<void>;
   /** Read-only check before a restore. Rejects if the node must not receive these bytes; resolves to warning lines. */
   preflight?(bytes: Uint8Array, ports: NodePorts): Promise<readonly string[]>;
   /**

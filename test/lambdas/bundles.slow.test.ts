@@ -63,6 +63,7 @@ const environment = {
   SECOND_ACCOUNT: '222222222222',
   SECOND_REGION: 'eu-west-1',
   MEMBER_MACHINE: 'arn:aws:states:eu-central-1:111111111111:stateMachine:x',
+  BACKUP_MACHINE: 'arn:aws:states:eu-central-1:111111111111:stateMachine:x',
   DELIVERIES: '',
   VAULT_KEY: 'bucket',
   DELIVERY_ROLE: 'arn:aws:iam::111111111111:role/delivery',

@@ -219,7 +219,7 @@ nodes: ${nodes.yaml}`;
     deployment.state.fails = (step) => roundsAgo === 2 && ['preflight', 'agree-end'].includes(step);
     nodes.chain.setHead(39 - 10 * roundsAgo);
     const due = new Date((lastRound - roundsAgo) * ROUND_MS);
-    await deployment.fireSchedules(toSlot(due), (path) => roundsAgo === 0 || !/Drills|Reports/.test(path));
+    await deployment.fireSchedules(toSlot(due), (path) => roundsAgo === 0 || !/Drills|Reports|StartMissing/.test(path));
   }
   // The first backup expires once the second has been read back.
   await deployment.fireSchedules(toSlot(new Date()), (path) => /LedgerBackup\/(Retention|SecondVault)/.test(path));

@@ -17,6 +17,8 @@ import { extractClusterSettings, extractInstanceSettings } from './settings.ts';
 /** The properties of an RDS instance or cluster that a capture needs. */
 export interface RdsSourceFacts {
   readonly arn: string;
+  /** A rename keeps it, and a new database under the old name has another. */
+  readonly resourceId?: string | undefined;
   readonly status: string;
   readonly engine: string;
   readonly engineVersion: string;
@@ -59,6 +61,7 @@ async function fetchInstanceFacts(client: RDSClient, id: string): Promise<RdsSou
   if (found === undefined) return undefined;
   return {
     arn: found.DBInstanceArn ?? '',
+    resourceId: found.DbiResourceId,
     status: found.DBInstanceStatus ?? 'without a status',
     engine: found.Engine ?? '',
     engineVersion: found.EngineVersion ?? '',
@@ -80,6 +83,7 @@ async function fetchClusterFacts(client: RDSClient, id: string): Promise<RdsSour
   if (found === undefined) return undefined;
   return {
     arn: found.DBClusterArn ?? '',
+    resourceId: found.DbClusterResourceId,
     status: found.Status ?? 'without a status',
     engine: found.Engine ?? '',
     engineVersion: found.EngineVersion ?? '',

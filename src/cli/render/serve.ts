@@ -41,6 +41,7 @@ function describeSlotResult(result: SlotResult, describe: (error: unknown) => st
 }
 
 function describeRun(run: RunResult): string {
+  if (run.outcome === 'postponed') return 'waits until the maintenance has ended';
   if (run.outcome !== 'sealed') return 'exists already';
   const { set, identities } = run;
   const missing = identities?.state === 'missing' ? `, without the node’s identities: ${identities.why}` : '';

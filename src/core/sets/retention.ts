@@ -15,6 +15,8 @@ export interface RetainableSet {
   readonly identities?: IdentitiesState['state'] | undefined;
   /** Whether a user has pinned the set, which protects it from retention. */
   readonly pinned?: boolean;
+  /** Whether the scheduler took it between two scheduled ones. */
+  readonly isExtra?: boolean;
 }
 
 /** How many sets of one node to keep. Only days and weeks with a set count. */
@@ -82,10 +84,14 @@ function markSetsKeptByPolicy<S extends RetainableSet>(
   if (keepLast === undefined && daily === undefined && weekly === undefined) {
     for (const set of newestFirst) addKeepReason(set, 'the config has no retention');
   }
-  for (const set of newestFirst.slice(0, keepLast ?? 0)) addKeepReason(set, `one of the last ${keepLast}`);
-  for (const [day, set] of pickNewestPreferablyVerifiedPerPeriod(newestFirst, formatDay).slice(0, daily ?? 0))
+  // Extra backups take the place of no other, and add only one to the backups that are kept.
+  const counted = newestFirst.filter(({ isExtra }) => isExtra !== true);
+  const extra = newestFirst.slice(0, keepLast ?? 1).find(({ isExtra }) => isExtra);
+  if (extra !== undefined) addKeepReason(extra, 'the newest extra backup');
+  for (const set of counted.slice(0, keepLast ?? 0)) addKeepReason(set, `one of the last ${keepLast}`);
+  for (const [day, set] of pickNewestPreferablyVerifiedPerPeriod(counted, formatDay).slice(0, daily ?? 0))
     addKeepReason(set, `the last of ${day}`);
-  for (const [week, set] of pickNewestPreferablyVerifiedPerPeriod(newestFirst, formatWeek).slice(0, weekly ?? 0))
+  for (const [week, set] of pickNewestPreferablyVerifiedPerPeriod(counted, formatWeek).slice(0, weekly ?? 0))
     addKeepReason(set, `the last of ${week}`);
 }
 

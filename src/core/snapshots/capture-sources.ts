@@ -82,6 +82,16 @@ export function listRdsSources(components: Readonly<Record<string, CaptureSource
 export const formatDumpAddress = ({ at, database }: DumpCaptureSource): string =>
   database.urlSecretArn === undefined ? at : `${at}: ${database.urlSecretArn}`;
 
+/** The addresses that receipts record for a node's databases and fetched components, by component. */
+export const listCaptureAddresses = (components: Readonly<Record<string, CaptureSource>>): Map<string, string> =>
+  new Map(
+    Object.entries(components).flatMap(([component, source]): [string, string][] => {
+      if ('rds' in source) return [[component, formatRdsAddress(toRdsRef(source.rds))]];
+      if ('dump' in source) return [[component, formatDumpAddress(source.dump)]];
+      return 'fetched' in source ? [[component, source.fetched.at]] : [];
+    }),
+  );
+
 /** The variable `CAPTURES`, as JSON: sources by node and component. */
 export const CaptureSources = z.record(z.string(), z.record(z.string(), CaptureSource));
 export type CaptureSources = z.infer<typeof CaptureSources>;

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
 import type { Slot } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
+import type { ExtraCause } from '../../core/sets/extra-backup.ts';
 import type { Reason } from '../../core/sets/manifest.ts';
 import type { PendingSnapshot } from '../../core/sets/volumes.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -34,6 +35,7 @@ import { removeFailedRunSnapshots } from './volumes/snapshots.ts';
 export interface BackupRequest {
   readonly slot: Slot;
   readonly reason: Reason;
+  readonly extra?: ExtraCause | undefined;
 }
 
 export interface BackupDeps extends Pick<CapturePorts, 'beforeStop'> {
@@ -79,7 +81,8 @@ async function runSetWorkflow(
   { clock, env, signal, onCapture, dumper, testRecipient, beforeStop, warn = () => {}, ...overrides }: BackupDeps,
 ): Promise<BackupResult> {
   await restartStoppedNodesOrWarn(ctx, clock, warn);
-  const run = buildBackupRunInput(ctx, prepared, request.slot, request.reason);
+  const { slot, reason, extra } = request;
+  const run = { ...buildBackupRunInput(ctx, prepared, slot, reason), ...(extra && { extra }) };
   const { folder: vaultFolder } = ctx.config.vault;
   const vault = await openWritableVault(ctx.config.vault, ctx);
   await assertNoSlotCaseConflict(vault, run.node, request.slot);
@@ -118,7 +121,11 @@ async function runSetWorkflow(
 
 /** The fields of the backup workflow's output that identify the set. */
 export const BackupWorkflowOutput = z.object({
-  claimSlot: z.object({ outcome: z.enum(['taken', 'sealed', 'running']), fence: z.int(), set: z.string() }),
+  claimSlot: z.object({
+    outcome: z.enum(['taken', 'sealed', 'running', 'postponed']),
+    fence: z.int(),
+    set: z.string(),
+  }),
   sealManifest: z.object({ set: z.string() }).optional(),
 });
 

@@ -69,6 +69,6 @@ async function checkNode(ctx: CheckContext, { node, databases }: PreparedNode): 
       running.length > 0
         ? 'Wait for the backup that is running. Announce no new key before it has finished.'
         : `Run \`ledgerhold backup --node ${node.name}\` now. Announce no new key before it has finished.`;
-    return [{ level: running.length > 0 ? 'warn' : 'fail', text, remedy }, ...warnings];
+    return [{ level: running.length > 0 ? 'warn' : 'fail', text, remedy, endsWithBackup: true }, ...warnings];
   });
 }

@@ -10,8 +10,8 @@ const ServedSlotJson = z.object({
   node: z.string(),
   slot: z.string(),
   state: z.enum(['done', 'running', 'failed']),
-  /** Absent if the run itself failed, or if another process works on the slot. */
-  outcome: z.enum(['sealed', 'already', 'running']).optional(),
+  /** Absent if the run itself failed, or if another process works on the slot. `postponed`: for maintenance. */
+  outcome: z.enum(['sealed', 'already', 'running', 'postponed']).optional(),
   set: z.string().optional(),
   verdict: z.enum(['proven', 'unknown']).optional(),
   unfinished: z.boolean().optional(),

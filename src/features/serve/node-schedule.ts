@@ -1,5 +1,6 @@
 import type { Replacement } from '../../core/chain/observations.ts';
 import { getErrorMessage } from '../../core/errors.ts';
+import type { ExtraCause } from '../../core/sets/extra-backup.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Schedule } from '../../core/time/schedule.ts';
 import type { FailureRecorder } from './failures.ts';
@@ -15,6 +16,12 @@ export interface CurrentSchedule {
   readonly since: Date | undefined;
 }
 
+/** A backup between two scheduled ones. */
+export interface ExtraSlot {
+  readonly slot: Date;
+  readonly cause: ExtraCause;
+}
+
 /** A node and when its runs are due. */
 export interface ServedNode {
   readonly name: string;
@@ -25,25 +32,27 @@ export interface ServedNode {
   readonly findContinuation?: () => Promise<Date | undefined>;
   /** The nodes that read from this one. Their backups of a round come first. */
   readonly readers?: readonly string[];
-  /** The slot of an extra backup after that of `due`, if the node has keys or packages that no backup has. */
-  readonly findChangeSlot?: (due: Date) => Promise<Date | undefined>;
+  /** Finds the extra backup that should start now, if the backup of `due` exists. Never rejects for a failure. */
+  readonly findExtraSlot?: (due: Date) => Promise<ExtraSlot | undefined>;
+  /** Whether its databases answer. Without this function, only a run can tell. */
+  readonly answers?: () => Promise<boolean>;
   /** For a chain: finds final blocks that a recent run, scheduled or manual, reported as replaced. */
   readonly findReplacement?: (now: Date) => Promise<Replacement | undefined>;
 }
 
-/** The slot to work on: the one that is due, or a later one for an unfinished run or a change. */
+/** The slot to work on: the one that is due, or a later one for an unfinished run or an extra backup. */
 export async function chooseWorkSlot(
-  { name, findContinuation, findChangeSlot }: ServedNode,
+  { name, findContinuation, findExtraSlot }: ServedNode,
   dueSlot: Date,
   now: Date,
   log: (line: string) => void,
-): Promise<Date> {
+): Promise<{ readonly slot: Date; readonly cause?: ExtraCause }> {
   try {
-    const next = await (findContinuation?.() ?? findChangeSlot?.(dueSlot));
-    return next !== undefined && next > dueSlot && !isInFuture(next, now) ? next : dueSlot;
+    const next = (await findExtraSlot?.(dueSlot)) ?? { slot: (await findContinuation?.()) ?? dueSlot };
+    return next.slot > dueSlot && !isInFuture(next.slot, now) ? next : { slot: dueSlot };
   } catch (error) {
     log(`${name}: its newest run cannot be read: ${getErrorMessage(error)}`);
-    return dueSlot;
+    return { slot: dueSlot };
   }
 }
 

@@ -6,23 +6,31 @@ import { findLatestDueSlot, getChainIntervalSeconds } from '../../core/chain/set
 import { listReaderSourcePairs } from '../../core/restore/network-plan.ts';
 import { createSchedule } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
+import { createCache } from '../../io/async/cache.ts';
 import { findCatchUpSlotIfFileLimitReached } from '../../vault/chain/newest-history.ts';
 import { findRecentFinalBlockReplacement } from '../../vault/chain/observations.ts';
 import { readStoredOrDefaultSettings } from '../../vault/chain/settings.ts';
+import { readMaintenanceIfAny } from '../../vault/sets/extra-backup.ts';
 import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
 import { assertLocalCaptureSupported } from '../backup/snapshot-sources.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/plan/parts.ts';
 import { type LoadedConfig } from '../shared/config.ts';
 import { prepareSetNode } from '../shared/nodes.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { createChangeSlotFinder } from './change-slot.ts';
+import { doDatabasesAnswer } from './ask-node.ts';
 import { logProgress, type ServeContext } from './context.ts';
+import { createExtraSlotFinder, LOOK_AGAIN_MS } from './extra-slot.ts';
 import type { CurrentSchedule, ServedNode } from './node-schedule.ts';
 
 /** Lists the nodes that this machine backs up. Rejects with `UsageError` if there is nothing to do here. */
 export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> {
   const { vault } = ctx;
   const nodes: ServedNode[] = [];
+  const cache = createCache(ctx.clock);
+  const readAllMaintenance = () =>
+    cache.read('', { maxAgeMs: LOOK_AGAIN_MS }, () =>
+      readMaintenanceIfAny(vault, ctx.readTrustedKeys, ctx.clock.now()),
+    );
   // The vault may enable a chain that the config has disabled, without a restart.
   const enabled = ctx.config.nodes.filter((node) => node.enabled || isChainNode(node));
   const onAws = enabled.filter((node) => isBackedUpOnAws(ctx, node));
@@ -51,7 +59,11 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
       name,
       schedule: createSchedule(getIntervalSeconds(prepared.node), ctx.config.timeZone),
       readers,
-      ...(prepared.protocol.laws.length > 0 && { findChangeSlot: createChangeSlotFinder(ctx, prepared.node, readers) }),
+      findExtraSlot: createExtraSlotFinder(ctx, prepared.node, {
+        readers,
+        readMaintenance: async () => (await readAllMaintenance()).find(({ node }) => node === name),
+      }),
+      answers: () => doDatabasesAnswer(ctx, prepared.node),
     });
   }
   // Even if all nodes run on AWS, this machine delivers to members whose destination is a folder.
@@ -75,7 +87,7 @@ function listReaders(ctx: LoadedConfig, served: readonly AnyNode[], source: stri
 }
 
 /** Whether the deployed schedules run this node. */
-const isBackedUpOnAws = ({ config }: LoadedConfig, node: AnyNode): boolean =>
+export const isBackedUpOnAws = ({ config }: LoadedConfig, node: AnyNode): boolean =>
   isChainNode(node) ? getDeploymentIfChainRunsOnAws(config, node) !== undefined : runsOnAws(config, node);
 
 async function readChainSchedule(

@@ -2,6 +2,7 @@ import type { ServeAlarm } from '../../core/alarms/alarms.ts';
 import { defineError } from '../../core/errors.ts';
 import { type HealthFinding } from '../../core/findings.ts';
 import type { IdentitiesState } from '../../core/sets/absent-identities.ts';
+import type { ExtraCause } from '../../core/sets/extra-backup.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { formatAlarmReason, getAlarmForRunError, RUN_ALARMS } from '../../vault/checks/node-checks.ts';
 import type { AlarmBoard } from './alarm-board.ts';
@@ -22,7 +23,9 @@ export type RunResult =
   /** Another run has sealed the slot. */
   | { readonly outcome: 'already' }
   /** Another run works on the slot. */
-  | { readonly outcome: 'running' };
+  | { readonly outcome: 'running' }
+  /** The node is in maintenance. Its end starts the backup. */
+  | { readonly outcome: 'postponed' };
 
 /** The result of retention: lines for the log, and damaged sets. */
 export interface RetentionOutcome {
@@ -33,8 +36,9 @@ export interface RetentionOutcome {
 /** The steps of a slot's work. Each can be repeated, and then does only the remaining work. */
 export interface SlotSteps {
   isSealed(node: string, slot: string): Promise<boolean>;
+  isInMaintenance?(node: string): Promise<boolean>;
   /** Rejects with the error that ended the run, after all of its steps have stopped. */
-  backup(node: string, slot: string, signal: AbortSignal): Promise<RunResult>;
+  backup(node: string, slot: string, signal: AbortSignal, extra?: ExtraCause): Promise<RunResult>;
   retain(node: string, signal: AbortSignal): Promise<RetentionOutcome>;
   /** Copies missing objects to the second vault. Resolves to lines for the log. Absent without a second vault. */
   copy?(signal: AbortSignal, nodes: readonly string[]): Promise<readonly string[]>;
@@ -63,7 +67,10 @@ export interface ServedSlot {
 }
 
 /** Undefined unless the slot has its backup. */
-export const getSlotRun = (end: SlotResult): RunResult | undefined => (end.state === 'running' ? undefined : end.run);
+export const getSlotRun = (end: SlotResult): RunResult | undefined =>
+  end.state === 'running' || isPostponed(end) ? undefined : end.run;
+
+export const isPostponed = (end: SlotResult): boolean => end.state === 'done' && end.run.outcome === 'postponed';
 
 /** Whether the run failed with this finding's alarm. Their texts may differ, because a running node moves on. */
 export const hasRaised = ({ node, end }: ServedSlot, { subject, alarm }: HealthFinding): boolean =>
@@ -91,13 +98,18 @@ export async function runSlotWork(
   slot: string,
   ports: SlotPorts,
   signal: AbortSignal,
+  extra?: ExtraCause,
 ): Promise<SlotResult> {
   const job = { node, slot, ports, signal };
-  const run = await runOrAlarm(job, getAlarmForRunError, () => backUpSlotUnlessSealed(job));
+  const run = await runOrAlarm(job, getAlarmForRunError, () => backUpSlotUnlessSealed(job, extra));
   if ('error' in run) return { state: 'failed', errors: [run.error] };
   if (run.value.outcome === 'running') {
     ports.log(`${node}: another process is taking the backup for ${slot}`);
     return { state: 'running' };
+  }
+  if (run.value.outcome === 'postponed') {
+    ports.log(`${node}: the backup for ${slot} waits until the maintenance has ended`);
+    return { state: 'done', run: run.value };
   }
   for (const alarm of ['RUN_FAILED', ...Object.values(RUN_ALARMS)] as const) ports.alarms.release(alarm, node);
   if (run.value.outcome === 'sealed') ports.log(`${node}: backup ${run.value.set} finished${describeOrder(run.value)}`);
@@ -112,10 +124,14 @@ interface SlotJob {
   readonly signal: AbortSignal;
 }
 
-async function backUpSlotUnlessSealed({ node, slot, ports: { steps, log }, signal }: SlotJob): Promise<RunResult> {
+async function backUpSlotUnlessSealed(
+  { node, slot, ports: { steps, log }, signal }: SlotJob,
+  extra: ExtraCause | undefined,
+): Promise<RunResult> {
   if (await steps.isSealed(node, slot)) return { outcome: 'already' };
+  if (await steps.isInMaintenance?.(node)) return { outcome: 'postponed' };
   log(`${node}: the backup for ${slot} starts`);
-  return steps.backup(node, slot, signal);
+  return steps.backup(node, slot, signal, extra);
 }
 
 async function runSlotRetention(job: SlotJob): Promise<unknown[]> {

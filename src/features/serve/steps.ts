@@ -4,14 +4,17 @@ import type { EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { getChainCompanionNode } from '../../config/payloads.ts';
 import { hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
+import { findOpenMaintenance } from '../../core/maintenance.ts';
 import { formatSetId, Slot } from '../../core/names.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
+import type { ExtraCause } from '../../core/sets/extra-backup.ts';
 import { assertSpaceForNextSet, DiskTooFull } from '../../local/free-space.ts';
 import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../local/holder.ts';
 import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
 import { readChainManifestsNewestFirst } from '../../vault/chain/newest-history.ts';
 import { recordRefusalAsFailedLease } from '../../vault/leases.ts';
 import { SETS } from '../../vault/manifest-log.ts';
+import { readMaintenanceIfAny } from '../../vault/sets/extra-backup.ts';
 import { readBytesAddedByNewestSet, readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { createChainProgressCallbacks } from '../backup/chain/backup.ts';
 import { runChainBackupLocally } from '../backup/chain/run.ts';
@@ -54,11 +57,17 @@ export async function createSlotSteps(base: ServeContext, tests: RestoreTests): 
   };
   return {
     isSealed,
-    backup: async (name, due, signal) => {
+    isInMaintenance: async (name) => {
+      const now = ctx.clock.now();
+      return (
+        findOpenMaintenance(await readMaintenanceIfAny(ctx.vault, ctx.readTrustedKeys, now), name, now) !== undefined
+      );
+    },
+    backup: async (name, due, signal, extra) => {
       const chain = getNodeIfChain(name);
       const backUp = (slot: string) =>
         chain === undefined
-          ? runScheduledSetBackup(ctx, name, slot, signal)
+          ? runScheduledSetBackup(ctx, name, slot, signal, extra)
           : backUpWholeChain(ctx, chain, slot, signal);
       const run = await backUpInFreeSlot(due, backUp, () => isSealed(name, due));
       if (run.outcome === 'sealed') await oneAtATime(() => storeConfigOrWarn(ctx));
@@ -80,6 +89,7 @@ async function runScheduledSetBackup(
   name: string,
   slot: string,
   signal: AbortSignal,
+  extra?: ExtraCause,
 ): Promise<RunResult> {
   const { clock } = ctx;
   await ensureDiskSpaceByRunningRetention(ctx, name, slot, signal);
@@ -91,7 +101,7 @@ async function runScheduledSetBackup(
     if (kind !== 'progress') ctx.report({ type: kind === 'failed' ? 'progress' : 'detail', message });
   };
   try {
-    const request = { slot: Slot.parse(slot), reason: 'schedule' } as const;
+    const request = { slot: Slot.parse(slot), reason: 'schedule', extra } as const;
     const warn = (message: string) => logWarning(ctx, message);
     const key = await ctx.tests.createKeyIfDue(prepared.node);
     const beforeStop = (component: string) =>
@@ -120,7 +130,7 @@ async function backUpWholeChain(
   const payloads = getChainCompanionNode(node);
   if (payloads === undefined || exported.outcome === 'running') return exported;
   const captured = await runScheduledSetBackup(ctx, payloads.name, slot, signal);
-  if (exported.outcome === 'already' || captured.outcome !== 'sealed') return captured;
+  if (exported.outcome !== 'sealed' || captured.outcome !== 'sealed') return captured;
   return { ...exported, ...captured, set: `${exported.set} and ${captured.set}` };
 }
 

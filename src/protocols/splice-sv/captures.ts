@@ -2,7 +2,7 @@ import type { Captured } from '../../core/sets/receipts.ts';
 import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import type { Fetched, FetchPorts } from '../fetched.ts';
 import { getIdentitiesApiUnlessKeptElsewhere, createIdentitiesComponent as ofValidator } from '../splice/captures.ts';
-import { captureSvIdentities, getSvIdentitiesEndpoint } from './identities.ts';
+import { captureSvIdentities, fetchSvIdentities, getSvIdentitiesEndpoint } from './identities.ts';
 import { type SvNode, toValidatorNode } from './schema.ts';
 
 /** The identities of a super validator's nodes, captured from the SV app or kept elsewhere. */
@@ -17,6 +17,10 @@ export function createSvIdentitiesComponent(node: SvNode): Fetched {
     call: `GET ${at}`,
     onAws: toSuperValidatorAwsCaptureSource(validatorComponent.onAws, at),
     capture: (ports) => captureNodeIdentities(node, ports),
+    probe: async (ports) => {
+      const source = getIdentitiesApiUnlessKeptElsewhere(toValidatorNode(node), ports);
+      if (source !== undefined) (await fetchSvIdentities(source, ports)).body.fill(0);
+    },
   };
 }
 

@@ -2,7 +2,7 @@ import type { Captured } from '../../core/sets/receipts.ts';
 import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import type { Calls, Fetched, FetchPorts, NodePorts } from '../fetched.ts';
 import { type Login, toAuthWithLazySecret } from '../login.ts';
-import { captureIdentities, getIdentitiesEndpoint, type IdentitiesApi } from './identities.ts';
+import { captureIdentities, fetchIdentities, getIdentitiesEndpoint, type IdentitiesApi } from './identities.ts';
 import { fetchScanFacts } from './scan.ts';
 import type { SpliceNode } from './schema.ts';
 
@@ -19,6 +19,11 @@ export function createIdentitiesComponent(node: SpliceNode): Fetched {
       elsewhere: { kind: 'identities', at: isKeptElsewhere ? at : identities.url },
     },
     capture: (ports) => captureNodeIdentities(node, ports),
+    probe: async (ports) => {
+      const source = getIdentitiesApiUnlessKeptElsewhere(node, ports);
+      if (source === undefined) return;
+      (await fetchIdentities(source, { ...ports, http: ports.http(listAllowedOrigins(node)) })).body.fill(0);
+    },
   };
 }
 

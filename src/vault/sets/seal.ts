@@ -4,6 +4,7 @@ import { buildRecipientsChangeFact } from '../../core/evidence/recipients.ts';
 import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
 import { verifyCaptureOrder } from '../../core/proof.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
+import { EXTRA_FACT, isExtraBackup, NodeNotContinued } from '../../core/sets/extra-backup.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import {
   evaluateInvariants,
@@ -12,11 +13,13 @@ import {
   restrictInvariantsToDeclaredSources,
   type Verdict,
 } from '../../core/sets/positions.ts';
+import { formatPositionDrop, Rollback } from '../../core/sets/rollback.ts';
 import type { Run } from '../../core/sets/run.ts';
 import { sortIntoWaves } from '../../core/sets/waves.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { NotADocument, putSigned } from '../documents.ts';
+import { NotADocument, parseCanonicalDocument, putSigned } from '../documents.ts';
+import { forwardVault } from '../forward.ts';
 import { getManifestKey, getReceiptKey } from '../layout.ts';
 import { findSlotManifest, readHeadManifest, SETS } from '../manifest-log.ts';
 import { readReceipts, type StoredManifest, type StoredReceipts, toRecordedPosition } from '../manifests.ts';
@@ -48,8 +51,8 @@ type UnnumberedManifest = Omit<Manifest, 'seq' | 'previous'>;
  * Seals one attempt as a set: verifies the capture order and the positions, signs the manifest and writes it as the
  * node's next one. If several calls seal the same slot, one wins and all return its manifest; only manifests newer than
  * the newest one when the slot was claimed can belong to this slot. Rejects with `OrderViolated`, `StaleSet`,
- * `IdentityChanged`, `SetShrunk` or `ChainDamaged`; then there is no set. A position that has fallen is sealed, and
- * recorded as a rollback.
+ * `IdentityChanged`, `SetShrunk`, `NodeNotContinued` or `ChainDamaged`; then there is no set. A position that has fallen
+ * is sealed, and recorded as a rollback, unless the backup is an extra one.
  */
 export async function sealManifest(
   run: Run,
@@ -81,7 +84,7 @@ export async function sealManifest(
     components: run.components.map((each) => toManifestComponent(each, receipts)),
     verdict,
     ...(run.schedule && { schedule: run.schedule }),
-    facts: collectFacts(receipts),
+    facts: { ...collectFacts(receipts), ...(run.extra && { [EXTRA_FACT]: run.extra }) },
     signer: await storeSignerPublicKey(ports.vault, ports.signer),
   };
   const from = [...receipts.values()].map(({ start }) => start.value.source.at);
@@ -100,7 +103,8 @@ async function appendManifestUnlessSlotSealed(
     if (existing !== undefined) return existing;
     const head = await readHeadManifest(vault, SETS, unnumbered.node);
     await assertContinuesLastSet(unnumbered, captured, vault);
-    await recordRollbacks({ vault, clock }, unnumbered, newestSeqAtClaim);
+    if (isExtraBackup(unnumbered)) await assertNothingLost({ vault, clock }, unnumbered, head?.value, newestSeqAtClaim);
+    else await recordRollbacks({ vault, clock }, unnumbered, newestSeqAtClaim);
     const facts = { ...unnumbered.facts, ...buildRecipientsChangeFact(unnumbered, head?.value) };
     const manifest = Manifest.parse({
       ...unnumbered,
@@ -112,6 +116,26 @@ async function appendManifestUnlessSlotSealed(
     const { won, sha256 } = await putSigned(vault, signer, key, manifest);
     if (won) return { key, value: manifest, sha256, bytes: toCanonicalBytes(manifest) };
   }
+}
+
+/** A scheduled backup records a loss and is sealed. An extra one is refused, so that the last good backup stays the newest. */
+async function assertNothingLost(
+  { vault, clock }: Pick<SigningPorts, 'vault' | 'clock'>,
+  backup: UnnumberedManifest,
+  newest: Manifest | undefined,
+  newestSeqAtClaim: number,
+): Promise<void> {
+  const { node, components, facts } = backup;
+  for (const { component } of components.filter(({ role }) => role !== 'identities')) {
+    const fact = `${component}.identity`;
+    if (newest?.facts[fact] !== undefined && facts[fact] === undefined)
+      throw new NodeNotContinued(node, `${component} no longer has its identity`);
+  }
+  const refuse: Vault['putOnce'] = async (key, bytes) => {
+    const { drops } = parseCanonicalDocument(key, bytes, Rollback);
+    throw new NodeNotContinued(node, drops.map(formatPositionDrop).join(', '));
+  };
+  await recordRollbacks({ vault: { ...forwardVault(vault), putOnce: refuse }, clock }, backup, newestSeqAtClaim);
 }
 
 async function readVerifiedReceipts(

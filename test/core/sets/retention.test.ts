@@ -39,6 +39,13 @@ function decide(
 }
 
 describe('retention', () => {
+  test('extra backups expire no scheduled one early, and only the newest of them is kept', () => {
+    const extras = [10, 11, 12].map((seq) => sealed(seq, 39 + seq, { isExtra: true }));
+    for (const policy of [{ keepLast: 3 }, { keepLast: 1, daily: 2 }, { weekly: 1 }])
+      expect(decide([...every6h(9), ...extras], policy).kept).toEqual([12, ...decide(every6h(9), policy).kept]);
+    expect(decide([...every6h(9), ...extras, sealed(13, 54), sealed(14, 60)], { keepLast: 2 }).kept).toEqual([14, 13]);
+  });
+
   test('retention gives every reason for keeping a backup, or says that there is none', () => {
     const { kept, reasons } = decide(every6h(9), { keepLast: 1, daily: 2, weekly: 1 });
     expect(kept).toEqual([9, 8]);

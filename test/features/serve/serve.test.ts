@@ -130,7 +130,7 @@ describe('the serve scheduler', () => {
         return sealed('a/1');
       },
     });
-    start([{ ...node('a'), findChangeSlot: async () => change }], ports);
+    start([{ ...node('a'), findExtraSlot: async () => change && { slot: change, cause: 'changes' } }], ports);
     await time.pass('2026-11-21T05:00:10Z');
     change = time.now();
     await time.pass('2026-11-21T08:01Z');
@@ -220,6 +220,31 @@ describe('the serve scheduler', () => {
       '11-21T08:00 RUN_FAILED raised',
       '11-21T08:31 RUN_FAILED cleared',
     ]);
+  });
+
+  test.each([
+    ['its databases answer again', 'CaptureFailed', true],
+    ['a node without databases answers again', 'LightningSilent', false],
+  ])('a missed backup starts within 5 minutes after %s', async (_, name, hasDatabases) => {
+    let isUp = false;
+    const backup = async () => (isUp ? sealed('a/1') : Promise.reject(Object.assign(new Error('down'), { name })));
+    const { time, ports, runs } = server('2026-11-21T04:00Z', { backup });
+    start([{ ...node('a'), ...(hasDatabases && { answers: async () => isUp }) }], ports);
+    await time.pass('2026-11-21T06:03:10Z');
+    isUp = true;
+    const failed = runs().length;
+    await time.pass('2026-11-21T07:59Z');
+    expect(runs().slice(failed)).toEqual([expect.stringMatching(/T06:0[3-7] a 11-21T04:00/)]);
+  });
+
+  test('during maintenance serve takes no backup and goes on pinging, and takes the missed one at its end', async () => {
+    const isInMaintenance = async () => time.now() < new Date('2026-11-21T09:10Z');
+    const { time, ports, done, runs } = server('2026-11-21T04:00Z', { isInMaintenance });
+    start([node('a')], ports);
+    await time.pass('2026-11-21T09:00Z');
+    expect(done).toEqual(['11-21T04:00 ping', '11-21T08:00 ping']);
+    await time.pass('2026-11-21T11:00Z');
+    expect(runs()).toEqual(['11-21T09:10 a 11-21T08:00']);
   });
 
   test('two serve processes on one vault make one backup per scheduled time', async () => {
@@ -358,12 +383,13 @@ describe('the serve scheduler', () => {
     expect(listNotices()).toEqual(['11-21T06:05 RPO_EXCEEDED raised', '11-21T11:00 RPO_EXCEEDED cleared']);
   });
 
-  test('serve sends no heartbeat while any node has a problem', async () => {
+  test('serve sends no heartbeat while an alarm pages', async () => {
     const backup = async (name: string): Promise<RunResult> => {
       if (name === 'b') throw new Error('down');
       return sealed('a/1');
     };
-    const { time, ports, done } = server('2026-11-21T00:00Z', { backup });
+    const assess = async () => toTestAssessment([{ id: 'restorable', subject: 'b', alarm: 'RPO_EXCEEDED' }]);
+    const { time, ports, done } = server('2026-11-21T00:00Z', { backup }, { assess });
     start([node('b'), node('a')], ports);
     await time.pass('2026-11-21T20:00Z');
     expect(done.filter((line) => line.endsWith('ping'))).toEqual([]);
@@ -422,7 +448,8 @@ describe('serve --once', () => {
     const { slots: ends } = await runSchedulerOnce(nodes, ports, AbortSignal.any([]));
     const end = { state: 'failed', run: { outcome: 'sealed' }, errors: [{ message: 'copy 1' }] };
     expect(ends).toMatchObject(nodes.map(({ name }) => ({ node: name, end })));
-    expect(done.filter((line) => line.endsWith('ping'))).toEqual([]);
+    // Only a page withholds the ping.
+    expect(done.filter((line) => line.endsWith('ping'))).toHaveLength(1);
   });
 
   test('serve --once copies the other nodes’ backups while one node is stuck', async () => {

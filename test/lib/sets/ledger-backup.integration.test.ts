@@ -87,7 +87,7 @@ describe('a backup step’s Lambda', () => {
   const logs = ['logs:CreateLogStream', 'logs:PutLogEvents', 'xray:PutTraceSegments', 'xray:PutTelemetryRecords'];
   const key = ['kms:Decrypt', 'kms:GenerateDataKey'];
   test.each([
-    ['ClaimSlot', [...logs, ...vault, lock, ...key]],
+    ['ClaimSlot', [...logs, ...vault, lock, ...key, 'kms:GetPublicKey']],
     ['Preflight', logs],
     ['PlanWaves', logs],
     [

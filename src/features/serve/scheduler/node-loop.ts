@@ -1,7 +1,8 @@
+import { isUnanswered } from '../../../core/sets/unanswered.ts';
 import { isInFuture } from '../../../core/time/future.ts';
 import { toSlot } from '../../../core/time/schedule.ts';
 import { chooseWorkSlot, readCurrentSchedule, type ServedNode } from '../node-schedule.ts';
-import { isSealedWithMoreToExport, runSlotWork, type ServedSlot, type SlotResult } from '../slot-work.ts';
+import { isPostponed, isSealedWithMoreToExport, runSlotWork, type ServedSlot, type SlotResult } from '../slot-work.ts';
 import { createRunQueue, type RunQueue } from '../turns.ts';
 import type { ServePorts } from './ports.ts';
 import { computeBackoffSeconds } from './waiting.ts';
@@ -11,6 +12,9 @@ const MAX_PAUSE_SECONDS = 30;
 
 /** Seconds before retrying a slot that another process is working on. */
 const RECHECK_SECONDS = 60;
+
+/** The longest retry delay once a node answers again. With one more pause, its backup starts within 5 minutes. */
+const ANSWER_SECONDS = 240;
 
 export const createQueueForNodes = (nodes: readonly ServedNode[], { clock, pause }: ServePorts): RunQueue =>
   createRunQueue(nodes, clock, pause);
@@ -38,9 +42,25 @@ export async function runNodeLoop(
     current = slot;
     const retrySeconds =
       end.state === 'done' ? Infinity : computeRetryDelaySeconds(end, failures, schedule.everySeconds);
-    await sleepWhileSlotIsDue(node, due, retrySeconds, ports, signal);
+    await sleepWhileSlotIsDue(node, due, retrySeconds, createWakeCheck(node, due, end, ports), ports, signal);
   }
 }
+
+/** Creates the question, asked during the sleep after a slot's work, whether there is a reason to work again at once. */
+function createWakeCheck(node: ServedNode, due: Date, end: SlotResult, { steps }: ServePorts): WakeCheck {
+  // If the vault does not answer, the run reports that.
+  if (isPostponed(end)) return async () => !(await steps.isInMaintenance?.(node.name).catch(() => false));
+  if (end.state === 'done') return async () => (await node.findExtraSlot?.(due)) !== undefined;
+  if (end.state === 'running' || end.run !== undefined) return async () => false;
+  let wasDown = end.errors.some((error) => error instanceof Error && isUnanswered(error.name));
+  return async (sleptSeconds) => {
+    const answers = (await node.answers?.()) ?? true;
+    wasDown ||= !answers;
+    return wasDown && answers && sleptSeconds >= ANSWER_SECONDS;
+  };
+}
+
+type WakeCheck = (sleptSeconds: number) => Promise<boolean>;
 
 /** The retry delay: 1, 2, 4, 8, 16, 30, 30 … minutes, at most a quarter of the period. A 4-hour slot gets 12 attempts. */
 function computeRetryDelaySeconds(slotResult: SlotResult, failureCount: number, everySeconds: number): number {
@@ -57,32 +77,37 @@ export async function runNewestDueSlot(node: ServedNode, ports: ServePorts, sign
   signal.throwIfAborted();
   const { slot: due, schedule } = await readCurrentSchedule(node, ports.clock.now(), ports.log, ports.recordFailure);
   if (due === undefined) return undefined;
-  const slot = toSlot(await chooseWorkSlot(node, due, ports.clock.now(), ports.log));
-  const end = await runSlotWork(node.name, slot, ports, signal);
+  const work = await chooseWorkSlot(node, due, ports.clock.now(), ports.log);
+  const slot = toSlot(work.slot);
+  const end = await runSlotWork(node.name, slot, ports, signal, work.cause);
   return { node: node.name, due, slot, end, schedule };
 }
 
 /**
- * Sleeps until a slot other than `due` is due, or for `maxSeconds`. It waits for no fixed time, because the clock may step in
+ * Sleeps until a slot other than `due` is due, until `shouldWake` says so, or for `maxSeconds`. It waits for no fixed time, because the clock may step in
  * either direction, and a chain's settings may change.
  */
 async function sleepWhileSlotIsDue(
   node: ServedNode,
   due: Date,
   maxSeconds: number,
+  shouldWake: WakeCheck,
   { clock, pause, log }: ServePorts,
   signal: AbortSignal,
 ): Promise<void> {
-  for (let remaining = maxSeconds; remaining > 0; ) {
+  for (let slept = 0; slept < maxSeconds; ) {
     const now = clock.now();
     const { slot, schedule } = await readCurrentSchedule(node, now, log);
     if (slot !== undefined && slot.getTime() !== due.getTime()) return;
-    const seconds = Math.min(remaining, MAX_PAUSE_SECONDS, (schedule.next(now).getTime() - now.getTime()) / 1000);
+    const seconds = Math.min(
+      maxSeconds - slept,
+      MAX_PAUSE_SECONDS,
+      (schedule.next(now).getTime() - now.getTime()) / 1000,
+    );
     await pause(seconds, signal);
     // After a step back within the slot, its backup is dated in the future, and another one is needed.
     if (isInFuture(now, clock.now())) return;
-    // A failed run keeps its delay.
-    if (maxSeconds === Infinity && (await node.findChangeSlot?.(due)) !== undefined) return;
-    remaining -= seconds;
+    slept += seconds;
+    if (slept < maxSeconds && schedule.next(now) > clock.now() && (await shouldWake(slept))) return;
   }
 }

@@ -48,7 +48,7 @@ export async function runSchedulerOnce(
     .flatMap(({ name }) => slots.filter(({ node }) => node === name))
     .map((served) => ({ ...served, end: addErrorsAfterRun(served.end, copyErrors) }));
   const assessment = await refreshAlarms(ports, signal);
-  if (results.some(({ end }) => end.state === 'done')) await pingIfAllIsWell(assessment, ports, signal);
+  if (results.some(({ end }) => end.state !== 'running')) await pingIfAllIsWell(assessment, ports, signal);
   return { slots: results, assessment };
 }
 

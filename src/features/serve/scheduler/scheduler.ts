@@ -33,7 +33,7 @@ export async function runScheduler(
   const onSlotEnded = (served: ServedSlot) => {
     if (getSlotRun(served.end) !== undefined) copies.request(served);
     evidence.request(served.node);
-    monitor.request(served.end.state === 'done');
+    monitor.request(true);
     if (getSlotRun(served.end)?.outcome === 'sealed') sealed.fire();
   };
   const loops = [

@@ -1,0 +1,25 @@
+import * as z from 'zod';
+import { NodeName } from '../../src/core/names.ts';
+import { Run } from '../../src/core/sets/run.ts';
+import { CaptureSource } from '../../src/core/snapshots/capture-sources.ts';
+import { defineStep } from '../../src/core/step.ts';
+
+/** A node with a schedule: the input of its runs without slot and reason, and its sources by component. */
+export const ScheduledNode = z.strictObject({
+  run: Run.omit({ slot: true, reason: true, extra: true }).required({ schedule: true }),
+  captures: z.record(z.string(), CaptureSource),
+});
+export type ScheduledNode = z.infer<typeof ScheduledNode>;
+
+/** Starts the backup workflow for each node that should not wait for its next scheduled time. */
+export const startMissingBackups = defineStep({
+  name: 'start-missing-backups',
+  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'SIGNING_KEY', 'BACKUP_MACHINE'],
+  input: z.strictObject({
+    nodes: z.array(ScheduledNode),
+    /** Whether the vault is older than this stack, so that the stack's databases may be new and empty. */
+    isRetained: z.boolean(),
+  }),
+  output: z.strictObject({ started: z.array(NodeName) }),
+  errors: [],
+});

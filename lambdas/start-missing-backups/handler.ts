@@ -1,0 +1,30 @@
+import { KMSClient } from '@aws-sdk/client-kms';
+import { createLambdaExecutionsClient, fetchMachineCreationDate } from '../../src/aws/executions.ts';
+import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { fetchHighestSnapshotQuotaPercent } from '../../src/aws/snapshots/quotas.ts';
+import { requireUsableSource } from '../../src/aws/snapshots/source.ts';
+import { createGuardedHttp } from '../../src/io/http.ts';
+import { serve } from '../serve.ts';
+import { createVaultPorts } from '../vault-ports.ts';
+import { startMissingBackups } from './contract.ts';
+import { run } from './run.ts';
+
+export const handler = serve(startMissingBackups, run, (env, journal) => {
+  const rds = createRdsClient();
+  const signer = createKmsSigner(new KMSClient(), env.SIGNING_KEY);
+  return {
+    ...createVaultPorts(env),
+    journal,
+    machine: createLambdaExecutionsClient(env.BACKUP_MACHINE),
+    readKeys: async () => [await signer.publicKeyPem()],
+    fetchDeployedAt: () => fetchMachineCreationDate(env.BACKUP_MACHINE),
+    inspectSource: (kind, id) => requireUsableSource(kind, id, { rds }),
+    fetchQuotaPercent: () => fetchHighestSnapshotQuotaPercent(rds),
+    answers: (url) =>
+      createGuardedHttp({ origins: [], hosts: [new URL(url).hostname] })(url).then(
+        ({ status }) => status < 500,
+        () => false,
+      ),
+  };
+});

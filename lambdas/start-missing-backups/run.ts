@@ -1,0 +1,122 @@
+import { ALARMS } from '../../src/core/alarms/alarms.ts';
+import { LedgerholdError } from '../../src/core/errors.ts';
+import { buildExecutionName, type Executions } from '../../src/core/executions.ts';
+import type { Maintenance } from '../../src/core/maintenance.ts';
+import type { Journal } from '../../src/core/ports.ts';
+import { getSourceIds } from '../../src/core/restore/source-ids.ts';
+import { getIdentitiesState } from '../../src/core/sets/absent-identities.ts';
+import { chooseBackupNeed, listBackupNeeds } from '../../src/core/sets/extra-backup.ts';
+import type { Manifest } from '../../src/core/sets/manifest.ts';
+import { isUnanswered } from '../../src/core/sets/unanswered.ts';
+import { listCaptureAddresses, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
+import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { findLastCronStart } from '../../src/core/time/cron.ts';
+import { toSlot } from '../../src/core/time/schedule.ts';
+import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
+import type { LeasePorts } from '../../src/vault/leases.ts';
+import { compareBackup, readBackupAttempts, readMaintenanceIfAny } from '../../src/vault/sets/extra-backup.ts';
+import { findNewestManifest } from '../../src/vault/sets/newest.ts';
+import type { ScheduledNode, startMissingBackups } from './contract.ts';
+
+export interface StartMissingBackupsPorts extends LeasePorts {
+  readonly journal: Journal;
+  readonly machine: Pick<Executions, 'start'>;
+  readonly readKeys: () => Promise<readonly string[]>;
+  /** When the backup workflow was created. */
+  readonly fetchDeployedAt: () => Promise<Date>;
+  /** Rejects if no snapshot can be taken now. */
+  readonly inspectSource: (kind: SnapshotKind, id: string) => Promise<{ readonly resourceId?: string | undefined }>;
+  readonly fetchQuotaPercent: () => Promise<number>;
+  /** Whether a public server answers at all. Sends no credentials. */
+  readonly answers: (url: string) => Promise<boolean>;
+}
+
+/** With a call every 4 minutes, the backup of a node that answers again starts within 13. */
+const PACE_SECONDS = 540;
+
+/** For this long, a scheduled time is left to the node's own schedule. */
+const START_MS = 120_000;
+
+/** Few, because the whole account shares the rate limit of RDS. */
+const NODE_CONCURRENCY = 4;
+
+export async function run(
+  { nodes, isRetained }: InputOf<typeof startMissingBackups>,
+  ports: StartMissingBackupsPorts,
+): Promise<OutputOf<typeof startMissingBackups>> {
+  const maintenance = await readMaintenanceIfAny(ports.vault, ports.readKeys, ports.clock.now());
+  const visit = async (scheduled: ScheduledNode) => {
+    const { node } = scheduled.run;
+    const own = maintenance.find((each) => each.node === node);
+    try {
+      return (await startIfNeeded(scheduled, own, isRetained, ports)) ? [node] : [];
+    } catch (error) {
+      // Such as a database that is stopped. The watchdog reports the missing backup, and the next call looks again.
+      if (!(error instanceof LedgerholdError)) throw error;
+      ports.journal.failure('not started', { node }, error);
+      return [];
+    }
+  };
+  return { started: (await mapConcurrent(nodes, visit, NODE_CONCURRENCY)).flat() };
+}
+
+async function startIfNeeded(
+  { run: request, captures }: ScheduledNode,
+  maintenance: Maintenance | undefined,
+  isRetained: boolean,
+  ports: StartMissingBackupsPorts,
+): Promise<boolean> {
+  const { vault, clock, journal } = ports;
+  const { node, schedule } = request;
+  const now = clock.now();
+  const due = findLastCronStart(schedule.everySeconds, schedule.timeZone, new Date(now.getTime() - START_MS));
+  const components = request.components.map(({ component }) => component);
+  const sources = { components, addresses: listCaptureAddresses(captures) };
+  const newest = await findNewestManifest(vault, node);
+  const needs = listBackupNeeds(newest && (await compareBackup(vault, newest, sources)), maintenance, due, now);
+  const isAway =
+    needs.some(({ cause }) => cause === 'identities') && !(await mayGiveIdentities(newest, captures, ports));
+  const ready = needs.filter(({ cause }) => cause !== 'identities' || !isAway);
+  if (ready.length === 0) return false;
+  const attempts = await readBackupAttempts(ports, node, sources, due);
+  const { cause, text = '' } = chooseBackupNeed(ready, attempts, PACE_SECONDS, now) ?? {};
+  if (cause === undefined) return false;
+  if (isRetained && new Date(newest?.sealedAt ?? 0) < (await ports.fetchDeployedAt())) return false;
+  if (await hasReplacedSource(newest, captures, ports)) return false;
+  // The scheduled backup needs its room in any case, but each failure may have left snapshots.
+  const addsSnapshots =
+    listRdsSources(captures).length > 0 && (cause !== 'missed' || (attempts.failed?.count ?? 0) > 1);
+  if (addsSnapshots && (await ports.fetchQuotaPercent()) >= ALARMS.SNAPSHOT_QUOTA.aws.threshold) return false;
+  const slot = toSlot(cause === 'missed' ? due : now);
+  const input = { run: { ...request, slot, reason: 'schedule', ...(cause !== 'missed' && { extra: cause }) } };
+  await ports.machine.start(buildExecutionName(node, slot, now), input);
+  journal.note('backup started', { node, slot, cause, text });
+  return true;
+}
+
+/** This step has no secret and no private network, so only a backup can tell for sure. */
+async function mayGiveIdentities(
+  newest: Manifest | undefined,
+  { identities: source }: ScheduledNode['captures'],
+  { answers }: StartMissingBackupsPorts,
+): Promise<boolean> {
+  if (source === undefined || !isUnanswered(newest && getIdentitiesState(newest)?.error)) return false;
+  if ('identities' in source) return source.identities.private ?? answers(source.identities.url);
+  return 'fetched' in source && (source.fetched.private ?? answers(source.fetched.at));
+}
+
+/** Rejects if a database in RDS cannot be backed up now. */
+async function hasReplacedSource(
+  newest: Manifest | undefined,
+  captures: ScheduledNode['captures'],
+  { inspectSource }: StartMissingBackupsPorts,
+): Promise<boolean> {
+  for (const [component, source] of Object.entries(captures)) {
+    if (!('rds' in source)) continue;
+    const { kind, id } = toRdsRef(source.rds);
+    const { resourceId } = await inspectSource(kind, id);
+    if (resourceId !== ((newest && getSourceIds(newest).get(component)) ?? resourceId)) return true;
+  }
+  return false;
+}

@@ -1,0 +1,74 @@
+import { Duration, Stack } from 'aws-cdk-lib';
+import type { Role } from 'aws-cdk-lib/aws-iam';
+import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
+import type { Construct } from 'constructs';
+import { startMissingBackups } from '../../lambdas/start-missing-backups/contract.ts';
+import type { BackupNode } from '../../src/config/backup-nodes.ts';
+import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
+import { toRecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
+import { addRolePermission } from '../grants.ts';
+import { StepLambda } from '../step-lambda.ts';
+import type { Storage } from '../storage.ts';
+import { DOCUMENTS } from '../vault-documents.ts';
+import { allowReadingPublicKey } from './backup-steps.ts';
+import { allowPreflight } from './preflight.ts';
+import type { SchedulesProps } from './schedules.ts';
+
+export interface StartMissingBackupsProps extends SchedulesProps {
+  readonly storage: Storage;
+  readonly nodes: readonly BackupNode[];
+  readonly captures: CaptureSources;
+  /** The role of the nodes' schedules. It is shared, because a stack is limited to 500 resources. */
+  readonly scheduleRole: Role;
+}
+
+/** The Lambda that starts first, missed and extra backups. Its schedule calls it once it is deployed, then every 4 minutes. */
+export class StartMissingBackups extends StepLambda<typeof startMissingBackups> {
+  constructor(scope: Construct, props: StartMissingBackupsProps) {
+    const { storage, stateMachine, captures, timeZone, scheduleRole } = props;
+    super(scope, 'StartMissing', {
+      step: startMissingBackups,
+      // Shorter than the 4 minutes until the next call.
+      timeout: Duration.seconds(220),
+      environment: {
+        ...storage.environment,
+        SIGNING_KEY: storage.signingKey.keyArn,
+        BACKUP_MACHINE: stateMachine.stateMachineArn,
+      },
+      grant: (role) => {
+        storage.grantRead(role, DOCUMENTS);
+        allowReadingPublicKey(role, storage);
+        allowPreflight(role, { network: storage.network, captures });
+        addRolePermission(role, {
+          because: 'It starts the backups that are missing, and looks whether the newest one is older than this stack.',
+          actions: ['states:StartExecution', 'states:DescribeStateMachine'],
+          resources: [stateMachine.stateMachineArn],
+        });
+      },
+    });
+    addRolePermission(scheduleRole, {
+      because: 'It calls the step that starts missing backups.',
+      actions: ['lambda:InvokeFunction'],
+      resources: [this.lambda.functionArn],
+    });
+    const nodes = props.nodes
+      .filter(({ enabled }) => enabled)
+      .map(({ run, everySeconds, enabled }) => ({
+        run: { ...run, schedule: toRecordedSchedule({ enabled, everySeconds, timeZone }) },
+        captures: captures[run.node] ?? {},
+      }));
+    const schedule = new CfnSchedule(this, 'Schedule', {
+      description: 'Ledgerhold: starts first, missed and extra runs',
+      scheduleExpression: 'rate(4 minutes)',
+      flexibleTimeWindow: { mode: 'OFF' },
+      target: {
+        arn: this.lambda.functionArn,
+        roleArn: scheduleRole.roleArn,
+        input: Stack.of(this).toJsonString({ nodes, isRetained: storage.retained !== undefined }),
+        retryPolicy: { maximumRetryAttempts: 0, maximumEventAgeInSeconds: 240 },
+      },
+    });
+    // Its first call comes at once, and needs the role's policy.
+    schedule.node.addDependency(scheduleRole);
+  }
+}

@@ -1,0 +1,196 @@
+import { expect, test } from '@jest/globals';
+import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
+import { ScheduledNode } from '../../../lambdas/start-missing-backups/contract.ts';
+import { run, type StartMissingBackupsPorts } from '../../../lambdas/start-missing-backups/run.ts';
+import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
+import type { Reading } from '../../../src/core/sets/positions.ts';
+import { Run } from '../../../src/core/sets/run.ts';
+import { SourceUnusable } from '../../../src/core/snapshots/rds.ts';
+import { toRecordedSchedule } from '../../../src/core/time/recorded-schedule.ts';
+import { endLeaseIfHeld } from '../../../src/vault/leases.ts';
+import { updateMaintenance } from '../../../src/vault/maintenance.ts';
+import { readOpenRollbacks } from '../../../src/vault/rollbacks.ts';
+import { addAdoptionMark } from '../../../src/vault/sets/adoptions.ts';
+import { findNewestManifest } from '../../../src/vault/sets/newest.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { buildReading, buildToyRun, createToySteps, generateKeys, healthy } from '../../support/sets/toy-sets.ts';
+
+const keys = generateKeys();
+const node = NodeName.parse('toy-1');
+const schedule = toRecordedSchedule({ enabled: true, everySeconds: 4 * 3600, timeZone: 'UTC' });
+const at = (time: string) => new Date(`2026-11-02T${time}:00Z`);
+const behind = { app: buildReading('app', 'seen', 1), ledger: buildReading('ledger', 'end', 2) };
+
+/** A stack whose state machine runs the real steps over toy captures. */
+function deploy(start: string) {
+  const world = {
+    now: at(start),
+    request: buildToyRun('2026-11-02T00:00:00Z', { schedule }),
+    readings: healthy as Record<string, Reading>,
+    error: undefined as string | undefined,
+    isStopped: false,
+    isRetained: false,
+    deployedAt: at(start),
+    resourceId: 'db-1',
+    quotaPercent: 0,
+  };
+  const vault = new MemoryVault();
+  const clock = { now: () => world.now };
+  const started: string[] = [];
+  const execute = async (input: Run) => {
+    const steps = createToySteps({ vault, keys, now: clock.now }, input, world.readings);
+    const { finish } = steps.ports.captures;
+    const notes = { resourceId: world.resourceId };
+    Object.assign(steps.ports.captures, { finish: async (handle: string) => ({ ...(await finish(handle)), notes }) });
+    const { outcome, fence } = await claimSlot({ run: input, holder: toInstant(world.now) }, ports);
+    if (outcome !== 'taken') return outcome;
+    const fail = ({ name }: { name: string }) =>
+      endLeaseIfHeld(ports, { node, slot: input.slot, fence }, 'failed', { name, message: '' }).then(() => name);
+    if (world.error !== undefined) return fail({ name: world.error });
+    await steps.capture(fence);
+    return steps.seal(fence).then(({ set }) => set, fail);
+  };
+  const ports: StartMissingBackupsPorts = {
+    vault,
+    clock,
+    isHolderGone: () => false,
+    journal: { note: () => {}, failure: () => {} },
+    readKeys: async () => [keys.publicKey],
+    fetchDeployedAt: async () => world.deployedAt,
+    fetchQuotaPercent: async () => world.quotaPercent,
+    answers: async () => true,
+    inspectSource: async () => (world.isStopped ? Promise.reject(new SourceUnusable('stopped', '')) : world),
+    machine: {
+      start: async (name, input) => {
+        const request = Run.parse((input as { run: unknown }).run);
+        started.push(`${toInstant(world.now).slice(11, 16)} ${request.extra ?? 'due'} ${await execute(request)}`);
+        return name;
+      },
+    },
+  };
+  return {
+    world,
+    vault,
+    fireSchedule: () => execute({ ...world.request, slot: buildToyRun(toInstant(world.now)).slot }),
+    addDatabase: () => {
+      const components = [...world.request.components, { component: 'gateway', role: 'app' }];
+      world.request = Run.parse({ ...world.request, components });
+      world.readings = { ...world.readings, gateway: buildReading('app', 'seen', 1) };
+    },
+    announce: async (until: string, { signer, publicKey } = keys) => {
+      const trust = await resolveTrustedKeys(vault, [publicKey]);
+      const entry = { node, reason: 'upgrade', by: 'me', from: toInstant(world.now), until: toInstant(at(until)) };
+      await updateMaintenance({ vault, network: NetworkName.parse('toy-net'), trust, signer, clock }, () => [entry]);
+    },
+    /** Calls the step at round times, a little less often than the stack does, and resolves to the runs that it has started. */
+    passUntil: async (time: string) => {
+      for (; world.now < at(time); world.now = new Date(world.now.getTime() + 300_000)) {
+        const { slot: _, reason: __, ...request } = world.request;
+        const nodes = [ScheduledNode.parse({ run: request, captures: { ledger: { rds: { instance: 'ledger' } } } })];
+        await run({ nodes, isRetained: world.isRetained }, ports);
+      }
+      return started.splice(0);
+    },
+  };
+}
+
+async function deployWithBackup() {
+  const stack = deploy('04:00');
+  await stack.fireSchedule();
+  expect(await stack.passUntil('05:00')).toEqual([]);
+  return stack;
+}
+
+test('a new stack takes its first backup at once, and then leaves the node to its schedule', async () => {
+  const { passUntil, vault } = deploy('08:10');
+  expect(await passUntil('12:05')).toEqual(['08:10 due toy-1/1']);
+  expect(await findNewestManifest(vault, node)).toMatchObject({ reason: 'schedule', schedule });
+});
+
+test('nothing starts while a database in RDS is stopped, and the missed backup starts when it is back', async () => {
+  const { world, passUntil, fireSchedule } = await deployWithBackup();
+  await passUntil('08:00');
+  Object.assign(world, { isStopped: true, error: 'SourceUnusable' });
+  await fireSchedule();
+  expect(await passUntil('10:30')).toEqual([]);
+  Object.assign(world, { isStopped: false, error: undefined });
+  expect(await passUntil('12:00')).toEqual(['10:30 due toy-1/2']);
+});
+
+test('a node that does not answer is tried every 10 minutes until it does', async () => {
+  const { world, passUntil } = deploy('08:10');
+  world.error = 'DatabaseUnavailable';
+  expect(await passUntil('10:15')).toHaveLength(13);
+  world.error = undefined;
+  expect(await passUntil('12:00')).toEqual(['10:20 due toy-1/1']);
+});
+
+test.each([
+  ['DumpGaveWay', 0, ['08:10', '08:20', '08:40', '09:20', '10:20', '11:20']],
+  ['DumpGaveWay', 70, ['08:10', '08:20']],
+  ['IdentityChanged', 0, ['08:10']],
+])('after %s, with %i percent of the snapshot quota used, runs start at %j', async (error, quotaPercent, times) => {
+  const { world, passUntil } = deploy('08:10');
+  Object.assign(world, { error, quotaPercent });
+  expect((await passUntil('12:00')).map((line) => line.slice(0, 5))).toEqual(times);
+});
+
+test('a deployment that adds a database is followed by one extra backup', async () => {
+  const { addDatabase, passUntil, vault } = await deployWithBackup();
+  addDatabase();
+  expect(await passUntil('08:00')).toEqual(['05:00 sources toy-1/2']);
+  expect(await findNewestManifest(vault, node)).toMatchObject({ reason: 'schedule', facts: { extra: 'sources' } });
+});
+
+type Stack = ReturnType<typeof deploy>;
+
+test.each<[string, (stack: Stack) => unknown]>([
+  ['RDS has another database under the same name', ({ world }) => Object.assign(world, { resourceId: 'db-2' })],
+  ['the snapshot quota is nearly used up', ({ world }) => Object.assign(world, { quotaPercent: 70 })],
+  [
+    'the vault is retained and has no backup of this stack',
+    ({ world }) => Object.assign(world, { isRetained: true, deployedAt: world.now }),
+  ],
+  [
+    'the vault was adopted and the node is not restored',
+    ({ vault }) => addAdoptionMark(vault, node, { part: 'ledger', state: 'lost', asOf: 1 }, 'me'),
+  ],
+  ['the node has gone back', ({ world, fireSchedule }) => Object.assign(world, { readings: behind }) && fireSchedule()],
+])('no extra backup starts if %s', async (_, arrange) => {
+  const stack = await deployWithBackup();
+  await arrange(stack);
+  stack.addDatabase();
+  expect(await stack.passUntil('08:00')).toEqual([]);
+});
+
+test('beside a retained vault, extra backups start again once the stack has made a backup', async () => {
+  const { world, addDatabase, passUntil } = await deployWithBackup();
+  world.isRetained = true;
+  addDatabase();
+  expect(await passUntil('08:00')).toEqual(['05:00 sources toy-1/2']);
+});
+
+test('an extra backup that finds the node behind its newest backup stores nothing, and is not repeated', async () => {
+  const { world, addDatabase, passUntil, vault } = await deployWithBackup();
+  world.readings = behind;
+  addDatabase();
+  expect(await passUntil('08:00')).toEqual(['05:00 sources NodeNotContinued']);
+  expect([(await findNewestManifest(vault, node))?.seq, await readOpenRollbacks(vault, node)]).toEqual([1, []]);
+});
+
+test('during maintenance the schedule takes no backup, and its end takes one', async () => {
+  const { announce, passUntil, fireSchedule } = await deployWithBackup();
+  await announce('06:00');
+  expect(await passUntil('07:00')).toEqual(['06:00 maintenance toy-1/2']);
+  await announce('09:00');
+  await passUntil('08:00');
+  expect(await fireSchedule()).toBe('postponed');
+  expect(await passUntil('12:00')).toEqual(['09:00 due toy-1/3']);
+});
+
+test('maintenance that another key has signed postpones nothing', async () => {
+  const { announce, fireSchedule } = await deployWithBackup();
+  await announce('09:00', generateKeys());
+  expect(await fireSchedule()).toBe('toy-1/2');
+});
