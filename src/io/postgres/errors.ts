@@ -26,6 +26,9 @@ export const DatabaseUnavailable = defineCaptureFailure('DatabaseUnavailable', '
 /** Another session holds a lock for longer than we wait. */
 export const TableLocked = defineCaptureFailure('TableLocked', 'external');
 
+/** A statement of the node waited for the dump's lock, so the dump was ended. */
+export const DumpGaveWay = defineCaptureFailure('DumpGaveWay', 'external');
+
 /** The user may log in, but may not read everything that a dump needs. */
 export const DatabaseNotReadable = defineCaptureFailure('DatabaseNotReadable', 'external');
 

@@ -187,6 +187,12 @@ describe('waiting for a dump', () => {
     expect(await captures().finish(forgotten)).toEqual(captured());
   });
 
+  test('a dump task that has given way to the node fails its run under that name', async () => {
+    const failure = { name: 'DumpGaveWay', message: 'pid 7 waited', remedy: 'Wait.' };
+    await writeDumpResult(vault, of, { status: 'failed', ...failure });
+    await expect(poll()).rejects.toMatchObject(failure);
+  });
+
   test('polling a failed dump task reports its error name, message and remedy', async () => {
     const failure = { name: 'WrongPassword', message: 'db refuses backup', remedy: 'Correct the secret.' };
     await writeDumpResult(vault, of, { status: 'failed', ...failure });

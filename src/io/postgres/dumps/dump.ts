@@ -56,7 +56,7 @@ export interface DumpOptions extends ToolOptions {
 /**
  * Dumps a database and reads its positions, in one snapshot. Rejects with `BadPostgresSource`, `NoPostgresTools`,
  * `ReplicaSource`, a subclass of `CaptureFailed`, the error of `readPositions` or `store`, or the signal's reason.
- * No process is left running after a rejection.
+ * Gives way to a statement that waits for its locks. No process is left running after a rejection.
  */
 export async function dumpDatabase(source: PostgresSource, options: DumpOptions): Promise<Captured> {
   const connection = parseConnection(source);
@@ -83,10 +83,17 @@ async function storePgDumpOutput(
   const args = [...DUMP_ARGS, `--snapshot=${snapshot.id}`];
   const pgDump = await startToolWithLargeOutput('pg_dump', connection, args, options);
   pgDump.stdin.end();
-  const close = pgDump.stop;
-  return withCloseOnAbortOrFinish({ close }, options.signal, () =>
+  const watch = new AbortController();
+  void snapshot.watchForWaiter(watch.signal).then(async (gaveWay) => {
+    if (gaveWay === undefined) return;
+    watch.abort(gaveWay);
+    // It has locked the tables with the positions.
+    await snapshot.close();
+  });
+  const signal = AbortSignal.any([watch.signal, ...(options.signal ? [options.signal] : [])]);
+  return withCloseOnAbortOrFinish({ close: pgDump.stop }, signal, () =>
     options.store(streamVerifiedDump(pgDump, connection, snapshot, options, notes)),
-  );
+  ).finally(() => watch.abort());
 }
 
 /**

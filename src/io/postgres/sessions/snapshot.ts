@@ -4,6 +4,7 @@ import { ReplicaSource } from '../../../core/sets/waves.ts';
 import type { Connection } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
 import { queryDatabaseNotesForReceipt } from './describe.ts';
+import { watchForWaiter } from './give-way.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from './query-facts.ts';
 import { openSession, queryRequiredValue } from './session.ts';
 import { type Session } from './session-port.ts';
@@ -19,6 +20,8 @@ export interface Snapshot {
   readonly queryFacts: QueryFacts;
   /** Notes about the database for the receipt. */
   readonly notes: Readonly<Record<string, string>>;
+  /** Resolves to `DumpGaveWay` once the node waits for our locks, or else when `signal` aborts. No query may overlap. */
+  watchForWaiter(signal: AbortSignal): Promise<CaptureFailed | undefined>;
   /** Never rejects. May be called again. */
   close(): Promise<void>;
 }
@@ -43,6 +46,7 @@ export async function openSnapshotWithoutNotes(
       serverVersion: await queryRequiredValue(session, "SELECT current_setting('server_version')"),
       bytes: Number(await queryRequiredValue(session, 'SELECT pg_database_size(current_database())')),
       queryFacts: createFactsQuerier(session),
+      watchForWaiter: (signal) => watchForWaiter(session, connection, signal),
       close: session.close,
     };
   } catch (error) {

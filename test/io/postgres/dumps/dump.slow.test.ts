@@ -251,6 +251,27 @@ describeWithPostgres('dumping a database', () => {
     expect((await commandLines()).filter(isOurDump)).toEqual([]);
   });
 
+  test.each([
+    ['a connection', {}],
+    ['a command', { via: 'env' }],
+  ])('a dump through %s gives way to a statement that waits for its lock', async (_, more) => {
+    const node = await connectPostgres(server.url('shop'));
+    await node.query("SET application_name = 'migration'");
+    let migration: Promise<unknown> | undefined;
+    // The dump stands still until the migration has its lock.
+    const migrate = async () => void (await (migration ??= node.query('BEGIN; LOCK TABLE thing; COMMIT')));
+    const environment = { ...process.env, PATH: `${server.tools}:${process.env['PATH']}` };
+    const readPositions = (query: QueryFacts) => query(largest).then(() => reading);
+    const store = storing(newVault(), migrate);
+    const error = await failing({ url: asReader(), ...more }, { environment, readPositions, store });
+    await node.end();
+    expect(error).toMatchObject({
+      name: 'DumpGaveWay',
+      message: expect.stringMatching(/\(migration\).* public\.thing/),
+    });
+    expect((await commandLines()).filter(isOurDump)).toEqual([]);
+  });
+
   test('a dump fails with the original error if storing it or reading its ledger position fails', async () => {
     const full = new Error('disk full');
     const store: DumpOptions['store'] = async (dump) => {
