@@ -30,6 +30,11 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
       'run scheduled backups, retention, copies and alarms on this machine',
       () => import('./commands/serve.ts'),
     ),
+    entry(
+      'nodes',
+      'announce maintenance, or change a chain’s backup schedule',
+      () => import('./commands/chain/nodes.ts'),
+    ),
     entry('console', 'show nodes, backups, chains and members in a browser', () => import('./commands/console.ts')),
   ],
   'Set up': [
@@ -91,7 +96,6 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
   ],
   'Chains and members': [
     entry('history', 'list the backed-up files of a chain, from genesis', () => import('./commands/chain/history.ts')),
-    entry('nodes', 'show or change a chain’s backup schedule', () => import('./commands/chain/nodes.ts')),
     entry(
       'members',
       'as the operator: manage who receives a copy of the chain',

@@ -46,6 +46,7 @@ export function startRecording<Ctx extends VaultContext>(ctx: Ctx, by: string): 
       const hasResults = hasChecked() || added.some(([, { kind }]) => kind === 'repository-read' || kind === 'damaged');
       if (!hasResults || ctx.access.record === false) return undefined;
       if (ctx.access.vault !== undefined) return refuseRecord(by, 'a vault that is named with --vault is only read');
+      if (ctx.findConfig()?.config.vault.readOnly === true) return undefined;
       try {
         return await tryRecordResults(ctx, by, await collectResults());
       } catch (error) {

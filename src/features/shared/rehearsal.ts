@@ -1,4 +1,5 @@
 import { defineError, ignoreError } from '../../core/errors.ts';
+import type { Vault } from '../../core/vault.ts';
 import { KeyFileUnusable } from '../../local/key-file-signer.ts';
 import { listKeyFingerprints } from '../../vault/trust.ts';
 import { type LoadedConfig, openSigner } from './config.ts';
@@ -15,15 +16,23 @@ export async function readMachineKey(loaded: LoadedConfig): Promise<string | und
   return (await openSigner(loaded).catch(ignoreError(KeyFileUnusable)))?.fingerprint();
 }
 
-/**
- * The context for a test. Until this machine's key has signed a backup or a recovery, production does not know it, and
- * would take its records for forgeries. The test is then a rehearsal.
- */
+/** Whether only other keys have signed in the vault. Production would take this machine's records for forgeries. */
+export async function isNewMachine(loaded: LoadedConfig, vault: Vault): Promise<boolean> {
+  const own = await readMachineKey(loaded);
+  if (own === undefined) return false;
+  const stored = await listKeyFingerprints(vault);
+  return stored.length > 0 && !stored.includes(own);
+}
+
+/** The context for a test. Until this machine has recovered or backed up a node, the test is a rehearsal. */
 export async function rehearseOnNewMachine(ctx: VaultContext): Promise<VaultContext> {
   const loaded = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
-  const own = loaded && (await readMachineKey(loaded));
-  if (loaded === undefined || own === undefined) return ctx;
-  const stored = await listKeyFingerprints(await ctx.openVault());
-  if (stored.length === 0 || stored.includes(own)) return ctx;
+  // A member never signs in its copy, and keeps the results of its tests elsewhere.
+  if (
+    loaded === undefined ||
+    loaded.config.vault.readOnly === true ||
+    !(await isNewMachine(loaded, await ctx.openVault()))
+  )
+    return ctx;
   return createContext(ctx, { ...loaded, config: { ...loaded.config, rehearsal: true } }, ctx.access);
 }

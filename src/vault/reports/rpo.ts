@@ -1,9 +1,11 @@
 import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
+import type { Maintenance } from '../../core/maintenance.ts';
 import { toInstant } from '../../core/names.ts';
 import { type LossGap, measureLoss, type Objective } from '../../core/report/loss.ts';
 import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { readMaintenanceHistory } from '../maintenance.ts';
 import { citeEnds, getBasis, type ReportedBackup, type ReportedNode, type ReportFacts } from './backups.ts';
 import { readObjectives } from './objectives.ts';
 
@@ -14,9 +16,12 @@ const HEADING = {
 } as const;
 
 export async function assessRpo(facts: ReportFacts): Promise<Control> {
-  const rows = await mapConcurrent(facts.nodes, async (node) =>
-    buildRow(node.node, judgeRpo(facts, node, await readObjectives(facts, node))),
-  );
+  const maintenance = await readMaintenanceHistory({ ...facts, network: facts.verified.network }, new Date(facts.now));
+  const rows = await mapConcurrent(facts.nodes, async (node) => {
+    const { details = [], ...judged } = judgeRpo(facts, node, await readObjectives(facts, node));
+    const announced = maintenance.filter((each) => each.node === node.node);
+    return buildRow(node.node, { ...judged, details: [...details, ...describeMaintenance(announced, facts)] });
+  });
   return buildControl(HEADING, rows);
 }
 
@@ -86,3 +91,12 @@ function describeGap({ from, to, kind, after }: LossGap<ReportedBackup>, { forma
   }[kind];
   return `${formatTime(from)} to ${formatTime(to)}: ${what}`;
 }
+
+/** Maintenance explains a gap, but does not excuse it: the data could have been lost all the same. */
+const describeMaintenance = (all: readonly Maintenance[], { period, formatTime }: ReportFacts): string[] =>
+  all.flatMap(({ reason, by, ...times }) => {
+    const from = Date.parse(times.from);
+    const until = Date.parse(times.until);
+    if (from >= period.to || until <= period.from) return [];
+    return `${formatTime(from)} to ${formatTime(until)}: ${by} announced maintenance: ${reason}`;
+  });

@@ -10,6 +10,7 @@ import {
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatChainSchedule, formatChainSchedules } from '../../render/chain/schedules.ts';
+import { defineMaintenance } from '../maintenance.ts';
 
 interface SetOptions {
   readonly enable?: boolean;
@@ -18,6 +19,7 @@ interface SetOptions {
 }
 
 export function define(command: Command, act: HandlerFactory): void {
+  defineMaintenance(command, act);
   command.command('list').description('show each chain’s backup schedule, and who set it').action(act(runNodesList));
   command
     .command('set')

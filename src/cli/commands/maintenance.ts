@@ -1,0 +1,53 @@
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { MAX_MAINTENANCE_SECONDS } from '../../core/maintenance.ts';
+import {
+  announceMaintenance,
+  endMaintenance,
+  MaintenanceJson,
+  type MaintenanceRequest,
+} from '../../features/backup/maintenance.ts';
+import { Seconds } from '../../protocols/values.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
+import { loadContext } from '../context.ts';
+import { formatAnnouncedMaintenance, formatEndedMaintenance } from '../render/maintenance.ts';
+
+type Flags = Omit<MaintenanceRequest, 'nodes'>;
+
+export function defineMaintenance(command: Command, act: HandlerFactory): void {
+  command
+    .command('maintenance')
+    .description('announce planned work: scheduled backups and alarms about missing ones wait until it ends')
+    .argument('[node...]', 'default: all nodes')
+    .requiredOption('--reason <text>', 'what is done; `status` and the report show it')
+    .addOption(
+      new Option('--for <time>', `how long it lasts, such as 2h; at most ${MAX_MAINTENANCE_SECONDS / 3600} hours`)
+        .argParser(parseDuration)
+        .conflicts('until'),
+    )
+    .option('--until <time>', 'when it ends, such as 2026-11-21T08:00, by default in the config’s time zone')
+    .action(act<Flags>(runAnnounce));
+  command
+    .command('end-maintenance')
+    .description('end maintenance early; the scheduler then takes a backup')
+    .argument('[node...]', 'default: all nodes')
+    .action(act(runEnd));
+}
+
+function parseDuration(text: string): number {
+  const seconds = Seconds.safeParse(text).data;
+  if (seconds === undefined) throw new InvalidArgumentError('write a whole number and a unit, such as 30m or 2h.');
+  return seconds;
+}
+
+async function runAnnounce(cli: CliContext, flags: Flags, nodes: readonly string[]): Promise<CommandResult> {
+  const ctx = await loadContext(cli);
+  const maintenance = await announceMaintenance(ctx, { ...flags, nodes });
+  const text = formatAnnouncedMaintenance(maintenance, ctx.formatCommand(['nodes', 'end-maintenance', ...nodes]));
+  return { exit: 0, code: 'ANNOUNCED', data: { maintenance }, schema: MaintenanceJson, text };
+}
+
+async function runEnd(cli: CliContext, _: object, nodes: readonly string[]): Promise<CommandResult> {
+  const maintenance = await endMaintenance(await loadContext(cli), nodes);
+  const code = maintenance.length === 0 ? 'NO_MAINTENANCE' : 'ENDED';
+  return { exit: 0, code, data: { maintenance }, schema: MaintenanceJson, text: formatEndedMaintenance(maintenance) };
+}
