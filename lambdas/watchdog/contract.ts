@@ -10,6 +10,8 @@ export const watchdog = defineStep({
   /** The schedule passes the watched nodes as input, because they would not fit into the Lambda's environment. */
   input: z.strictObject({
     network: NetworkName,
+    /** The stack with the config, for the commands in remedies. */
+    stack: z.string().optional(),
     /** Whether a component of any node is captured as a snapshot. */
     snapshots: z.boolean(),
     /** Whether this call also takes the network-wide measurements: keys and the snapshot quota. */

@@ -1,6 +1,8 @@
 import { awsAlarms } from '../../src/core/alarms/alarms.ts';
+import { createStackSetup, type Setup } from '../../src/core/checks/remedy.ts';
 import { toAssessment } from '../../src/core/checks/results.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
+import { getStackName } from '../../src/core/deployed-names.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
 import type { Assessment } from '../../src/core/findings.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
@@ -44,6 +46,7 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
   const { network, snapshots, ofNetwork, nodes } = input;
   const { vault, clock, gauges, journal } = ports;
   const measurer = createMeasurer(ports);
+  const setup = createStackSetup(input.stack ?? getStackName(network, { group: 1 }), network);
   const getInventory = memoize<void, Promise<SnapshotInventory>>(async () =>
     snapshots ? ports.fetchSnapshotInventory(network) : { available: new Set(), keys: new Set() },
   );
@@ -68,7 +71,11 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
   });
   const waitPorts = createWaitPorts(inspector, readTrust);
   const [seen] = await Promise.all([
-    mapConcurrent(checked, ([watched, node]) => watchNode(watched, node, waitPorts, ports, measurer), NODE_CONCURRENCY),
+    mapConcurrent(
+      checked,
+      ([watched, node]) => watchNode(watched, node, waitPorts, ports, measurer, setup),
+      NODE_CONCURRENCY,
+    ),
     // A vault that was taken over has an earlier key.
     mapConcurrent(input.earlierKeys?.length ? checked.values() : [], (node) =>
       measurer.tryMeasure('DrillAge', { node: node.name }, () => emitWaitForFirstDrill(node, inspector, gauges)),
@@ -130,6 +137,7 @@ async function watchNode(
   waitPorts: WaitPorts,
   ports: WatchdogPorts,
   { tryMeasure }: Measurer,
+  setup: Setup,
 ): Promise<Assessment | undefined> {
   const { clock, gauges, journal } = ports;
   const { inspector } = waitPorts;
@@ -145,7 +153,7 @@ async function watchNode(
   const options = { clock, timeoutSeconds: CHECK_TIMEOUT_SECONDS };
   const found = await mapConcurrent(createVaultCheckJobs(node, inspector), (job) => runCheckJob(job, options), 1);
   const results = await addWaits(found, [node], waitPorts);
-  const assessment = toAssessment({ now, results, skipped: [], recovery: [await inspector.readRecovery(node)] });
+  const assessment = toAssessment({ now, results, setup, skipped: [], recovery: [await inspector.readRecovery(node)] });
   held.release(listWaitingAlarms(assessment.findings, await inspector.readBackups(node)));
   logAssessment(journal, assessment);
   const areSecretsChecked = !assessment.notChecked.some(({ id }) => id === 'secrets');

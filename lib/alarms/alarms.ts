@@ -13,19 +13,18 @@ import type { IQueue } from 'aws-cdk-lib/aws-sqs';
 import type { IStateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import {
-  ALARMS,
   type AlarmMetric,
   type AwsAlarm,
   type AwsRule,
   awsAlarms,
   getCloudWatchAlarmRule,
-  getRunbookPath,
   RPO_FACTOR,
 } from '../../src/core/alarms/alarms.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { getAlarmName } from '../../src/core/deployed-names.ts';
 import type { NetworkName, NodeName } from '../../src/core/names.ts';
 import { DAY_SECONDS } from '../../src/core/time/schedule.ts';
+import { describeAlarm } from './description.ts';
 import type { AlarmTopics } from './topics.ts';
 
 export interface AlarmsProps {
@@ -87,7 +86,7 @@ export class Alarms extends Construct {
       const alarmName = getAlarmName(network, ...subject.about, name, ...suffix);
       const alarm = new Alarm(this, [name, ...subject.about, ...suffix].join('_'), {
         alarmName: alarmName,
-        alarmDescription: this.#buildDescription(name, alarmName),
+        alarmDescription: describeAlarm(name, alarmName, Stack.of(this), topics),
         ...(subject.isSilent && { actionsEnabled: false }),
         metric,
         threshold: computeAlarmThreshold(rule, subject),
@@ -105,13 +104,6 @@ export class Alarms extends Construct {
       alarm.addOkAction(...actions);
       return alarm;
     });
-  }
-
-  /** CloudWatch limits an alarm's description to 1,024 characters. */
-  #buildDescription(name: AwsAlarm, alarmName: string): string {
-    const { region } = Stack.of(this);
-    const console = `https://${region}.console.aws.amazon.com/cloudwatch/home?region=${region}#alarmsV2:alarm/${alarmName}`;
-    return `${ALARMS[name].means}. Runbook: ${getRunbookPath(name)}. Console: ${console}`;
   }
 }
 

@@ -27,6 +27,8 @@ export function getAlarmListeners({ notify: { emails, pager } = {} }: Pick<Confi
 export class AlarmTopics extends Construct {
   readonly all: Topic;
   readonly pages: Topic;
+  /** The dashboard with the present findings. A second vault's account has none, and no stack with the config. */
+  dashboardName: string | undefined;
 
   constructor(
     scope: Construct,

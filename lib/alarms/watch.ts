@@ -1,4 +1,5 @@
 import { Construct } from 'constructs';
+import { getDashboardName } from '../../src/core/deployed-names.ts';
 import type { ResourceProps } from '../props.ts';
 import type { Storage } from '../storage.ts';
 import { AlarmTopics, type Listeners } from './topics.ts';
@@ -20,5 +21,6 @@ export class Watch extends Construct {
     super(scope, id);
     this.watchdog = new Watchdog(this, storage);
     this.topics = new AlarmTopics(this, 'Topics', storage.network, listeners, own);
+    this.topics.dashboardName = getDashboardName(storage.network, storage.namedRegion);
   }
 }

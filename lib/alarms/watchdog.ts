@@ -80,6 +80,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
         roleArn: this.#scheduleRole.roleArn,
         input: Stack.of(this).toJsonString({
           network: this.#network,
+          stack: Stack.of(this).stackName,
           snapshots,
           ofNetwork,
           nodes,

@@ -4,7 +4,8 @@ import { isChainNode } from './order.ts';
 import type { Config } from './schema.ts';
 
 /** The line that turns scheduled restore tests on. */
-export const RESTORE_TESTS_LINE = 'restoreTests: { every: 7 days }';
+export const WEEKLY_TESTS = '{ every: 7 days }';
+export const RESTORE_TESTS_LINE = `restoreTests: ${WEEKLY_TESTS}`;
 
 /** Why this machine cannot test a new backup of the node without the operator's key. Undefined if it can. */
 export function explainUntestable(config: Config, node: AnyNode): string | undefined {

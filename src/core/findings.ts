@@ -9,6 +9,15 @@ export type Severity = z.infer<typeof Severity>;
 export const Level = z.enum(['page', 'notify', 'show']);
 export type Level = z.infer<typeof Level>;
 
+/** Something that a remedy asks for. `text` is its form for the reader's setup: a whole command line, or a setting's name. */
+export const RemedyAction = z.discriminatedUnion('type', [
+  /** `args` follow `ledgerhold`. One in capitals, such as `FILE`, is for the reader to fill in. */
+  z.object({ type: z.literal('command'), args: z.array(z.string()), text: z.string() }),
+  /** `key` is that of the config file, and `value` is YAML. */
+  z.object({ type: z.literal('setting'), key: z.string(), value: z.string().optional(), text: z.string() }),
+]);
+export type RemedyAction = z.infer<typeof RemedyAction>;
+
 /** What one check found about one subject. Commands, alarms, metrics and the console all report this type. */
 export const HealthFinding = z.object({
   /** The check's id. */
@@ -22,6 +31,8 @@ export const HealthFinding = z.object({
   /** Names the cause, and stays the same while figures in the message change. */
   code: z.string().optional(),
   remedy: z.string().optional(),
+  /** The commands and settings in the remedy, in its order. Some may be alternatives: the remedy says when. */
+  actions: z.array(RemedyAction).optional(),
   /** The alarm that the finding raises. */
   alarm: z.string().optional(),
   /** The alarm is raised only if the finding lasts beyond `until`. `for` completes "it waits for". */

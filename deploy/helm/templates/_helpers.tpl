@@ -59,9 +59,12 @@ spec:
       image: "{{ required "image.repository is missing: build the Dockerfile, push it, and name it" $values.image.repository }}:{{ $values.image.tag | default .root.Chart.AppVersion }}"
       imagePullPolicy: {{ $values.image.pullPolicy }}
       args: {{ toJson .args }}
-      {{- with $values.env }}
-      env: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      env:
+        {{- /* So that remedies say how to run a command, and where a setting is. */}}
+        - { name: LEDGERHOLD_CHART, value: {{ printf "%s/%s" .root.Release.Namespace $name | quote }} }
+        {{- with $values.env }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- if eq .component "serve" }}
       ports:
         - { name: metrics, containerPort: {{ $values.port }} }

@@ -24,7 +24,7 @@ export function formatLevel({ level, waits }: HealthFinding): string {
 export function formatFindings(findings: readonly HealthFinding[]): string[] {
   const shown = findings.filter(createFirstOccurrenceFilter(({ message, runbook }) => `${message} ${runbook}`));
   return shown.flatMap((finding, index) => {
-    const { severity, level, message, remedy, runbook } = finding;
+    const { severity, level, message, remedy, alarm, runbook } = finding;
     const word = level === 'page' && severity === 'warn' ? 'fail' : severity;
     const line = `${word.padEnd(7)}  ${message}${formatLevel(finding)}`;
     const next = shown[index + 1];
@@ -32,7 +32,7 @@ export function formatFindings(findings: readonly HealthFinding[]): string[] {
     return [
       line,
       ...(remedy === undefined ? [] : [`         → ${remedy}`]),
-      ...(runbook === undefined || remedy?.includes(runbook) === true ? [] : [`         → Runbook: ${runbook}`]),
+      ...(runbook === undefined ? [] : [`         → Runbook: \`ledgerhold status --runbook ${alarm}\` (${runbook})`]),
     ];
   });
 }

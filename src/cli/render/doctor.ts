@@ -29,7 +29,7 @@ export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): st
           (line, index) =>
             `${(index === 0 ? `${(level === 'ok' && remedy !== undefined ? 'note' : level).padEnd(7)}  ${check.title}` : '').padEnd(9 + TITLE_WIDTH)}  ${line}`,
         ),
-        ...(remedy === undefined || remedy === RUN_DOCTOR ? [] : [`         → ${remedy}`]),
+        ...(remedy === undefined || RUN_DOCTOR.test(remedy) ? [] : [`         → ${remedy}`]),
       ]),
     ],
   );
@@ -44,11 +44,11 @@ export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): st
 }
 
 /** Whether a finding only quotes a database's error, or refers to `doctor` for it. */
-const isCausedBy = ({ level, text, remedy }: Finding, cause: Finding): boolean =>
-  level !== 'fail' && (remedy === RUN_DOCTOR || text.endsWith(cause.text.replace(/^\w+: /, '')));
+const isCausedBy = ({ level, text, remedy = '' }: Finding, cause: Finding): boolean =>
+  level !== 'fail' && (RUN_DOCTOR.test(remedy) || text.endsWith(cause.text.replace(/^\w+: /, '')));
 
 /** Helps in `status` and in alarms, but not here. */
-const RUN_DOCTOR = 'Run `ledgerhold doctor`.';
+const RUN_DOCTOR = /^Run `[^`]*ledgerhold doctor(?: --(?:config|stack) [^`]+)?`\.$/;
 
 /** Most titles fit. A column for the longest would leave the text half of a terminal. */
 const TITLE_WIDTH = 15;

@@ -140,9 +140,7 @@ export const ALARMS = {
   IDENTITIES_MISSING: {
     level: 'notify',
     means:
-      'the newest backup has the databases but not the node’s identities, because the validator does not give them out. This ' +
-      'is the default of Splice from 0.10 on: set enableKeyDownload: true (Helm, splice-participant), or start with ' +
-      'compose-enable-key-download.yaml (compose). If the keys are in KMS, write identities: { keptElsewhere: … }',
+      'the newest backup has the databases but not the node’s identities: the login failed, or the validator did not give them out',
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('IdentitiesMissing') },
   },

@@ -1,6 +1,7 @@
 import { ALARMS, type AlarmName, getRunbookPath } from '../alarms/alarms.ts';
 import { type ErrorKind, getErrorMessage, LedgerholdError } from '../errors.ts';
 import { type Assessment, type HealthFinding, Level, type Recovery, type Severity } from '../findings.ts';
+import { advise, PLAIN_SETUP, type Remedy, renderRemedy, type Setup } from './remedy.ts';
 
 /** What a check needs besides the vault, and how a caller that lacks it says so. */
 export const NEEDS = {
@@ -24,7 +25,7 @@ export interface CheckInfo {
 export interface CheckFinding {
   readonly level: Severity;
   readonly text: string;
-  readonly remedy?: string;
+  readonly remedy?: Remedy;
   /** What kind of problem this is. Default: `violation` for the level `fail`, `unknown` for the level `unknown`. */
   readonly kind?: ErrorKind;
   /** Overrides the check's alarm. A warning raises an alarm only if it names one. */
@@ -52,12 +53,12 @@ export interface CheckResult {
 }
 
 export const toOkFinding = (text: string): CheckFinding => ({ level: 'ok', text });
-export const toWarnFinding = (text: string, remedy: string): CheckFinding => ({ level: 'warn', text, remedy });
-export const toFailFinding = (text: string, remedy: string): CheckFinding => ({ level: 'fail', text, remedy });
-export const toUnknownFinding = (text: string, remedy: string): CheckFinding => ({ level: 'unknown', text, remedy });
+export const toWarnFinding = (text: string, remedy: Remedy): CheckFinding => ({ level: 'warn', text, remedy });
+export const toFailFinding = (text: string, remedy: Remedy): CheckFinding => ({ level: 'fail', text, remedy });
+export const toUnknownFinding = (text: string, remedy: Remedy): CheckFinding => ({ level: 'unknown', text, remedy });
 
 /** Listed as "not checked". `doctor` shows it as a warning. */
-export const toSkippedFinding = (text: string, remedy: string): CheckFinding => ({
+export const toSkippedFinding = (text: string, remedy: Remedy): CheckFinding => ({
   ...toWarnFinding(text, remedy),
   isSkipped: true,
 });
@@ -104,7 +105,7 @@ export function getAlarm(check: CheckInfo, { alarm, level, error }: CheckFinding
   return (error === undefined ? check.alarm : undefined) ?? 'CHECK_FAILED';
 }
 
-function toFinding({ check, subject, checkedAt }: CheckResult, found: CheckFinding): HealthFinding {
+function toFinding({ check, subject, checkedAt }: CheckResult, found: CheckFinding, setup: Setup): HealthFinding {
   const { level, text, code, remedy, error, waits } = found;
   const alarm = getAlarm(check, found);
   return {
@@ -114,7 +115,7 @@ function toFinding({ check, subject, checkedAt }: CheckResult, found: CheckFindi
     level: alarm === undefined || waits !== undefined ? 'show' : ALARMS[alarm].level,
     message: text,
     ...(code !== undefined && { code }),
-    ...(remedy !== undefined && { remedy }),
+    ...(remedy !== undefined && renderRemedy(remedy, setup)),
     ...(alarm !== undefined && { alarm, runbook: getRunbookPath(alarm) }),
     ...(waits !== undefined && { waits }),
     checkedAt: checkedAt.toISOString(),
@@ -127,8 +128,11 @@ export function replaceRefusedAdvice(results: readonly CheckResult[]): CheckResu
     .flatMap(({ subject, findings }) => findings.map((found) => ({ subject, ...found })))
     .filter(({ code }) => code === 'RestoreUnfinished');
   const replace = (found: CheckFinding): CheckFinding => {
-    const pause = pauses.find(({ subject }) => found.remedy?.includes(`\`ledgerhold backup --node ${subject}\``));
-    return pause ? { ...found, remedy: `Backups of ${pause.subject} are paused. ${pause.remedy}` } : found;
+    if (pauses.length === 0) return found;
+    const { actions = [] } = renderRemedy(found.remedy ?? '', PLAIN_SETUP);
+    const commands = actions.flatMap((action) => (action.type === 'command' ? action.args.join(' ') : []));
+    const pause = pauses.find(({ subject }) => commands.includes(`backup --node ${subject}`));
+    return pause ? { ...found, remedy: advise`Backups of ${pause.subject} are paused. ${pause.remedy ?? ''}` } : found;
   };
   return results.map((result) => ({ ...result, findings: result.findings.map(replace) }));
 }
@@ -153,9 +157,12 @@ export interface CheckRun {
   readonly skipped: readonly CheckInfo[];
   readonly recovery: readonly Recovery[];
   readonly maintenance?: Assessment['maintenance'];
+  /** For whom the remedies are written. */
+  readonly setup?: Setup;
 }
 
-export function toAssessment({ now, results, skipped, recovery, maintenance = [] }: CheckRun): Assessment {
+export function toAssessment(run: CheckRun): Assessment {
+  const { now, results, skipped, recovery, maintenance = [], setup = PLAIN_SETUP } = run;
   const problems = replaceRefusedAdvice(results).flatMap((result) =>
     result.findings.flatMap((found) => (found.level === 'ok' ? [] : [{ result, found }])),
   );
@@ -165,7 +172,7 @@ export function toAssessment({ now, results, skipped, recovery, maintenance = []
   const rank = ({ severity, level }: HealthFinding) =>
     WORST_SEVERITY_FIRST.length * Level.options.indexOf(level) + WORST_SEVERITY_FIRST.indexOf(severity);
   const findings = checked
-    .map(({ result, found }) => toFinding(result, found))
+    .map(({ result, found }) => toFinding(result, found, setup))
     // An unreachable vault fails every check in the same words.
     .filter(createFirstOccurrenceFilter(({ subject, message }) => `${subject} ${message}`))
     .sort((a, b) => rank(a) - rank(b));

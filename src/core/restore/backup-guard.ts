@@ -163,7 +163,7 @@ export const SourceReplaced = defineError(
   'refused',
   (node: string, address: string, { component, at, since }: BackupGuard['moves'][number]) => [
     `${node}/${component} would be backed up from ${address}, which is replaced: since ${since} it is at ${maskAddress(at)}`,
-    `Write the new database into the config; on AWS, then run \`npx cdk deploy --all\`. To go back to the old one, run \`ledgerhold restore apply PLAN --fenced --undo\`. If the old address leads to the node's database again, run \`ledgerhold restore resume --node ${node} --reuse-address\`.`,
+    `Write the new database into the config${at.startsWith('rds:') ? ', and run `npx cdk deploy --all`' : ''}. To go back to the old one, run \`ledgerhold restore apply PLAN --fenced --undo\`. If the old address leads to the node's database again, run \`ledgerhold restore resume --node ${node} --reuse-address\`.`,
   ],
 );
 export type SourceReplaced = InstanceType<typeof SourceReplaced>;

@@ -27,6 +27,7 @@ import { addWaits, createWaitPorts } from '../../vault/checks/waits.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { resolveTrustedKeys, type Trust } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
+import { detectSetup } from '../shared/setup.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { createSnapshotExistenceVerifier } from '../verify/snapshots.ts';
 import { createKmsKeysCheck } from './aws/kms-keys.ts';
@@ -159,6 +160,7 @@ export function createCheckRunner(
       now,
       results,
       maintenance,
+      setup: detectSetup(base),
       skipped: [...applicable].filter(({ id }) => !hasRun.has(id)),
       recovery: await mapConcurrent(selected, (node) => readRecoveryOrUnknown(node, inspector, results)),
     };

@@ -8,7 +8,8 @@ import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
-import { explainUntestable, getRestoreTestSeconds, RESTORE_TESTS_LINE } from '../../config/restore-tests.ts';
+import { explainUntestable, getRestoreTestSeconds, WEEKLY_TESTS } from '../../config/restore-tests.ts';
+import { setting } from '../../core/checks/remedy.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
@@ -49,7 +50,10 @@ export async function listConfiguredCheckedNodes(
     const common = {
       hasSecondVault: config.secondVault !== undefined,
       testEverySeconds: getRestoreTestSeconds(config, node),
-      testsLine: config.restoreTests === undefined && !explainUntestable(config, node) ? RESTORE_TESTS_LINE : undefined,
+      testsSetting:
+        config.restoreTests === undefined && !explainUntestable(config, node)
+          ? setting('restoreTests', WEEKLY_TESTS)
+          : undefined,
     };
     if (isChainNode(node)) return { name, kind: 'chain', schedule: toSchedule(node), ...common };
     const secrets = runsOnAws(config, node) ? deployed.find((each) => each.node === name) : undefined;

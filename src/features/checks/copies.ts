@@ -1,5 +1,6 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
+import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import {
   type CheckFinding,
   toFailFinding,
@@ -39,7 +40,12 @@ export const secondVaultCheck: Check = {
     if (secondVault === undefined) return [];
     const second = await openVault(secondVault, ctx);
     if (isSameVault(second, ctx.vault))
-      return [toWarnFinding(`${second.url} is the vault itself, not a copy`, 'Name another place as `secondVault`.')];
+      return [
+        toWarnFinding(
+          `${second.url} is the vault itself, not a copy`,
+          advise`Name another place as ${setting('secondVault')}.${DEPLOY}`,
+        ),
+      ];
     const nodes = [...ctx.setNodes, ...ctx.chains, ...listChainCompanionNodes({ nodes: ctx.chains })];
     return mapConcurrent(nodes, async ({ name }) => {
       const found = await withTimeLimit(SECOND_VAULT_TIMEOUT_SECONDS, ctx.signal, async () => {
@@ -79,7 +85,7 @@ function describeSecondVault(
     if (state === 'unreachable' && isSecondVaultCopiedOnAws(config))
       return toSkippedFinding(
         `${url} is not checked: ${error.message}`,
-        'Run `ledgerhold status --vault` in its account.',
+        'Run `ledgerhold status --vault URL` in its account.',
       );
     const finding = { ...toFailFinding(error.message, error.remedy), code: state, kind: error.kind };
     return state === 'behind' || state === 'forked' ? { ...finding, alarm: 'VAULT_BEHIND' } : finding;

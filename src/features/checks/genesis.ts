@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { isNativeError } from 'node:util/types';
 import type { EthereumNode } from '../../config/nodes.ts';
+import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
@@ -23,8 +24,7 @@ import { readStoredGenesis } from '../../vault/chain/genesis.ts';
 import { compareGenesisWithNodeRules, listNamedNodes, USE_CURRENT_GENESIS } from '../restore/ledgers/chain/survey.ts';
 import type { CheckContext } from './check.ts';
 
-const KEEP_GENESIS_REMEDY =
-  'Keep the genesis file that the nodes run with, with all transitions, outside the nodes, and name it as `restore.genesis`.';
+const KEEP_GENESIS_REMEDY = advise`Keep the genesis file that the nodes run with, with all transitions, outside the nodes, and name it as ${setting('restore.genesis')}.${DEPLOY}`;
 
 const PUT_BACK_REMEDY = 'Put the file back. `ledgerhold restore plan` writes the vault’s copy beside the plan.';
 

@@ -1,5 +1,6 @@
 import type { EthereumNode } from '../../config/nodes.ts';
 import { describeRecoveryTime, isRecoverySlow } from '../../core/chain/recovery-time.ts';
+import { advise, DEPLOY, type Remedy, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { readCurrentRecoveryTime } from '../restore/ledgers/chain/recovery-time.ts';
 import type { Check } from './check.ts';
@@ -21,7 +22,7 @@ export const recoveryTimeCheck: Check = {
   },
 };
 
-const chooseRemedy = ({ restore }: EthereumNode): string =>
+const chooseRemedy = ({ restore }: EthereumNode): Remedy =>
   restore?.storeState === true
     ? 'Run `ledgerhold restore test`, and schedule a test for every day: a recovery starts from the state that it stores.'
-    : 'Set `restore.storeState: true` for the chain, and schedule a restore test for every day: docs/stored-state.md.';
+    : advise`Set ${setting('restore.storeState', 'true')} for the chain, and schedule a restore test for every day: docs/stored-state.md.${DEPLOY}`;

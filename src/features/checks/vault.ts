@@ -1,4 +1,5 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
+import { advise, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { ForeignVault } from '../../core/deletion-gate.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
@@ -77,7 +78,10 @@ export const diskCheck: Check = {
     const room = `${formatBytes(free)} free for the vault`;
     if (last === undefined) return [toOkFinding(`${room}; the size of a backup is known after the first one`)];
     const text = `${room}; the newest backups need ${formatBytes(last)}`;
-    if (free < last) return [toFailFinding(text, 'Free space, move the vault, or keep fewer backups (`retention`).')];
+    if (free < last)
+      return [
+        toFailFinding(text, advise`Free space, move the vault, or keep fewer backups (${setting('retention')}).`),
+      ];
     return [
       free < last * 3
         ? toWarnFinding(text, 'Three more backups do not fit: free space, or keep fewer backups.')

@@ -4,6 +4,7 @@ import type { MemberApiAddress } from '../members/client/client.ts';
 import * as own from '../members/client/member.ts';
 import { buildOwnTemplate } from '../members/client/template.ts';
 import type { BaseContext } from '../shared/context.ts';
+import { readRunbook } from '../shared/runbook.ts';
 import { readPublicKeys } from '../shared/signing-keys.ts';
 import { verifyOwnCopy } from '../verify/own-copy.ts';
 import { describeVerification, succeed } from './actions.ts';
@@ -17,7 +18,6 @@ import {
   createConsoleService,
   POLL_MS,
 } from './service.ts';
-import { readRunbook } from './views/runbook.ts';
 
 export interface MemberConsoleOptions extends ConsoleOptions, MemberApiAddress {
   /** The operator's keys. Without them the copy cannot be verified. */

@@ -4,6 +4,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
+import { readRunbook } from '../shared/runbook.ts';
 import { createOperatorActions, createVerifyTask } from './actions.ts';
 import { listKnownNodes, readNodeActivity, readVaultCondition, toVaultFault } from './activity.ts';
 import { openChainDownload } from './chain-file.ts';
@@ -26,7 +27,6 @@ import { readMembersView } from './views/members.ts';
 import { createOverviewReader } from './views/overview.ts';
 import { readRecovery, readRecoverySteps } from './views/recovery.ts';
 import { readReport } from './views/report.ts';
-import { readRunbook } from './views/runbook.ts';
 
 /** How long a view is reused while no run starts or ends. Requests to a bucket cost money. */
 const MAX_AGE_MS = { folder: POLL_MS.idle, bucket: 60_000 };

@@ -1,4 +1,5 @@
 import { isSetNode } from '../../config/order.ts';
+import { advise, DEPLOY, renderRemedy, type Setup, setting } from '../../core/checks/remedy.ts';
 import {
   type CheckFinding,
   type CheckInfo,
@@ -22,6 +23,7 @@ import { IDENTITY_HERE } from '../checks/machine.ts';
 import { requireNamedOrOnlyNode, selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
+import { detectSetup } from '../shared/setup.ts';
 import type { DeployContext } from './deploy/check.ts';
 import { catchAccessDeniedAsWarning } from './deploy/check.ts';
 import { DEPLOY_CHECKS } from './deploy/registry.ts';
@@ -33,11 +35,16 @@ export interface DoctorRequest {
   readonly identity?: string;
 }
 
+/** A check's result, with its remedies written for the reader. */
+type RenderedResult = Omit<CheckResult, 'findings'> & {
+  readonly findings: readonly (CheckFinding & { readonly remedy?: string })[];
+};
+
 export interface DoctorReport {
   readonly status: 'HEALTHY' | 'UNKNOWN' | 'UNHEALTHY';
   /** The distinct kinds of problem that were found. Warnings do not count. */
   readonly problemKinds: readonly ErrorKind[];
-  readonly checks: readonly CheckResult[];
+  readonly checks: readonly RenderedResult[];
   /** Absent before a deployment. */
   readonly assessment?: Assessment;
   /** The text of the finding for each node that a killed run had left stopped, and that was started again. */
@@ -91,7 +98,7 @@ export async function runDoctor(ctx: Context, request: DoctorRequest = {}): Prom
     ...replaceRefusedAdvice(run.results),
   ];
   const restarted = restarts.flatMap(({ text, remedy }) => (remedy === undefined ? [text] : []));
-  return { ...toReport(results), assessment: toAssessment(run), restarted };
+  return { ...toReport(results, detectSetup(ctx)), assessment: toAssessment(run), restarted };
 }
 
 /**
@@ -116,7 +123,7 @@ export async function runPreDeployChecks(
       toResult(ctx, { id, title, needs: 'aws' }, await catchAccessDeniedAsWarning(() => run(deployContext))),
     );
   }
-  return toReport(results);
+  return toReport(results, detectSetup(ctx));
 }
 
 const toValidConfigFinding = ({ configFile }: Context): CheckFinding => toOkFinding(`${configFile} is valid`);
@@ -124,7 +131,7 @@ const toValidConfigFinding = ({ configFile }: Context): CheckFinding => toOkFind
 const toDisabledFinding = (node: string): CheckFinding =>
   toWarnFinding(
     `${node} is not enabled, and was not checked`,
-    `\`ledgerhold doctor --node ${node}\` checks it. To run its schedule, set enabled: true.`,
+    advise`\`ledgerhold doctor --node ${node}\` checks it. To run its schedule, set ${setting('enabled', 'true')}.${DEPLOY}`,
   );
 
 const toResult = ({ config, clock }: Context, check: CheckInfo, findings: readonly CheckFinding[]): CheckResult => ({
@@ -134,7 +141,7 @@ const toResult = ({ config, clock }: Context, check: CheckInfo, findings: readon
   findings,
 });
 
-function toReport(results: readonly CheckResult[]): DoctorReport {
+function toReport(results: readonly CheckResult[], setup: Setup): DoctorReport {
   // An unreachable vault fails every check in the same words.
   const isFirst = createFirstOccurrenceFilter(({ text }: CheckFinding) => text);
   // The warning about an identity on this machine already says to test the copy that is kept.
@@ -143,7 +150,12 @@ function toReport(results: readonly CheckResult[]): DoctorReport {
   const isPlainOk = ({ level, remedy }: CheckFinding) => level === 'ok' && remedy === undefined;
   const checks = results.map((result) => ({
     ...result,
-    findings: result.findings.filter((finding) => isPlainOk(finding) || (isFirst(finding) && !isCovered(finding))),
+    findings: result.findings
+      .filter((finding) => isPlainOk(finding) || (isFirst(finding) && !isCovered(finding)))
+      .map(({ remedy, ...rest }) => ({
+        ...rest,
+        ...(remedy !== undefined && { remedy: renderRemedy(remedy, setup).remedy }),
+      })),
   }));
   const kinds = checks.flatMap(({ findings }) => findings.flatMap((finding) => getProblemKind(finding) ?? []));
   const problemKinds = [...new Set(kinds)];

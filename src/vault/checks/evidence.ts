@@ -1,3 +1,4 @@
+import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import type { CheckFinding } from '../../core/checks/results.ts';
 import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { findLastGoodRestore } from '../../core/evidence/queries.ts';
@@ -66,7 +67,7 @@ export const keyCheck: VaultCheck = {
   run: async (node, inspector) => {
     const { keyConfirmed } = await inspector.readRecovery(node);
     if (keyConfirmed?.state !== 'bad') return [];
-    const remedy = `Run \`ledgerhold doctor --node ${node.schedule?.chain ?? node.name} --identity FILE\` with the key that you keep. If it fails, put that key’s recipient into encryption.recipients, and back up.`;
+    const remedy = advise`Run \`ledgerhold doctor --node ${node.schedule?.chain ?? node.name} --identity FILE\` with the key that you keep. If it fails, put that key’s recipient into ${setting('encryption.recipients')}, and back up.${DEPLOY}`;
     // Only a warning, because `doctor --identity` is what ends it.
     return [{ ...toWarnFinding(`${node.name}: ${keyConfirmed.text}`, remedy), alarm: 'KEY_UNCONFIRMED' }];
   },
@@ -91,8 +92,8 @@ export const confirmationsCheck: VaultCheck = {
       : open.some((each) => each === keyConfirmed)
         ? `\`ledgerhold verify --deep --identity FILE\``
         : `\`ledgerhold verify ${node.kind === 'chain' ? '--all' : (recovery.backup ?? '--all')}\``;
-    const offer = node.testsLine ? ` For tests by \`serve\`, add \`${node.testsLine}\` to the config.` : '';
-    return [{ ...toWarnFinding(describe(open), `Run ${command}.${offer}`), code: 'UNCONFIRMED' }];
+    const offer = node.testsSetting ? advise` For tests by \`serve\`, set ${node.testsSetting}.${DEPLOY}` : '';
+    return [{ ...toWarnFinding(describe(open), advise`Run ${command}.${offer}`), code: 'UNCONFIRMED' }];
   },
 };
 
@@ -157,7 +158,7 @@ export const tasksCheck: VaultCheck = {
   run: async (node, inspector) =>
     (await inspector.readEvidence(node)).failures
       // Tests that could not run may have been turned off since.
-      .filter(({ task }) => task !== 'restore-test' || node.testsLine === undefined)
+      .filter(({ task }) => task !== 'restore-test' || node.testsSetting === undefined)
       .map(({ task, name, message, remedy = 'See the log of `serve`.' }) =>
         name === SNAPSHOT_MISSING
           ? { ...toFailFinding(message, remedy), code: name, alarm: 'SET_DAMAGED' }

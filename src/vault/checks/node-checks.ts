@@ -2,6 +2,7 @@ import type { AlarmName } from '../../core/alarms/alarms.ts';
 import { getRunbookPath } from '../../core/alarms/alarms.ts';
 import { describeReplacedFinalBlocks, describeSplit, SPLIT_REMEDY } from '../../core/chain/observations.ts';
 import { isPassingError } from '../../core/checks/grace.ts';
+import { advise, DEPLOY } from '../../core/checks/remedy.ts';
 import type { CheckFinding } from '../../core/checks/results.ts';
 import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { Finding } from '../../core/proof.ts';
@@ -142,7 +143,7 @@ async function checkLossWithSources(node: CheckedNode, inspector: Inspector): Pr
 const toOtherSourceFinding = (node: string, text: string): CheckFinding => ({
   ...toWarnFinding(
     text,
-    `Run \`ledgerhold backup --node ${node}\`; on AWS, first deploy the config with \`npx cdk deploy --all\`. If the config is the outdated one, correct it.`,
+    advise`If the config is the outdated one, correct it.${DEPLOY} Then run \`ledgerhold backup --node ${node}\`.`,
   ),
   code: 'OTHER_SOURCE',
 });

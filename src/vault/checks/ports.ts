@@ -1,3 +1,4 @@
+import { type Setting } from '../../core/checks/remedy.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { ChooseSetOptions } from '../../core/restore/choose-set.ts';
 import type { RdsLocation } from '../../core/restore/other-region.ts';
@@ -33,7 +34,7 @@ export interface CheckedNode {
   /** The interval of the restore tests that `serve` runs. */
   readonly testEverySeconds?: number | undefined;
   /** The config's line that turns them on, if they are off but could run. */
-  readonly testsLine?: string | undefined;
+  readonly testsSetting?: Setting | undefined;
   /** Default: the ledger's limit. */
   readonly ageLimit?: ChooseSetOptions['policy'];
   /** The secrets in Secrets Manager with the captures' logins, and with the node's identities. */

@@ -1,4 +1,5 @@
 import { ALARMS, getMaxLossSeconds } from '../../core/alarms/alarms.ts';
+import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { Recovery } from '../../core/findings.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
@@ -100,5 +101,5 @@ function checkRunTime(node: string, everySeconds: number, runSeconds = 0): Check
   if (everySeconds + runSeconds <= getMaxLossSeconds(everySeconds)) return [];
   const limit = formatSeconds(getLossLimitSeconds(everySeconds, runSeconds));
   const text = `${node}: a backup takes ${formatSeconds(runSeconds)}, more than half of \`every\`, so up to ${limit} may be lost`;
-  return [toWarnFinding(text, 'Raise `every` or `rateLimit`.')];
+  return [toWarnFinding(text, advise`Raise ${setting('every')} or ${setting('rateLimit')}.${DEPLOY}`)];
 }

@@ -1,9 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { parseConfig } from '../../../src/config/parse.ts';
+import { PLAIN_SETUP, renderRemedy } from '../../../src/core/checks/remedy.ts';
 import { drillsCheck } from '../../../src/features/checks/aws/drills.ts';
 import type { CheckContext } from '../../../src/features/checks/check.ts';
 
-const found = (drills: string) => {
+const found = async (drills: string) => {
   const config = parseConfig(
     'ledgerhold.yaml',
     `network: acme
@@ -17,7 +18,8 @@ nodes:
   - { name: off, protocol: canton, enabled: false, components: { participant: { postgres: { url: postgres://db/q } } } }
 `,
   );
-  return drillsCheck.run({ config } as unknown as CheckContext);
+  const findings = await drillsCheck.run({ config } as unknown as CheckContext);
+  return findings.map((each) => ({ ...each, remedy: each.remedy && renderRemedy(each.remedy, PLAIN_SETUP).remedy }));
 };
 
 test('a node without restore tests on AWS gets a warning with a remedy', async () => {

@@ -36,12 +36,14 @@ describe('the alarms of a network', () => {
     expect(names.toSorted()).toEqual(['ledgerhold-acme_x-y_z_RPO_EXCEEDED', 'ledgerhold-acme_x_y-z_RPO_EXCEEDED']);
   });
 
-  test('each CloudWatch alarm’s description links to its runbook and to the AWS console', () => {
+  test('each CloudWatch alarm’s description has a first command, a link to the cause, and its runbook', () => {
     for (const { AlarmName, AlarmDescription } of made.alarms) {
       const text = JSON.stringify(AlarmDescription);
       const name = awsAlarms.find((each) => parseAlarmKind(AlarmName) === each);
       expect(text).toContain(name === undefined ? 'none' : getRunbookPath(name));
-      expect(text).toContain(`#alarmsV2:alarm/${AlarmName}`);
+      expect(text).toMatch(/First run: AWS_REGION=.* ledgerhold status --stack \w/);
+      expect(text).toContain('#dashboards/dashboard/ledgerhold-acme');
+      expect(text).not.toMatch(/key-?download/i);
       expect(text.length).toBeLessThan(1024);
     }
   });

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { Assessment } from '../../../core/findings.ts';
 import { createAssessor } from '../../../features/checks/assess.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
+import { RunbookJson, readRunbook } from '../../../features/shared/runbook.ts';
 import { StatusJson, toStatusJson, VaultStatusJson } from '../../../features/status/network/json.ts';
 import { createNetworkStatusReader } from '../../../features/status/network/status.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
@@ -14,6 +15,7 @@ import { getCheckExitCode } from '../../status-codes.ts';
 interface Options extends VaultAccess {
   readonly watch?: boolean;
   readonly check?: boolean;
+  readonly runbook?: string;
 }
 
 /** How often `--watch` refreshes. Not more often, because each refresh of an S3 vault costs several requests. */
@@ -23,12 +25,14 @@ export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--check', 'exit with 1 if a person must act, or with 3 if that cannot be determined')
     .option('--watch', 'refresh every 5 seconds until Ctrl-C')
+    .option('--runbook <alarm>', 'print what to do about this alarm, such as RPO_EXCEEDED; needs no config')
     .option('--vault <url>', 'check this vault without a config: a folder, or s3://BUCKET/PREFIX')
     .option('--public-key <file...>', 'the signer’s public key: PEM file or fingerprint (default: from the config)')
     .action(act<Options>(runStatus));
 }
 
 async function runStatus(cli: CliContext, options: Options): Promise<CommandResult> {
+  if (options.runbook !== undefined) return printRunbook(options.runbook);
   const read = await (options.vault === undefined ? openNetworkStatus : openVaultStatus)(cli, options);
   for (;;) {
     const { assessment, ...result } = await read();
@@ -39,6 +43,12 @@ async function runStatus(cli: CliContext, options: Options): Promise<CommandResu
     }
     await sleep(WATCH_INTERVAL_MS, undefined, { signal: cli.signal });
   }
+}
+
+async function printRunbook(name: string): Promise<CommandResult> {
+  const data = await readRunbook({ name });
+  const text = data.markdown.trimEnd().split('\n');
+  return { exit: 0, code: 'RUNBOOK', data, schema: RunbookJson, text, isDocument: true };
 }
 
 type StatusReader = () => Promise<Omit<CommandResult, 'exit'> & { assessment: Assessment; text: string[] }>;

@@ -1,5 +1,6 @@
 import { planDrillTasks } from '../../../config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
+import { advise, setting } from '../../../core/checks/remedy.ts';
 import { toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import type { AccountCheck } from '../check.ts';
 
@@ -18,7 +19,7 @@ export const drillsCheck: AccountCheck = {
       ...notDrilled.map((name) =>
         toWarnFinding(
           `AWS does not test restores of ${name}, which has no database in RDS`,
-          `Run \`ledgerhold restore test --node ${name}\` on a machine of yours. If AWS backs it up, test it in Fargate: docs/drills.md.`,
+          advise`Run \`ledgerhold restore test --node ${name}\` on a machine of yours. If AWS backs it up, test it in Fargate, with ${setting('aws.drills.fargate')}: docs/drills.md.`,
         ),
       ),
     ];

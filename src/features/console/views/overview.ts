@@ -15,11 +15,8 @@ export function createOverviewReader(ctx: VaultContext, isOffline: boolean) {
 
   return async (reader: VaultReader, { partial = false }: ViewQuery<'overview'>): Promise<ViewData<'overview'>> => {
     const [assessment, schedules] = await Promise.all([partial ? assessVault() : assess(), readSchedules(reader)]);
-    const findings = assessment.findings.map((finding) =>
-      finding.remedy === undefined ? finding : { ...finding, remedy: completeCommands(ctx, finding.remedy) },
-    );
     return {
-      assessment: { ...assessment, findings },
+      assessment,
       isPartial: partial,
       schedules,
       command: formatVaultCommand(reader, 'status'),
@@ -36,13 +33,3 @@ async function readSchedules(reader: VaultReader): Promise<ViewData<'overview'>[
   });
   return Object.fromEntries(entries.flat());
 }
-
-const READS_ANY_VAULT = /^(drill|list|report|restore plan|restore test|sets|show|status|verify)\b/;
-
-/** Adds this console's config, vault and keys to the commands in a text, so that they can be pasted as they are. */
-const completeCommands = (ctx: VaultContext, text: string): string =>
-  text.replace(/`ledgerhold ([^`]+)`/g, (whole, argv: string) =>
-    / --(config|vault|public-key) /.test(argv)
-      ? whole
-      : `\`${ctx.formatCommand([argv], READS_ANY_VAULT.test(argv) ? ctx.access : {})}\``,
-  );

@@ -1,19 +1,20 @@
 import * as z from 'zod';
 import { isDrilledInFargate } from '../../../config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
+import { advise, DEPLOY, renderRemedy, setting } from '../../../core/checks/remedy.ts';
 import { getDrillMachineName, getDrillTaskMachineName } from '../../../core/deployed-names.ts';
 import { ignoreError } from '../../../core/errors.ts';
 import { buildExecutionName, type Executions } from '../../../core/executions.ts';
 import { listData } from '../../../core/kinds/kinds.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { DrillRecord } from '../../../core/sets/drill.ts';
-import type { Vault } from '../../../core/vault.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { NoSuchSet, requireSetBySelector } from '../../../vault/manifests.ts';
 import { readNewestDrill } from '../../../vault/sets/drills.ts';
 import { resolveTrustedKeys } from '../../../vault/trust.ts';
 import { type ExecutionMessages, waitForExecutionOutput } from '../../backup/run-execution.ts';
 import type { VaultContext } from '../../shared/context.ts';
+import { detectSetup } from '../../shared/setup.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 
 export interface AwsDrill {
@@ -51,10 +52,10 @@ export async function drillOnAwsIfConfigured(
     ctx.access.record === false || [start, ...Object.values(localOptions)].some((each) => each !== undefined);
   const isDeployed = isTask ? !isLocal : isDrilledOnAws(ctx, name);
   if (set !== undefined || config?.aws === undefined || name === undefined || !isDeployed) {
-    await assertTestableHere(await ctx.openVault(), set ?? 'latest', name, isDeployed);
+    await assertTestableHere(ctx, set ?? 'latest', name, isDeployed);
     return undefined;
   }
-  const why = `the restore test of ${name} runs on AWS, with the settings of \`aws.drills\``;
+  const why = `the restore test of ${name} runs on AWS, with the settings of its stack`;
   refuseOptions({ start }, `has no effect: ${why}`);
   warnOfIgnoredOptions(ctx, { ...localOptions, publicKey: ctx.access.publicKey }, why);
   const { createDeploymentExecutionsClient } = await import('../../../aws/executions.ts');
@@ -62,15 +63,17 @@ export async function drillOnAwsIfConfigured(
   return drillOnAws(ctx, name, createDeploymentExecutionsClient(config.aws, machine), isTask);
 }
 
+const TURN_ON_TESTS = advise`Set ${setting('aws.drills')}: docs/drills.md.${DEPLOY} To test the second vault, use its account and the config.`;
+
 /** A local server cannot restore what AWS keeps. Without this check, the drill would record the set as `unknown`. */
 async function assertTestableHere(
-  vault: Vault,
+  ctx: VaultContext,
   setSelector: string,
   node: string | undefined,
   hasAwsRestoreDrill: boolean,
 ) {
   // Ignore a missing set here: a chain node has no sets, and for other nodes the drill itself reports the error.
-  const set = await requireSetBySelector(vault, setSelector, node).catch(ignoreError(NoSuchSet));
+  const set = await requireSetBySelector(await ctx.openVault(), setSelector, node).catch(ignoreError(NoSuchSet));
   if (set === undefined) return;
   const { node: owner, seq } = set.manifest.value;
   const kept = listData(set.manifest.value, 'aws');
@@ -80,7 +83,7 @@ async function assertTestableHere(
     `${formatSetId(owner, seq)} has snapshots of ${kept[0].kind.place} (${names}), which only AWS can restore`,
     hasAwsRestoreDrill
       ? `\`ledgerhold restore test --node ${owner}\` restores the newest backup there.`
-      : 'Write `aws.drills` into the config and deploy it: docs/drills.md. To test the second vault, use its account and the config.',
+      : renderRemedy(TURN_ON_TESTS, detectSetup(ctx)).remedy,
   );
 }
 

@@ -1,7 +1,9 @@
 import type { HealthFinding } from '../../../core/findings.ts';
+import { groupByCause, toConsoleAction } from '../findings.ts';
 import { formatTime } from '../format.ts';
 import { linkTo, linkToNode } from '../route.ts';
-import { state, useView } from '../store.ts';
+import { isAllowed, state, useView } from '../store.ts';
+import { ActionButton } from './buttons.tsx';
 import { Panel, Snippet } from './layout.tsx';
 import { Badge, Sentence } from './text.tsx';
 
@@ -12,22 +14,17 @@ export function Problems({ findings, command }: { findings: readonly HealthFindi
   return (
     <Panel title="Problems" command={command}>
       <ul class="problems">
-        {findings.map((finding, n) => (
-          <Problem key={`${finding.id} ${finding.subject} ${n}`} finding={finding} />
+        {groupByCause(findings).map(([first, ...others], n) => (
+          <Cause key={`${first.id} ${first.subject} ${n}`} first={first} others={others} />
         ))}
       </ul>
     </Panel>
   );
 }
 
-/** A remedy may quote unsigned text from the vault. What would run anything else is not offered for copying. */
-const isSingleCommand = (command: string): boolean => /^(?:[\w ./:=@,+~-]|'[ -&(-~]*')+$/.test(command);
-
-function Problem({ finding }: { finding: HealthFinding }) {
-  const { severity, level, subject, message, remedy = '', alarm, waits, runbook } = finding;
-  const node = state.value.value?.nodes.find(({ name }) => name === subject);
+function Cause({ first, others }: { first: HealthFinding; others: readonly HealthFinding[] }) {
+  const { severity, level, subject, alarm, waits, runbook } = first;
   const [, runbookName] = /([a-z-]+)\.md$/.exec(runbook ?? '') ?? [];
-  const commands = new Set(Array.from(remedy.matchAll(/`(ledgerhold [^`]+)`/g), ([, command = '']) => command));
   return (
     <li>
       {level === 'show' ? (
@@ -37,7 +34,7 @@ function Problem({ finding }: { finding: HealthFinding }) {
       )}
       <div>
         <div class="problem-head">
-          <strong>{node === undefined ? subject : <a href={linkToNode(node)}>{subject}</a>}</strong>
+          <Subject name={subject} />
           {alarm !== undefined && <code>{alarm}</code>}
           {runbookName !== undefined && (
             <a href={linkTo('runbook', runbookName)} aria-label={`Runbook for ${alarm ?? runbookName}`}>
@@ -45,22 +42,50 @@ function Problem({ finding }: { finding: HealthFinding }) {
             </a>
           )}
         </div>
-        <Sentence text={message.startsWith(`${subject}: `) ? message.slice(subject.length + 2) : message} />
-        {waits && (
-          <div class="muted">
-            No alarm before {formatTime(waits.until)}: waiting for {waits.for}.
-          </div>
+        <Problem finding={first} />
+        {others.length > 0 && (
+          <details>
+            <summary>{others.length} more with this cause</summary>
+            {others.map((finding, n) => (
+              <div key={`${finding.subject} ${n}`}>
+                <Subject name={finding.subject} />
+                <Problem finding={finding} />
+              </div>
+            ))}
+          </details>
         )}
-        {remedy !== '' && (
-          <div class="muted">
-            <Sentence text={remedy} />
-          </div>
-        )}
-        {[...commands].filter(isSingleCommand).map((command) => (
-          <Snippet key={command} text={command} />
-        ))}
       </div>
     </li>
+  );
+}
+
+function Subject({ name }: { name: string }) {
+  const node = state.value.value?.nodes.find((each) => each.name === name);
+  return <strong>{node === undefined ? name : <a href={linkToNode(node)}>{name}</a>}</strong>;
+}
+
+/** Offers the remedy's first command: as a button if this console can run it, or else to copy. */
+function Problem({ finding: { subject, message, remedy = '', actions = [], waits } }: { finding: HealthFinding }) {
+  const command = actions.find((each) => each.type === 'command');
+  const button = command && toConsoleAction(command.args);
+  const hasButton = button !== undefined && isAllowed(button.action.kind);
+  const advice =
+    command === undefined || hasButton ? remedy : remedy.replace(`\`${command.text}\``, 'the command below');
+  return (
+    <>
+      <Sentence text={message.startsWith(`${subject}: `) ? message.slice(subject.length + 2) : message} />
+      {waits && (
+        <div class="muted">
+          No alarm before {formatTime(waits.until)}: waiting for {waits.for}.
+        </div>
+      )}
+      {advice !== '' && (
+        <div class="muted">
+          <Sentence text={advice} />
+        </div>
+      )}
+      {hasButton ? <ActionButton {...button} /> : command && <Snippet text={command.text} />}
+    </>
   );
 }
 

@@ -42,10 +42,10 @@ export function OverviewView({ current }: { current: ConsoleStateJson }) {
         {(overview) => (
           <>
             <Summary overview={overview} current={current} />
-            <Problems findings={overview.assessment.findings} command={overview.command} />
             <Panel title="Nodes" command={overview.command}>
               <Nodes overview={overview} nodes={current.nodes} />
             </Panel>
+            <Problems findings={overview.assessment.findings} command={overview.command} />
             {!overview.isPartial && <SkippedChecks checks={overview.assessment.notChecked} />}
           </>
         )}
