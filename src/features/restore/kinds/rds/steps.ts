@@ -24,7 +24,7 @@ import { listRdsComponents } from './choices.ts';
 import { swapRdsNames } from './names.ts';
 import { assertNoWriters, hasWriters, queryClientsOfReplacedInstances } from './old-clients.ts';
 import { requireNoOldCopy } from './old-copy.ts';
-import { openRdsClientInPlanRegion } from './plan.ts';
+import { openRdsClientInPlanRegion, openRdsClientWithClasses } from './plan.ts';
 
 interface Restored {
   readonly plan: RestorePlan;
@@ -35,8 +35,9 @@ interface Restored {
 }
 
 /** The steps after which a node and its backups use the restored databases in RDS: before it starts, and when it runs. */
-export async function buildRdsSteps({ source, sets, nodes, down }: Recovering): Promise<KindSteps> {
-  const all = nodes.map((node) => buildStepsOfNode(findConfiguredContext(source.ctx), node, down));
+export async function buildRdsSteps(recovering: Recovering): Promise<KindSteps> {
+  const { source, sets, nodes } = recovering;
+  const all = nodes.map((node) => buildStepsOfNode(node, recovering));
   return {
     ...(await describeRdsRecovery(source, sets)),
     switch: all.flatMap((each) => each.switch ?? []),
@@ -45,7 +46,8 @@ export async function buildRdsSteps({ source, sets, nodes, down }: Recovering): 
   };
 }
 
-function buildStepsOfNode(ctx: Context | undefined, node: RecoveredNode, down: Recovering['down']): KindSteps {
+function buildStepsOfNode(node: RecoveredNode, recovering: Recovering): KindSteps {
+  const ctx = findConfiguredContext(recovering.source.ctx);
   const all = node.sets.flatMap(({ plan }) =>
     listRdsTargets(plan).map(([component, target]) => ({
       plan,
@@ -55,7 +57,7 @@ function buildStepsOfNode(ctx: Context | undefined, node: RecoveredNode, down: R
     })),
   );
   const { renamed, beside } = Object.groupBy(all, ({ target }) => (target.replaces ? 'renamed' : 'beside'));
-  const renames = renamed === undefined ? {} : buildRenameSteps(node, renamed, down);
+  const renames = renamed === undefined ? {} : buildRenameSteps(node, renamed, recovering);
   if (beside === undefined) return renames;
   const names = beside.map(({ component, id }) => `${component} is now in ${id}`).join(', ');
   const endpoints: Step = {
@@ -156,7 +158,7 @@ async function compareNames(
   return { busy: stack?.status.endsWith('_IN_PROGRESS') ? `${ctx.stack} is ${stack.status}` : undefined, other };
 }
 
-function buildRenameSteps(node: RecoveredNode, restored: readonly Restored[], down: Recovering['down']): KindSteps {
+function buildRenameSteps(node: RecoveredNode, restored: readonly Restored[], { source, down }: Recovering): KindSteps {
   const stack: Step = {
     id: `stack-${node.name}`,
     title: `Check that no deployment changes the databases of ${node.name}`,
@@ -176,7 +178,7 @@ function buildRenameSteps(node: RecoveredNode, restored: readonly Restored[], do
     ],
     alwaysActs: true,
     requires: down,
-    action: ({ ctx }) => renameDatabases(ctx, node, restored),
+    action: ({ ctx }) => renameDatabases(ctx, node, restored, source.options?.classes),
     check: async () => {
       const [open] = await listNotRenamed(restored);
       return open === undefined ? DONE : notDone(`${open.id} is not the restored database`);
@@ -251,11 +253,12 @@ async function renameDatabases(
   ctx: Context,
   { prepared }: RecoveredNode,
   restored: readonly Restored[],
+  classes: readonly string[] | undefined,
 ): Promise<void> {
   const open = (await listNotRenamed(restored)).map(({ component, target }) => [component, target] as const);
   if (prepared !== undefined) assertNoWriters(await queryClientsOfReplacedInstances(ctx, prepared, open));
   for (const [plan, own] of Map.groupBy(restored, (each) => each.plan)) {
-    await swapRdsNames(ctx, await openRdsClientInPlanRegion(plan), plan);
+    await swapRdsNames(ctx, await openRdsClientWithClasses(plan, ctx.config, classes), plan);
     const sources = own.map(({ component, target, id }) => ({
       component,
       at: formatRdsAddress({ kind: target.snapshot.kind, id }),
