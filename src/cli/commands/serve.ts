@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { toSlot } from '../../core/time/schedule.ts';
 import { ServeJson, toServeJson } from '../../features/serve/json.ts';
 import type { ListenAddress } from '../../features/serve/listener.ts';
-import { serveOnce, serveUntilAborted } from '../../features/serve/serve.ts';
+import { hostsOnlyConsole, serveOnce, serveUntilAborted } from '../../features/serve/serve.ts';
 import type { Context } from '../../features/shared/context.ts';
 import { UsageError } from '../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
@@ -82,6 +82,9 @@ async function serveWithConsole(ctx: Context, { listen, consoleListen }: Options
   }
   const { startSharedConsole } = await import('../../web/shared-server.ts');
   const starting = startSharedConsole(ctx, config, consoleListen ?? { host: '127.0.0.1', port: 7780 });
+  // Without backups to take, a console that cannot start leaves nothing to do.
+  if (hostsOnlyConsole(ctx) && (await starting) === undefined)
+    throw new UsageError('the console did not start', 'Correct what the log names, and run this again.');
   try {
     return await serveUntilAborted(ctx, listen);
   } finally {

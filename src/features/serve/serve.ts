@@ -1,7 +1,9 @@
+import { isChainNode } from '../../config/order.ts';
 import { explainUntestable, RESTORE_TESTS_LINE } from '../../config/restore-tests.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import { type Assessment } from '../../core/findings.ts';
 import { toSlot } from '../../core/time/schedule.ts';
+import { pause } from '../../local/timers.ts';
 import type { SetBackupStatus } from '../backup/sets/backup.ts';
 import type { Context } from '../shared/context.ts';
 import { probeStateFolder } from '../shared/state.ts';
@@ -17,6 +19,7 @@ import { withOnceLock } from './once-lock.ts';
 import { prepareServe } from './ports.ts';
 import { runSchedulerOnce } from './scheduler/once.ts';
 import { runScheduler } from './scheduler/scheduler.ts';
+import { isBackedUpOnAws } from './served-nodes.ts';
 import type { ServedSlot } from './slot-work.ts';
 
 export interface ServeResult {
@@ -49,7 +52,9 @@ async function runDueWork(ctx: Context): Promise<ServeResult> {
   const sealed = slots.flatMap(({ end }) => (end.state === 'done' && end.run.outcome === 'sealed' ? [end.run] : []));
   const shortcomings: SetBackupStatus[] = [];
   if (sealed.some(({ verdict }) => verdict === 'unknown')) shortcomings.push('SEALED_UNPROVEN');
-  if (sealed.some(({ identities }) => identities?.state === 'missing')) shortcomings.push('SEALED_WITHOUT_IDENTITIES');
+  const lacksIdentities = sealed.some(({ identities }) => identities?.state === 'missing');
+  if (lacksIdentities && assessment.findings.some(({ alarm }) => alarm === 'IDENTITIES_MISSING'))
+    shortcomings.push('SEALED_WITHOUT_IDENTITIES');
   const failures = [...unique.values(), ...ports.alarms.listBacklogs().flatMap(toUnsentFailure)];
   const errors = slots.flatMap(({ end }) => (end.state === 'failed' ? end.errors : []));
   return { slots, failures, errors: [...errors, ...failures.map(({ error }) => error)], shortcomings, assessment };
@@ -67,17 +72,36 @@ function toUnsentFailure({ channel, count, error: cause }: NotificationBacklog):
  * `/metrics` and `/healthz` at `listen`.
  */
 export async function serveUntilAborted(ctx: Context, listen?: ListenAddress): Promise<never> {
-  if (listen === undefined) return runSchedules(ctx);
+  const serve = hostsOnlyConsole(ctx) ? waitUntilAborted : runSchedules;
+  if (listen === undefined) return serve(ctx);
   const { createServeMetrics } = await import('./metrics/metrics.ts');
   const { startMetricsServer } = await import('./metrics/server.ts');
   const metrics = createServeMetrics(ctx.config.network, ctx.clock);
   // First of all, so that a slow vault fails no liveness probe.
   const server = await startMetricsServer(ctx, listen, metrics);
   try {
-    return await runSchedules(ctx, metrics);
+    return await serve(ctx, metrics);
   } finally {
     await server.close();
   }
+}
+
+/** Members with a folder get their files from this machine, even if all nodes run on AWS. */
+export function hostsOnlyConsole(ctx: Context): boolean {
+  const { console, members, nodes } = ctx.config;
+  const enabled = nodes.filter((node) => node.enabled || isChainNode(node));
+  return (
+    console !== undefined &&
+    members === undefined &&
+    enabled.length > 0 &&
+    enabled.every((node) => isBackedUpOnAws(ctx, node))
+  );
+}
+
+/** Writes nothing, so the rights to read are enough. */
+async function waitUntilAborted(ctx: Context): Promise<never> {
+  logProgress(ctx, 'all backups and alarms run on AWS, so this process hosts only the console');
+  for (;;) await pause(3600, ctx.signal);
 }
 
 async function runSchedules(ctx: Context, metrics?: ServeMetrics): Promise<never> {

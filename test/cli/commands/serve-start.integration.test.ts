@@ -1,7 +1,9 @@
+import { randomUUID } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
@@ -78,6 +80,29 @@ describe('a chain that is deployed', () => {
     expect(stderr).toContain('deployed: its runs and alarms are on AWS, not here');
     expect(stderr).not.toContain('chain: its runs');
     expect([exit, json()['nodes']]).toEqual([0, []]);
+  });
+
+  test('`serve` hosts only the console if all nodes are backed up on AWS, and needs no signing key for it', async () => {
+    const [port] = await reserveFreePorts(1);
+    const url = `http://127.0.0.1:${port}`;
+    const oidc = { issuer: 'http://127.0.0.1:1', clientId: 'ledgerhold', clientSecret: { env: 'SECRET' } };
+    const shared = `console: ${JSON.stringify({ url, oidc, claim: 'groups', viewers: ['auditors'] })}\n`;
+    const aws = "aws: { account: '111111111111', region: eu-central-1 }\n";
+    const text = CONFIG.slice(0, CONFIG.indexOf('nodes:')).replace('signing-key.pem', 'absent.pem');
+    await writeFile(join(cwd, 'shared.yaml'), `${text}${shared}${aws}nodes:\n${DEPLOYED}`);
+    const started = Promise.withResolvers<void>();
+    const stop = Promise.withResolvers<(signal: 'SIGTERM') => void>();
+    const serving = runCli(['serve', '--config', 'shared.yaml', '--console-listen', `127.0.0.1:${port}`], {
+      cwd,
+      env: { SECRET: randomUUID() },
+      onStart: stop.resolve,
+      onStderr: (line) => line.includes('hosts only the console') && started.resolve(),
+    });
+    expect(await Promise.race([started.promise, serving])).toBeUndefined();
+    const { status } = await fetch(url);
+    (await stop.promise)('SIGTERM');
+    await serving;
+    expect(status).toBe(200);
   });
 
   test('`serve` exits with 2 if all configured nodes are backed up on AWS', async () => {
