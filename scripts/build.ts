@@ -1,9 +1,9 @@
-import { execFileSync } from 'node:child_process';
-import { chmod, readdir, rm, writeFile } from 'node:fs/promises';
+import { chmod, readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { listStepNames } from '../lib/bundle-step.ts';
 import { bundleSteps, bundleTaskProgram } from '../lib/bundler.ts';
+import { writeCdkTypes } from './cdk-types.ts';
 
 const root = resolve(import.meta.dirname, '..');
 
@@ -109,11 +109,7 @@ async function main(): Promise<void> {
     await rm(join(dist, folder), { recursive: true, force: true });
   await bundleSteps(listStepNames(), join(dist, 'lambdas'));
   for (const task of ['dump', 'drill']) await bundleTaskProgram(task, join(dist, `${task}-image`));
-  execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.cdk.json'], {
-    cwd: root,
-  });
-  // The types describe `cdk.cjs`. Without this file, TypeScript would treat them as an ES module's.
-  await writeFile(join(dist, 'types/package.json'), '{ "type": "commonjs" }\n');
+  writeCdkTypes();
 }
 
 /** Call this after the build, so that a CLI running meanwhile finds either the old chunks or the new ones. */
