@@ -1,15 +1,13 @@
-import { CfnOutput, Fn, type IResolvable, Reference, Stack, Token, Tokenization, Validations } from 'aws-cdk-lib';
-import { DEFAULT_CROSS_STACK_REFERENCES } from 'aws-cdk-lib/cx-api';
+import { CfnOutput, Fn, type IResolvable, Reference, Stack, Token, Tokenization } from 'aws-cdk-lib';
 import { Construct, type IConstruct } from 'constructs';
+import { acknowledge } from './acknowledge.ts';
 
 /** Tells cdk-nag why policies under `construct` may use these wildcards, and no others. */
 export function acknowledgeWildcards(construct: IConstruct, arns: readonly string[], reason: string): void {
   const stack = Stack.of(construct);
   for (const arn of arns.filter((each) => each.includes('*'))) {
-    Validations.of(construct).acknowledge({
-      id: `AwsSolutions-IAM5[Resource::${formatArnForCdkNag(stack.resolve(resolveCrossStackArn(stack, arn)))}]`,
-      reason,
-    });
+    const resource = formatArnForCdkNag(stack.resolve(resolveCrossStackArn(stack, arn)));
+    acknowledge(construct, `AwsSolutions-IAM5[Resource::${resource}]`, reason);
   }
 }
 
@@ -23,8 +21,11 @@ function resolveCrossStackArn(stack: Stack, arn: string): string {
 
 function importIfCrossStackReference(stack: Stack, token: IResolvable): unknown {
   if (!Reference.isReference(token) || Stack.of(token.target) === stack) return Token.asString(token);
-  const strong = (stack.node.tryGetContext(DEFAULT_CROSS_STACK_REFERENCES) ?? 'strong') === 'strong';
-  return strong ? Stack.of(token.target).exportValue(token) : referenceThroughStackOutput(token);
+  const strong = (stack.node.tryGetContext('@aws-cdk/core:defaultCrossStackReferences') ?? 'strong') === 'strong';
+  // An older CDK has only strong references.
+  return strong || !('getStackOutput' in Fn)
+    ? Stack.of(token.target).exportValue(token)
+    : referenceThroughStackOutput(token);
 }
 
 /** Creates the stack output that a weak cross-stack reference reads. CDK reuses the output instead of creating its own. */

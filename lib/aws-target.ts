@@ -1,20 +1,27 @@
 import { Annotations, CfnOutput, Stack, Tags, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { Config } from '../src/config/schema.ts';
+import { applyRolePath } from './roles.ts';
 
-/** The account, Region and tags that a config specifies for its deployment. */
-export type AwsTarget = Pick<NonNullable<Config['aws']>, 'account' | 'region' | 'tags'>;
+/** The account, Region, tags and role path that a config specifies for its deployment. */
+export type AwsTarget = Pick<NonNullable<Config['aws']>, 'account' | 'region' | 'tags' | 'rolePath'>;
 
 /** Returns undefined if the config has no `aws` section. */
 export const getAwsTarget = ({ aws }: Pick<Config, 'aws'>): AwsTarget | undefined =>
-  aws && { account: aws.account, region: aws.region, ...(aws.tags && { tags: aws.tags }) };
+  aws && {
+    account: aws.account,
+    region: aws.region,
+    ...(aws.tags && { tags: aws.tags }),
+    ...(aws.rolePath && { rolePath: aws.rolePath }),
+  };
 
 /** Lower than the default priority of `Tags.of(…).add`, so that an app's own tags win. */
 const TAG_PRIORITY = 90;
 
-/** Adds the config's tags, and warns if the stack is in another account or Region. */
+/** Adds the config's tags and role path, and warns if the stack is in another account or Region. */
 export function applyAwsTarget(construct: Construct, target: AwsTarget | undefined): void {
   if (target === undefined) return;
+  applyRolePath(construct, target.rolePath);
   for (const [key, value] of Object.entries(target.tags ?? {})) {
     Tags.of(construct).add(key, value, { priority: TAG_PRIORITY });
   }

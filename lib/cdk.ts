@@ -33,7 +33,7 @@ export { Drills, type DrillsProps } from './drills/drills.ts';
 export { DrillTasks, type DrillTasksProps } from './drills/tasks.ts';
 export type { GroupBackupProps as LedgerBackupProps } from './group-backup.ts';
 export type { MemberApiProps } from './members/api.ts';
-export type { MemberBucketProps } from './members/bucket.ts';
+export type * from './members/bucket-props.ts';
 export { Delivery, type DeliveryProps } from './members/delivery.ts';
 export { UpgradedMemberApi as MemberApi } from './members/upgraded-api.ts';
 export type * from './props.ts';

@@ -28,7 +28,7 @@ const NO_DOCUMENT: Remark = {
 /** A `LedgerBackup` that also emits synthesis warnings, and the stack outputs that the user needs after deploying. */
 export class GroupBackup extends LedgerBackup {
   constructor(scope: Construct, id: string, props: GroupBackupProps) {
-    super(scope, id, props);
+    super(scope, id, props, props.aws?.rolePath);
     addRemarks(this, props.remarks ?? []);
     applyAwsTarget(this, props.aws);
     markPartAdded(this.storage, `group-${props.group ?? 1}`);

@@ -50,7 +50,7 @@ export interface LedgerholdProps extends ResourceProps {
    * How many backups of each node to keep.
    * @default - as many as the quota of RDS snapshots allows; all, without RDS
    */
-  readonly retention?: { readonly keepLast?: number; readonly daily?: number; readonly weekly?: number };
+  readonly retention?: RetentionProps;
   /**
    * How often the newest backup of each node in RDS is restored as a test, in whole days.
    * @default - never
@@ -75,7 +75,7 @@ export interface LedgerholdProps extends ResourceProps {
    * The consortium members that receive the chains' files, with their AWS accounts.
    * @default - none
    */
-  readonly members?: readonly { readonly id: string; readonly account: string }[];
+  readonly members?: readonly MemberProps[];
   /**
    * The public keys that signed the vault's backups before this stack's key did. Each is a PEM file, its text or its
    * fingerprint.
@@ -97,17 +97,22 @@ export interface LedgerholdProps extends ResourceProps {
    * For imported databases: by the name of each of their groups, the one to use in the second vault's account and Region.
    * @default - the groups of the databases that the app has there
    */
-  readonly otherRegion?: Readonly<Partial<Record<GroupKind, Readonly<Record<string, string>>>>>;
+  readonly otherRegion?: OtherRegionProps;
   /**
    * Addresses that get every alarm, and an HTTPS endpoint for the urgent ones. The second account uses them too.
    * @default - only the topics
    */
-  readonly notify?: { readonly emails?: readonly string[]; readonly pager?: string };
+  readonly notify?: NotifyProps;
   /**
    * The IANA time zone of schedules and retention.
    * @default 'UTC'
    */
   readonly timeZone?: string;
+  /**
+   * The path of all its IAM roles, such as `/company/`. Set it before the first deployment.
+   * @default '/'
+   */
+  readonly rolePath?: string;
   /**
    * Any other key of `ledgerhold.yaml`, such as `{ aws: { reports: { every: 'month' } } }`.
    * @default - none
@@ -115,7 +120,72 @@ export interface LedgerholdProps extends ResourceProps {
   readonly settings?: Settings;
 }
 
-export type GroupKind = 'subnetGroups' | 'securityGroups' | 'parameterGroups' | 'optionGroups';
+/** A backup is kept if any of these keeps it. */
+export interface RetentionProps {
+  /**
+   * The newest backups.
+   * @default - none by this rule
+   */
+  readonly keepLast?: number;
+  /**
+   * Days of which one backup is kept.
+   * @default - none by this rule
+   */
+  readonly daily?: number;
+  /**
+   * Weeks of which one backup is kept.
+   * @default - none by this rule
+   */
+  readonly weekly?: number;
+}
+
+/** A member of the consortium. */
+export interface MemberProps {
+  /** Its name in the network. */
+  readonly id: string;
+  /** The AWS account that has its bucket. */
+  readonly account: string;
+}
+
+/** Who is told of alarms. */
+export interface NotifyProps {
+  /**
+   * They get every alarm.
+   * @default - none
+   */
+  readonly emails?: readonly string[];
+  /**
+   * An HTTPS endpoint for the alarms that should wake a person.
+   * @default - none
+   */
+  readonly pager?: string;
+}
+
+/** By the name of a group here, the one to use there. */
+export interface OtherRegionProps {
+  /**
+   * Subnet groups.
+   * @default - none
+   */
+  readonly subnetGroups?: Readonly<Record<string, string>>;
+  /**
+   * Security groups, by id.
+   * @default - none
+   */
+  readonly securityGroups?: Readonly<Record<string, string>>;
+  /**
+   * Parameter groups of instances and clusters.
+   * @default - none
+   */
+  readonly parameterGroups?: Readonly<Record<string, string>>;
+  /**
+   * Option groups.
+   * @default - none
+   */
+  readonly optionGroups?: Readonly<Record<string, string>>;
+}
+
+export type GroupKind = keyof OtherRegionProps;
 
 /** The config's `deployment`. Give one of them. */
 export interface DeploymentProps {
@@ -177,7 +247,7 @@ export interface RetainedProps {
    * The ARNs of the keys, by their tag `purpose`.
    * @default - new keys, or your own
    */
-  readonly keys?: Readonly<Partial<Record<'vault' | 'backups' | 'signing' | 'identities', string>>>;
+  readonly keys?: RetainedKeysProps;
   /**
    * The ARNs of the secrets with the nodes' identities.
    * @default - new secrets
@@ -187,7 +257,42 @@ export interface RetainedProps {
    * The key of the second vault, and the bucket of its access logs.
    * @default - a new second vault
    */
-  readonly second?: { readonly key: string; readonly accessLogs?: string };
+  readonly second?: RetainedSecondVaultProps;
+}
+
+/** The ARNs of keys that a destroyed stack has left. */
+export interface RetainedKeysProps {
+  /**
+   * Encrypts the vault's bucket.
+   * @default - a new key
+   */
+  readonly vault?: string;
+  /**
+   * Encrypts dumps and identities.
+   * @default - a new key
+   */
+  readonly backups?: string;
+  /**
+   * Signs backups.
+   * @default - a new key
+   */
+  readonly signing?: string;
+  /**
+   * Encrypts the secrets with the nodes' identities.
+   * @default - a new key
+   */
+  readonly identities?: string;
+}
+
+/** What a destroyed stack of the second vault has left. */
+export interface RetainedSecondVaultProps {
+  /** The ARN of its key. */
+  readonly key: string;
+  /**
+   * The name of the bucket of its access logs.
+   * @default - none
+   */
+  readonly accessLogs?: string;
 }
 
 /** The bucket that `secondVaultStack` creates. No value may be a token. */
@@ -202,7 +307,7 @@ export interface SecondVaultProps {
    * How many backups of each node the second account keeps.
    * @default - all
    */
-  readonly retention?: LedgerholdProps['retention'];
+  readonly retention?: RetentionProps;
   /**
    * Restore tests of the copies, in Fargate.
    * @default - none
@@ -226,8 +331,24 @@ export interface CopyTestProps {
   readonly fargate?: TaskSizeProps;
 }
 
-/** CPU units, MiB of memory and GiB of disk. The defaults are 2048, 8192 and 200. */
-export type TaskSizeProps = Readonly<Partial<Record<'cpu' | 'memory' | 'disk', number>>>;
+/** The size of a task in Fargate. */
+export interface TaskSizeProps {
+  /**
+   * CPU units.
+   * @default 2048
+   */
+  readonly cpu?: number;
+  /**
+   * MiB of memory.
+   * @default 8192
+   */
+  readonly memory?: number;
+  /**
+   * GiB of disk.
+   * @default 200
+   */
+  readonly disk?: number;
+}
 
 /** Keys of the config. A value may also be a `Duration`, an `ISecret` or a token. */
 export type Settings = Readonly<Record<string, unknown>>;
@@ -291,7 +412,7 @@ export interface NodeProps extends CommonNodeProps {
    * Where a Splice validator's identities are fetched, or where you keep them.
    * @default - none; Splice needs it
    */
-  readonly identities?: IdentitiesProps | { readonly keptElsewhere: string };
+  readonly identities?: IdentitiesProps | IdentitiesElsewhereProps;
   /**
    * The time between two backups: a divisor of an hour, whole hours up to a day, or a week.
    * @default - the ledger's, 4 hours for Splice
@@ -357,6 +478,12 @@ export interface IdentitiesProps {
    * @default - none
    */
   readonly audience?: string;
+}
+
+/** Identities that are not backed up here. */
+export interface IdentitiesElsewhereProps {
+  /** Where you keep them, for the person who recovers the node. */
+  readonly keptElsewhere: string;
 }
 
 /** The chain of a consortium. */

@@ -14,7 +14,7 @@ export class ReadBack extends Construct {
     super(scope, id);
     const { lambda } = new StepLambda(this, 'Read', {
       step: readBack,
-      ...(settings.second && { roleName: getReadBackRoleName(storage.network, storage.namedRegion) }),
+      ...(settings.second && { roleName: getReadBackRoleName(storage.network, storage.namedRegion), namedAs: storage }),
       timeout: Duration.minutes(15),
       memoryMiB: READ_BACK_LAMBDA.memoryMiB,
       environment: {

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { Duration, Stage, Token, Validations } from 'aws-cdk-lib';
+import { Duration, Stage, Token } from 'aws-cdk-lib';
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import { Architecture, type CfnFunction, Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
@@ -9,10 +9,12 @@ import { Construct } from 'constructs';
 import type { VpcPlacement } from '../src/config/nodes.ts';
 import type { ErrorClass } from '../src/core/errors.ts';
 import { type AnyStep, type EnvOf, type InputOf, LAMBDA_INACTIVE_ERRORS, toCamelCase } from '../src/core/step.ts';
+import { acknowledge } from './acknowledge.ts';
 import { ensureStepBundleFolder, stageBundle } from './bundle-step.ts';
 import { addRolePermission } from './grants.ts';
 import { allowVpcAttachment, importVpcPlacement } from './private-network.ts';
 import { PropsInvalid } from './props-invalid.ts';
+import { requireFixedArn } from './roles.ts';
 import { buildJsonPathPayload, type Ref } from './state-ref.ts';
 
 export interface StepLambdaProps<S extends AnyStep> {
@@ -25,6 +27,8 @@ export interface StepLambdaProps<S extends AnyStep> {
   readonly grant?: (role: Role) => void;
   /** A fixed name for its role, if policies of other accounts name it. Default: CloudFormation chooses one. */
   readonly roleName?: string;
+  /** Set if such policies exist: the path with which they name it. */
+  readonly namedAs?: { readonly rolePath: string | undefined } | undefined;
   /** The Lambda's timeout, at most 15 minutes. */
   readonly timeout: Duration;
   /** The private network for its calls. Default: none. */
@@ -108,6 +112,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     const named = props.roleName === undefined ? {} : { roleName: props.roleName };
     const role = new Role(this, 'Role', { ...named, assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
     this.role = role;
+    if (props.namedAs && props.roleName) requireFixedArn(role, props.roleName, props.namedAs.rolePath);
     const logGroup = new LogGroup(this, 'Logs', { retention: RetentionDays.THREE_MONTHS });
     addRolePermission(role, {
       because: 'It writes its log.',
@@ -135,7 +140,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     // CDK's `tracing` prop is avoided, because it would add a permission without a recorded reason.
     (this.lambda.node.defaultChild as CfnFunction).tracingConfig = { mode: 'Active' };
     const reason = 'The bundles are tested on this runtime, also when a newer aws-cdk-lib knows a later one.';
-    Validations.of(this.lambda).acknowledge({ id: 'AwsSolutions-L1', reason });
+    acknowledge(this.lambda, 'AwsSolutions-L1', reason);
     props.grant?.(role);
   }
 

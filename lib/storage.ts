@@ -33,6 +33,8 @@ export class Storage extends Construct {
   readonly retained: Retained | undefined;
   /** The Region to include in the names of roles and dashboards, if any. */
   readonly namedRegion: string | undefined;
+  /** The path of the network's roles, if they have one. */
+  readonly rolePath: string | undefined;
   #identitiesKey: Key | undefined;
 
   constructor(
@@ -43,6 +45,7 @@ export class Storage extends Construct {
     retained?: Retained,
     namedRegion?: string,
     own: ResourceProps = {},
+    rolePath?: string,
   ) {
     super(scope, id);
     avoidAccessLogAcls(this);
@@ -50,6 +53,7 @@ export class Storage extends Construct {
     this.lock = lock;
     this.retained = retained;
     this.namedRegion = namedRegion;
+    this.rolePath = rolePath;
     const { keys } = retained ?? {};
     // The public types have been `Key` and `Bucket` since the first release, although others are only `IKey` and `IBucket`.
     this.bucketKey =

@@ -1,4 +1,4 @@
-import { DefaultStackSynthesizer, Stack, Validations } from 'aws-cdk-lib';
+import { DefaultStackSynthesizer, Stack } from 'aws-cdk-lib';
 import { Repository } from 'aws-cdk-lib/aws-ecr';
 import { Platform } from 'aws-cdk-lib/aws-ecr-assets';
 import {
@@ -13,6 +13,7 @@ import {
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import type { Construct } from 'constructs';
+import { acknowledge } from './acknowledge.ts';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
 import { bundleTask, type TaskName } from './bundle-step.ts';
 import { addRolePermission, recordPermissionReasons } from './grants.ts';
@@ -58,7 +59,7 @@ export function createTask(scope: Construct, container: string, props: TaskProps
   recordExecutionRolePermissionReasons(executionRole);
   const reason =
     'They name the vault and the key, and contain no secret: secrets are read by ARN when they are needed.';
-  Validations.of(definition).acknowledge({ id: 'AwsSolutions-ECS2', reason });
+  acknowledge(definition, 'AwsSolutions-ECS2', reason);
   return { definition, logGroup };
 }
 

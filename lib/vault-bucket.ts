@@ -1,10 +1,11 @@
-import { Duration, RemovalPolicy, Stack, Validations } from 'aws-cdk-lib';
+import { Duration, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { AnyPrincipal, Effect, PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { BlockPublicAccess, Bucket, BucketEncryption, BucketPolicy, type IBucket } from 'aws-cdk-lib/aws-s3';
 import type { Construct } from 'constructs';
 import { HIDDEN_VERSION_DAYS } from '../src/core/cost/stored-sets.ts';
 import { buildHttpsOnlyStatement, buildWriteOnceStatement } from '../src/core/members/bucket-policy.ts';
+import { acknowledge } from './acknowledge.ts';
 import { requireRetention } from './require-retention.ts';
 import { addToPolicyOrWarn } from './resource-policy.ts';
 
@@ -117,7 +118,7 @@ function createAccessLogBucket(scope: Construct): Bucket {
     lifecycleRules: [{ expiration: Duration.days(400) }],
   });
   requireRetention(logs);
-  Validations.of(logs).acknowledge({ id: 'AwsSolutions-S1', reason: 'It is the bucket of the access logs.' });
+  acknowledge(logs, 'AwsSolutions-S1', 'It is the bucket of the access logs.');
   return logs;
 }
 

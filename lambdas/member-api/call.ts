@@ -23,6 +23,8 @@ export interface ApiPorts {
   readonly chains: ChainDefaults;
   /** The Region in the name of the delivery role, if it has one. */
   readonly namedRegion?: string | undefined;
+  /** The path of the delivery role, if it has one. */
+  readonly rolePath?: string | undefined;
   readonly downloads: Downloads;
 }
 

@@ -12,6 +12,7 @@ export const ApiList = z.strictObject({
   members: MemberAccounts,
   chains: ChainDefaults,
   namedRegion: z.string().optional(),
+  rolePath: z.string().optional(),
 });
 export type ApiList = z.infer<typeof ApiList>;
 

@@ -14,7 +14,8 @@ import type { RouteHandler } from './call.ts';
 
 /** Gives the template that `ledgerhold member template` prints, for a member that has nothing of ours installed. */
 export const getSetup: RouteHandler<'getSetup'> = async ({ id, account, by, query }, ports) => {
-  const { vault, network, operator: operatorAccount, namedRegion: operatorRegion } = ports;
+  const { vault, network, operator: operatorAccount, namedRegion: operatorRegion, rolePath } = ports;
+  const path = rolePath !== undefined && { operatorRolePath: rolePath };
   const found = (await readMember(vault, id))?.value.destination ?? null;
   const registered =
     isAwsBucketDestination(found) && (query.bucket ?? found.bucket) === found.bucket ? found : undefined;
@@ -27,6 +28,7 @@ export const getSetup: RouteHandler<'getSetup'> = async ({ id, account, by, quer
     member: id,
     operatorAccount,
     operatorRegion,
+    ...path,
     bucket,
     key,
     lock: days === undefined ? undefined : { mode: 'GOVERNANCE', days },
@@ -35,7 +37,15 @@ export const getSetup: RouteHandler<'getSetup'> = async ({ id, account, by, quer
   });
   const partition = parseArnPartition(by);
   const template = formatMemberTemplate(query.for, spec, undefined, partition).join('\n');
-  const setup = { network, account, partition, operatorAccount, operatorRegion: operatorRegion ?? null, template };
+  const setup = {
+    network,
+    account,
+    partition,
+    operatorAccount,
+    operatorRegion: operatorRegion ?? null,
+    ...path,
+    template,
+  };
   const location = parseKeyLocation(key ?? '');
   if (location === undefined) return setup;
   const access = toMemberAccess(spec, { ...location, partition }, '');

@@ -1,6 +1,7 @@
-import { Duration } from 'aws-cdk-lib';
+import { AspectPriority, Aspects, Duration } from 'aws-cdk-lib';
 import {
   AlarmStatusWidget,
+  AlarmStatusWidgetSortBy,
   Color,
   Dashboard,
   GraphWidget,
@@ -13,40 +14,30 @@ import {
   TextWidget,
 } from 'aws-cdk-lib/aws-cloudwatch';
 import type { ILogGroup } from 'aws-cdk-lib/aws-logs';
-import type { IStateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import {
-  ALARMS,
-  awsAlarms,
-  getCloudWatchAlarmRule,
-  getRunbookPath,
-  isDrillAlarm,
-  RPO_FACTOR,
-} from '../../src/core/alarms/alarms.ts';
+import { ALARMS, awsAlarms, getCloudWatchAlarmRule, getRunbookPath, RPO_FACTOR } from '../../src/core/alarms/alarms.ts';
 import { GAUGES, type GaugeName, NAMESPACE } from '../../src/core/alarms/gauges.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { getDashboardName } from '../../src/core/deployed-names.ts';
 import { LAG_SECONDS } from '../../src/core/members/alarms.ts';
 import type { NetworkName } from '../../src/core/names.ts';
+import { findShownParts, type ShownParts } from './shown-parts.ts';
 
 export interface LedgerDashboardProps {
   readonly network: NetworkName;
   /** The Region to include in the dashboard's name, if the network is deployed in several Regions of one account. */
   readonly namedRegion: string | undefined;
   readonly nodes: readonly WatchedNode[];
-  readonly alarms: readonly IAlarm[];
   /** Whether files are delivered to members. */
   readonly members: boolean;
-  readonly workflows: readonly IStateMachine[];
-  /** The logs of the steps and the watchdog, to list failures. */
-  readonly logGroups: readonly ILogGroup[];
+  readonly watchdogLog: ILogGroup;
 }
 
 /** Limits of CloudWatch: alarms in a widget, and log groups in a query. */
 const MAX_ALARMS_PER_WIDGET = 100;
 const MAX_LOG_GROUPS_PER_QUERY = 50;
 
-/** A network's CloudWatch dashboard: age of the newest verified sets, alarms, runs, failures and quotas. */
+/** A network's CloudWatch dashboard: findings, alarms, age of the newest verified sets, runs, failures and quotas. */
 export class LedgerDashboard extends Construct {
   constructor(scope: Construct, id: string, props: LedgerDashboardProps) {
     super(scope, id);
@@ -54,17 +45,28 @@ export class LedgerDashboard extends Construct {
       dashboardName: getDashboardName(props.network, props.namedRegion),
       defaultInterval: Duration.days(2),
     });
-    const rows: readonly IWidget[][] = [
+    let isFilled = false;
+    // At synthesis, because the network's other parts are created after this one.
+    const visit = () => {
+      if (isFilled) return;
+      isFilled = true;
+      for (const row of this.#createRows(props, findShownParts(scope, props.network))) dashboard.addWidgets(...row);
+    };
+    Aspects.of(this).add({ visit }, { priority: AspectPriority.READONLY });
+  }
+
+  #createRows(props: LedgerDashboardProps, parts: ShownParts): IWidget[][] {
+    return [
+      [createFindingsWidget(props)],
+      createAlarmWidgets(parts.alarmArns),
       [createRpoGraph(props)],
-      createAlarmWidgets(props.alarms),
       [createAgeTable(props), createRunsGraph(props)],
-      [createExecutionOutcomesGraph(props), createLimitsGraph(props)],
+      [createExecutionOutcomesGraph(parts), createLimitsGraph(props)],
       [createConsensusStallGraph(props), ...(props.members ? [createMemberStatusGraph(props)] : [])],
       ...(props.members ? [[createMemberLagGraph(props)]] : []),
-      [createFailureLogWidget(props.logGroups)],
+      [createFailureLogWidget(parts.logGroupNames)],
       [createRunbooksWidget()],
     ];
-    for (const row of rows) dashboard.addWidgets(...row);
   }
 }
 
@@ -92,10 +94,33 @@ function createRpoGraph({ network, nodes }: LedgerDashboardProps): IWidget {
   });
 }
 
-function createAlarmWidgets(alarms: readonly IAlarm[]): IWidget[] {
+/** The watchdog logs all its findings every 5 minutes. */
+const createFindingsWidget = ({ watchdogLog }: LedgerDashboardProps): IWidget =>
+  new LogQueryWidget({
+    title: 'Present findings',
+    width: 24,
+    height: 6,
+    logGroupNames: [watchdogLog.logGroupName],
+    queryLines: [
+      'fields node, severity, alarm, text, remedy',
+      "filter message = 'found' and toMillis(@timestamp) >= now() * 1000 - 6 * 60000",
+      'sort @timestamp desc',
+      'dedup node, text',
+    ],
+  });
+
+function createAlarmWidgets(arns: readonly string[]): IWidget[] {
+  // The widget reads only the ARN, which older and newer CDKs take from different fields.
+  const alarms = arns.map((alarmArn) => ({ alarmArn, alarmRef: { alarmArn } }) as unknown as IAlarm);
   return Array.from({ length: Math.ceil(alarms.length / MAX_ALARMS_PER_WIDGET) }, (_, index) => {
     const some = alarms.slice(index * MAX_ALARMS_PER_WIDGET, (index + 1) * MAX_ALARMS_PER_WIDGET);
-    return new AlarmStatusWidget({ title: 'Alarms', width: 24, alarms: [...some] });
+    return new AlarmStatusWidget({
+      title: 'Alarms',
+      width: 24,
+      height: 6,
+      alarms: some,
+      sortBy: AlarmStatusWidgetSortBy.STATE_UPDATED_TIMESTAMP,
+    });
   });
 }
 
@@ -116,15 +141,17 @@ const createRunsGraph = ({ network }: LedgerDashboardProps): IWidget =>
     leftYAxis: { min: 0, label: 'seconds', showUnits: false },
   });
 
-function createExecutionOutcomesGraph({ workflows }: LedgerDashboardProps): IWidget {
+function createExecutionOutcomesGraph({ workflows }: ShownParts): IWidget {
   const ends = ['ExecutionsSucceeded', 'ExecutionsFailed', 'ExecutionsAborted', 'ExecutionsTimedOut'];
-  const metrics = workflows.flatMap(({ stateMachineArn: StateMachineArn }) =>
+  const metrics = workflows.flatMap(({ name, arn: StateMachineArn, region }) =>
     ends.map((metricName) => {
       const dimensionsMap = { StateMachineArn };
       return new Metric({
         namespace: 'AWS/States',
         metricName,
         dimensionsMap,
+        region,
+        label: `${name}: ${metricName.replace('Executions', '')}`,
         statistic: 'Sum',
         period: Duration.hours(1),
       });
@@ -183,12 +210,12 @@ const createMemberLagGraph = ({ network }: LedgerDashboardProps): IWidget =>
     rightYAxis: { min: 0, label: 'blocks', showUnits: false },
   });
 
-const createFailureLogWidget = (groups: readonly ILogGroup[]): IWidget =>
+const createFailureLogWidget = (logGroupNames: readonly string[]): IWidget =>
   new LogQueryWidget({
-    title: 'What failed, newest first',
+    title: 'What failed in this stack, newest first',
     width: 24,
     height: 8,
-    logGroupNames: groups.slice(0, MAX_LOG_GROUPS_PER_QUERY).map(({ logGroupName }) => logGroupName),
+    logGroupNames: logGroupNames.slice(0, MAX_LOG_GROUPS_PER_QUERY),
     queryLines: [
       'fields @timestamp, node, slot, fence, component, step, failure.name, failure.message, failure.remedy',
       "filter message in ['failed', 'not measured']",
@@ -197,12 +224,9 @@ const createFailureLogWidget = (groups: readonly ILogGroup[]): IWidget =>
     ],
   });
 
-/** Alarms of stacks that are created after this one cannot be shown, so the dashboard points to them. */
-const OTHER_ALARMS_NOTE =
-  'Alarms of chains, deliveries and further groups of nodes are not shown above. Search for the name of this dashboard in CloudWatch under *Alarms*.\n';
+const OTHER_ALARMS_NOTE = 'If the second vault is in another account, its own alarms are in CloudWatch there.\n';
 
 function createRunbooksWidget(): IWidget {
-  const here = awsAlarms.filter((name) => !isDrillAlarm(name));
-  const lines = here.map((name) => `- **${name}**: ${ALARMS[name].means} · \`${getRunbookPath(name)}\``);
+  const lines = awsAlarms.map((name) => `- **${name}**: ${ALARMS[name].means} · \`${getRunbookPath(name)}\``);
   return new TextWidget({ width: 24, height: 10, markdown: ['## Runbooks', OTHER_ALARMS_NOTE, ...lines].join('\n') });
 }

@@ -42,7 +42,7 @@ export function toConfigDocument(
   placeNode: (node: AnyNodeProps) => { readonly vpc?: VpcPlacement; readonly stackGroup?: string },
 ): ConfigDocument {
   const { network, timeZone, retention, members, recipients, secondVault, testRestoreEvery, settings } = props;
-  const { earlierKeys: earlier, retained, notify, otherRegion } = props;
+  const { earlierKeys: earlier, retained, notify, otherRegion, rolePath } = props;
   const found = { secrets: new Set<ISecret>(), logins: new Set<ISecret>(), databases: new Set<Database>() };
   const used = props.nodes.flatMap((node) => (isChain(node) ? [] : Object.values(node.components ?? {})));
   const toComponent = (given: Database | ComponentProps, { name, vpc }: NodeProps) => {
@@ -83,7 +83,11 @@ export function toConfigDocument(
     encryption: recipients && { recipients },
     secondVault: secondVault && toSecondVault(secondVault, network),
     signing: earlier?.length ? { earlier } : undefined,
-    aws: { drills: testRestoreEvery && { every: testRestoreEvery, fargate: props.testRestoreInFargate }, retained },
+    aws: {
+      drills: testRestoreEvery && { every: testRestoreEvery, fargate: props.testRestoreInFargate },
+      retained,
+      rolePath,
+    },
     nodes,
   };
   return { ...found, document: toPlainValue(merge(document, settings), '', found.secrets) as Settings };

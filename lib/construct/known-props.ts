@@ -12,7 +12,16 @@ const COMMON = { ...PLACEMENT, name: 0, protocol: 0, enabled: 0, deployment: 0, 
 
 /** In JavaScript, or after a spread, no compiler finds a misspelt prop. Throws `PropsInvalid`. */
 export function assertKnownProps(props: LedgerholdProps): void {
-  assertKeys('', props, { ...RESOURCES, ...BACKUPS, ...RECOVERY, network: 0, nodes: 0, notify: 0, settings: 0 });
+  assertKeys('', props, {
+    ...RESOURCES,
+    ...BACKUPS,
+    ...RECOVERY,
+    network: 0,
+    nodes: 0,
+    notify: 0,
+    rolePath: 0,
+    settings: 0,
+  });
   if (props.secondVault)
     assertKeys('secondVault.', props.secondVault, { bucket: 0, account: 0, region: 0, retention: 0, testRestore: 0 });
   if (props.testRestoreInFargate !== undefined && props.testRestoreEvery === undefined)

@@ -17,6 +17,7 @@ import type { LedgerholdProps, ResourceProps, Settings } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { withConfigFile } from '../read-config.ts';
 import { addRemarks } from '../remarks.ts';
+import { inheritPermissionsBoundary } from '../roles.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
 import { createParts } from '../stacks/parts.ts';
 import { trackUsedKeys } from '../stacks/unused-keys.ts';
@@ -130,7 +131,10 @@ export class Ledgerhold extends Construct implements IConnectable {
     const secondStack = createSecondVaultStack(Stage.of(this) as App, config);
     refuseEmptyVault(storage, config, secondStack?.key);
     this.secondVaultStack = secondStack;
-    if (this.secondVaultStack !== undefined) warnIfNobodyIsNotified(this.secondVaultStack, config);
+    if (secondStack !== undefined) {
+      warnIfNobodyIsNotified(secondStack, config);
+      inheritPermissionsBoundary(secondStack, watch.watchdog.role);
+    }
     addRemarks(this, [...listRemarks(), ...listIdlePropRemarks(written, parsed.config)]);
     this.bucket = storage.bucket as IBucket;
     this.encryptionKey = storage.envelopeKey;
@@ -151,6 +155,11 @@ export class Ledgerhold extends Construct implements IConnectable {
   /** Like `grantRead`, and allows starting backups and restore tests. */
   grantBackup(grantee: IGrantable): Grant {
     return grantOperator(grantee, this.#storage, 'backup', this.#grants);
+  }
+
+  /** Like `grantRead`, and allows announcing and ending maintenance. It may sign, but stores nothing else. */
+  grantMaintenance(grantee: IGrantable): Grant {
+    return grantOperator(grantee, this.#storage, 'maintenance', this.#grants);
   }
 
   /**

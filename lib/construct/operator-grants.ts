@@ -22,8 +22,14 @@ import {
 type Conditions = Record<string, Record<string, unknown>>;
 type Permission = readonly [actions: string[], resources: string[], conditions?: Conditions];
 
-/** What a person or a program needs for the command line. Each level has the ones before it. None deletes. */
-const LEVELS = ['read', 'backup', 'restore'] as const;
+/** What a person or a program needs for the command line, each with the permissions that it includes. None deletes. */
+const LEVELS = {
+  read: ['read'],
+  backup: ['read', 'backup'],
+  maintenance: ['read', 'maintenance'],
+  restore: ['read', 'backup', 'restore'],
+} as const;
+type Level = keyof typeof LEVELS;
 
 export interface GrantContext {
   /** The secrets with which a restore reads positions and sets passwords. */
@@ -47,18 +53,11 @@ function avoidStackCycle(grantee: IGrantable, storage: Storage, { used }: GrantC
   return policy;
 }
 
-export function grantOperator(
-  given: IGrantable,
-  storage: Storage,
-  level: (typeof LEVELS)[number],
-  context: GrantContext,
-): Grant {
+export function grantOperator(given: IGrantable, storage: Storage, level: Level, context: GrantContext): Grant {
   const grantee = avoidStackCycle(given, storage, context);
   const permissions = listPermissions(storage, context);
   return [
-    ...LEVELS.slice(0, LEVELS.indexOf(level) + 1).flatMap((each) =>
-      addPermissions(grantee, storage, permissions[each]),
-    ),
+    ...LEVELS[level].flatMap((each) => addPermissions(grantee, storage, permissions[each])),
     ...(level === 'restore' ? grantDatabases(given, grantee, storage, context) : []),
   ].reduce((all, each) => all.combine(each));
 }
@@ -170,10 +169,7 @@ const DESCRIBE_ACTIONS = [
   'AccountAttributes',
 ].map((each) => `rds:Describe${each}`);
 
-function listPermissions(
-  storage: Storage,
-  { logins, used, databases }: GrantContext,
-): Record<(typeof LEVELS)[number], Permission[]> {
+function listPermissions(storage: Storage, { logins, used, databases }: GrantContext): Record<Level, Permission[]> {
   const { network, bucket, bucketKey, envelopeKey, signingKey } = storage;
   const { region, stackId, stackName } = Stack.of(storage);
   const arn = (service: string, resource: string) => formatArn(storage, service, resource);
@@ -209,6 +205,14 @@ function listPermissions(
       [[...DESCRIBE_ACTIONS, 'ec2:DescribeSecurityGroups'], ['*']],
     ],
     backup: [[['states:StartExecution'], [machines]]],
+    maintenance: [
+      [['kms:Sign'], [signingKey.keyArn]],
+      [
+        ['s3:PutObject', 's3:PutObjectRetention'],
+        ['maintenance/*', 'keys/*.pem', 'format.json'].map((key) => bucket.arnForObjects(`${network}/${key}`)),
+      ],
+      [['kms:GenerateDataKey'], [bucketKey.keyArn], via('s3')],
+    ],
     restore: [
       [['kms:Decrypt'], [envelopeKey.keyArn]],
       [

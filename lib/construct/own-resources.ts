@@ -11,6 +11,7 @@ import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { addRolePermission, getRecordedGrants } from '../grants.ts';
 import type { Database, ResourceProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
+import { formatRoleArn } from '../roles.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import type { Storage } from '../storage.ts';
 
@@ -170,7 +171,7 @@ export function shareDatabaseKey(database: Database, storage: Storage, second: S
       ),
       resources: ['*'],
       conditions: {
-        ArnEquals: { 'aws:PrincipalArn': `arn:${Stack.of(key).partition}:iam::${second.account}:role/${role}` },
+        ArnEquals: { 'aws:PrincipalArn': formatRoleArn(key, second.account, role, storage.rolePath) },
       },
     }),
   );

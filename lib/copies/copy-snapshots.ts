@@ -10,6 +10,7 @@ import {
 } from '../../src/core/deployed-names.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { addRolePermission } from '../grants.ts';
+import { formatRoleArn } from '../roles.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
@@ -21,13 +22,14 @@ import { allowSecondVaultAccess } from './copy-vault.ts';
  */
 export class CopySnapshots extends StepLambda<typeof copySnapshots> {
   constructor(scope: Construct, storage: Storage, location: SecondPlace) {
-    const { network, namedRegion } = storage;
+    const { network, namedRegion, rolePath } = storage;
     const { partition } = Stack.of(scope);
     const { bucket, prefix, account, region } = location;
-    const keeper = `arn:${partition}:iam::${account}:role/${getSecondAccountCopyRoleName(network, namedRegion)}`;
+    const keeper = formatRoleArn(scope, account, getSecondAccountCopyRoleName(network, namedRegion), rolePath);
     super(scope, 'CopySnapshots', {
       step: copySnapshots,
       roleName: getSnapshotSharingRoleName(network, namedRegion),
+      namedAs: storage,
       // Enough for one call to poll up to 100 snapshot copies, one after the other.
       timeout: Duration.minutes(5),
       environment: {

@@ -15,6 +15,7 @@ export class CopyVault extends StepLambda<typeof copyVault> {
     super(scope, 'CopyVault', {
       step: copyVault,
       roleName: getSecondVaultRoleName(storage.network, storage.namedRegion),
+      namedAs: storage,
       timeout: Duration.minutes(14),
       // One full CPU, because this step hashes all that it copies. The memory also holds the digests of every set.
       memoryMiB: 1769,

@@ -5,8 +5,10 @@ import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { getReadBackRoleName, getReportRoleName } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { addRolePermission } from '../grants.ts';
+import { formatRoleArn } from '../roles.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
+import type { SnapshotOrigin } from './snapshot-keeper.ts';
 
 /** A role of the first account that only reads the second vault. */
 interface Reader {
@@ -68,12 +70,12 @@ export function allowReadingSecondVault(
 /** The second account's half. The role is named in a condition, so it need not exist yet. */
 export function admitReader(
   { bucket, key }: { readonly bucket: Bucket; readonly key: Key },
-  from: { readonly account: string; readonly network: string; readonly namedRegion: string | undefined },
+  from: Omit<SnapshotOrigin, 'region'>,
   prefix: string,
   reader: Reader,
 ): void {
   const role = reader.getRoleName(from.network, from.namedRegion);
-  const roleArn = `arn:${Stack.of(bucket).partition}:iam::${from.account}:role/${role}`;
+  const roleArn = formatRoleArn(bucket, from.account, role, from.rolePath);
   const allow = (sid: string, action: string, resources: string[]) =>
     new PolicyStatement({
       sid: `${reader.name}${sid}`,

@@ -21,6 +21,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import { AlarmTopics } from '../alarms/topics.ts';
 import { NetworkStack } from '../network-stack.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
+import { applyRolePath, formatRoleArn } from '../roles.ts';
 import { getSecondVaultLocation, type SecondPlace } from '../second-vault-location.ts';
 import { avoidAccessLogAcls, createVaultBucket, importRetainedBucket } from '../vault-bucket.ts';
 import { CopyDrills } from './copy-drills.ts';
@@ -65,7 +66,9 @@ export class SecondVaultStack extends NetworkStack {
     const sidSuffix = `Ledgerhold: second vault of ${network}`;
     super(app, config, getSecondVaultStackName(network, regionInNames), sidSuffix, { account, region });
     avoidAccessLogAcls(this);
-    const buildRoleArn = (roleName: string) => `arn:${this.partition}:iam::${from.account}:role/${roleName}`;
+    const origin = { network, ...from, namedRegion: regionInNames, rolePath: config.aws?.rolePath };
+    applyRolePath(this, origin.rolePath);
+    const buildRoleArn = (roleName: string) => formatRoleArn(this, from.account, roleName, origin.rolePath);
     const retained = config.aws?.retained?.second;
     // A retained key keeps its policy, which already names the same roles.
     this.key = createOrImportRetainedKey(this, 'BucketKey', {
@@ -101,9 +104,9 @@ export class SecondVaultStack extends NetworkStack {
       lists: ['s3:ListBucket'],
     });
     for (const reader of [READ_BACK_READER, ...(config.aws?.reports === undefined ? [] : [REPORT_READER])])
-      admitReader(this, { account: from.account, network, namedRegion: regionInNames }, prefix, reader);
+      admitReader(this, origin, prefix, reader);
     if (from.account !== account) restrictFirstAccount(this.bucket, prefix, from.account);
-    this.keeper = createSnapshotCopyRole(this, this.key, { network, ...from, namedRegion: regionInNames });
+    this.keeper = createSnapshotCopyRole(this, this.key, origin);
     this.#addOwnChecks(config, { network, bucket: this.bucket, key: this.key, prefix }, from);
     new CfnOutput(this, 'Url', { value: this.bucket.s3UrlForObject(prefix) });
   }

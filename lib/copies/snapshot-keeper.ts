@@ -11,11 +11,13 @@ import {
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { addRolePermission } from '../grants.ts';
+import { formatRoleArn, requireFixedArn } from '../roles.ts';
 
 /** Where the snapshots come from. */
 export interface SnapshotOrigin {
   readonly network: string;
   readonly account: string;
+  readonly rolePath?: string | undefined;
   readonly region: string;
   /** Equal to `region` if role names include the Region; otherwise undefined. */
   readonly namedRegion: string | undefined;
@@ -27,15 +29,16 @@ export interface SnapshotOrigin {
  * the second account's own retention does (`PruneCopies`).
  */
 export function createSnapshotCopyRole(scope: Construct, key: Key, origin: SnapshotOrigin): Role {
-  const { network, account, namedRegion } = origin;
-  const { partition } = Stack.of(scope);
-  const from = `arn:${partition}:iam::${account}:role/${getSnapshotSharingRoleName(network, namedRegion)}`;
+  const { network, account, namedRegion, rolePath } = origin;
+  const from = formatRoleArn(scope, account, getSnapshotSharingRoleName(network, namedRegion), rolePath);
+  const roleName = getSecondAccountCopyRoleName(network, namedRegion);
   const role = new Role(scope, 'SnapshotKeeper', {
-    roleName: getSecondAccountCopyRoleName(network, namedRegion),
+    roleName,
     description: `Copies snapshots of ${network} into its second vault`,
     // A condition instead of a role principal, so that the two stacks can be deployed in any order.
     assumedBy: new AccountPrincipal(account).withConditions({ ArnEquals: { 'aws:PrincipalArn': from } }),
   });
+  requireFixedArn(role, roleName, rolePath);
   allowSnapshotCopying(role, origin);
   allowBothKmsKeysViaRds(role, key, origin);
   return role;

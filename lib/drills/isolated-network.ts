@@ -1,4 +1,4 @@
-import { Fn, Names, Stack, Tags, Validations } from 'aws-cdk-lib';
+import { Fn, Names, Stack, Tags } from 'aws-cdk-lib';
 import {
   CfnInternetGateway,
   CfnRoute,
@@ -14,6 +14,7 @@ import { CfnDBSubnetGroup } from 'aws-cdk-lib/aws-rds';
 import { Construct } from 'constructs';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import { DRILL_PORT, type DrillNetwork } from '../../src/core/drills/copies.ts';
+import { acknowledge } from '../acknowledge.ts';
 
 /** This range cannot conflict with another network, because the VPC is connected to none. */
 const CIDR_BLOCK = '10.255.0.0/24';
@@ -45,7 +46,7 @@ export class IsolatedNetwork extends Construct {
     const vpc = new CfnVPC(this, 'Vpc', { cidrBlock: CIDR_BLOCK, enableDnsSupport: true });
     Tags.of(vpc).add('Name', `${Stack.of(this).stackName} (${callsAws ? 'restore tests' : 'isolated'})`);
     const reason = `It has ${callsAws ? '' : 'no way out and '}no way in, and nothing but a drill uses it.`;
-    Validations.of(vpc).acknowledge({ id: 'AwsSolutions-VPC7', reason });
+    acknowledge(vpc, 'AwsSolutions-VPC7', reason);
     const subnets = Array.from({ length: zones }, (_, n) => {
       const cidrBlock = Fn.select(n, Fn.cidr(CIDR_BLOCK, zones, HOST_BITS));
       const availabilityZone = Fn.select(n, Fn.getAzs());

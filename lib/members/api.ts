@@ -1,4 +1,4 @@
-import { CfnOutput, Duration, Stack, Validations } from 'aws-cdk-lib';
+import { CfnOutput, Duration, Stack } from 'aws-cdk-lib';
 import {
   AccessLogFormat,
   AuthorizationType,
@@ -18,6 +18,7 @@ import { getDeliveryDispatchMachineName } from '../../src/core/deployed-names.ts
 import { ROUTES, type Route } from '../../src/core/members/api.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
 import { MEMBER_LOG_PATTERNS } from '../../src/core/vault-folders.ts';
+import { acknowledge } from '../acknowledge.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
 import { addRolePermission } from '../grants.ts';
@@ -65,7 +66,7 @@ export class MemberApi extends Construct {
       timeout: Duration.seconds(29),
       memoryMiB: 1024,
       environment: { ...storage.environment, DELIVERIES: deliveries },
-      list: { members, chains, namedRegion: storage.namedRegion } satisfies ApiList,
+      list: { members, chains, namedRegion: storage.namedRegion, rolePath: storage.rolePath } satisfies ApiList,
       grant: (role) => {
         addRolePermission(role, {
           because: 'It starts a check and a delivery right after a member has registered or changed something.',
@@ -107,12 +108,11 @@ export class MemberApi extends Construct {
     const { defaultChild } = api.node;
     Object.assign(defaultChild as CfnRestApi, { securityPolicy: TLS, endpointAccessMode: 'STRICT' });
     const unlogged = 'Logs need the account’s one logging role, which is its owner’s. `aws.apiLogs` turns them on.';
-    for (const id of hasLogs ? [] : ['AwsSolutions-APIG1', 'AwsSolutions-APIG6'])
-      Validations.of(api).acknowledge({ id, reason: unlogged });
+    for (const id of hasLogs ? [] : ['AwsSolutions-APIG1', 'AwsSolutions-APIG6']) acknowledge(api, id, unlogged);
     const users = 'The callers are roles of other organisations. AWS checks their signatures, so there are no users.';
-    Validations.of(this).acknowledge({ id: 'AwsSolutions-COG4', reason: users });
+    acknowledge(this, 'AwsSolutions-COG4', users);
     const strangers = 'AWS refuses unsigned calls before a firewall would see them, and the log names each account.';
-    Validations.of(api).acknowledge({ id: 'AwsSolutions-APIG3', reason: strangers });
+    acknowledge(api, 'AwsSolutions-APIG3', strangers);
     return api;
   }
 }

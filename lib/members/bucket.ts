@@ -1,4 +1,4 @@
-import { Duration, RemovalPolicy, Stack, Token, Validations } from 'aws-cdk-lib';
+import { Duration, RemovalPolicy, Stack, Token } from 'aws-cdk-lib';
 import { CfnAlarm } from 'aws-cdk-lib/aws-cloudwatch';
 import { PolicyDocument, PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import { type IKey, Key } from 'aws-cdk-lib/aws-kms';
@@ -6,13 +6,12 @@ import {
   BlockPublicAccess,
   Bucket,
   BucketEncryption,
-  BucketNamespace,
+  type CfnBucket,
   ObjectLockRetention,
   ObjectOwnership,
 } from 'aws-cdk-lib/aws-s3';
 import { CfnTopic } from 'aws-cdk-lib/aws-sns';
 import { Construct } from 'constructs';
-import type * as z from 'zod';
 import {
   buildDeliveryAlarmRule,
   buildDeliveryMetrics,
@@ -31,10 +30,10 @@ import {
   getMemberBucketName,
   MemberBucketSpec,
 } from '../../src/core/members/template.ts';
+import { acknowledge } from '../acknowledge.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { requireRetention } from '../require-retention.ts';
-
-export type MemberBucketProps = z.input<typeof MemberBucketSpec>;
+import type { MemberBucketProps } from './bucket-props.ts';
 
 /**
  * A member's own bucket, in the member's account. The operator's delivery role may add files under the member's prefix,
@@ -54,8 +53,9 @@ export class MemberBucket extends Construct {
     const access = { ...spec, bucket: getMemberBucketName(spec, stack), partition: stack.partition };
     this.keyStatement = PolicyStatement.fromJson(buildMemberKeyStatement(access, stack.region));
     this.key = this.#createOrImportKey(spec);
+    const prefix = getAccountRegionalPrefix(spec);
     this.bucket = new Bucket(this, 'Bucket', {
-      ...getBucketNameProps(spec),
+      ...(prefix === undefined && spec.bucket !== undefined && { bucketName: spec.bucket }),
       ...getObjectLockProps(spec),
       blockPublicAccess: BlockPublicAccess.BLOCK_ALL,
       objectOwnership: ObjectOwnership.BUCKET_OWNER_ENFORCED,
@@ -66,6 +66,7 @@ export class MemberBucket extends Construct {
       lifecycleRules: [{ abortIncompleteMultipartUploadAfter: Duration.days(ABORT_UPLOADS_AFTER_DAYS) }],
       removalPolicy: RemovalPolicy.RETAIN,
     });
+    if (prefix !== undefined) useAccountRegionalName(this.bucket, prefix);
     requireRetention(this.bucket);
     const { Statement } = buildMemberBucketPolicy({
       ...access,
@@ -74,7 +75,7 @@ export class MemberBucket extends Construct {
     });
     for (const statement of Statement) this.bucket.addToResourcePolicy(PolicyStatement.fromJson(statement));
     const reason = 'The member decides how access is logged, as for its other buckets.';
-    Validations.of(this.bucket).acknowledge({ id: 'AwsSolutions-S1', reason });
+    acknowledge(this.bucket, 'AwsSolutions-S1', reason);
     if (props.alarm !== undefined) this.#addAlarm(spec, props.alarm);
   }
 
@@ -90,7 +91,7 @@ export class MemberBucket extends Construct {
     const rule = buildDeliveryAlarmRule(spec, alarm);
     new CfnAlarm(this, 'Alarm', { ...rule, dimensions, alarmActions: actions, okActions: actions });
     const reason = 'Only CloudWatch publishes to the topic, and only that deliveries have stopped.';
-    Validations.of(this).acknowledge({ id: 'AwsSolutions-SNS3', reason });
+    acknowledge(this, 'AwsSolutions-SNS3', reason);
   }
 
   #createOrImportKey(spec: MemberBucketSpec): IKey | undefined {
@@ -111,7 +112,8 @@ export class MemberBucket extends Construct {
   }
 }
 
-function parseProps(props: MemberBucketProps): MemberBucketSpec {
+/** The type of `props` has the compiler check that they have each field of the spec. */
+function parseProps(props: Pick<MemberBucketProps, keyof MemberBucketSpec>): MemberBucketSpec {
   // The ARN of a topic of the same app is a token, so a valid one stands in for it.
   const alarm = { ...props?.alarm, notify: 'arn:aws:sns:region:000000000000:token' };
   const parsed = MemberBucketSpec.safeParse(Token.isUnresolved(props?.alarm?.notify) ? { ...props, alarm } : props);
@@ -121,10 +123,11 @@ function parseProps(props: MemberBucketProps): MemberBucketSpec {
   throw new PropsInvalid(`the props of MemberBucket are invalid: ${problems.join('; ')}`, remedy);
 }
 
-function getBucketNameProps(spec: MemberBucketSpec) {
-  const bucketNamePrefix = getAccountRegionalPrefix(spec);
-  if (bucketNamePrefix !== undefined) return { bucketNamePrefix, bucketNamespace: BucketNamespace.ACCOUNT_REGIONAL };
-  return spec.bucket === undefined ? {} : { bucketName: spec.bucket };
+/** An older CDK has no props for this. */
+function useAccountRegionalName({ node }: Bucket, prefix: string): void {
+  const bucket = node.defaultChild as CfnBucket;
+  bucket.addPropertyOverride('BucketNamePrefix', prefix);
+  bucket.addPropertyOverride('BucketNamespace', 'account-regional');
 }
 
 function getObjectLockProps({ lock }: MemberBucketSpec) {

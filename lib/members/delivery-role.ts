@@ -5,12 +5,12 @@ import { getDeliveryRoleName } from '../../src/core/deployed-names.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { addRolePermission } from '../grants.ts';
+import { formatRoleArn, requireFixedArn } from '../roles.ts';
 import type { Storage } from '../storage.ts';
 
 /** The ARN is fixed, because members' policies name the role before it exists. */
-export function getStackDeliveryRoleArn(scope: Construct, { network, namedRegion }: Storage): string {
-  const { partition, account } = Stack.of(scope);
-  return `arn:${partition}:iam::${account}:role/${getDeliveryRoleName(network, namedRegion)}`;
+export function getStackDeliveryRoleArn(scope: Construct, { network, namedRegion, rolePath }: Storage): string {
+  return formatRoleArn(scope, Stack.of(scope).account, getDeliveryRoleName(network, namedRegion), rolePath);
 }
 
 /**
@@ -25,11 +25,13 @@ export function createDeliveryRole(
   assumedBy: Role,
 ): Role {
   const { partition } = Stack.of(scope);
+  const roleName = getDeliveryRoleName(storage.network, storage.namedRegion);
   const role = new Role(scope, 'DeliveryRole', {
-    roleName: getDeliveryRoleName(storage.network, storage.namedRegion),
+    roleName,
     assumedBy: new ArnPrincipal(assumedBy.roleArn),
     maxSessionDuration: Duration.hours(1),
   });
+  requireFixedArn(role, roleName, storage.rolePath);
   const excludeOwnAccount = createNotOwnAccountConditionBuilder(scope, accounts);
   const buildMemberObjectArn = (key: string) => `arn:${partition}:s3:::*/ledgerhold/${storage.network}/${key}`;
   storage.grantRead(role, ['chain/*', 'keys/*', 'format.json']);

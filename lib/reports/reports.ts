@@ -41,6 +41,7 @@ export class Reports extends Construct {
     this.step = new StepLambda(this, 'WriteReport', {
       step: writeReport,
       roleName: getReportRoleName(storage.network, storage.namedRegion),
+      namedAs: second && storage,
       timeout: Duration.minutes(15),
       // One full CPU, for the signatures of all documents.
       memoryMiB: 1769,

@@ -1,4 +1,4 @@
-import { RemovalPolicy, SecretValue, Stack, Validations } from 'aws-cdk-lib';
+import { RemovalPolicy, SecretValue, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
@@ -7,6 +7,7 @@ import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { getComponentSecretName, PLACEHOLDER } from '../../src/core/sets/identities-secret.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
+import { acknowledge } from '../acknowledge.ts';
 import { addRolePermission } from '../grants.ts';
 import { requireRetention } from '../require-retention.ts';
 import type { Storage } from '../storage.ts';
@@ -103,7 +104,7 @@ export class IdentitiesSecrets extends Construct {
     });
     requireRetention(secret);
     const reason = 'Each run stores a version. Its keys are rotated on the ledger, not by Secrets Manager.';
-    Validations.of(secret).acknowledge({ id: 'AwsSolutions-SMG4', reason });
+    acknowledge(secret, 'AwsSolutions-SMG4', reason);
     return secret;
   }
 }

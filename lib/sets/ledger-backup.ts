@@ -6,7 +6,6 @@ import type { BackupNode } from '../../src/config/backup-nodes.ts';
 import type { FargateNode } from '../../src/config/capture-sources.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import type { Retained } from '../../src/config/schema.ts';
-import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { getBackupMachineName, getGroupNamePart } from '../../src/core/deployed-names.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../src/core/evidence/due.ts';
 import type { NetworkName } from '../../src/core/names.ts';
@@ -28,6 +27,7 @@ import { DumpTasks } from './dump-tasks.ts';
 import { IdentitiesSecrets } from './identities-secrets.ts';
 import { Retention } from './retention.ts';
 import { Schedules } from './schedules.ts';
+import { StartMissingBackups } from './start-missing-backups.ts';
 
 export interface LedgerBackupProps {
   /**
@@ -82,6 +82,13 @@ export interface LedgerBackupProps {
   readonly members?: boolean;
 }
 
+/** What runs the backups of a group of nodes. */
+interface Runner {
+  readonly steps: BackupSteps;
+  readonly workflow: BackupWorkflow;
+  readonly schedules: Schedules;
+}
+
 /**
  * The backup of a network on AWS, or of one group of its nodes: vault, steps, state machine and schedules. To start a
  * run by hand, pass `{ "run": … }` (`src/core/sets/run.ts`).
@@ -91,32 +98,37 @@ export class LedgerBackup extends Construct {
   readonly identities: IdentitiesSecrets;
   /** The Fargate tasks that dump databases. Undefined if no node has `fargate` in the config. */
   readonly dumps: DumpTasks | undefined;
-  readonly steps: BackupSteps;
-  readonly workflow: BackupWorkflow;
-  readonly schedules: Schedules;
   readonly watch: Watch;
   readonly alarms: Alarms;
   /** The workflow that removes expired sets from the whole vault. Only the first group of nodes has one. */
   readonly retention: Retention | undefined;
   /** Fills the second vault. Undefined if there is none. */
   readonly secondVault: SecondVault | undefined;
+  readonly #createRunner: () => Runner;
+  #runner: Runner | undefined;
 
-  constructor(scope: Construct, id: string, props: LedgerBackupProps) {
+  constructor(scope: Construct, id: string, props: LedgerBackupProps, rolePath?: string) {
     super(scope, id);
     const { network, captures, nodes = [], timeZone = 'UTC', group = 1, vpc, fargate = {}, recipients } = props;
     // An invalid recipient would fail every backup.
     if (recipients !== undefined) createAgeEncryption(recipients);
     this.storage =
-      props.storage ?? new Storage(this, 'Storage', network, props.lock, props.retained, props.namedRegion, props.own);
+      props.storage ??
+      new Storage(this, 'Storage', network, props.lock, props.retained, props.namedRegion, props.own, rolePath);
     this.identities = new IdentitiesSecrets(this, 'Identities', this.storage, captures);
     const places = { storage: this.storage, captures, fargate, recipients };
     this.dumps = Object.keys(fargate).length === 0 ? undefined : new DumpTasks(this, 'Dumps', places);
     const copiedElsewhere = props.copiedElsewhere ?? props.secondVault !== undefined;
-    const steps = { captures, secrets: this.identities, vpc, dumps: this.dumps, copiedElsewhere, recipients };
-    this.steps = new BackupSteps(this, 'Steps', this.storage, { ...steps, snapshotTags: props.snapshotTags });
-    this.workflow = new BackupWorkflow(this, 'Backup', this.steps, getBackupMachineName(network, group));
-    const { stateMachine } = this.workflow;
-    this.schedules = new Schedules(this, 'Schedules', { stateMachine, nodes, timeZone });
+    const stepProps = { captures, secrets: this.identities, vpc, dumps: this.dumps, copiedElsewhere, recipients };
+    this.#createRunner = () => {
+      const steps = new BackupSteps(this, 'Steps', this.storage, { ...stepProps, snapshotTags: props.snapshotTags });
+      const workflow = new BackupWorkflow(this, 'Backup', steps, getBackupMachineName(network, group));
+      const { stateMachine } = workflow;
+      new CfnOutput(this, 'BackupArn', { value: stateMachine.stateMachineArn });
+      return { steps, workflow, schedules: new Schedules(this, 'Schedules', { stateMachine, nodes, timeZone }) };
+    };
+    // A network of chains needs only the vault.
+    const runner = Object.keys(captures).length + nodes.length > 0 ? this.#getRunner() : undefined;
     const watched = toEnabledWatchedNodes(nodes, captures, timeZone);
     const snapshots = props.snapshots ?? hasRdsSnapshotSources(captures);
     const first = props.watch === undefined;
@@ -145,8 +157,10 @@ export class LedgerBackup extends Construct {
       network,
       topics: this.watch.topics,
       nodes: watched,
-      deadLetters: this.schedules.deadLetters,
-      workflow: { stateMachine, failRun: this.steps.failRun.lambda },
+      ...(runner && {
+        deadLetters: runner.schedules.deadLetters,
+        workflow: { stateMachine: runner.workflow.stateMachine, failRun: runner.steps.failRun.lambda },
+      }),
       secondVault: this.secondVault?.workflow.stateMachine,
       ...(this.retention && {
         retain: this.retention.steps.retainNode.lambda,
@@ -154,22 +168,39 @@ export class LedgerBackup extends Construct {
       }),
       ...(first ? { ofNetwork: { snapshots } } : { part: getGroupNamePart(group) }),
     });
-    if (first) this.#createDashboard(watched, props.members ?? false);
+    if (runner !== undefined && watched.length > 0) {
+      const starts = { stateMachine: runner.workflow.stateMachine, scheduleRole: runner.schedules.role };
+      new StartMissingBackups(this, { ...starts, storage: this.storage, nodes, captures, timeZone });
+    }
+    const { namedRegion } = this.storage;
+    if (first)
+      new LedgerDashboard(this, 'Dashboard', {
+        network,
+        namedRegion,
+        nodes: watched,
+        members: props.members ?? false,
+        watchdogLog: this.watch.watchdog.lambda.logGroup,
+      });
     new CfnOutput(this, 'Vault', { value: this.storage.bucket.s3UrlForObject(network) });
     // For verification, get the public key from this KMS key and not from the vault.
     new CfnOutput(this, 'SigningKey', { value: this.storage.signingKey.keyArn });
-    new CfnOutput(this, 'BackupArn', { value: stateMachine.stateMachineArn });
   }
 
-  #createDashboard(nodes: readonly WatchedNode[], hasMembers: boolean): void {
-    new LedgerDashboard(this, 'Dashboard', {
-      network: this.storage.network,
-      namedRegion: this.storage.namedRegion,
-      nodes,
-      members: hasMembers,
-      alarms: this.alarms.all,
-      workflows: [this.workflow.stateMachine],
-      logGroups: [...this.steps.all, this.watch.watchdog].map(({ lambda }) => lambda.logGroup),
-    });
+  get steps(): BackupSteps {
+    return this.#getRunner().steps;
+  }
+
+  get workflow(): BackupWorkflow {
+    return this.#getRunner().workflow;
+  }
+
+  get schedules(): Schedules {
+    return this.#getRunner().schedules;
+  }
+
+  /** A group without nodes has one only if the app asks for a part of it. */
+  #getRunner(): Runner {
+    this.#runner ??= this.#createRunner();
+    return this.#runner;
   }
 }

@@ -87,6 +87,9 @@ export const parseMemberIdFromExecutionArn = (executionArn: string): string =>
 export const getAlarmName = (network: string, ...parts: readonly string[]): string =>
   buildResourceName(network, ...parts);
 
+/** The names of a network's alarms and state machines begin with this, and those of no other network. */
+export const getNamePrefix = (network: string): string => buildResourceName(network, '');
+
 export const getDashboardName = (network: string, region?: string): string => buildRegionalName(network, region);
 
 /**

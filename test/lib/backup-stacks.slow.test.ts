@@ -32,7 +32,7 @@ interface ScheduleProperties {
 /** Of runs; the watchdog, retention and the read-back have their own. */
 const schedulesOf = (template: Template): ScheduleProperties[] =>
   Object.entries(template.findResources('AWS::Scheduler::Schedule'))
-    .filter(([id]) => !/Watchdog|Retention|ReadBack/.test(id))
+    .filter(([id]) => !/Watchdog|Retention|ReadBack|StartMissing/.test(id))
     .map(([, { Properties }]) => Properties);
 
 describe('a network’s stacks', () => {

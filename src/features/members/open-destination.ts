@@ -74,6 +74,7 @@ export async function createDestinationOpener(
       network,
       operatorAccount,
       operatorRegion: getRegionIfUsedInNames(config),
+      operatorRolePath: config.aws?.rolePath,
       partition,
     });
     return openS3Destination({ ...address, roleArn, ...(source && { source }) }, clock);

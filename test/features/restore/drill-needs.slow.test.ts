@@ -298,7 +298,7 @@ describe('a need that a backup lacks fails the scheduled test as it fails the re
       };
       const drill = await drillSet('node', 1, { ...ports, ...machine, ...(await createKey()), local, clock });
       expect(drill.outcome).toBe('passed');
-      expect(drill.coverage?.unchecked?.includes('stored-config') ?? false).toBe(hours === 4);
+      expect(JSON.parse(drill.steps[0]?.data ?? '').unchecked?.includes('stored-config') ?? false).toBe(hours === 4);
     }
     renameSync(at('configs'), at('vault/configs'));
 

@@ -1,12 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { Match } from 'aws-cdk-lib/assertions';
-import {
-  awsAlarms,
-  countNodeAlarms,
-  getCloudWatchAlarmRule,
-  getRunbookPath,
-  isDrillAlarm,
-} from '../../../src/core/alarms/alarms.ts';
+import { awsAlarms, countNodeAlarms, getCloudWatchAlarmRule, getRunbookPath } from '../../../src/core/alarms/alarms.ts';
 import { type AlarmProperties, OTHER_STACK_SCOPES, parseAlarmKind } from '../../support/alarms/cloudwatch.ts';
 import { createWatchedStack } from '../../support/alarms/watched-stack.ts';
 
@@ -173,6 +167,5 @@ test('the CloudWatch dashboard graphs metrics per node, and has links to the ala
   expect(dashboard['DashboardName']).toBe('ledgerhold-acme');
   expect(body).toContain('{Ledgerhold,network,node,component}');
   expect(body.replaceAll('\\', '')).toContain('MetricName="ConsensusStalls"');
-  // A network without drills keeps its page as it is.
-  expect(awsAlarms.filter((name) => !body.includes(getRunbookPath(name)))).toEqual(awsAlarms.filter(isDrillAlarm));
+  expect(awsAlarms.filter((name) => !body.includes(getRunbookPath(name)))).toEqual([]);
 });

@@ -205,6 +205,7 @@ describe('with resources that the app defines', () => {
   const createRole = (id: string) => new Role(stack, id, { assumedBy: new AccountRootPrincipal() });
   backup.grantRead(createRole('Reader'));
   backup.grantRestore(createRole('OnCall'));
+  backup.grantMaintenance(createRole('Pipeline'));
   backup.metricDataLoss('validator-1').createAlarm(stack, 'Loss', { threshold: 3600, evaluationPeriods: 1 });
   const template = Template.fromStack(stack);
   const text = JSON.stringify(flattenIntrinsics(template.toJSON()));
@@ -284,6 +285,14 @@ describe('with resources that the app defines', () => {
     expect(listDecryptableKeys(/^Reader/)).toEqual(['<OwnKey>']);
     expect(listDecryptableKeys(/^OnCall/)).toContain('<BackupLedgerBackupStorageEnvelopeKey>');
     expect(listActions(listPolicy(/^OnCall/)).filter((action) => /Delete/.test(action))).toEqual([]);
+  });
+
+  test('the role of `grantMaintenance` writes only its signed records, and decrypts no backup', () => {
+    const writes = listPolicy(/^Pipeline/).filter((each) => listActions([each]).includes('s3:PutObject'));
+    const keys = writes.flatMap(({ Resource }) => [Resource].flat().map((arn) => String(arn).split('/acme/')[1]));
+    expect(keys.toSorted()).toEqual(['format.json', 'keys/*.pem', 'maintenance/*']);
+    expect(listActions(listPolicy(/^Pipeline/))).toContain('kms:Sign');
+    expect(listDecryptableKeys(/^Pipeline/)).toEqual(['<OwnKey>']);
   });
 
   test('a node’s data loss metric is the time since the oldest of its databases’ latest backups', () => {

@@ -11,11 +11,18 @@ export async function buildOwnTemplate(
   client: MemberClient,
   { kind, ...options }: BucketOptions & { readonly kind: TemplateKind },
 ): Promise<MemberPolicy> {
-  const { network, account, partition, operatorAccount, operatorRegion } = await client.call('getSetup');
+  const { network, account, partition, operatorAccount, operatorRegion, operatorRolePath } =
+    await client.call('getSetup');
   const destination = (await readOwnStatus(client)).status?.destination;
   const isRegistered = destination?.kind === 'bucket' && (options.bucket ?? destination.bucket) === destination.bucket;
   const { bucket, region, kmsKey } = isRegistered ? destination : {};
-  const parties = { network, member: client.member, operatorAccount, operatorRegion: operatorRegion ?? undefined };
+  const parties = {
+    network,
+    member: client.member,
+    operatorAccount,
+    operatorRegion: operatorRegion ?? undefined,
+    operatorRolePath,
+  };
   const kms = options.kms ?? kmsKey;
   const spec = parseBucketSpec(parties, bucket, { ...options, ...(kms !== undefined && { kms }) });
   return buildAwsPolicy(client, kind, spec, { account, region, partition });

@@ -1,6 +1,7 @@
 import { getRegionIfUsedInNames } from '../../../config/named-region.ts';
 import type { Config } from '../../../config/schema.ts';
 import type { TemplateKind } from '../../../core/members/format-template.ts';
+import type { MemberAccess } from '../../../core/members/policy.ts';
 import {
   type AwsLocation,
   MemberBucketSpec,
@@ -34,12 +35,12 @@ export function buildBucketSpec(
     throw new UsageError('the config does not name your AWS account, which the member’s policy must admit', remedy);
   }
   const parties = { network: config.network, member, operatorAccount, operatorRegion: getRegionIfUsedInNames(config) };
-  return parseBucketSpec(parties, bucket, options);
+  return parseBucketSpec({ ...parties, operatorRolePath: config.aws?.rolePath }, bucket, options);
 }
 
 /** `bucket` applies if the options name none. Throws `UsageError` if an option is invalid. */
 export function parseBucketSpec(
-  parties: { network: string; member: string; operatorAccount: string; operatorRegion: string | undefined },
+  parties: Pick<MemberAccess, 'network' | 'member' | 'operatorAccount' | 'operatorRegion' | 'operatorRolePath'>,
   bucket: string | undefined,
   options: BucketOptions,
 ): MemberBucketSpec {
