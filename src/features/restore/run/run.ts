@@ -34,7 +34,7 @@ import { RecoveryConflict } from './errors.ts';
 import type { RunEntry } from './journal.ts';
 import { assertRunTrusted, listLastRuns, openJournal } from './journal.ts';
 import type { LoopOptions } from './loop.ts';
-import { runSteps } from './loop.ts';
+import { runRecordedSteps } from './progress.ts';
 import { assertNotRunning, closeRecovery, explainStaleness, selectOpenRuns } from './open-recovery.ts';
 import type { LoadedPlan } from './plans.ts';
 import { findPlanFile, loadPlan, openVaultOfPlan, packPlan } from './plans.ts';
@@ -165,7 +165,7 @@ async function carryOutPlan(
     if (result.kind !== 'tested') applied.push(result);
     return result;
   };
-  const pending = await runSteps(recovery, { ...actions, apply, done: request.done }, journal, request)
+  const pending = await runRecordedSteps(recovery, { ...actions, apply, done: request.done }, journal, request)
     .catch((error: unknown) => {
       if (!(error instanceof PlanSuperseded)) throw error;
       return replacePlan(ctx, { node, plan, steps, journal, identity: request.identity }, error);
