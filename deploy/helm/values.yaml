@@ -45,6 +45,7 @@ rbac:
   snapshots: false
   # Rights only for the Job of `run`: those of `scale`. With `snapshots`, also for `apply --replace-claims`: to create and delete
   # claims in its namespace, and patch any PersistentVolume of the cluster, which is how it keeps the old volume.
+  # It may also create VolumeSnapshotContents, to use a snapshot that has outlived its namespace.
   restore: false
 
 serviceAccount:

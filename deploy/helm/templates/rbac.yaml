@@ -6,12 +6,13 @@
   (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "list"))
   (dict "apiGroups" $snapshots "resources" (list "volumesnapshots") "verbs" (list "get" "list" "create" "delete")) }}
 {{- $inCluster := list
-  (dict "apiGroups" $snapshots "resources" (list "volumesnapshotcontents") "verbs" (list "get"))
+  (dict "apiGroups" $snapshots "resources" (list "volumesnapshotcontents") "verbs" (list "get" "list"))
   (dict "apiGroups" $snapshots "resources" (list "volumesnapshotclasses") "verbs" (list "list")) }}
 {{- $args := .Values.restore.args | default list }}
 {{- if and .Values.rbac.restore (or (has "run" $args) (has "--replace-claims" $args)) }}
 {{- $inNamespace = append $inNamespace (dict "apiGroups" (list "") "resources" (list "persistentvolumeclaims") "verbs" (list "create" "delete")) }}
 {{- $inCluster = append $inCluster (dict "apiGroups" (list "") "resources" (list "persistentvolumes") "verbs" (list "get" "patch")) }}
+{{- $inCluster = append $inCluster (dict "apiGroups" $snapshots "resources" (list "volumesnapshotcontents") "verbs" (list "create")) }}
 {{- end }}
 {{- range $kind, $rules := dict "Role" $inNamespace "ClusterRole" $inCluster }}
 {{- /* Releases of one name in two namespaces must not share a ClusterRole. */}}

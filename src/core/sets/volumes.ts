@@ -26,6 +26,27 @@ export interface VolumeListing {
   readonly snapshots: readonly ManagedVolumeSnapshot[];
   /** The Kubernetes namespaces and AWS Regions that were listed. Whether snapshots exist elsewhere is unknown. */
   readonly places: ReadonlySet<string>;
+  /** Looks for a snapshot whose Kubernetes object is gone, by the storage's own id. */
+  readonly findRetained?:
+    | ((id: string, handle: string) => Promise<Pick<ManagedVolumeSnapshot, 'context'> | undefined>)
+    | undefined;
+}
+
+/** The listed snapshots, and those of these backups that the storage has kept after their namespace was deleted. */
+export async function listWithRetained(
+  { snapshots, findRetained }: VolumeListing,
+  backups: readonly Pick<Manifest, 'facts' | 'components' | 'slot' | 'fence'>[],
+): Promise<ManagedVolumeSnapshot[]> {
+  const all = [...snapshots];
+  for (const { facts, components, slot, fence } of backups)
+    for (const { component } of components) {
+      const id = getVolumeSnapshotId({ facts }, component);
+      if (id === undefined || facts[`${component}.deletionPolicy`] !== 'Retain') continue;
+      if (all.some((each) => each.id === id)) continue;
+      const found = await findRetained?.(id, facts[`${component}.snapshotHandle`] ?? '');
+      if (found !== undefined) all.push({ kind: 'volume', id, ...found, isReady: true, slot, fence });
+    }
+  return all;
 }
 
 /** The namespace, Region or repository in a `ManagedVolumeSnapshot.id`. */

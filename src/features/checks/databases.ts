@@ -70,7 +70,7 @@ async function checkDatabase(
     const about = `${server}, ${formatBytes(snapshot.bytes)}`;
     const volume = getDatabaseVolumes(node).get(part.component);
     if (volume !== undefined) {
-      const { isWalUnchecked } = await checkDatabaseVolume(part.component, source, volume, {
+      const { isWalUnchecked, risks } = await checkDatabaseVolume(part.component, source, volume, {
         environment,
         signal: ctx.signal,
       });
@@ -78,6 +78,7 @@ async function checkDatabase(
       return [
         toOkFinding(`${about}, backed up by snapshots of its volume ${formatVolumeLocation(volume)}`),
         ...(isWalUnchecked ? [toWarnFinding(unchecked, CONFIRM_WAL)] : []),
+        ...risks,
         toPositionFinding(part.component, reading),
         ...checkRemoteTlsVerification(part.component, source),
       ];

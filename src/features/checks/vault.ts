@@ -36,17 +36,26 @@ export const vaultCheck: Check = {
     const store = await openStore(config.vault, ctx);
     const isProbed = await store.probe(true);
     const versions = (await store.hasEndlessVersions?.()) === true ? [toEndlessVersionsFinding(vault.url)] : [];
+    const risks = [...versions, ...checkOutlivesNamespace(ctx)];
     const format = await readVaultFormat(vault);
-    if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed), ...versions];
+    if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed), ...risks];
     // `networkCheck` reports it.
     if (format.network !== config.network) return [];
     // Tests write-once by writing the same bytes again: a conditional store refuses, and any other loses nothing.
     const bytes = (await vault.get(FORMAT_KEY)) ?? new Uint8Array();
     return (await vault.putOnce(FORMAT_KEY, bytes))
       ? [toFailFinding(`${vault.url} overwrites existing objects`, 'Use a store with conditional writes.')]
-      : [toOkFinding(`${vault.url} is a writable Ledgerhold vault, and refuses to overwrite files`), ...versions];
+      : [toOkFinding(`${vault.url} is a writable Ledgerhold vault, and refuses to overwrite files`), ...risks];
   },
 };
+
+/** Kubernetes sets this variable in every pod. */
+function checkOutlivesNamespace({ config: { vault, secondVault }, childEnv }: CheckContext): CheckFinding[] {
+  const isInPod = childEnv['KUBERNETES_SERVICE_HOST'] !== undefined;
+  if (!isInPod || (secondVault ?? vault).folder === undefined || vault.folder === undefined) return [];
+  const text = 'the vault is a folder of this pod, so deleting its namespace may delete every backup';
+  return [toWarnFinding(text, 'Put `vault` or `secondVault` into a bucket outside the cluster.')];
+}
 
 /** Tests the second vault with the writes of a copy, if this machine makes the copies. */
 export const secondStoreCheck: Check = {

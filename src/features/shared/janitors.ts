@@ -35,6 +35,7 @@ export async function openPhysicalBackupJanitor(...node: NodeOfConfig): Promise<
       return {
         places: new Set(listings.flatMap(({ places }) => [...places])),
         snapshots: listings.flatMap(({ snapshots }) => snapshots),
+        findRetained: listings.find(({ findRetained }) => findRetained !== undefined)?.findRetained,
       };
     },
     remove: async (backup) => {

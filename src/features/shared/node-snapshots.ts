@@ -2,11 +2,13 @@ import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import type { Config } from '../../config/schema.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
-import type { VolumeJanitor } from '../../core/sets/volumes.ts';
+import { getLocation, type VolumeJanitor } from '../../core/sets/volumes.ts';
 import { parseEbsSnapshotId } from '../../core/sets/volumes-ebs.ts';
 import type { ManagedSnapshot, SnapshotJanitor } from '../../core/snapshots/janitor.ts';
+import { memoize } from '../../io/async/memoize.ts';
 import { createVolumeJanitor } from '../../io/volumes/janitor.ts';
 import { type Cluster, createKubectl } from '../../io/volumes/kubectl.ts';
+import { listSnapshotHandles } from '../../io/volumes/retained.ts';
 import { listNonDatabaseComponents, protocols } from '../../protocols/registry.ts';
 import type { Volume } from '../../protocols/volumes.ts';
 import type { BaseContext } from './context.ts';
@@ -76,7 +78,14 @@ export async function openVolumeJanitor(
       const found = [...(await clusterJanitor.list(owner))];
       for (const region of regions) found.push(...(await getRegionJanitor(region).list(owner)));
       const places = new Set(volumes.map((each) => ('ebs' in each ? each.region : each.namespace)));
-      return { snapshots: found, places };
+      const listHandles = memoize((cluster: Cluster) =>
+        listSnapshotHandles(createKubectl(cluster, environment, signal)),
+      );
+      const findRetained = async (id: string, handle: string) => {
+        const cluster = [...clusters.values()].find(({ namespace }) => namespace === getLocation(id));
+        return cluster && (await listHandles(cluster)).has(handle) ? { context: cluster.context } : undefined;
+      };
+      return { snapshots: found, places, findRetained };
     },
     remove: (snapshot) => {
       const region = parseEbsSnapshotId(snapshot.id)?.region;

@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { getKindOfId, isInRepository, listData } from '../../core/kinds/kinds.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { getLocation, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
+import { getLocation, listWithRetained, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { openPhysicalBackupJanitors } from '../shared/janitors.ts';
@@ -25,7 +25,10 @@ export function createPhysicalBackupVerifier(ctx: VaultContext): (set: Manifest)
   return async (set) => {
     const needed = Map.groupBy(listData(set, 'janitor'), ({ id }) => id);
     if (needed.size === 0) return [];
-    const answers = await list(`${set.network}/${set.node}`);
+    const addRetained = async (each: Answer): Promise<Answer> =>
+      typeof each === 'string' ? each : { ...each, snapshots: await listWithRetained(each, [set]) };
+    const listed = await list(`${set.network}/${set.node}`);
+    const answers = await Promise.all(listed.map((each) => addRetained(each).catch(getReason)));
     return [...needed].flatMap(
       ([id, parts]) => findProblem(id, parts.map(({ component }) => component).join(' and '), answers) ?? [],
     );

@@ -1,7 +1,8 @@
 import * as z from 'zod';
+import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { CannotSnapshot, KubectlFailed } from './errors.ts';
 import type { Kubectl } from './kubectl.ts';
-import { fetchVolumeClaim, type SnapshotRequest } from './snapshot.ts';
+import { fetchVolumeClaim, findClaimOperator, type SnapshotRequest } from './snapshot.ts';
 
 const RIGHTS = ['create volumesnapshots', 'get volumesnapshots', 'get volumesnapshotcontents'];
 
@@ -10,6 +11,7 @@ const Classes = z.object({
     z.object({
       metadata: z.object({ name: z.string(), annotations: z.record(z.string(), z.string()).optional() }),
       driver: z.string(),
+      deletionPolicy: z.string().optional(),
     }),
   ),
 });
@@ -46,12 +48,13 @@ export const CONFIRM_WAL =
 /**
  * Rejects with `CannotSnapshot` if a snapshot of the claim would fail, or would hold a volume that nothing uses, or not
  * all of `server`. Classes and pods are checked only if this account may list them: a snapshot needs neither.
+ * Resolves to what would stand in the way of a restore.
  */
 export async function assertClaimCanBeSnapshotted(
   { claim, namespace, snapshotClass }: Pick<SnapshotRequest, 'claim' | 'namespace' | 'snapshotClass'>,
   kubectl: Kubectl,
   server?: InspectedServer,
-): Promise<void> {
+): Promise<CheckFinding[]> {
   const refuse = (why: string, remedy: string) => new CannotSnapshot(`${namespace}/${claim}`, why, remedy);
   const { metadata } = await fetchVolumeClaim(claim, kubectl);
   for (const right of RIGHTS) {
@@ -64,11 +67,11 @@ export async function assertClaimCanBeSnapshotted(
 
   const driver = metadata?.annotations?.['volume.kubernetes.io/storage-provisioner'];
   const classes = await kubectl.runJson(['get', 'volumesnapshotclasses'], Classes).catch(ignoreForbidden);
-  const hasClass = classes?.items.some(({ metadata: { name, annotations }, driver: own }) => {
+  const used = classes?.items.find(({ metadata: { name, annotations }, driver: own }) => {
     const isDefault = annotations?.['snapshot.storage.kubernetes.io/is-default-class'] === 'true';
     return own === (driver ?? own) && (snapshotClass === undefined ? isDefault : name === snapshotClass);
   });
-  if (hasClass === false) {
+  if (classes !== undefined && used === undefined) {
     const wanted = snapshotClass === undefined ? 'default VolumeSnapshotClass' : `VolumeSnapshotClass ${snapshotClass}`;
     throw refuse(
       `the cluster has no ${wanted} for ${driver ?? 'its storage'}`,
@@ -89,6 +92,18 @@ export async function assertClaimCanBeSnapshotted(
   const [other] = (servers.length > 0 ? servers : (pods ?? [])).flatMap((pod) => (pod.hasClaim ? pod.otherClaims : []));
   if (server?.isWalUnchecked === true && other !== undefined)
     throw refuse(`its pod also mounts ${other}, and this login cannot see which one has \`pg_wal\``, CONFIRM_WAL);
+
+  const risks: CheckFinding[] = [];
+  const warn = (text: string, remedy: string) => risks.push(toWarnFinding(`${namespace}/${claim}: ${text}`, remedy));
+  if (used?.deletionPolicy === 'Delete')
+    warn(
+      'deleting its namespace would delete its snapshots too',
+      'Set `snapshotClass` to a class with `deletionPolicy: Retain`, or remove `volume` from the config to get dumps.',
+    );
+  const operator = findClaimOperator(metadata);
+  if (operator !== undefined)
+    warn(`it belongs to ${operator}, so a restore cannot replace it`, 'Remove `volume` from the config to get dumps.');
+  return risks;
 }
 
 function ignoreForbidden(error: unknown): undefined {

@@ -3,7 +3,8 @@ import * as z from 'zod';
 import { ClaimNotReplaced } from './errors.ts';
 import type { Kubectl } from './kubectl.ts';
 import { listPods } from './preflight.ts';
-import { type RestoringClaim, Snapshot } from './snapshot.ts';
+import { bindRetainedSnapshot, listSnapshotHandles } from './retained.ts';
+import { ClaimMetadata, findClaimOperator, type RestoringClaim, Snapshot } from './snapshot.ts';
 
 /** The time of the plan that has made a claim, so that a repeated restore keeps it. */
 const PLAN_ANNOTATION = 'ledgerhold/restore-plan';
@@ -11,7 +12,7 @@ const PLAN_ANNOTATION = 'ledgerhold/restore-plan';
 const RIGHTS = ['create persistentvolumeclaims', 'delete persistentvolumeclaims', 'patch persistentvolumes'];
 
 const CurrentClaim = z.object({
-  metadata: z.object({ annotations: z.record(z.string(), z.string()).optional() }),
+  metadata: ClaimMetadata,
   spec: z.object({ volumeName: z.string().optional() }),
 });
 
@@ -39,11 +40,21 @@ export async function prepareClaimReplacement(
   const findClaim = () => find('persistentvolumeclaim', name, CurrentClaim);
   const current = await findClaim();
   if (current?.metadata.annotations?.[PLAN_ANNOTATION] === plan) return undefined;
-  for (const right of RIGHTS) {
+  const operator = findClaimOperator(current?.metadata);
+  if (operator !== undefined)
+    throw refuse(
+      `it belongs to ${operator}, whose operator would not use a new one`,
+      `Have that operator restore the server from the volume snapshot ${spec.dataSource.name}, and then run \`ledgerhold restore apply\` without --replace-claims.`,
+    );
+  const snapshot = await find('volumesnapshot', spec.dataSource.name, Snapshot);
+  const isRetained =
+    snapshot === undefined &&
+    (await listSnapshotHandles(kubectl)).has(metadata.annotations['ledgerhold/snapshot-handle']);
+  for (const right of isRetained ? [...RIGHTS, 'create volumesnapshotcontents.snapshot.storage.k8s.io'] : RIGHTS) {
     if (await kubectl.isAllowed(right)) continue;
     throw refuse(`this account may not ${right}`, 'Grant that right. In the chart, set `rbac.restore: true`.');
   }
-  if ((await find('volumesnapshot', spec.dataSource.name, Snapshot))?.status?.readyToUse !== true)
+  if (!isRetained && snapshot?.status?.readyToUse !== true)
     throw refuse(`the volume snapshot ${spec.dataSource.name} is gone or not ready`, 'Make a plan for another backup.');
   return {
     async assertUnused() {
@@ -51,6 +62,7 @@ export async function prepareClaimReplacement(
       if (pod) throw refuse(`it is used by the pod ${pod.name}`, 'Scale its owner to 0, then run this again.');
     },
     async replace(signal) {
+      if (isRetained) await bindRetainedSnapshot(wanted, kubectl, signal);
       const old = current?.spec.volumeName;
       const keep = JSON.stringify({ spec: { persistentVolumeReclaimPolicy: 'Retain' } });
       if (old !== undefined) await kubectl.runJson(['patch', 'persistentvolume', old, `--patch=${keep}`], z.object({}));

@@ -16,8 +16,19 @@ const API = 'snapshot.storage.k8s.io';
 export const NODE_LABEL = 'ledgerhold/node';
 export const ATTEMPT = { network: 'ledgerhold/network', slot: 'ledgerhold/slot', fence: 'ledgerhold/fence' } as const;
 
+export const ClaimMetadata = z.object({
+  annotations: z.record(z.string(), z.string()).optional(),
+  ownerReferences: z.array(z.object({ apiVersion: z.string(), kind: z.string(), name: z.string() })).optional(),
+});
+
+/** The custom resource that owns a claim, as CloudNativePG's Cluster does. A StatefulSet finds its claims by name. */
+export function findClaimOperator({ ownerReferences = [] }: z.infer<typeof ClaimMetadata> = {}): string | undefined {
+  const owner = ownerReferences.find(({ apiVersion }) => apiVersion.includes('.'));
+  return owner && `${owner.kind} ${owner.name} (${owner.apiVersion})`;
+}
+
 const Claim = z.object({
-  metadata: z.object({ annotations: z.record(z.string(), z.string()).optional() }).optional(),
+  metadata: ClaimMetadata.optional(),
   spec: z.object({
     accessModes: z.array(z.string()).min(1),
     storageClassName: z.string().optional(),
@@ -132,10 +143,7 @@ export async function beginVolumeSnapshot(
       );
     },
     waitUntilReady: async (reading) => {
-      const getContentNameIfReady = (status: Status) =>
-        status.readyToUse === true ? status.boundVolumeSnapshotContentName : undefined;
-      const late = { name, seconds: readyWithin, TooLate: VolumeNotReady };
-      const bound = await pollSnapshotStatus(getContentNameIfReady, late, kubectl, signal);
+      const bound = await waitUntilSnapshotReady(name, readyWithin, kubectl, signal);
       const content = await kubectl.runJson(['get', 'volumesnapshotcontent', bound], Content);
       return serializeClaimWithNotes(
         buildClaimFromSnapshot({ claim, namespace, name }, volume, content),
@@ -145,6 +153,20 @@ export async function beginVolumeSnapshot(
     },
   };
 }
+
+/** Resolves to the name of its content. Rejects with `VolumeNotReady`. */
+export const waitUntilSnapshotReady = (
+  name: string,
+  seconds: number,
+  kubectl: Kubectl,
+  signal: AbortSignal,
+): Promise<string> =>
+  pollSnapshotStatus(
+    (status) => (status.readyToUse === true ? status.boundVolumeSnapshotContentName : undefined),
+    { name, seconds, TooLate: VolumeNotReady },
+    kubectl,
+    signal,
+  );
 
 type Status = NonNullable<z.infer<typeof Snapshot>['status']>;
 

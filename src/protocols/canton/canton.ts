@@ -60,6 +60,11 @@ const createSequencedTimeInvariant = (role: string): Invariant => ({
     'a restored sequencer would put other events at the same position, and its members stop: the network has forked',
 });
 
+const HOLD_APPS =
+  'Let no app submit commands until the node has caught up past its stop time plus the ledger-time tolerance (usually a minute): it could accept duplicates.';
+const SEND_TEST =
+  'Send a test transaction (health.ping in Canton’s console), and read what /health says: a forked node still answers HTTP 200 for some seconds before it crashes.';
+
 export const canton: Protocol = {
   ...cantonOrdering,
   laws: [
@@ -107,11 +112,12 @@ export const canton: Protocol = {
     },
     after: [
       'Never start the old node again: the network does not reliably refuse a second copy of a running node.',
-      'Let no app submit commands until the node has caught up past its stop time plus the ledger-time tolerance (usually a minute): it could accept duplicates.',
+      HOLD_APPS,
       'Redo the settings that you changed since the backup: synchronizer connections and users.',
       'Ledger offsets may have changed: restart your apps from the restored offsets, or by record time for each synchronizer.',
-      'Send a test transaction (health.ping in Canton’s console), and read what /health says: a forked node still answers HTTP 200 for some seconds before it crashes.',
+      SEND_TEST,
     ],
+    settledBy: { [HOLD_APPS]: 'catch-up', [SEND_TEST]: 'moving' },
   },
   everyHours: 4,
 };

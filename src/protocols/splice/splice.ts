@@ -14,6 +14,9 @@ import { spliceOrdering } from './ordering.ts';
 
 const REPAIR = 'onboard the validator again from its identities: `ledgerhold splice recover`';
 
+const AFTER_UPGRADE =
+  'If there was a logical synchronizer upgrade since the backup, the old synchronizer must still be running. Otherwise onboard again from the identities, with `ledgerhold splice recover`.';
+
 /**
  * A validator of the Canton Network: Canton's participant with its apps. Others run its synchronizer, so nothing is
  * compared with a sequencer. Supports Splice 0.4 and later. In older versions, `ledger_end` is hexadecimal text, and
@@ -42,11 +45,8 @@ export const splice: Protocol = {
       'stated policy of Splice’s documentation: sequencers are pruned after 30 days, and a participant that is further ' +
       'behind cannot catch up (no API shows the real limit)',
     loses: ['users and wallets onboarded after the backup', ...canton.restore.loses],
-    after: [
-      'Onboard the users again that were onboarded after the backup.',
-      'If there was a logical synchronizer upgrade since the backup, the old synchronizer must still be running. Otherwise onboard again from the identities, with `ledgerhold splice recover`.',
-      ...canton.restore.after,
-    ],
+    after: ['Onboard the users again that were onboarded after the backup.', AFTER_UPGRADE, ...canton.restore.after],
+    settledBy: { ...canton.restore.settledBy, [AFTER_UPGRADE]: 'moving' },
     findHealthProblem,
     waits: deduplicationWaits,
     outsideReader: OUTSIDE_READER,

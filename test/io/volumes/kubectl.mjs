@@ -140,6 +140,7 @@ const VERBS = {
   'get pvc': () => process.stdout.write(claimOf(name).spec.volumeName),
   'get volumesnapshot': () => answer(snapshotOf(name)),
   'get volumesnapshots': () => answer(list()),
+  'get volumesnapshotcontents': () => answer({ items: [] }),
   'get volumesnapshotcontent': () => {
     const snapshotHandle = `projects/p/snapshots/${name.slice('content-of-'.length)}`;
     answer({ spec: { driver: 'pd.csi.storage.gke.io', deletionPolicy: 'Delete' }, status: { snapshotHandle } });

@@ -30,7 +30,16 @@ export const formatRecoveryPreview = ({ summary, facts, loses, steps }: Recovery
 
 const OUTCOMES = { ran: '', seen: '', earlier: 'done earlier', confirmed: 'confirmed', skipped: 'skipped' };
 
-export function formatStepEvent(event: StepEvent): string[] {
+/** A step whose title is a question seldom has anything to do, so its procedure waits until somebody asks for it. */
+const formatDirectionsIfDue = (
+  step: Parameters<typeof formatDirections>[0] & { readonly title: string },
+  isVerbose: boolean,
+): string[] =>
+  step.title.startsWith('If ') && !isVerbose
+    ? ['  Only if it has: do not start it yet, and run this again with --verbose, which says what to do.']
+    : formatDirections(step);
+
+export function formatStepEvent(event: StepEvent, isVerbose = false): string[] {
   const { step } = event;
   const title = `${event.number}/${event.of} ${step.title}`;
   if (event.type === 'acting') return [`  → ${title}`];
@@ -43,20 +52,17 @@ export function formatStepEvent(event: StepEvent): string[] {
     ...(isNew
       ? [
           `  → ${title}${step.by === 'person' ? ': waiting for you' : ''} [${step.id}]`,
-          ...formatDirections(step).map((line) => `    ${line}`),
+          ...formatDirectionsIfDue(step, isVerbose).map((line) => `    ${line}`),
         ]
       : []),
     ...(event.detail ? [`      ${event.detail}`] : []),
   ];
 }
 
-export function formatRunResult({
-  nodes,
-  steps,
-  step,
-  recoveryMilliseconds,
-  after,
-}: ReturnType<typeof toRecoveryRunJson>): string[] {
+export function formatRunResult(
+  { nodes, steps, step, recoveryMilliseconds, after }: ReturnType<typeof toRecoveryRunJson>,
+  isVerbose = false,
+): string[] {
   const names = nodes.join(', ');
   if (step === null) {
     const time =
@@ -76,7 +82,7 @@ export function formatRunResult({
   return [
     `The recovery of ${names} waits${at < 0 ? '' : ` at step ${at + 1} of ${steps.length}`}: ${step.title}`,
     ...(step.detail ? [`  ${step.detail}`] : []),
-    ...(step.by === 'ledgerhold' ? [] : formatDirections(step)),
+    ...(step.by === 'ledgerhold' ? [] : formatDirectionsIfDue(step, isVerbose)),
     '',
     step.state === 'unknown'
       ? `No check can tell when that is done. When it is, or if there is nothing to do, run this again with --done ${step.id}`

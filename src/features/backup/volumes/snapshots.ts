@@ -1,3 +1,4 @@
+import type { CheckFinding } from '../../../core/checks/results.ts';
 import { getErrorMessage } from '../../../core/errors.ts';
 import type { PendingSnapshot, VolumeFile, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -15,15 +16,17 @@ import {
 /** Opens the EBS client. The AWS SDK is loaded only when a config has an EBS volume. */
 export const openEbs = async () => (await import('../../../aws/volumes/open.ts')).createEbsSnapshotOperations();
 
-/** Rejects if no snapshot of the volume can be taken. */
-export const assertVolumeCanBeSnapshotted = async (
+/** Rejects if no snapshot of the volume can be taken. Resolves to what would stand in the way of a restore. */
+export async function assertVolumeCanBeSnapshotted(
   volume: Volume,
   { environment, signal }: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
   server?: InspectedServer,
-): Promise<unknown> =>
-  'ebs' in volume
-    ? (await openEbs()).look(volume)
-    : assertClaimCanBeSnapshotted(volume, createKubectl(volume, environment, signal), server);
+): Promise<CheckFinding[]> {
+  if (!('ebs' in volume))
+    return assertClaimCanBeSnapshotted(volume, createKubectl(volume, environment, signal), server);
+  await (await openEbs()).look(volume);
+  return [];
+}
 
 /** Rejects if a database's volume cannot be snapshotted, or if a server started from the snapshot could lose data. */
 export async function checkDatabaseVolume(
@@ -31,11 +34,10 @@ export async function checkDatabaseVolume(
   source: PostgresSource,
   volume: Volume,
   options: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
-): Promise<InspectedServer> {
+): Promise<InspectedServer & { readonly risks: readonly CheckFinding[] }> {
   const found = await inspectPostgresForSnapshot(component, source, options);
   const server = { ...found, isWalUnchecked: found.isWalUnchecked && volume.hasWal !== true };
-  await assertVolumeCanBeSnapshotted(volume, options, server);
-  return server;
+  return { ...server, risks: await assertVolumeCanBeSnapshotted(volume, options, server) };
 }
 
 /** Takes a snapshot of each volume, by component. Resolves when the volumes may change again. */

@@ -130,11 +130,20 @@ export async function buildDatabaseRecovery(
     steps,
     after: [
       ...(isNetwork ? describeAfterStart(plan) : []),
-      ...plan.after,
+      ...plan.after.filter((item) => !isSettled(item, nodes, steps)),
       ...kinds.flatMap((each) => each.after ?? []),
       ...describeUnseenMediators(nodes),
     ],
   };
+}
+
+/** Whether the run does, for each node that it concerns, what a plan leaves to a person. */
+function isSettled(item: string, nodes: readonly RecoveredNode[], steps: readonly Step[]): boolean {
+  const needed = nodes.flatMap(({ name, protocol }) => {
+    const step = item.includes('--wait`') ? 'catch-up' : protocol.restore.settledBy?.[item];
+    return step === undefined ? [] : `${step}-${name}`;
+  });
+  return needed.length > 0 && needed.every((id) => steps.some((step) => step.id === id));
 }
 
 /** Sources come before what reads from them. */

@@ -112,9 +112,9 @@ const buildBesuArgv = ({ binary, datadir, genesis, args }: ClientPaths): string[
   `--genesis-file=${genesis}`,
 ];
 
-/** Also drops a value that is the next argument. */
+/** Also drops the values that follow as arguments of their own. */
 const omitOptions = (args: readonly string[], name: RegExp): string[] =>
-  args.filter((arg, n) => !name.test(arg.startsWith('-') ? arg : (args[n - 1] ?? '').replace(/.*=.*/, '')));
+  args.filter((_, n) => !name.test(args.findLast((arg, at) => at <= n && arg.startsWith('-')) ?? ''));
 
 const GETH_LISTENERS = /^--?(?:port|ws|graphql|metrics|pprof|authrpc|http|discovery\.port)(?:[.=]|$)/;
 const BESU_LISTENERS =

@@ -1,9 +1,22 @@
 import { expect, test } from '@jest/globals';
-import { formatRecoveryPreview } from '../../../../src/cli/render/restore/run.ts';
+import { formatRecoveryPreview, formatStepEvent } from '../../../../src/cli/render/restore/run.ts';
 
 test('the preview of a run prints each line of a command on its own', () => {
   const directions = [{ run: 'cd /srv/node\n./stop.sh\n', why: 'stop it' }];
   const steps = [{ id: 'stop', title: 'Stop', action: 'commands', directions }] as const;
   const lines = formatRecoveryPreview({ nodes: [], summary: [], facts: [], loses: [], after: [], steps }, false);
   expect(lines.slice(2)).toEqual(['       cd /srv/node', '       ./stop.sh', '']);
+});
+
+test('a question shows its procedure only with --verbose', () => {
+  const directions = [{ run: '# upload each DAR', why: '' }];
+  const step = {
+    id: 'additions-bank',
+    title: 'If bank has got a DAR, add it again',
+    by: 'person',
+    directions,
+  } as const;
+  const event = { type: 'waiting', step, number: 1, of: 2, isFirst: true, detail: undefined } as const;
+  expect(formatStepEvent(event).join()).toMatch(/^(?!.*each DAR).*--verbose/);
+  expect(formatStepEvent(event, true).join()).toContain('each DAR');
 });

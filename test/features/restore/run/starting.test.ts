@@ -69,3 +69,12 @@ test('no DAR is asked for if the participant’s old database shows that none wa
   expect(listDirections({ participant: { isComplete: true }, sequencer: { isComplete: false } })).not.toContain('DAR');
   expect(listDirections({ participant: { isComplete: false }, sequencer: { isComplete: true } })).toContain('each DAR');
 });
+
+test('a run does not end with advice that its own steps have followed', async () => {
+  const listAfter = async (isSplit: boolean) => {
+    await using world = await World.create({ isSplit });
+    return (await world.run({ dryRun: true })).recovery.after.join(' ');
+  };
+  expect(await listAfter(true)).not.toMatch(/Let no app|Send a test/);
+  expect(await listAfter(false)).toMatch(/Never start the old node.*Let no app/);
+});

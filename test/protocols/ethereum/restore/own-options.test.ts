@@ -4,14 +4,15 @@ import { CLIENT_COMMANDS } from '../../../../src/protocols/ethereum/restore/clie
 const { besu, geth } = CLIENT_COMMANDS;
 
 test('a Besu beside the live node has none of its ports and not its key, and gets no option twice', () => {
-  const given = '--config-file /etc/besu.toml --metrics-port 9545 --rpc-http-port=8545 --node-private-key-file=/key';
+  const given =
+    '--config-file /etc/besu.toml --rpc-http-api NET ADMIN --metrics-port 9545 --rpc-http-port=8545 --node-private-key-file=/key';
   const paths = { binary: 'besu', datadir: 'data', genesis: 'g', args: besu.isolateArgs(given.split(' '), 'work') };
   const serve = besu.serve(paths, { rpc: 1, spare: 2, config: '', work: 'work', mode: 'query' });
   for (const argv of [serve, besu.importFile(paths, 'blocks')]) {
     expect(argv.join(' ')).toMatch(
       /^besu --config-file \/etc\/besu\.toml --p2p-enabled=false .*--metrics-enabled=false/,
     );
-    expect(argv.join(' ')).not.toMatch(/9545|8545|=\/key/);
+    expect(argv.join(' ')).not.toMatch(/ADMIN|9545|8545|=\/key/);
     expect(new Set(argv.map((arg) => arg.replace(/=.*/, ''))).size).toBe(argv.length);
   }
 });

@@ -1,0 +1,98 @@
+import { expect, test } from '@jest/globals';
+import { listWithRetained } from '../../../src/core/sets/volumes.ts';
+import type { Kubectl } from '../../../src/io/volumes/kubectl.ts';
+import { assertClaimCanBeSnapshotted } from '../../../src/io/volumes/preflight.ts';
+import { prepareClaimReplacement } from '../../../src/io/volumes/replace-claim.ts';
+import type { RestoringClaim } from '../../../src/io/volumes/snapshot.ts';
+
+const WANTED = {
+  kind: 'PersistentVolumeClaim',
+  metadata: {
+    name: 'pg',
+    namespace: 'canton',
+    annotations: { 'ledgerhold/snapshot-handle': 'snap-1', 'ledgerhold/driver': 'disk' },
+  },
+  spec: { dataSource: { name: 'backup-1' } },
+} as RestoringClaim;
+
+/** Answers `get KIND` from `objects`. A new VolumeSnapshot is ready at once. */
+function openCluster(objects: Record<string, object>) {
+  const created: object[] = [];
+  const kubectl: Kubectl = {
+    isAllowed: async () => true,
+    remove: async () => {},
+    runJson: async ([verb, kind = ''], answer, input) => {
+      if (verb === 'get') return answer.parse(objects[kind]);
+      created.push(input as object);
+      objects['volumesnapshot'] = { status: { readyToUse: true, boundVolumeSnapshotContentName: 'new' } };
+      return answer.parse({ metadata: { name: 'new' } });
+    },
+  };
+  return { kubectl, created };
+}
+
+const listContents = (snapshotHandle: string) => ({
+  volumesnapshotcontents: { items: [{ spec: { deletionPolicy: 'Retain' }, status: { snapshotHandle } }] },
+});
+
+test('a snapshot that has outlived its namespace is bound again before its claim is made', async () => {
+  const { kubectl, created } = openCluster(listContents('snap-1'));
+  const replacement = await prepareClaimReplacement(WANTED, 'plan', kubectl);
+  expect(created).toEqual([]);
+  await replacement?.replace(AbortSignal.any([]));
+  const volumeSnapshotRef = { name: 'backup-1', namespace: 'canton' };
+  expect(created).toMatchObject([
+    { spec: { deletionPolicy: 'Retain', driver: 'disk', source: { snapshotHandle: 'snap-1' }, volumeSnapshotRef } },
+    { kind: 'VolumeSnapshot', metadata: volumeSnapshotRef, spec: { source: { volumeSnapshotContentName: 'new' } } },
+    { kind: 'PersistentVolumeClaim' },
+  ]);
+  await expect(prepareClaimReplacement(WANTED, 'plan', openCluster(listContents('other')).kubectl)).rejects.toThrow(
+    'is gone',
+  );
+});
+
+test.each([
+  ['Retain', 'snap-1', ['canton/backup-1']],
+  ['Retain', 'other', []],
+  ['Delete', 'snap-1', []],
+])('with the policy %s and the handle %s, a backup still has %j', async (policy, handle, ids) => {
+  const facts = { 'db.volumeSnapshot': 'canton/backup-1', 'db.deletionPolicy': policy, 'db.snapshotHandle': handle };
+  const findRetained = async (_: string, wanted: string) => (wanted === 'snap-1' ? {} : undefined);
+  const backup = { facts, components: [{ component: 'db' }] } as never;
+  const found = await listWithRetained({ snapshots: [], places: new Set(), findRetained }, [backup]);
+  expect(found.map(({ id }) => id)).toEqual(ids);
+});
+
+const openWithOwner = (apiVersion: string, deletionPolicy: string) =>
+  openCluster({
+    persistentvolumeclaim: {
+      metadata: { ownerReferences: [{ apiVersion, kind: 'Owner', name: 'pg' }] },
+      spec: { accessModes: ['ReadWriteOnce'] },
+      status: { capacity: { storage: '1Gi' } },
+    },
+    volumesnapshot: { status: { readyToUse: true } },
+    volumesnapshotclasses: { items: [{ metadata: { name: 'disk' }, driver: 'disk', deletionPolicy }] },
+    pods: {
+      items: [{ metadata: { name: 'pg-1' }, spec: { volumes: [{ persistentVolumeClaim: { claimName: 'pg' } }] } }],
+    },
+  }).kubectl;
+
+const listRisks = async (kubectl: Kubectl) =>
+  (await assertClaimCanBeSnapshotted({ claim: 'pg', namespace: 'canton', snapshotClass: 'disk' }, kubectl)).map(
+    ({ text }) => text,
+  );
+
+test('an operator’s claim is backed up with a warning, and never replaced; a StatefulSet’s is', async () => {
+  const owned = openWithOwner('postgresql.cnpg.io/v1', 'Retain');
+  expect(await listRisks(owned)).toEqual([expect.stringContaining('a restore cannot replace it')]);
+  await expect(prepareClaimReplacement(WANTED, 'plan', owned)).rejects.toMatchObject({ name: 'ClaimNotReplaced' });
+  const plain = openWithOwner('apps/v1', 'Retain');
+  expect(await listRisks(plain)).toEqual([]);
+  expect(await prepareClaimReplacement(WANTED, 'plan', plain)).toBeDefined();
+});
+
+test('snapshots that would be deleted with their namespace get a warning', async () => {
+  expect(await listRisks(openWithOwner('apps/v1', 'Delete'))).toEqual([
+    expect.stringContaining('deleting its namespace'),
+  ]);
+});
