@@ -64,6 +64,8 @@ export const Recovery = z.object({
   backup: z.string().optional(),
   /** The age of that backup's oldest capture. Absent if it is not known, as for a date in the future. */
   lossSeconds: z.number().optional(),
+  /** A replica on another machine has each change. The loss is then that of the backup's other files. */
+  isReplicated: z.literal(true).optional(),
   /** The loss above which a person is needed. Absent for a node without a schedule. */
   maxLossSeconds: z.number().optional(),
   /** Why the node cannot be restored, or why not from its newest backup. */

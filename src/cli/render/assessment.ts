@@ -38,8 +38,10 @@ export function formatFindings(findings: readonly HealthFinding[]): string[] {
 }
 
 /** `yes, from validator-1/7; 3 h 5 min would be lost`. */
-export function formatRecovery({ restorable, backup, lossSeconds, reason }: Recovery): string {
-  const loss = lossSeconds === undefined ? 'the loss is not known' : `${formatSeconds(lossSeconds)} would be lost`;
+export function formatRecovery({ restorable, backup, lossSeconds, isReplicated, reason }: Recovery): string {
+  const age = lossSeconds === undefined ? undefined : formatSeconds(lossSeconds);
+  const lost = isReplicated ? `its replica has every change, and the backup is ${age} old` : `${age} would be lost`;
+  const loss = age === undefined ? 'the loss is not known' : lost;
   const from = backup === undefined ? '' : `, from ${backup}; ${loss}`;
   return `${restorable === 'no' ? 'NO' : restorable}${from}${reason === undefined ? '' : ` (${reason})`}`;
 }

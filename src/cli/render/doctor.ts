@@ -24,7 +24,7 @@ export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): st
     (findings) => [
       ...(findings.length === 0 ? [] : ['']),
       ...findings.flatMap(({ level, check, text, remedy }) => [
-        // The one finding about this machine is a list of sentences.
+        // A finding about this machine has its advice in its text.
         ...(check.id === 'machine' ? text.split(/(?<=\.) /) : [`${text}${getLevel(text)}`]).map(
           (line, index) =>
             `${(index === 0 ? `${(level === 'ok' && remedy !== undefined ? 'note' : level).padEnd(7)}  ${check.title}` : '').padEnd(9 + TITLE_WIDTH)}  ${line}`,

@@ -27,6 +27,7 @@ import { addWaits, createWaitPorts } from '../../vault/checks/waits.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { resolveTrustedKeys, type Trust } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
+import { readOwnTest } from '../shared/own-tests.ts';
 import { detectSetup } from '../shared/setup.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { createSnapshotExistenceVerifier } from '../verify/snapshots.ts';
@@ -114,6 +115,7 @@ export function createCheckRunner(
       readChainState: reads.readChainState,
       movedTo: ctx !== undefined && usesFormerSecondVault(ctx.config) ? ctx.config.aws : undefined,
       verifySnapshots: createSnapshotExistenceVerifier(base),
+      ...(ctx && { readOwnDrill: (node: string) => readOwnTest(ctx, node) }),
       ...(live && { readLivePositions: live.readPositions }),
       openRestoreNeeds: async (region, ...database) =>
         region === ctx?.config.aws?.region

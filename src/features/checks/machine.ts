@@ -7,7 +7,7 @@ import { listNodeConfigRisks } from '../backup/warnings.ts';
 import { probeStateFolder } from '../shared/state.ts';
 import type { Check, CheckContext } from './check.ts';
 
-/** The code of the warning that includes an age identity on this machine. */
+/** The code of the warning about an age identity on this machine. */
 export const IDENTITY_HERE = 'IDENTITY_HERE';
 
 /** Reports the risks of the config, and checks this machine's clock. */
@@ -16,11 +16,10 @@ export const machineCheck: Check = {
   title: 'this machine',
   run: async (ctx) => {
     const { clock } = ctx;
-    const identities = await listIdentityFileRisks(ctx);
-    const risks = [...(await collectConfigRisks(ctx)), ...identities];
-    const code = identities.length > 0 && { code: IDENTITY_HERE };
-    // One warning, because they make one list: what to change before this machine is lost or broken into.
-    const findings: CheckFinding[] = risks.length === 0 ? [] : [{ level: 'warn', text: risks.join(' '), ...code }];
+    const findings: CheckFinding[] = [
+      ...(await collectConfigRisks(ctx)).map((text) => ({ level: 'warn', text }) as const),
+      ...(await listIdentityFileRisks(ctx)).map((text) => ({ level: 'warn', text, code: IDENTITY_HERE }) as const),
+    ];
     const { timeZone } = ctx.config;
     const local = new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
     findings.push(toOkFinding(`time zone ${timeZone}: it is ${local.format(clock.now())} there`));

@@ -1,7 +1,7 @@
 import { type CheckFinding, toFailFinding, toOkFinding, toSkippedFinding } from '../../core/checks/results.ts';
 import { buildReaderSourceLinks, type Part } from '../../core/restore/fit.ts';
 import type { ComponentReading } from '../../core/sets/positions.ts';
-import { describeReadersBehindPruning, evaluateInvariants } from '../../core/sets/positions.ts';
+import { describeReadersBehindPruning, evaluateInvariants, getReadingIfKnown } from '../../core/sets/positions.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { describeConflictWithAllSources } from '../../vault/checks/fit.ts';
@@ -46,7 +46,11 @@ const FORK_REMEDY =
   'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +
   'wrong order: restore the newest backup from before.';
 const PRUNED_REMEDY =
-  'Reset the database that is ahead, or onboard it again, or take it out of the config. Until then new backups are not verified.';
+  'Reset the database that is behind, or onboard it again, or take it out of the config. Until then new backups are not verified.';
+/** After a migration the app's offsets start again, far below those of the participant's old database. */
+const MIGRATED_REMEDY =
+  'After a migration of the network the participant has a new database: write that one into the config, and change no ' +
+  'database. If the config has it already, the app is too old for its participant: restore both from one backup.';
 
 /** Compares the positions of one node's databases. */
 export function checkPositionInvariants(
@@ -63,7 +67,8 @@ export function checkPositionInvariants(
   // Unreadable positions have findings of their own.
   const pruned = describeReadersBehindPruning(verdict.comparisons, readings);
   if (pruned.length === 0) return verdict.comparisons.map((each) => toOkFinding(`${name}: ${formatComparison(each)}`));
-  return pruned.map((text) => toFailFinding(`${name}: ${text}`, PRUNED_REMEDY));
+  const hasMigrated = readings.some(({ reading }) => (getReadingIfKnown(reading)?.migration ?? 0) > 0);
+  return pruned.map((text) => toFailFinding(`${name}: ${text}`, hasMigrated ? MIGRATED_REMEDY : PRUNED_REMEDY));
 }
 
 function checkAcrossNodes(

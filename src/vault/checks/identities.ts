@@ -4,6 +4,7 @@ import { parseSetSeq } from '../../core/names.ts';
 import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import { isUnanswered } from '../../core/sets/unanswered.ts';
 import { type SetStatus, verifySetWithoutReadingArtifacts } from '../sets/status.ts';
 import type { VaultCheck } from './inspect.ts';
 import type { VaultCheckPorts } from './ports.ts';
@@ -56,7 +57,13 @@ export const identitiesCheck: VaultCheck = {
     }
     const lastGoodAt = earlier?.sealedAt ?? new Date(0);
     return [
-      { ...toWarnFinding(text, remedy), alarm: 'IDENTITIES_MISSING', code: error, endsWithBackup: true, lastGoodAt },
+      {
+        ...toWarnFinding(text, remedy),
+        alarm: 'IDENTITIES_MISSING',
+        code: error,
+        endsWithBackup: isUnanswered(error),
+        lastGoodAt,
+      },
     ];
   },
 };

@@ -102,7 +102,10 @@ export const restorableCheck: VaultCheck = {
     }
     const loss = getLossSeconds(usable, now);
     const lost = loss === undefined ? 'an unknown time' : formatSeconds(loss);
-    const text = `${name}: a restore from ${usable.id} would lose ${lost}`;
+    const { isReplicated } = await inspector.readRecovery(node);
+    const text = isReplicated
+      ? `${name}: its replica has every change, and ${usable.id} is ${lost} old`
+      : `${name}: a restore from ${usable.id} would lose ${lost}`;
     const isOverdue = loss === undefined || loss > limit;
     const unfit = fitting === undefined ? rejections.find(({ cause }) => cause === 'not-fitting') : undefined;
     return [

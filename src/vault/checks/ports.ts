@@ -11,6 +11,7 @@ import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import type { ListedChainState } from '../chain/state.ts';
 import type { StoredEvidence } from '../evidence.ts';
+import type { StoredDrill } from '../sets/drills.ts';
 import type { SetStatus } from '../sets/status.ts';
 import type { Trust } from '../trust.ts';
 
@@ -78,6 +79,8 @@ export interface VaultCheckPorts {
   readonly readChainState?: (node: string) => Promise<ListedChainState>;
   /** Looks at a database in RDS and its groups. Undefined for a Region that the network has left. */
   readonly openRestoreNeeds?: (region: string, kind: SnapshotKind, id: string) => Promise<RestoreNeeds | undefined>;
+  /** The newest test of a member, who records it outside its copy. */
+  readonly readOwnDrill?: (node: string) => Promise<StoredDrill | undefined>;
   readonly inspectSecret: (id: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
 }
 

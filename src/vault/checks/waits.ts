@@ -41,6 +41,7 @@ interface Wait {
 const ABSENCE_ALARMS: readonly AlarmName[] = [
   'RUN_FAILED',
   'SCHEDULE_SILENT',
+  'IDENTITIES_MISSING',
   'CONSENSUS_STALLED',
   'REPLICATION_UNSAFE',
   'DRILL_OVERDUE',

@@ -117,13 +117,15 @@ notify:
     const failed = await once(config, { PARTICIPANT_DB_URL: fixture.network.server.url('gone') });
     expect({ status: failed.status, code: failed.json.code }).toEqual({ status: 2, code: 'NO_SUCH_DATABASE' });
     const [call, ...more] = heard();
-    expect(more).toEqual([]);
+    // A failed run only notifies.
+    expect(more.map(({ path }) => path)).toEqual(['/ping']);
     expect(call).toMatchObject({
       path: '/hook',
       signature: signWebhookBody('shared', call?.timestamp ?? '', call?.body ?? ''),
     });
     expect(JSON.parse(call?.body ?? '')).toMatchObject({
       alarm: 'RUN_FAILED',
+      level: 'notify',
       state: 'raised',
       node: 'validator-1',
       network: 'acme',
@@ -172,6 +174,8 @@ notify:
         expect((await once(config)).status).toBe(0);
         expect(heard().map(({ path, body }) => (path === '/hook' ? JSON.parse(body).state : path))).toEqual([
           'raised',
+          '/ping',
+          '/ping',
           'cleared',
           '/ping',
         ]);

@@ -660,7 +660,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     }),
     message: /recipients changed with users\/3/,
     alarm: 'KEY_UNCONFIRMED',
-    gauge: ['FailedChecks', 0],
+    gauge: ['KeysUnconfirmed', 0],
   },
   confirmations: { cause: afterUsers(() => {}), message: /restore never tested/, isOnlyLogged: true },
   tasks: {

@@ -14,6 +14,7 @@ import {
   toReplacement,
 } from '../../../core/chain/observations.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { readStoredGenesis } from '../../../vault/chain/genesis.ts';
 import { getCanonicalRecords, readAgreement, readHistory } from '../../../vault/chain/history.ts';
 import { readObservations } from '../../../vault/chain/observations.ts';
 import { readSealFinding } from '../../../vault/chain/seal-evidence.ts';
@@ -69,13 +70,28 @@ async function listStalledChainWarnings(
       : getCanonicalRecords(await readHistory(vault, manifest.node, manifest.seq)).at(-1);
   const since = last?.evidence.answers[0]?.at;
   if (last === undefined || since === undefined || !hasBftBlocks(last)) return [];
-  if (Date.parse(manifest.sealedAt) - Date.parse(since) < STANDSTILL_MS) return [];
+  const idleMs = Date.parse(manifest.sealedAt) - Date.parse(since);
+  if (idleMs < STANDSTILL_MS) return [];
+  const genesis = (await readStoredGenesis(vault, manifest.node, 'any-signer'))?.value.text;
+  if (idleMs < STANDSTILL_MS + 1000 * readEmptyBlockSeconds(genesis ?? '')) return [];
   const validators = evidence.answers.filter(({ outcome }) => outcome === 'agrees').map(({ validator }) => validator);
   return [
-    `no new block since ${since} on ${[evidence.monitor, ...validators].join(', ')}, although QBFT and IBFT also make empty blocks. ` +
-      'Unless the genesis delays those, the network has halted, or these nodes are cut off and newer blocks are not backed up',
+    `no new block since ${since} on ${[evidence.monitor, ...validators].join(', ')}, although QBFT and IBFT also make empty blocks. ${
+      genesis === undefined
+        ? 'The chain may be idle, if its genesis delays those: name that file in `restore.genesis`, so that this can be told'
+        : 'The network has halted, or these nodes are cut off and newer blocks are not backed up'
+    }`,
   ];
 }
+
+/** The longest time between empty blocks that a genesis sets, in any transition. Older Besu writes an `x` before the name. */
+const readEmptyBlockSeconds = (genesis: string): number =>
+  Math.max(
+    0,
+    ...Array.from(genesis.matchAll(/"x?emptyblockperiodseconds"\s*:\s*"?(0x[\da-f]+|\d+)/gi), ([, seconds]) =>
+      Number(seconds),
+    ),
+  );
 
 /** Describes each validator that did not agree on the end block, which the `agreement` setting tolerated. */
 export const describeDissentingValidators = ({ answers, end }: EndEvidence): string[] =>

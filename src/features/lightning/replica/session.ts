@@ -18,6 +18,8 @@ const HEARTBEAT_INTERVAL_MS = 2_000;
 const HANDSHAKE_TIMEOUT_MS = 20_000;
 /** How long the current writer has to answer a ping when another writer connects. */
 const PING_TIMEOUT_MS = 3_000;
+/** A machine that loses its power closes nothing. Ten unanswered probes, a second apart, then end its connection. */
+const KEEP_ALIVE_MS = 10_000;
 const LARGE_WRITE_BYTES = 1024 * 1024;
 /** A socket's chunks can share their buffers, and then only the garbage collector frees those of a large frame. */
 const COLLECT_AFTER_BYTES = 4 * 1024 * 1024;
@@ -51,6 +53,7 @@ export class WriterSession implements Writer {
     const handshakeTimer = setTimeout(() => this.#node === undefined && this.end(), HANDSHAKE_TIMEOUT_MS);
     socket
       .setNoDelay(true)
+      .setKeepAlive(true, KEEP_ALIVE_MS)
       .on('data', (chunk: Buffer) => this.#onData(chunk))
       .on('error', () => socket.destroy())
       .on('close', () => {

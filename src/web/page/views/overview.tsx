@@ -187,7 +187,8 @@ function Loss({ recovery, checkedAt }: RecoveryProps) {
   const seconds = recovery.lossSeconds + Math.max(0, (now.value - Date.parse(checkedAt)) / 1000);
   return (
     <>
-      <strong>{formatAge(seconds)}</strong>
+      <strong>{recovery.isReplicated ? 'Nothing' : formatAge(seconds)}</strong>
+      {recovery.isReplicated && <Note>replica in step; backup: {formatAge(seconds)}</Note>}
       {maxLossSeconds !== undefined && <Note>limit: {formatAge(maxLossSeconds)}</Note>}
       {maxLossSeconds !== undefined && (
         <Meter

@@ -1,8 +1,15 @@
+import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { openSigner } from '../../../../src/features/shared/config.ts';
+import { openVault } from '../../../../src/features/shared/vaults.ts';
+import type { ChainSource } from '../../../../src/protocols/ethereum/nodes/chain-source.ts';
 import { systemRetryTiming } from '../../../../src/protocols/retry.ts';
+import { storeGenesisIfChanged } from '../../../../src/vault/chain/genesis.ts';
+import { readChainState } from '../../../../src/vault/chain/state.ts';
 import { type NetworkCli, openNetworkCli, withTimes } from '../../../support/chain/network-cli.ts';
 import { buildQbftSeal, buildToyChain, type ToyChain } from '../../../support/chain/toy-chain.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
+import { loadTestContext } from '../../../support/context.ts';
 import '../../../support/no-pauses.ts';
 
 /** Raft, blocks 0 to 17. */
@@ -99,6 +106,23 @@ test('a backup warns if no node of a QBFT chain has produced a new block for an 
     exit: 0,
     json: { warnings: [expect.stringMatching(/^no new block since 2026-11-01T01:00\S+ on the monitor, bank-1,/)] },
   });
+});
+
+test('a QBFT chain whose genesis delays empty blocks may be idle for that long', async () => {
+  const qbft = await buildToyChain([{}, { seal: buildQbftSeal() }]);
+  await network.start([qbft, qbft]);
+  await network.run(1, 'backup');
+  const vault = await openVault({ folder: join(network.cwd, 'vault') }, { path: String });
+  const { head } = await readChainState(vault, 'consortium');
+  const genesis = JSON.stringify({ config: { qbft: { emptyblockperiodseconds: 7200 } } });
+  const source = { genesis, monitor: {} } as ChainSource;
+  await storeGenesisIfChanged(
+    { vault, clock: { now: () => new Date() }, signer: await openSigner(await loadTestContext({ cwd: network.cwd })) },
+    head!.value,
+    source,
+  );
+  expect((await network.run(3, 'backup')).json).toMatchObject({ warnings: [] });
+  expect((await network.run(5, 'backup')).json).toMatchObject({ warnings: [expect.stringMatching(/has halted/)] });
 });
 
 describe('the RPO of a chain', () => {
