@@ -39,6 +39,15 @@ describe('choosing points in time', () => {
     expect(choose(600, logs)).toEqual([600, 100]);
   });
 
+  test('a reader of several sources stays before each of them, whichever is named first', () => {
+    const property = fc.property(fc.array(fc.integer({ min: 100, max: 1000 }), { minLength: 2 }), (ends) => {
+      const sources = ends.map((end, index) => toLog(`sequencer-${index}`, [0, end]));
+      const reader = { ...toLog('participant', [0, 2000]), sources: sources.map(({ id }) => id) };
+      expect(choose('latest', [reader, ...sources], 8)).toEqual([Math.min(...ends) - 8, ...ends]);
+    });
+    fc.assert(property, { seed: jest.getSeed() });
+  });
+
   test('only the default margin gives way to a log that has just begun', () => {
     const logs = [toLog('sequencer', [995, 1000]), toLog('participant', [990, 1000])];
     expect(choose('latest', logs)).toEqual([1000, 990]);
