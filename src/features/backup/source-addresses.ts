@@ -4,8 +4,7 @@ import type { Config } from '../../config/schema.ts';
 import { defineError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { formatDumpAddress } from '../../core/snapshots/capture-sources.ts';
-import { formatRdsAddress, toRdsRef } from '../../core/snapshots/snapshots.ts';
+import { listCaptureAddresses } from '../../core/snapshots/capture-sources.ts';
 import type { Vault } from '../../core/vault.ts';
 import { formatSourceWithoutCredentials } from '../../io/postgres/connection.ts';
 import { describeMoves, readSourceAddressesFromReceipts } from '../../vault/sets/config-facts.ts';
@@ -20,13 +19,9 @@ export type Addresses = ReadonlyMap<string, string>;
  * a Lambda calls.
  */
 export function listDeployedSourceAddresses(config: Config, node: SetNode): Addresses {
-  const addresses = new Map<string, string>();
-  for (const [component, source] of Object.entries(getCaptureSources(config)[node.name] ?? {})) {
-    if ('rds' in source) addresses.set(component, formatRdsAddress(toRdsRef(source.rds)));
-    if ('dump' in source) addresses.set(component, formatDumpAddress(source.dump));
-    if ('fetched' in source && config.aws !== undefined) addresses.set(component, source.fetched.at);
-  }
-  return addresses;
+  const sources = Object.entries(getCaptureSources(config)[node.name] ?? {});
+  const deployed = sources.filter(([, source]) => !('fetched' in source) || config.aws !== undefined);
+  return listCaptureAddresses(Object.fromEntries(deployed));
 }
 
 /** Lists the deployed addresses and those of the databases that this machine dumps. */

@@ -10,6 +10,7 @@ import { formatSetId, toInstant } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { type BackupFacts, listFaults, listRecordedFaults } from '../../core/restore/faults.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
+import { isExtraBackup } from '../../core/sets/extra-backup.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import { listIdentities } from '../../core/sets/node-identities.ts';
 import { findPruningWindowHours, type PruningWindows } from '../../core/sets/pruning-windows.ts';
@@ -582,5 +583,6 @@ function toLiveSet({ stored, snapshots }: SetWithSnapshots): LiveSet {
   const { seq, sealedAt, reason, verdict } = stored.manifest.value;
   const bytes = getSetArtifacts(stored).reduce((sum, { size }) => sum + size, 0);
   const identities = getIdentitiesState(stored.manifest.value)?.state;
-  return { seq, sealedAt, reason, verdict: verdict.status, identities, stored, snapshots, bytes };
+  const isExtra = isExtraBackup(stored.manifest.value);
+  return { seq, sealedAt, reason, verdict: verdict.status, identities, isExtra, stored, snapshots, bytes };
 }

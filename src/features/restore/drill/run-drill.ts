@@ -10,6 +10,7 @@ import { withSetProtectedFromRetention } from '../../backup/hold-set.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
+import { openOwnTests } from '../../shared/own-tests.ts';
 import { withRecording } from '../../shared/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 import { findValidConfig } from '../../shared/vaults.ts';
@@ -147,8 +148,12 @@ async function tryWriteDrillRecord(
   try {
     if (isSecondAccount) return { record: await recordCopyDrill(await ctx.openVault(), result) };
     if (config === undefined) return { record: null, unrecorded: { reason: 'only the config’s key can sign it' } };
+    const own = await openOwnTests(config, result.node);
+    if (own === undefined && config.config.vault.readOnly === true)
+      return { record: null, unrecorded: { reason: 'the vault is only read' } };
+    const vault = own ?? (await ctx.openVault());
     return {
-      record: await recordDrill(await ctx.openVault(), await openSigner(config), result, await ctx.readTrustedKeys()),
+      record: await recordDrill(vault, await openSigner(config), result, await ctx.readTrustedKeys()),
     };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
