@@ -1,5 +1,6 @@
 import { parseSetSeq } from '../../core/names.ts';
 import { listComponentRestores, type RestoreEntry } from '../../core/restore/restore-log.ts';
+import { hasStartedNode } from '../../core/restore/step-states.ts';
 import { buildTimeline, type Timeline } from '../../core/restore/timeline.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -11,7 +12,7 @@ import { readRestoreLog } from './backup-guard.ts';
 export type Timelines = ReadonlyMap<string, Timeline>;
 
 export async function readTimelines(vault: Vault, node: string, log?: readonly RestoreEntry[]): Promise<Timelines> {
-  const entries = log ?? (await readRestoreLog(vault, node));
+  const entries = omitUnusedRestores(log ?? (await readRestoreLog(vault, node)));
   const restores = entries.filter(({ act }) => act === 'restored');
   const sealed = new Map(
     await mapConcurrent(new Set(restores.flatMap(({ set }) => set ?? [])), async (set) => {
@@ -30,6 +31,15 @@ export async function readTimelines(vault: Vault, node: string, log?: readonly R
       return [component, buildTimeline(own)];
     }),
   );
+}
+
+/** A recovery that was abandoned before it started anything has given up no history: no node ran on what it restored. */
+function omitUnusedRestores(entries: readonly RestoreEntry[]): RestoreEntry[] {
+  const unused = entries.flatMap(({ run, at }) =>
+    run?.state === 'abandoned' && !hasStartedNode(run) ? { from: Date.parse(run.startedAt), to: Date.parse(at) } : [],
+  );
+  const isUnused = (at: number) => unused.some(({ from, to }) => from <= at && at <= to);
+  return entries.filter(({ act, at }) => act !== 'restored' || !isUnused(Date.parse(at)));
 }
 
 /** Why a backup does not count at `now`: it continues a restore that an undo or a second try has given up. */

@@ -1,5 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
+import type { RestoreEntry } from '../../../src/core/restore/restore-log.ts';
+import { RunRecord } from '../../../src/core/restore/run-record.ts';
 import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
@@ -37,4 +39,35 @@ test.each([
 
   await node.backUp({});
   expect([await node.choose(), await node.listKept()]).toEqual([3, [3]]);
+});
+
+test.each([
+  ['before it has started the node', [], 2],
+  ['after it has started the node', ['start-toy-1'], 1],
+])('a second try discards the first one’s backups only if the node ran: abandoned %s', async (_, ids, chosen) => {
+  const node = createNotedNode();
+  const record = (plan: string, entry: Pick<RestoreEntry, 'act' | 'run' | 'set' | 'databases'>) => {
+    node.wait(1);
+    return appendRestoreEntry(node.vault, node.signer, {
+      network: node.network,
+      node: NodeName.parse('toy-1'),
+      plan: Sha256.parse(plan.repeat(64)),
+      at: toInstant(node.clock.now()),
+      user: 'ann',
+      by: 'ann',
+      ...entry,
+    });
+  };
+  const databases = [{ component: 'ledger', database: 'ledger', keptAs: null }];
+  await node.backUp({});
+  await record('a', { act: 'restored', set: 'toy-1/1', databases });
+  await node.backUp({});
+  const at = toInstant(node.clock.now());
+  await record('b', { act: 'restored', set: 'toy-1/1', databases });
+  const steps = ids.map((id) => ({ id, how: 'ran', at }));
+  const run = { turn: 1, holder: '', nodes: ['toy-1'], startedAt: at, file: '', options: {}, steps, notes: {} };
+  await record('b', { act: 'run', run: RunRecord.parse({ ...run, state: 'abandoned' }) });
+
+  expect(await node.choose()).toBe(chosen);
+  expect(await node.readRecovery()).toMatchObject({ backup: `toy-1/${chosen}` });
 });

@@ -10,6 +10,7 @@ import {
   type SetChoice,
 } from '../../../core/restore/choose-set.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
 import {
   findNewestSetSeq,
   listManifestSeqsNewestFirst,
@@ -21,8 +22,11 @@ import { describeNestedVaults } from '../../../vault/uncited.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
+import { createSnapshotExistenceVerifier } from '../../verify/snapshots.ts';
 import { assertKnownSigner } from '../shared/errors.ts';
 import { type CandidateOptions, openCandidates, readEveryByte } from './candidates.ts';
+import type { SurveyOptions } from './network/stored-sets.ts';
+import type { RestorePlanRequest } from './request.ts';
 
 export interface SetCriteria {
   /** The set's id. Default: the newest usable set. */
@@ -40,7 +44,7 @@ export interface ChooseOptions extends Omit<CandidateOptions, 'now'> {
   readonly compared?: ReadonlyMap<string, Pick<Candidate, 'conflicts' | 'isAgeless'>>;
 }
 
-export type Chosen = Extract<SetChoice<Backup>, { ok: true }>;
+export type Chosen = Extract<SetChoice<Backup>, { ok: true }> & { readonly backups: ReadonlyMap<string, Backup> };
 
 /**
  * Chooses a node's set to restore, and says why newer ones were skipped. Rejects with `NoSafeSet`, or with
@@ -68,7 +72,7 @@ export async function chooseStoredSet(
       throw new NoSafeSet(choice);
     }
     const { id, status } = choice.chosen;
-    if (completed.has(id)) return choice;
+    if (completed.has(id)) return { ...choice, backups };
     completed.add(id);
     const backup = await candidates.lookOutside(choice.chosen);
     const readsBytes = options.full && status.archived.length === 0;
@@ -116,11 +120,22 @@ export async function findNewestUsableSet(
   throw new NoSafeSet({ ok: false, hazards, passedOver });
 }
 
-export const createMissingPublicKeyError = (): UsageError =>
-  new UsageError(
-    'no backup can be verified without a public key',
-    'Give it with --public-key FILE, or accept an unverified backup: --set N --accept unproven.',
-  );
+/** How every plan reads the vault. Rejects with `UsageError` if it has no key to verify a backup with. */
+export async function resolveSurveyOptions(
+  ctx: VaultContext,
+  { accept = [], at }: RestorePlanRequest,
+  { vault, now }: Pick<CandidateOptions, 'vault' | 'now'>,
+): Promise<SurveyOptions> {
+  const publicKeys = await ctx.readTrustedKeys();
+  if (publicKeys.length === 0 && !accept.includes('unproven'))
+    throw new UsageError(
+      'no backup can be verified without a public key',
+      'Give it with --public-key FILE, or accept an unverified backup: --set N --accept unproven.',
+    );
+  // A restore by transaction logs uses no snapshot.
+  const verifySnapshots = at === undefined ? createSnapshotExistenceVerifier(ctx) : async () => [];
+  return { vault, now, publicKeys, accept, verifySnapshots, lookupProtocol: getProtocol, signal: ctx.signal };
+}
 
 /** The named node, or the only one with sets. Reads no manifest. Rejects with `NoSuchSet` or `UsageError`. */
 export async function resolveBackedUpNode(vault: Vault, requestedNodeName: string | undefined): Promise<string> {

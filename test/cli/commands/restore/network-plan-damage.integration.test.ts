@@ -68,6 +68,18 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
   });
   afterEach(() => rm(folder, { recursive: true }));
 
+  test.each([
+    ['a node', ['--full']],
+    ['a network', ['--lost', 'bank']],
+  ])('the plan for %s counts the newer backups that it passes over among its losses', async (_, args) => {
+    for (const set of [2, 3]) await changeByte(set, 'participant');
+    const now = () => new Date('2026-11-02T00:00:00Z');
+    const { json } = await runCli(['restore', 'plan', '--json', ...args], { cwd: folder, now });
+    expect(json()['plan']).toMatchObject({
+      loses: expect.arrayContaining([expect.stringContaining('it passes over bank/3, bank/2 (bank/3: damaged')]),
+    });
+  });
+
   test('a plan names the database that the backup lacks', async () => {
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     const mediator = 'mediator: { postgres: { url: "postgres://canton@localhost/mediator?host=/nowhere" } }';

@@ -2,11 +2,9 @@ import type { AcceptableHazard } from '../../../../core/restore/choose-set.ts';
 import type { Decision } from '../../../../core/restore/choose-states.ts';
 import type { PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { groupPointsByServer } from '../../../../core/restore/points.ts';
-import { getProtocol } from '../../../../protocols/registry.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { Context } from '../../../shared/context.ts';
-import { createSnapshotExistenceVerifier } from '../../../verify/snapshots.ts';
-import { createMissingPublicKeyError } from '../choose-set.ts';
+import { resolveSurveyOptions } from '../choose-set.ts';
 import { listIdsSourcesFirst, listInvariants } from '../parts.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
 import { listCautions } from './cautions.ts';
@@ -26,29 +24,18 @@ import { listOtherNodeCautions } from './vault-nodes.ts';
 /** Plans the restore of all nodes of the config after some of their databases were lost. */
 export async function planNetworkRestore(ctx: Context, request: RestorePlanRequest): Promise<NetworkPlanResult> {
   assertSupportedRequest(ctx, request, 'network');
-  const { accept = [], identity } = request;
+  const { identity } = request;
   const now = ctx.clock.now();
   const folder = request.out ?? getDefaultPlanFolder(ctx, now);
   // Fail now, not after hours of reading.
   await assertFolderAbsent(ctx, folder);
   const vault = withReadCache(await ctx.openVault());
-  const publicKeys = await ctx.readTrustedKeys();
-  if (publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingPublicKeyError();
-  const options = {
-    vault,
-    publicKeys,
-    lookupProtocol: getProtocol,
-    signal: ctx.signal,
-    accept,
-    now,
-    // A restore by transaction logs uses no snapshot.
-    verifySnapshots: request.at === undefined ? createSnapshotExistenceVerifier(ctx) : async () => [],
-  };
+  const options = await resolveSurveyOptions(ctx, request, { vault, now });
   const chosen = await chooseNetworkStates(ctx, request, options);
   const { configured, decisions, fits } = chosen;
 
   const isPlanned = fits || request.withRepairs === true;
-  const restores = isPlanned ? await planNodeRestores(ctx, chosen, { ...options, folder, identity, rds: request }) : [];
+  const restores = isPlanned ? await planNodeRestores(ctx, request, chosen, { vault, now, folder }) : [];
   const servers = isPlanned ? listLoggedServers(chosen) : undefined;
   const listed = await buildNetworkPlan(ctx, {
     now,

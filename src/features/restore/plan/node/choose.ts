@@ -1,32 +1,29 @@
 import { ACCEPTABLE_HAZARDS, type PassedOver } from '../../../../core/restore/choose-set.ts';
 import { LogMissing, type Point } from '../../../../core/restore/points.ts';
-import { getProtocol } from '../../../../protocols/registry.ts';
 import { requireSetBySelector } from '../../../../vault/manifests.ts';
-import { toVerifiedSet, type VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
+import { toVerifiedSet, type VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
 import { parseRequestTime } from '../../../shared/request-time.ts';
-import { createSnapshotExistenceVerifier } from '../../../verify/snapshots.ts';
-import { chooseStoredSet, createMissingPublicKeyError, resolveBackedUpNode } from '../choose-set.ts';
+import { chooseStoredSet, resolveBackedUpNode, resolveSurveyOptions } from '../choose-set.ts';
 import { findConfiguredContext } from '../configured-context.ts';
+import type { SurveyOptions } from '../network/stored-sets.ts';
 import { mapCrossNodeConflictsBySet, readSetsOfAffectedNodes, type VaultNetwork } from '../network/vault-nodes.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../parts.ts';
 import { mapPointsByComponent, resolveRestorePoints } from '../points.ts';
 import type { RestorePlanRequest } from '../request.ts';
-import type { ChosenSet } from './set-plan.ts';
-import { getRestoreSettings } from './set-warnings.ts';
+import type { ChosenSet } from '../set-plan.ts';
+import { getRestoreSettings } from '../set-warnings.ts';
 
 export interface NodeChoice extends ChosenSet {
-  /** Undefined if the node is planned without a config. */
-  readonly configured: Context | undefined;
-  readonly verify: VerifySetOptions;
-  /** For a restore by transaction logs: the points in time, by component. */
-  readonly points: ReadonlyMap<string, Point> | undefined;
+  readonly set: VerifiedSet;
+  readonly verify: SurveyOptions;
   /** Undefined if the node's protocol does not compare nodes. */
   readonly network: VaultNetwork | undefined;
-  readonly passedOver: readonly PassedOver[];
+  /** Like `passedOver`, with the expired backups. */
+  readonly skipped: readonly PassedOver[];
 }
 
-interface ChoiceOptions extends Pick<ChosenSet, 'vault' | 'now'> {
+interface ChoiceOptions extends Pick<SurveyOptions, 'vault' | 'now'> {
   /** The sets that were just planned for other nodes. */
   readonly earlier: readonly string[];
 }
@@ -38,15 +35,7 @@ export async function chooseNodeSet(
   { vault, now, earlier }: ChoiceOptions,
 ): Promise<NodeChoice> {
   const { accept = [], only } = request;
-  const verify = {
-    vault,
-    publicKeys: await ctx.readTrustedKeys(),
-    lookupProtocol: getProtocol,
-    signal: ctx.signal,
-    // A restore by transaction logs uses no snapshot.
-    verifySnapshots: request.at === undefined ? createSnapshotExistenceVerifier(ctx) : async () => [],
-  };
-  if (verify.publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingPublicKeyError();
+  const verify = await resolveSurveyOptions(ctx, request, { vault, now });
   const set = request.set === undefined ? undefined : (await requireSetBySelector(vault, request.set, request.node)).id;
   const node = set?.split('/')[0] ?? (await resolveBackedUpNode(vault, request.node));
   const found = findConfiguredContext(ctx);
@@ -59,12 +48,7 @@ export async function chooseNodeSet(
   // A restore to a point in time takes only its settings from a set.
   const isFromSet = points === undefined;
   const lost = only === undefined ? node : `${node}/${only}`;
-  const network = await readSetsOfAffectedNodes(
-    [lost],
-    configured,
-    { ...verify, ...(isFromSet ? criteria : { accept }), now },
-    earlier,
-  );
+  const network = await readSetsOfAffectedNodes([lost], configured, { ...verify, ...(isFromSet && criteria) }, earlier);
   const choice = await chooseStoredSet(node, criteria, now, {
     ...verify,
     ...getRestoreSettings(configured, node),
@@ -76,9 +60,10 @@ export async function chooseNodeSet(
     const acceptable = ACCEPTABLE_HAZARDS.find((each) => each === hazard);
     return acceptable === undefined ? [] : [{ hazard: acceptable, why }];
   });
-  const { chosen: backup, passedOver } = choice;
+  const { chosen: backup, passedOver: skipped, backups } = choice;
+  const passedOver = skipped.filter(({ id }) => backups.get(id)?.expired === false);
   const verified = toVerifiedSet(backup.id, backup.status);
-  return { backup, set: verified, accepted, vault, now, configured, verify, points, network, passedOver };
+  return { backup, set: verified, accepted, configured, verify, points, network, passedOver, skipped };
 }
 
 /** Chooses the points in time of a node's components, by name. Rejects with `LogMissing` if one has no log. */

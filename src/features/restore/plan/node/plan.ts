@@ -1,30 +1,25 @@
-import { getAgeLimitDeadline } from '../../../../core/restore/choose-set.ts';
 import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
-import { findEarliestRestorePoint, toPointInTimePlan } from '../../../../core/restore/points.ts';
-import { toListedStep } from '../../../../core/restore/steps.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
-import { sha256 } from '../../../../io/digest.ts';
+import { getProtocol } from '../../../../protocols/registry.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
 import { resolveTrustedKeys } from '../../../../vault/trust.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { formatVaultAddress } from '../../../shared/vaults.ts';
-import { addNeeds } from '../../kinds/kinds.ts';
 import type { ChainPlanResult } from '../../ledgers/chain/plan.ts';
 import { findOwnBackup } from '../../ledgers/ledgers.ts';
-import { buildRecovery, toDeploymentSteps } from '../../steps/build.ts';
 import { applyDefaultNode, listRestorableNodes } from '../choose-set.ts';
-import { formatApplyCommands, formatPlanCommand } from '../commands.ts';
+import { formatPlanCommand } from '../commands.ts';
 import { describeSetAdviceForOtherNode, findCompatibleSetsOfOtherNodes } from '../network/vault-nodes.ts';
 import { findConflictsWithUnrestoredDatabases } from '../other-nodes.ts';
 import { writePlan } from '../plan-file.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
 import { writeNodeRunbook } from '../runbooks/node.ts';
+import { planSet } from '../set-plan.ts';
 import { chooseNodeSet, type NodeChoice } from './choose.ts';
 import { readMembersOutsidePlan } from './outside-members.ts';
 import type { PlannedNode } from './planned.ts';
-import { buildSetPlan } from './set-plan.ts';
-import { getRestoreSettings, reportSetWarnings } from './set-warnings.ts';
 
 export interface NodePlanResult extends PlannedNode {
   readonly kind: 'node';
@@ -45,77 +40,52 @@ export async function planNodeRestore(
   if (request.at !== undefined) assertSupportedRequest(ctx, request, 'point-in-time');
   const own = await findOwnBackup(vault, request);
   if (own !== undefined) return own.plan(ctx, request);
-  const planned = await createNodePlan(
-    ctx,
-    request,
-    await chooseNodeSet(ctx, request, { vault, now, earlier: alreadyPlannedSets }),
-  );
+  const chosen = await chooseNodeSet(ctx, request, { vault, now, earlier: alreadyPlannedSets });
+  const planned = await createNodePlan(ctx, request, chosen);
+  await writePlan(ctx.resolvePath(planned.file), planned.plan);
   const result = { kind: 'node', status: 'planned', ...planned } as const;
   return request.runbook === true ? { ...result, runbook: await writeNodeRunbook(ctx, planned) } : result;
 }
 
-/** Builds the plan for the chosen set, compares it with the other nodes, and writes it. */
+/** Builds the plan for the chosen set, and compares it with the other nodes. */
 async function createNodePlan(
   ctx: VaultContext,
   request: RestorePlanRequest,
   chosen: NodeChoice,
 ): Promise<PlannedNode> {
-  const { configured, verify, set, points, network, vault, now } = chosen;
-  const { identity, accept = [] } = request;
-  const { plan: setPlan, names } = await buildSetPlan(
-    ctx,
-    { ...request, usesLogs: points !== undefined },
-    configured,
-    chosen,
-  );
-  const decided = points === undefined ? setPlan : toPointInTimePlan(setPlan, points, sha256);
-  const sameNetwork = configured?.config.network === decided.network ? configured : undefined;
-  const outside = await readMembersOutsidePlan(vault, sameNetwork, decided, set);
-  const plan = {
-    ...(await addNeeds(decided, { ctx: configured, set, options: request })),
-    ...(outside.length > 0 && { outside }),
-  };
-
-  const choices = listPlannedChoices(plan);
-  const conflicts =
-    sameNetwork === undefined ? [] : await findConflictsWithUnrestoredDatabases(sameNetwork, choices, verify);
+  const { configured, verify, set, points, network } = chosen;
+  const { vault, now, accept } = verify;
+  const { node, seq } = set.manifest.value;
+  const file = request.out ?? `restore-${node}-${points === undefined ? seq : 'log'}.json`;
+  const sameNetwork = configured?.config.network === set.manifest.value.network ? configured : undefined;
+  const planned = await planSet(ctx, request, chosen, { vault, now, file }, async (plan, warnings) => {
+    const outside = await readMembersOutsidePlan(vault, sameNetwork, plan, set);
+    const after = [...warnings, ...plan.after, ...(sameNetwork ? describeWait(ctx, plan, file) : [])];
+    return { ...plan, after, ...(outside.length > 0 && { outside }) };
+  });
+  const choices = listPlannedChoices(planned.plan);
+  const conflicts = sameNetwork ? await findConflictsWithUnrestoredDatabases(sameNetwork, choices, verify) : [];
   const otherNodes = network === undefined ? [] : findCompatibleSetsOfOtherNodes(network, choices);
-  const commandOptions = { vault: ctx.access.vault ?? formatVaultAddress(ctx, vault), accept, identity };
+  const options = { vault: ctx.access.vault ?? formatVaultAddress(ctx, vault), accept, identity: request.identity };
   const aboutOthers = otherNodes.map((other) => {
-    const message = describeSetAdviceForOtherNode(other, (id) => formatPlanCommand(ctx, commandOptions, id));
+    const message = describeSetAdviceForOtherNode(other, (id) => formatPlanCommand(ctx, options, id));
     if (other.set === null) ctx.report({ type: 'warning', message });
     return message;
   });
-
-  const at = findEarliestRestorePoint(plan);
-  const file = request.out ?? `restore-${plan.node}-${at === undefined ? plan.seq : 'log'}.json`;
-  plan.after.unshift(
-    ...(await reportSetWarnings(ctx, { ...plan, sealedAt: at ?? plan.sealedAt }, configured, vault, identity)),
-  );
-  const { restore: policy } = getRestoreSettings(configured, plan.node).lookupProtocol(plan.protocol);
-  if (
-    sameNetwork !== undefined &&
-    policy.waits?.some(({ role }) => plan.components.some((each) => each.role === role))
-  ) {
-    const wait = ctx.formatCommand(['restore', 'check', quoteShellPath(file), '--wait']);
-    plan.after.push(`\`${wait}\` exits when your apps may submit to the ledger again.`);
-  }
-  const { steps, facts } = await buildRecovery({ ctx, vault, identity }, plan, file);
-  plan.deployment = toDeploymentSteps(configured, plan, steps);
-  await writePlan(ctx.resolvePath(file), plan);
   return {
-    plan,
-    steps: steps.map(toListedStep),
-    facts,
-    names,
-    file,
-    until: getAgeLimitDeadline(at ?? chosen.backup.takenAt, policy).toISOString(),
+    ...planned,
     conflicts: conflicts.map(({ text }) => text),
-    network: { otherNodes, aboutOthers, outside },
-    passedOver: chosen.passedOver,
-    drill: await findNewestPassedDrill(vault, plan.node, await resolveTrustedKeys(vault, verify.publicKeys)),
+    network: { otherNodes, aboutOthers, outside: planned.plan.outside ?? [] },
+    passedOver: chosen.skipped,
+    drill: await findNewestPassedDrill(vault, node, await resolveTrustedKeys(vault, verify.publicKeys)),
     full: request.full === true,
     now,
-    ...formatApplyCommands(ctx, configured?.config, plan, file, identity),
   };
+}
+
+function describeWait(ctx: VaultContext, { protocol, components }: RestorePlan, file: string): string[] {
+  const { waits = [] } = getProtocol(protocol).restore;
+  if (!waits.some(({ role }) => components.some((each) => each.role === role))) return [];
+  const command = ctx.formatCommand(['restore', 'check', quoteShellPath(file), '--wait']);
+  return [`\`${command}\` exits when your apps may submit to the ledger again.`];
 }

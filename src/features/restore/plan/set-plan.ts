@@ -1,0 +1,205 @@
+import { randomUUID } from 'node:crypto';
+import { type Instant, toInstant } from '../../../core/names.ts';
+import { getAgeLimitDeadline, type PassedOver } from '../../../core/restore/choose-set.ts';
+import { buildRestorePlan, PartialRestore, type PlanInput, type RestorePlan } from '../../../core/restore/plan.ts';
+import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
+import { type ListedStep, toListedStep } from '../../../core/restore/steps.ts';
+import type { CurrentNames } from '../../../core/restore/targets.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { sha256 } from '../../../io/digest.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import type { Backup } from '../../../vault/sets/catalogue.ts';
+import { toVerifiedSet, type VerifiedSet } from '../../../vault/verify/verified-set.ts';
+import { requireNamedOrOnlyNode } from '../../shared/config.ts';
+import type { Context, VaultContext } from '../../shared/context.ts';
+import type { PlannedPart, Planning } from '../kinds/kind.ts';
+import { addNeeds, RESTORE_KINDS } from '../kinds/kinds.ts';
+import { buildRecovery, toDeploymentSteps } from '../steps/build.ts';
+import { type ApplyCommands, formatApplyCommands } from './commands.ts';
+import { describeNewerBackups, describeSurvivors } from './losses.ts';
+import { findChangesSinceBackup } from './node/changes.ts';
+import { prepareNodeWithCapturedNameFallback } from './prepare-stopped.ts';
+import type { RestorePlanRequest } from './request.ts';
+import { getRestoreSettings, reportSetWarnings, reportWhatStatusHolds } from './set-warnings.ts';
+
+/** The parts of a request that affect the plan for a chosen set. */
+/** What was chosen for one node, alone or in a network's plan. */
+export interface ChosenSet {
+  readonly backup: Backup;
+  readonly accepted: RestorePlan['accepted'];
+  /** The newer backups that are kept, newest first. */
+  readonly passedOver: readonly PassedOver[];
+  /** For a restore by transaction logs: the points in time, by component. The backup then gives only the settings. */
+  readonly points: ReadonlyMap<string, Point> | undefined;
+  /** In a network's plan: the components to restore, which fit with all other databases. */
+  readonly fitting?: readonly string[];
+  /** Undefined if the node is planned without a config. */
+  readonly configured: Context | undefined;
+}
+
+export interface SetPlan extends ApplyCommands {
+  readonly plan: RestorePlan;
+  /** Where the plan is to be written. */
+  readonly file: string;
+  readonly steps: readonly ListedStep[];
+  /** What the restore needs, such as the version of Splice. */
+  readonly facts: readonly string[];
+  /** The names that a restore would use now, by component; empty if the databases are unreachable. */
+  readonly names: ReadonlyMap<string, CurrentNames>;
+  /** When the set becomes too old for a restore. */
+  readonly until: Instant;
+}
+
+/**
+ * Turns a choice into a node's plan, and writes nothing. `complete` adds what only a plan of its own, or only one within
+ * a network's, has. It gets the warnings about the set.
+ */
+export async function planSet(
+  ctx: VaultContext,
+  request: RestorePlanRequest,
+  chosen: ChosenSet,
+  { vault, now, file }: { readonly vault: Vault; readonly now: Date; readonly file: string },
+  complete: (plan: RestorePlan, warnings: readonly string[]) => Promise<RestorePlan>,
+): Promise<SetPlan> {
+  const { backup, points, configured } = chosen;
+  const { identity } = request;
+  const planning = await openPlanning(ctx, request, chosen, vault);
+  const { set } = planning;
+  const built = await buildSetPlan(planning, request, chosen, now);
+  const names = await Promise.all(RESTORE_KINDS.map(async (kind) => kind.plan.queryNames?.(built, planning)));
+  const decided = points === undefined ? built : toPointInTimePlan(built, points, sha256);
+  const needy = await addNeeds(decided, { ctx: configured, set, options: request });
+  const plan = await complete(needy, await reportSetWarnings(planning, needy));
+  const { steps, facts } = await buildRecovery({ ctx, vault, identity }, plan, file);
+  const { restore: policy } = getRestoreSettings(configured, plan.node).lookupProtocol(plan.protocol);
+  return {
+    plan: { ...plan, deployment: toDeploymentSteps(configured, plan, steps) },
+    file,
+    steps: steps.map(toListedStep),
+    facts,
+    names: new Map(names.flatMap((each) => [...(each ?? [])])),
+    until: toInstant(getAgeLimitDeadline(findEarliestRestorePoint(plan) ?? backup.takenAt, policy)),
+    ...formatApplyCommands(ctx, configured?.config, plan, file, identity),
+  };
+}
+
+interface NodePlanning extends Planning {
+  /** Why the deployment has not confirmed the names of the databases. */
+  readonly silent: Error | undefined;
+}
+
+async function openPlanning(
+  ctx: VaultContext,
+  { identity, at }: RestorePlanRequest,
+  { backup, configured }: ChosenSet,
+  vault: Vault,
+): Promise<NodePlanning> {
+  const set = toVerifiedSet(backup.id, backup.status);
+  const { network, node: name } = set.manifest.value;
+  const known = ctx.access.vault === undefined || configured?.config.network === network ? configured : undefined;
+  const { node, silent } = known
+    ? await prepareNodeWithCapturedNameFallback(known, requireNamedOrOnlyNode(known.config, name), vault, set.manifest)
+    : {};
+  return { ctx, vault, set, configured: known, node, silent, identity, usesLogs: at !== undefined };
+}
+
+async function buildSetPlan(
+  planning: NodePlanning,
+  { only }: RestorePlanRequest,
+  { backup, accepted, passedOver, points, fitting }: ChosenSet,
+  now: Date,
+): Promise<RestorePlan> {
+  const { ctx, vault, set } = planning;
+  const wanted = fitting ?? (only === undefined ? undefined : [only]);
+  const lacking = await reportWhatStatusHolds(planning, backup, wanted);
+  const parts = await chooseTargets(planning);
+  const restored = (await findChangesSinceBackup(ctx, vault, set.manifest.value, planning.node)).filter(
+    ({ component }) => wanted?.includes(component) ?? true,
+  );
+  for (const { warning } of restored) if (warning !== undefined) ctx.report({ type: 'warning', message: warning });
+  const input: PlanInput = {
+    id: randomUUID(),
+    createdAt: toInstant(now),
+    vault: vault.url,
+    manifest: set.manifest,
+    digest: sha256,
+    artifacts: Object.fromEntries(set.proof.artifacts.map(({ component, artifact }) => [component, artifact])),
+    targets: Object.fromEntries(parts.map(({ component, target }) => [component, target])),
+    notes: mergeNotes(
+      listIdentityNotes(set),
+      Object.fromEntries(restored.flatMap(({ component, warning }) => (warning ? [[component, [warning]]] : []))),
+      listUnconfirmedDatabaseNameNotes(planning),
+      Object.fromEntries(parts.map(({ component, notes = [] }) => [component, notes])),
+    ),
+    accepted,
+    protocol: getProtocol(set.manifest.value.protocol),
+    ...(fitting && { fitting }),
+  };
+  const built = await buildContinuablePlan(input, only, planning);
+  return {
+    ...built,
+    changes: Object.fromEntries(restored.map((each) => [each.component, each.changes])),
+    loses: [
+      ...lacking.map((name) => `all of ${name}, which the backup does not have`),
+      ...(points === undefined ? describeNewerBackups(passedOver) : []),
+      ...(wanted === undefined ? await describeSurvivors(planning, built) : []),
+      ...built.loses,
+      ...RESTORE_KINDS.flatMap((kind) => kind.plan.listLosses?.(built, planning) ?? []),
+    ],
+  };
+}
+
+async function chooseTargets(planning: Planning): Promise<PlannedPart[]> {
+  const parts = new Map<string, PlannedPart>();
+  for (const kind of RESTORE_KINDS)
+    for (const part of await kind.plan.chooseTargets(planning))
+      if (!parts.has(part.component)) parts.set(part.component, part);
+  return [...parts.values()];
+}
+
+/** Builds the plan. With `only`, it may continue a set whose other databases were just restored. */
+async function buildContinuablePlan(
+  input: PlanInput,
+  only: string | undefined,
+  planning: Planning,
+): Promise<RestorePlan> {
+  try {
+    return buildRestorePlan({ ...input, ...(only !== undefined && { only }) });
+  } catch (error) {
+    if (!(error instanceof PartialRestore) || only === undefined) throw error;
+    for (const kind of RESTORE_KINDS) {
+      const rest = await kind.plan.findUnfinished?.(buildRestorePlan(input), only, planning);
+      if (rest !== undefined) return rest;
+    }
+    throw error;
+  }
+}
+
+/**
+ * Notes on what a new node can do with the captured node's identity. Each appears once, at the last component that has
+ * it.
+ */
+function listIdentityNotes({ proof: { protocol, receipts } }: VerifiedSet): Record<string, string[]> {
+  const components = new Map<string, string>();
+  for (const [component, { end }] of receipts) {
+    const reading = end?.value.reading;
+    const identity = reading?.status === 'known' ? reading.identity : null;
+    const note = identity === null ? undefined : protocol?.restore.identityNote?.(identity);
+    if (note !== undefined) components.set(note, component);
+  }
+  return Object.fromEntries([...components].map(([note, component]) => [component, [note]]));
+}
+
+/** Merges notes by component. */
+function mergeNotes(...notesByComponentList: readonly Readonly<Record<string, string[]>>[]): Record<string, string[]> {
+  const entries = Map.groupBy(notesByComponentList.flatMap(Object.entries<string[]>), ([component]) => component);
+  return Object.fromEntries([...entries].map(([component, notes]) => [component, notes.flatMap(([, each]) => each)]));
+}
+
+/** Notes on databases whose names the deployment did not confirm. */
+function listUnconfirmedDatabaseNameNotes({ node, silent }: NodePlanning): Record<string, string[]> {
+  if (node === undefined || silent === undefined) return {};
+  const note = `${silent.message}; the database is the one that the backup was taken from`;
+  const queried = Object.entries(node.node.components).filter(([, { postgres }]) => postgres?.database !== undefined);
+  return Object.fromEntries(queried.map(([component]) => [component, [note]]));
+}
