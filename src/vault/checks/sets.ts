@@ -3,6 +3,7 @@ import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { getStateTime } from '../../core/sets/ledger-time.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { memoize } from '../../io/async/memoize.ts';
+import { listUncopiedComponents } from '../copies/usable-copy.ts';
 import { findNewestSetSeq } from '../manifests.ts';
 import { type Backup, type Catalogue, openCatalogue } from '../sets/catalogue.ts';
 import { compareWithConfig } from '../sets/config-facts.ts';
@@ -31,8 +32,11 @@ export interface Candidates extends AsyncIterable<JudgedSet> {
 export function openCandidates(node: CheckedNode, ports: InspectorPorts): Candidates {
   const { vault } = ports;
   const { name } = node;
-  const readEvidence = () => ports.readEvidence(node);
-  const catalogue = openCatalogue(name, { ...ports, readEvidence, place: ports.movedTo });
+  const catalogue = openCatalogue(name, {
+    ...ports,
+    readEvidence: () => ports.readEvidence(node),
+    listUncopied: (manifest) => listUncopiedComponents(vault, manifest, ports.movedTo),
+  });
   const read = memoize(async (seq: number) => judgeSet(node, await readBackup(node, seq, catalogue, ports), ports));
   const findHead = memoize<void, Promise<number>>(() => findNewestSetSeq(vault, name));
   const listKept = memoize<void, Promise<number[]>>(() => listKeptSeqs(vault, name));

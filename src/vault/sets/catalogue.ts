@@ -4,14 +4,12 @@ import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { Candidate } from '../../core/restore/choose-set.ts';
 import type { BackupFacts, NotChecked } from '../../core/restore/faults.ts';
-import type { RdsLocation } from '../../core/restore/other-region.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { explainUnacceptedSource, getSourceIds } from '../../core/restore/source-ids.ts';
 import { getStateTime } from '../../core/sets/ledger-time.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
-import { listUncopiedComponents } from '../copies/usable-copy.ts';
 import type { StoredEvidence } from '../evidence.ts';
 import { getRollbacksPrefix } from '../layout.ts';
 import { readOpenRollbacks } from '../rollbacks.ts';
@@ -34,8 +32,8 @@ export interface CataloguePorts {
   readonly readEvidence: () => Promise<StoredEvidence>;
   /** Looks for a set's data outside the vault. What cannot be looked up is `unknown`. */
   readonly verifySnapshots?: ((manifest: Manifest) => Promise<readonly Finding[]>) | undefined;
-  /** Where RDS databases are restored. Default: their original account and Region. */
-  readonly place?: RdsLocation | undefined;
+  /** As `listUncopiedComponents`. Absent if RDS databases are restored in their original account and Region. */
+  readonly listUncopied?: (manifest: Manifest) => Promise<readonly string[]>;
 }
 
 /**
@@ -118,7 +116,7 @@ export function openCatalogue(node: string, ports: CataloguePorts): Catalogue {
     },
     async lookOutside(manifest) {
       if (manifest === undefined) return { gone: [], uncopied: [] };
-      const uncopied = await listUncopiedComponents(vault, manifest, ports.place);
+      const uncopied = (await ports.listUncopied?.(manifest)) ?? [];
       if (verifySnapshots === undefined || uncopied.length > 0) return { gone: UNSEEN, uncopied };
       const { violation, unknown } = Object.groupBy(await verifySnapshots(manifest), ({ level }) => level);
       return { gone: violation ?? (unknown?.[0] ? { notChecked: unknown[0].text } : []), uncopied };

@@ -14,12 +14,12 @@ import { readVaultFormat } from '../format.ts';
 import { FORMAT_KEY, getAttemptPrefix, getChunksPrefix, getManifestKey } from '../layout.ts';
 import { readManifest, type StoredManifest } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
-import { verifyReceiptContents } from '../verify/verify-artifacts.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 import { type LogEntry, readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
 import { verifySize } from '../verify-size.ts';
 import { listObjects, listSetObjects, type SetObjects, verifyOpenLog } from './open-log.ts';
 import { readRetentionSummary } from './summary.ts';
+import { verifyReceiptContents } from './verify-receipts.ts';
 import { type SetVerification, verifyBackupContents } from './verify-set.ts';
 
 /** The status of one set, from its documents, its link in the manifest log, and whether its artifacts exist. */

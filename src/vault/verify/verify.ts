@@ -24,6 +24,7 @@ import {
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
 import { listSetObjects, verifyOpenLogWith } from '../sets/open-log.ts';
+import { verifyReceiptContents } from '../sets/verify-receipts.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifyBackupContents } from '../sets/verify-set.ts';
 import { resolveTrustedKeys, type Trust } from '../trust.ts';
@@ -34,7 +35,7 @@ import { verifySize } from '../verify-size.ts';
 import { type Limit, listSkippedChecks, listUnverifiableClaims, type Unread } from './limits.ts';
 import { verifyMembersSinceCheckpoint } from './members-since.ts';
 import { verifyStoredReports } from './report-files.ts';
-import { verifyArtifactWithoutDecrypting, verifyReceiptContents } from './verify-artifacts.ts';
+import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
 import { listSignerNotes, verifyDrills, verifyLeases, verifyPublicKeys, verifyRestoreLog } from './verify-auxiliary.ts';
 import { verifyLedgerRecords } from './verify-records.ts';
 import { verifyUnsignedRecords } from './verify-unsigned.ts';

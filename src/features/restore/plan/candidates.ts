@@ -5,8 +5,9 @@ import { parseSetSeq } from '../../../core/names.ts';
 import { describeDamage } from '../../../core/restore/choose-set.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { listUncopiedComponents } from '../../../vault/copies/usable-copy.ts';
 import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
-import { type Backup, type Catalogue, openCatalogue } from '../../../vault/sets/catalogue.ts';
+import { type Backup, openCatalogue } from '../../../vault/sets/catalogue.ts';
 import { type SetSelection, verifyStoredSets } from '../../../vault/sets/status.ts';
 import { resolveTrustedKeys } from '../../../vault/trust.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
@@ -34,10 +35,11 @@ export interface Candidates {
 
 export function openCandidates(node: string, options: CandidateOptions): Candidates {
   const { vault, publicKeys, lookupProtocol, now } = options;
-  const catalogue: Catalogue = openCatalogue(node, {
+  const catalogue = openCatalogue(node, {
     ...options,
     now: new Date(options.historyAt ?? options.to ?? now),
     readEvidence: () => readEvidenceWithKeys(vault, publicKeys, node, now),
+    listUncopied: (manifest) => listUncopiedComponents(vault, manifest, options.place),
   });
   return {
     async read({ named = [], others }) {
