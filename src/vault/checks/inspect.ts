@@ -80,6 +80,8 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
   );
   // These records are not signed, so they never count for a first vault, or for one that records its own tests.
   const readCopyDrill = memoize(async (name: string) => {
+    const own = await given.readOwnDrill?.(name);
+    if (own !== undefined) return own;
     const isConfigured = nodes.some(({ schedule }) => schedule !== undefined);
     if ((isConfigured && given.movedTo === undefined) || (await readStoredEvidence(name)).restores.length > 0)
       return undefined;

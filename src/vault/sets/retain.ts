@@ -23,7 +23,12 @@ import {
   type RetentionPolicy,
 } from '../../core/sets/retention.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
-import { type ManagedVolumeSnapshot, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
+import {
+  listWithRetained,
+  type ManagedVolumeSnapshot,
+  type VolumeListing,
+  wasLocationListed,
+} from '../../core/sets/volumes.ts';
 import {
   isSnapshotAvailable,
   type ManagedSnapshot,
@@ -160,9 +165,10 @@ async function planRetentionSinceSummary(
   summary: RetentionSummary | undefined,
 ): Promise<RetentionPlan> {
   const { vault, node, now, snapshots = [] } = request;
-  const volumes = request.volumes?.snapshots ?? [];
   const store = { name: vault.url, network: (await readVaultFormat(vault))?.network };
   const { proven, foreign, entries } = await partitionSetsByTrust(request, store.network, trust, summary);
+  const live = proven.flatMap(({ manifest, tombstone }) => (tombstone === undefined ? manifest.value : []));
+  const volumes = request.volumes === undefined ? [] : await listWithRetained(request.volumes, live);
   const { sizes, archived } = await listSetObjects(vault, node, entries);
   const { all = [], copies = [] } = Object.groupBy(
     proven.map((set) => attachSnapshots(set, snapshots, volumes)),
