@@ -145,7 +145,7 @@ export async function runRestore(
     maySetAside: createSetAsideQuestion(ask, flags.setAside),
     openProgress: (components) => openRestoreProgress(cli, components),
     onPlan: () => assessBeforeRestore(ctx, choice).then(() => assertNewestSignerKnown(ctx, choice)),
-    onStep: (event) => print(formatStepEvent(event)),
+    onStep: (event) => print(formatStepEvent(event, cli.flags.verbose)),
     askDone:
       ask && (async () => /^y(es)?$/i.test(await ask('      Is this done, or is there nothing to do? (yes/no) '))),
     confirm: async (recovery, isContinued) => {
@@ -170,7 +170,7 @@ export async function runRestore(
     code: result.status,
     data,
     schema: RecoveryRunJson,
-    text: formatRunResult(data),
+    text: formatRunResult(data, cli.flags.verbose),
   };
 }
 

@@ -14,7 +14,7 @@ export const NewerSignerUnknown = defineError(
   'refused',
   ({ node, seq, sealedAt, signer }: Manifest, older: Manifest, option: string) => [
     `the newest backup, ${formatSetId(node, seq)} of ${sealedAt}, is signed by an unknown key, ${signer}`,
-    'Every recovery on a new machine makes a key, so look for a newer recovery page. If the key is yours, add its ' +
+    'Every recovery on a new machine makes a key, so look for a newer recovery page. If it has this key, or you know that recovery, add the ' +
       'fingerprint to `signing.earlier` in the config. To get the newer config too, run `ledgerhold init --vault` in an ' +
       `empty folder, with both keys after --public-key. To restore the backup of ${older.sealedAt} instead, and lose ` +
       `what came after it, add ${option}`,
