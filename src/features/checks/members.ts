@@ -54,12 +54,14 @@ export async function checkMembers(
   ]);
   const unregistered = (config?.members ?? [])
     .filter(({ id, enabled }) => enabled && !registered.has(id))
-    .map(({ id }) => ({
+    .map((listed) => ({
       ...toWarnFinding(
-        `${id} gets nothing: it is in the config, but not registered`,
-        `Run \`ledgerhold members add ${id}\`.`,
+        `${listed.id} gets nothing: it is in the config, but not registered`,
+        'account' in listed && listed.bucket === undefined && listed.endpoint === undefined
+          ? `Send it the file that \`ledgerhold members invite ${listed.id}\` prints.`
+          : `Run \`ledgerhold members add ${listed.id}\`.`,
       ),
-      subject: id,
+      subject: listed.id,
     }));
   return [...damaged, ...behind, ...unregistered, ...unknown];
 }
