@@ -1,5 +1,6 @@
 import type { Command } from '../../../core/restore/plan.ts';
 import { findOutcome, type RunRecord } from '../../../core/restore/run-record.ts';
+import { getAnsweredDoubt, setAnsweredDoubt } from '../../../core/restore/step-states.ts';
 import { byHand, DONE, type StepCheck } from '../../../core/restore/steps.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { pause } from '../../../local/timers.ts';
@@ -20,7 +21,10 @@ export interface Watch extends Waiter {
 }
 
 /** Why a step cannot go on: the run must stop, do steps again, or leave this one to a person. */
-export type Obstacle = PendingStep | { readonly redo: readonly string[] } | { readonly handOver: Command };
+export type Obstacle =
+  | { readonly kind: 'stop'; readonly pending: PendingStep }
+  | { readonly kind: 'go-back'; readonly to: readonly string[] }
+  | { readonly kind: 'hand-over'; readonly direction: Command };
 
 /** A condition that fails a third time has a cause, such as a supervisor or a crash, that a person must remove. */
 const MAX_RESTORES = 2;
@@ -54,8 +58,6 @@ async function watchConditions(conditions: readonly RunCondition[], watch: Watch
   return undefined;
 }
 
-const getDoubtNote = (condition: string): string => `confirmed ${condition}`;
-
 const findAnswer = ({ answeredBy }: RunCondition, { record }: Watch) =>
   answeredBy === undefined ? undefined : findOutcome(record, answeredBy);
 
@@ -68,15 +70,16 @@ async function judgeCondition(condition: RunCondition, watch: Watch): Promise<Ob
     condition.isPartial === true &&
     restoredBy.some((each) => findOutcome(record, each) === 'ran' && !recent.has(each))
   )
-    return { redo: restoredBy };
+    return { kind: 'go-back', to: restoredBy };
   const [seen, isOutage] = await readCheck(condition.read, watch.run);
   // What a person has said of an earlier doubt does not cover the next.
-  if (seen.state !== 'unknown' && getDoubtNote(id) in watch.run.notes) watch.run.notes[getDoubtNote(id)] = '';
+  if (seen.state !== 'unknown' && getAnsweredDoubt(watch.run.notes, id)) setAnsweredDoubt(watch.run.notes, id, '');
   if (seen.state === 'done') return undefined;
   if (seen.state === 'unknown') return askPerson(condition, seen, watch);
   watch.lasting.delete(id);
   if (isSkipped) return waitForSkippedWork(condition, seen, watch);
-  if (condition.leavesToPerson === true) return { handOver: byHand(condition.remedy, seen.detail ?? condition.title) };
+  if (condition.leavesToPerson === true)
+    return { kind: 'hand-over', direction: byHand(condition.remedy, seen.detail ?? condition.title) };
   if ((restoredBy.length === 0 && isOutage) || (seen.isPassing === true && watch.timeoutSeconds > 0))
     return waitOutOutage(condition, seen, watch);
   if (restoredBy.length === 0 || restored.filter((each) => each === id).length >= MAX_RESTORES) {
@@ -88,7 +91,7 @@ async function judgeCondition(condition: RunCondition, watch: Watch): Promise<Ob
     type: 'warning',
     message: `going back to make sure that ${condition.title}: ${seen.detail ?? 'it does not hold'}`,
   });
-  return { redo: restoredBy };
+  return { kind: 'go-back', to: restoredBy };
 }
 
 const toStep = ({ id, title }: RunCondition, action: 'person' | 'wait'): Step => ({
@@ -102,29 +105,29 @@ async function askPerson(
   condition: RunCondition,
   seen: StepCheck,
   watch: Watch,
-): Promise<PendingStep | 'waited' | undefined> {
+): Promise<Obstacle | 'waited' | undefined> {
   const { notes } = watch.run;
-  const note = getDoubtNote(condition.id);
+  const answered = getAnsweredDoubt(notes, condition.id);
   // Notes are not encrypted, and a detail can quote a command.
   const doubt = sha256(Buffer.from(seen.detail ?? '')).slice(0, 16);
-  const isAnswered = note in notes ? notes[note] === doubt : findAnswer(condition, watch) === 'confirmed';
+  const isAnswered = answered === undefined ? findAnswer(condition, watch) === 'confirmed' : answered === doubt;
   if (isAnswered || watch.done?.some((id) => id === condition.id || id === condition.answeredBy) === true) {
-    notes[note] = doubt;
+    setAnsweredDoubt(notes, condition.id, doubt);
     return undefined;
   }
   const answer = await waitForStep(toStep(condition, 'person'), seen, watch);
-  if (typeof answer === 'object') return answer;
-  notes[note] = doubt;
+  if (typeof answer === 'object') return { kind: 'stop', pending: answer };
+  setAnsweredDoubt(notes, condition.id, doubt);
   return 'waited';
 }
 
-async function waitOutOutage(condition: RunCondition, first: StepCheck, watch: Watch): Promise<PendingStep | 'waited'> {
+async function waitOutOutage(condition: RunCondition, first: StepCheck, watch: Watch): Promise<Obstacle | 'waited'> {
   const check = async () => {
     const [seen, isOutage] = await readCheck(condition.read, watch.run);
     return isOutage || seen.isPassing === true ? seen : DONE;
   };
   const end = await waitForStep({ ...toStep(condition, 'wait'), check }, first, watch);
-  return typeof end === 'object' ? end : 'waited';
+  return typeof end === 'object' ? { kind: 'stop', pending: end } : 'waited';
 }
 
 /** A skip takes the work from the run, but the recovery does not end without it. */
@@ -132,7 +135,7 @@ async function waitForSkippedWork(
   condition: RunCondition,
   seen: StepCheck,
   watch: Watch,
-): Promise<PendingStep | 'waited'> {
+): Promise<Obstacle | 'waited'> {
   const { answeredBy, read } = condition;
   const directions = [
     byHand(
@@ -141,5 +144,5 @@ async function waitForSkippedWork(
     ),
   ];
   const end = await waitForStep({ ...toStep(condition, 'person'), directions, check: read }, seen, watch);
-  return typeof end === 'object' ? end : 'waited';
+  return typeof end === 'object' ? { kind: 'stop', pending: end } : 'waited';
 }

@@ -1,12 +1,13 @@
+import { getCommandsState } from '../../../core/restore/step-states.ts';
 import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
-import { getRanNote, type RunCondition, type RunState, type Step } from './recovery.ts';
+import type { RunCondition, RunState, Step } from './recovery.ts';
 
 /** For a start command that would make a second copy of a node that runs, or is still starting. */
 export const requireNotBegun = (step: string, isRunning: (run: RunState) => Promise<boolean>): RunCondition => ({
   id: `once-${step}`,
   title: 'no copy of the node is starting',
   read: async (run) =>
-    getRanNote(step) in run.notes || (await isRunning(run))
+    getCommandsState(run.notes, step) !== 'not-run' || (await isRunning(run))
       ? notDone('it was started before, so its command could start a second copy')
       : DONE,
   remedy: 'wait if it is still starting, or else start what does not run',
@@ -18,7 +19,7 @@ export const requireNoLeftover = (start: string, stop: string): RunCondition => 
   id: `clean-${start}`,
   title: 'nothing is left of a failed start',
   read: async ({ notes, done }) =>
-    notes[getRanNote(start)] === 'failed' && done?.includes(start) !== true
+    getCommandsState(notes, start) === 'failed' && done?.includes(start) !== true
       ? notDone('its command may have started the node')
       : DONE,
   remedy: `Start the node yourself, and add --done ${start}.`,

@@ -81,9 +81,6 @@ export interface Run extends RunState {
 export type Step = RecoveryStep<RunState, Run>;
 export type RunCondition = Condition<RunState>;
 
-/** The note that is `yes` before the commands of a step with conditions run, and `failed` if they fail. */
-export const getRanNote = (step: string): string => `ran ${step}`;
-
 export interface Recovery {
   readonly nodes: readonly NodeName[];
   /** What comes back, and by which route. A person reads it before the first change. */

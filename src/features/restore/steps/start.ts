@@ -1,4 +1,5 @@
 import type { Command } from '../../../core/restore/plan.ts';
+import { getCommandsState } from '../../../core/restore/step-states.ts';
 import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../core/restore/steps.ts';
 import type { Changes } from '../../../core/rotation/inventory.ts';
 import { describeChanges, findChanges, getBackupInventory, isKnown } from '../../../core/rotation/inventory.ts';
@@ -9,7 +10,7 @@ import { commandsOrPerson } from './control.ts';
 import { isCantonNode } from './moving.ts';
 import type { RecoveredNode } from './node.ts';
 import { findSetOf, listReadableParts, reachDatabases } from './node.ts';
-import { getRanNote, type RunState, type Step } from './recovery.ts';
+import type { RunState, Step } from './recovery.ts';
 import { checkStarted, isPartlyRunning, requireDown, requireNoOtherCopy, requireRunning } from './running.ts';
 
 const STAY_OFFLINE = byHand(
@@ -136,7 +137,9 @@ export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode
 function insistOnOwnStart(start: Step, node: RecoveredNode, checkAdded: NonNullable<Step['check']>): Step {
   const down = requireDown(node);
   const read = async (run: RunState) =>
-    run.notes[getRanNote(start.id)] === 'yes' || (await checkAdded(run)).state !== 'not-done' ? DONE : down.read(run);
+    getCommandsState(run.notes, start.id) === 'started' || (await checkAdded(run)).state !== 'not-done'
+      ? DONE
+      : down.read(run);
   return { ...start, alwaysActs: true, requires: [{ ...down, read }, ...(start.requires ?? [])] };
 }
 

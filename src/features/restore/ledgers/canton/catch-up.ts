@@ -1,4 +1,5 @@
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { getCommandsState } from '../../../../core/restore/step-states.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { listPostRollbackWaits } from '../../plan/failover/follow-ups.ts';
@@ -6,7 +7,7 @@ import { listConfiguredDatabasesWithInvariants } from '../../plan/parts.ts';
 import { isWaitPending, queryWaitProgress, type WaitState } from '../../plan/waits.ts';
 import { checkAppsDown } from '../../steps/control.ts';
 import { type RecoveredNode, reachDatabases } from '../../steps/node.ts';
-import { getRanNote, type RunCondition, type RunState, type Step } from '../../steps/recovery.ts';
+import type { RunCondition, RunState, Step } from '../../steps/recovery.ts';
 
 /** Apps could submit duplicates until the participant has caught up. Splice's cannot wait, because it connects the participant. */
 export function buildCatchUpSteps(node: RecoveredNode, { createdAt }: Pick<RestorePlan, 'createdAt'>): Step[] {
@@ -73,7 +74,7 @@ function requireLateEvent(node: RecoveredNode, getStopTime: (run: RunState) => n
     const { ctx, notes, done = [] } = run;
     // What a person has stopped or started is theirs to restart.
     if (restarted in notes || restoredBy.some((id) => done.includes(id))) return DONE;
-    if (!(getRanNote(`start-nodes-${name}`) in notes)) return DONE;
+    if (getCommandsState(notes, `start-nodes-${name}`) === 'not-run') return DONE;
     const since = getStopTime(run);
     const { answer: waits } = await queryWithFallback(() => readWaits(run, node, since), []);
     const now = ctx.clock.now().getTime();
