@@ -275,6 +275,17 @@ describe('stored state', () => {
     expect(restored.json()).toMatchObject({ code: 'RESTORED', privateState: 'restored' });
   });
 
+  test('and the record of a member’s test go into its own folder, and `status` counts that test', async () => {
+    await writeFile(at('key.pem'), generateKeys().privateKey);
+    const signing = { keyFile: 'key.pem', earlier: [await keys.signer.fingerprint()] };
+    const top = { vault: { folder: 'vault', readOnly: true }, signing };
+    await configure({ restore: { storeState: true, stateFolder: 'own' }, top });
+    const before = globSync(at('vault/**'));
+    expect((await runTest()).stderr).not.toContain('not recorded');
+    expect([listStoredBlocks('own'), globSync(at('vault/**'))]).toEqual([[9], before]);
+    expect((await cli(['status'])).stdout).toContain('restore tested');
+  });
+
   test('goes into a member’s own folder, under its own key, and its copy is only read', async () => {
     await writeFile(at('key.pem'), generateKeys().privateKey);
     await writeFile(at('operator.pem'), keys.publicKey);
