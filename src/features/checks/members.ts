@@ -8,6 +8,7 @@ import {
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import { evaluateMemberAlarms } from '../../core/members/alarms.ts';
+import { MANUAL_SUSPENSION_FAULT } from '../../core/members/members.ts';
 import { isMemberDisabled } from '../members/disabled.ts';
 import type { VaultReads } from './vault-reads.ts';
 
@@ -31,6 +32,11 @@ export async function checkMembers(
   const behind = statuses.flatMap(({ member, chains, lastReceiptAt }) => {
     if (config !== undefined && isMemberDisabled(config, member)) return [];
     const { member: id, fault } = member;
+    // Somebody chose that, so it raises no alarm. But it must not be forgotten.
+    if (fault?.name === MANUAL_SUSPENSION_FAULT) {
+      const resume = `Run \`ledgerhold members resume ${id}\` to deliver again.`;
+      return [{ ...toWarnFinding(`${id} is suspended, and gets nothing: ${fault.message}`, resume), subject: id }];
+    }
     const behindSince = chains.map((chain) => chain.behindSince);
     const remedy = fault?.remedy ?? `Run \`ledgerhold deliver --member ${id}\`.`;
     return Object.entries(evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, now)).flatMap(

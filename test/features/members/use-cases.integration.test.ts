@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { addCheckedMember } from '../../../src/features/members/add.ts';
 import { testMemberDestinations } from '../../../src/features/members/check.ts';
 import { runDelivery } from '../../../src/features/members/deliver.ts';
@@ -75,6 +76,15 @@ test('an upload brings a consortium member up to date, and records what was sent
   expect(receipts.objects).toBeGreaterThan(0);
   expect(await readdir(join(cwd, 'receipts'))).toHaveLength(2 * receipts.receipts.length);
   assertMatchesSchema(json.MemberReceiptsJson, json.toMemberReceiptsJson(receipts));
+});
+
+test('`status` shows a member that was suspended by hand, without an alarm', async () => {
+  await addMemberWithBacklog();
+  await suspendMember(ctx, { member, reason: 'unpaid' });
+  const { findings } = await assessNetwork(ctx, { reach: ['vault'] });
+  expect(findings.filter(({ subject }) => subject === member)).toMatchObject([
+    { level: 'show', message: expect.stringContaining('unpaid'), actions: [{ args: ['members', 'resume', member] }] },
+  ]);
 });
 
 test('a consortium member’s missing folder fails both the upload and the health check', async () => {

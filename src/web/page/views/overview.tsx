@@ -18,6 +18,9 @@ type Overview = ViewData<'overview'>;
 /** After this time without an answer, what the vault alone says is shown meanwhile. */
 const PARTIAL_AFTER_MS = 600;
 
+/** Below more nodes, the problems are out of sight. */
+const NODES_PER_SCREEN = 4;
+
 /** A node that does not answer delays the checks until their time limit, just when somebody needs this view. */
 function useOverview({ nodes }: ConsoleStateJson) {
   const [isSlow, setSlow] = useState(false);
@@ -89,7 +92,7 @@ function describeAssessment({ assessment, isPartial }: Overview, { fault }: Cons
 
 function Summary({ overview, current }: { overview: Overview; current: ConsoleStateJson }) {
   const [tone, text] = describeAssessment(overview, current);
-  const { recovery, checkedAt } = overview.assessment;
+  const { recovery, findings, checkedAt } = overview.assessment;
   const restorable = recovery.filter((each) => each.restorable === 'yes').length;
   return (
     <div class={`summary ${tone}`} role="status">
@@ -101,6 +104,11 @@ function Summary({ overview, current }: { overview: Overview; current: ConsoleSt
           {restorable} of {formatCount(recovery.length, 'node')} restorable · checked <Ago at={checkedAt} />
         </p>
       </div>
+      {findings.length > 0 && current.nodes.length > NODES_PER_SCREEN && (
+        <button type="button" onClick={() => document.querySelector('.problems')?.closest('section')?.scrollIntoView()}>
+          Go to the problems
+        </button>
+      )}
     </div>
   );
 }
