@@ -84,18 +84,24 @@ async function checkStoredFiles(
   const { keyFile, keyKeptElsewhere = false } = chain.restore ?? {};
   if (keyFile !== undefined) return [toOkFinding(`the vault has the key of ${name}`)];
   // A member's copy cannot hold a key.
-  if (keyKeptElsewhere || ctx.config.vault.readOnly === true || !(await maySign(ctx, own, heads)))
+  if (keyKeptElsewhere || ctx.config.vault.readOnly === true || !(await maySign(ctx, chain, own, heads)))
     return [toOkFinding(`the key of ${name} is kept by you; \`restore.keyFile\` would back it up`)];
   const remedy =
     'Name its file as `restore.keyFile`, which needs `encryption`. If you keep it safe yourself, set `restore.keyKeptElsewhere: true`.';
   return [toWarnFinding(`no backup has the key of ${name}, without which a restored validator signs nothing`, remedy)];
 }
 
-/** Whether nodes sign blocks with their node key, and nothing shows that the own node is not among them. */
-async function maySign({ signal }: CheckContext, { name, id }: OwnNode, heads: readonly NodeHead[]): Promise<boolean> {
+/** Whether nodes sign blocks with their node key, and the own node is among them by the headers, or else by the config. */
+async function maySign(
+  { signal }: CheckContext,
+  chain: EthereumNode,
+  { name, id }: OwnNode,
+  heads: readonly NodeHead[],
+): Promise<boolean> {
   const own = heads.find(({ node }) => node.name === name);
   const header = own && (await fetchConsensusHeader(own.node, own.head, signal).catch(ignoreNodeFailure));
   if (own === undefined || header?.isFinal !== true) return false;
   const known = id ?? (await fetchNodeIds([own.node], signal)).get(name);
-  return known === undefined || (await fetchValidatorTest(own.node, own.head, signal))(known) !== false;
+  const isValidator = known === undefined ? undefined : (await fetchValidatorTest(own.node, own.head, signal))(known);
+  return isValidator ?? chain.validators.some((each) => each.name === name);
 }
