@@ -19,8 +19,10 @@ function quoteWithPrintf(text: string): string {
   // `$(…)` drops line ends at the end, so add them afterwards.
   const kept = text.replace(/\n+$/, '');
   const lineEnds = text.slice(kept.length);
-  const format = Array.from(kept, (character) => {
-    if (INVISIBLE_CHARACTERS.test(character) || character === "'") return toOctalEscapes(character);
+  const format = Array.from(kept, (character, at) => {
+    // `printf` would take a format that begins with `-` for an option.
+    const isOption = at === 0 && character === '-';
+    if (INVISIBLE_CHARACTERS.test(character) || character === "'" || isOption) return toOctalEscapes(character);
     return character === '%' || character === '\\' ? character.repeat(2) : character;
   });
   return `"$(printf '${format.join('')}')"${lineEnds === '' ? '' : `'${lineEnds}'`}`;

@@ -25,6 +25,8 @@ const ODD = [
   'two\nlines',
   'ends\n\n',
   '\n',
+  '-v\tx',
+  '--\n',
   '100% \\n \\',
   "%s'\n%d",
   '\u001b[2J',

@@ -13,3 +13,9 @@ export const OtherReplica = defineError('OtherReplica', 'external', (address: st
   `the replica at ${address} has a key that does not match the pin in this node’s settings`,
   'Compare the pin with the one that the replica prints when it starts, and run `ledgerhold lightning setup --replica HOST:PORT=PIN`.',
 ]);
+
+/** A frame or a write has a length that cannot be right. */
+export const BadLength = defineError('BadLength', 'external', (what: string) => [
+  what,
+  'Check that the address is that of a replica, and that the plugin and the replica are of one version.',
+]);

@@ -1,3 +1,4 @@
+import { BadLength } from './errors.ts';
 import type { AnyWrite } from './ports.ts';
 
 /**
@@ -19,12 +20,12 @@ export function packStatements(statements: readonly string[]): Buffer {
 export const packWrite = (write: AnyWrite): Buffer =>
   'packed' in write ? write.packed : packStatements(write.statements);
 
-/** Yields one statement at a time, as there can be millions. Throws a `RangeError` if the bytes end too early. */
+/** Yields one statement at a time, as there can be millions. Throws `BadLength` if the bytes end too early. */
 export function* unpackStatements(packed: Buffer): Generator<string> {
   for (let at = 0; at < packed.length; ) {
     const start = at + 4;
-    at = start + packed.readUInt32BE(at);
-    if (at > packed.length) throw new RangeError('the last statement is cut off');
+    at = start > packed.length ? start : start + packed.readUInt32BE(at);
+    if (at > packed.length) throw new BadLength('the last statement is cut off');
     yield packed.toString('utf8', start, at);
   }
 }

@@ -1,4 +1,5 @@
 import { detachChunkBuffer } from '../../io/chunks.ts';
+import { BadLength } from './errors.ts';
 
 /**
  * Version of the protocol between plugin and replica: frames of a length, a kind and a body, over TLS. The replica
@@ -99,7 +100,7 @@ export class FrameDecoder {
   }
 
   /**
-   * Throws a `RangeError` if a frame is too large or empty, which means that the peer speaks another protocol. Frees
+   * Throws `BadLength` if a frame is too large or empty, which means that the peer speaks another protocol. Frees
    * each chunk from the middle of a frame.
    */
   *decode(chunk: Buffer): Generator<Frame> {
@@ -115,7 +116,7 @@ export class FrameDecoder {
     }
     while (rest.length >= FRAME_HEADER_BYTES) {
       const length = rest.readUInt32BE();
-      if (length === 0 || length > this.#getMaxBytes()) throw new RangeError(`a frame of ${length} bytes`);
+      if (length === 0 || length > this.#getMaxBytes()) throw new BadLength(`a frame of ${length} bytes`);
       const arrived = rest.subarray(4, 4 + length);
       rest = rest.subarray(4 + length);
       if (arrived.length === length) yield toFrame(arrived);

@@ -92,9 +92,10 @@ function parsePaxAttributes(bytes: Buffer, archiveOffset: number): { name?: stri
   for (let from = 0; from < bytes.length; ) {
     const [start = '', length, key = ''] = /^(\d+) ([^=\n]+)=/.exec(bytes.toString('latin1', from, from + 200)) ?? [];
     const end = from + Number(length);
-    if (length === undefined || bytes[end - 1] !== 10)
-      throw new ArchiveDamaged(`byte ${archiveOffset}: a line of a tar entry is damaged`);
     const value = bytes.toString('utf8', from + start.length, end - 1);
+    const isWhole = Number(length) > start.length && bytes[end - 1] === 10;
+    if (!isWhole || (key === 'size' && !/^\d{1,15}$/.test(value)))
+      throw new ArchiveDamaged(`byte ${archiveOffset}: a line of a tar entry is damaged`);
     if (key === 'path') found.name = value;
     else if (key === 'size') found.size = Number(value);
     else if (!IGNORED_PAX_KEYS.has(key))

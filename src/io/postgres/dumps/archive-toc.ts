@@ -92,11 +92,22 @@ const WEB_NAMES: Readonly<Record<string, string>> = {
   EUC_JP: 'euc-jp',
   EUC_KR: 'euc-kr',
   EUC_CN: 'gbk',
+  WIN866: 'ibm866',
 };
 
 function findWebEncodingName(encodingSql: string): string | undefined {
-  const name = /'(.+)'/.exec(encodingSql)?.[1] ?? '';
-  return WEB_NAMES[name] ?? /^WIN\d+$/.exec(name)?.[0].replace('WIN', 'windows-');
+  const name = /'([A-Z\d_]+)'/.exec(encodingSql)?.[1] ?? '';
+  const web = WEB_NAMES[name] ?? /^WIN\d+$/.exec(name)?.[0].replace('WIN', 'windows-');
+  return web !== undefined && canDecode(web) ? web : undefined;
+}
+
+/** It depends on the version and the build of Node.js. */
+function canDecode(webName: string): boolean {
+  try {
+    return new TextDecoder(webName).encoding !== '';
+  } catch {
+    return false;
+  }
 }
 
 /** The statement with which the server reads the entries' SQL as it was dumped. Empty if that is converted to UTF-8. */

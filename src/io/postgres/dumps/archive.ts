@@ -1,4 +1,4 @@
-import { createInflate, createZstdDecompress, type Inflate, type ZstdDecompress } from 'node:zlib';
+import { createInflate, createZstdDecompress, inflateSync, zstdDecompressSync } from 'node:zlib';
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import { detachChunkBuffer } from '../../chunks.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
@@ -32,7 +32,7 @@ const BLOBS_BLOCK = 3;
 export const createArchiveReader = (queries: readonly FactQuery[]): DumpReader =>
   createPushReaderFromParser((input, pending) => readArchive(input, queries, pending, false));
 
-/** Like `createArchiveReader`, but decompresses the rows of every table: only that shows a changed byte in them. */
+/** Like `createArchiveReader`, but decompresses every table and large object: only that shows a changed byte in them. */
 export const createRowVerifyingArchiveReader = (queries: readonly FactQuery[]): DumpReader =>
   createPushReaderFromParser((input, pending) => readArchive(input, queries, pending, true));
 
@@ -45,9 +45,9 @@ function* readArchive(
   const head = yield* readArchiveHead(input);
   const factCollector = createArchiveFactCollector(head, queries);
   yield* readBlocks(input, head, (entry, largeObject) => {
-    if (largeObject !== undefined) return undefined;
     // Wait for the last table's decompression, or the compressed bytes of all tables could pile up in memory.
     if (verifiesAllRows) pending.beforeNextChunk.push(...pending.atEnd.splice(0));
+    if (largeObject !== undefined) return verifiesAllRows ? createLargeObjectVerifier(head, pending) : undefined;
     const rows =
       createRowReaderIfQueried(entry, head, factCollector) ?? (verifiesAllRows ? createRowSkipper(entry) : undefined);
     return rows && createDecompressingRowSink(rows, entry, head, pending);
@@ -159,9 +159,35 @@ function createDecompressingRowSink(
   const end = () => assertRowsComplete(rows, entry);
   if (head.compression === 'none') return { write: rows.feed, end };
   if (head.compression === 'lz4') throw new UnsupportedDump('its rows are compressed with lz4', CONVERT_TO_SQL_REMEDY);
-  const settings = { chunkSize: DECODED_BYTES };
-  const decoder = head.compression === 'gzip' ? createInflate(settings) : createZstdDecompress(settings);
-  return createBackgroundDecompressionSink(decoder, rows, end, pending);
+  return createBackgroundDecompressionSink(head.compression, rows.feed, end, pending);
+}
+
+/** A dump may have millions of large objects below this size, too many for a background decoder each. */
+const SMALL_OBJECT_BYTES = 16 * 1024;
+
+/** Decompresses a large object, and drops its bytes. */
+function createLargeObjectVerifier({ compression }: ArchiveHead, pending: PendingWork): ByteSink | undefined {
+  if (compression === 'none' || compression === 'lz4') return undefined;
+  const ignore = () => {};
+  let small = Buffer.alloc(0);
+  let large: ByteSink | undefined;
+  return {
+    write(chunk) {
+      if (large !== undefined) return large.write(chunk);
+      small = Buffer.concat([small, chunk]);
+      if (small.length <= SMALL_OBJECT_BYTES) return;
+      large = createBackgroundDecompressionSink(compression, ignore, ignore, pending);
+      large.write(small);
+    },
+    end() {
+      if (large !== undefined) return large.end();
+      try {
+        if (small.length > 0) (compression === 'gzip' ? inflateSync : zstdDecompressSync)(small);
+      } catch (cause) {
+        throw new DumpDamaged('a large object cannot be decompressed', { cause });
+      }
+    },
+  };
 }
 
 /** The reader for the rows of an entry; undefined if no query needs them. */
@@ -202,15 +228,16 @@ const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
 
 /** Decompresses on a background thread, while the parser continues and earlier rows are processed. */
 function createBackgroundDecompressionSink(
-  decoder: Inflate | ZstdDecompress,
-  rows: RowReader,
+  compression: 'gzip' | 'zstd',
+  onDecoded: (buffer: Buffer) => void,
   onAllRowsDecoded: () => void,
   pending: PendingWork,
 ): ByteSink {
+  const decoder = (compression === 'gzip' ? createInflate : createZstdDecompress)({ chunkSize: DECODED_BYTES });
   const decoded = new Promise<void>((resolve, reject) => {
     const consumeChunk = (buffer: Buffer) => {
       try {
-        rows.feed(buffer);
+        onDecoded(buffer);
         detachChunkBuffer(buffer);
       } catch (error) {
         reject(error);

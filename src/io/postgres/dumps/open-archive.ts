@@ -1,4 +1,4 @@
-import { Readable } from 'node:stream';
+import { pipeline, Readable } from 'node:stream';
 import { createInflate, createZstdDecompress } from 'node:zlib';
 import { getErrorCode } from '../../../core/errors.ts';
 import { decompressLz4 } from '../../compression/lz4.ts';
@@ -111,7 +111,8 @@ async function* decompress(source: AsyncIterable<Buffer>, { compression }: Archi
   if (compression === 'lz4') return yield decompressLz4(Buffer.concat(await Array.fromAsync(copies())));
   const decoder = (compression === 'gzip' ? createInflate : createZstdDecompress)({ chunkSize: 256 * 1024 });
   try {
-    yield* Readable.from(copies(), { objectMode: false }).compose<Readable>(decoder);
+    // Not `compose`, which leaves the error of an incomplete block unhandled. Every error ends the loop over `decoder`.
+    yield* pipeline(Readable.from(copies(), { objectMode: false }), decoder, () => {});
   } catch (cause) {
     if (!/^(?:Z|ZSTD)_/.test(getErrorCode(cause) ?? '')) throw cause;
     throw new DumpDamaged('a compressed block cannot be read', { cause });

@@ -92,8 +92,12 @@ const MINUS = 45;
 
 /** Compares the digits without parsing the numbers, because this runs for each row. */
 function isLargerInteger(a: Slice, b: Slice): boolean {
-  if (a.bytes[a.start] === MINUS || b.bytes[b.start] === MINUS)
-    return BigInt(unescapeCopySlice(a) ?? 0) > BigInt(unescapeCopySlice(b) ?? 0);
+  const isNegative = a.bytes[a.start] === MINUS;
+  if (isNegative !== (b.bytes[b.start] === MINUS)) return !isNegative;
+  return isNegative ? hasLargerDigits(b, a) : hasLargerDigits(a, b);
+}
+
+function hasLargerDigits(a: Slice, b: Slice): boolean {
   const length = a.end - a.start;
   if (length !== b.end - b.start) return length > b.end - b.start;
   for (let index = 0; index < length; index += 1) {

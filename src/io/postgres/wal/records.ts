@@ -17,9 +17,15 @@ const RECORD_HEADER = 24;
 const RECORD_PREFIX_BYTES = 48;
 const POSTGRES_EPOCH = Date.UTC(2000, 0, 1);
 
-/** Whether the bytes are a complete WAL segment. */
-export const isWalSegment = (bytes: Buffer): boolean =>
-  bytes.length > PAGE_HEADER.long && bytes.readUInt16LE(0) >> 12 === 0xd && bytes.readUInt32LE(32) === bytes.length;
+/** The sizes of a page that PostgreSQL can be built with. */
+const PAGE_SIZES = [1, 2, 4, 8, 16, 32, 64].map((kibibytes) => kibibytes * 1024);
+
+/** Whether the bytes are a complete WAL segment. The other functions here take nothing else. */
+export function isWalSegment(bytes: Buffer): boolean {
+  if (bytes.length <= PAGE_HEADER.long || bytes.readUInt16LE(0) >> 12 !== 0xd) return false;
+  const pageBytes = bytes.readUInt32LE(36);
+  return bytes.readUInt32LE(32) === bytes.length && PAGE_SIZES.includes(pageBytes) && bytes.length % pageBytes === 0;
+}
 
 /** Scans a WAL segment for timestamps. A record that continues in the next segment needs that segment too. */
 export function scanTimestamps(segment: Buffer, nextSegment?: Buffer): SegmentTimes {

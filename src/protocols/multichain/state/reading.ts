@@ -58,14 +58,14 @@ interface StateReader {
 /** Creates a streaming reader that checks that an archive is complete and has every file a node needs. */
 function createStateArchiveValidator(): StateReader {
   const missing = new Set(REQUIRED_ENTRIES);
-  const retained: Record<string, Buffer[]> = { [RECORD_PATH]: [], [WALLET_PATH]: [] };
+  const retained = new Map<string, Buffer[]>([RECORD_PATH, WALLET_PATH].map((path) => [path, []]));
   let file: Buffer[] | undefined;
   const onEntry = ({ path }: TarEntry) => {
     missing.delete(path.split('/', 1)[0] ?? '');
-    file = retained[path];
+    file = retained.get(path);
   };
   const tar = createTarReader(onEntry, (bytes) => file?.push(Buffer.from(bytes)));
-  const getFileBytes = (path: string) => Buffer.concat(retained[path] ?? []);
+  const getFileBytes = (path: string) => Buffer.concat(retained.get(path) ?? []);
   return {
     push: tar.push,
     end: () => {

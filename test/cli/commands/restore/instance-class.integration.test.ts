@@ -23,20 +23,20 @@ test('a new recovery gives every instance of a cluster the class that was chosen
   expect(created).toHaveLength(2);
 });
 
-test.each([['an instance', false, 1]])(
-  'a recovery of %s that has failed on its class goes on with another',
-  async (_, isCluster, instances) => {
-    await using stack = await startStack({ isCluster });
-    const created = offerOneClass(stack);
-    expect(await stack.run('--set', '1')).toMatchObject({
-      error: { name: 'RdsRefused', remedy: expect.stringContaining('--use instance-class=') },
-    });
-    expect(await stack.run('--use', 'nobody:instance-class=db.t3.large')).toMatchObject({
-      error: { name: 'UsageError' },
-    });
-    expect(await stack.run('--use', 'instance-class=db.t3.large')).toMatchObject({ error: { name: 'RdsRefused' } });
-    expect(await stack.run('--use', `participant:instance-class=${CHOSEN}`)).toMatchObject(RECOVERED);
-    expect(created).toHaveLength(instances);
-    expect(stack.listCalls('RestoreDBClusterFromSnapshot')).toHaveLength(instances - 1);
-  },
-);
+test.each([
+  ['an instance', false, 1],
+  ['a cluster with a reader', true, 2],
+])('a recovery of %s that has failed on its class goes on with another', async (_, isCluster, instances) => {
+  await using stack = await startStack({ isCluster });
+  const created = offerOneClass(stack);
+  expect(await stack.run('--set', '1')).toMatchObject({
+    error: { name: 'RdsRefused', remedy: expect.stringContaining('--use instance-class=') },
+  });
+  expect(await stack.run('--use', 'nobody:instance-class=db.t3.large')).toMatchObject({
+    error: { name: 'UsageError' },
+  });
+  expect(await stack.run('--use', 'instance-class=db.t3.large')).toMatchObject({ error: { name: 'RdsRefused' } });
+  expect(await stack.run('--use', `participant:instance-class=${CHOSEN}`)).toMatchObject(RECOVERED);
+  expect(created).toHaveLength(instances);
+  expect(stack.listCalls('RestoreDBClusterFromSnapshot')).toHaveLength(instances - 1);
+});

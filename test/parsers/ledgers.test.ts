@@ -1,0 +1,148 @@
+import { readFileSync } from 'node:fs';
+import { beforeAll } from '@jest/globals';
+import { defineError } from '../../src/core/errors.ts';
+import { tryParseJson } from '../../src/core/json.ts';
+import { toInstant } from '../../src/core/names.ts';
+import { decodeConsecutiveBatches, encodeBatch } from '../../src/features/lightning/log/batch.ts';
+import { decodeRecord, encodeRecord } from '../../src/features/lightning/log/record.ts';
+import { packStatements, unpackStatements } from '../../src/features/lightning/statements.ts';
+import { createSignedEntry, decodeSignedEntry } from '../../src/features/lightning/vault/entry.ts';
+import { encodeFrame, FrameDecoder } from '../../src/features/lightning/wire.ts';
+import { parseGenesis } from '../../src/features/verify/genesis.ts';
+import { unwrapVersionedMessage, wrapVersionedMessage } from '../../src/protocols/canton/protobuf.ts';
+import { createJsonToRlpBlockRebuilder } from '../../src/protocols/ethereum/blocks/json-block.ts';
+import { createKeccak256, type Keccak } from '../../src/protocols/ethereum/blocks/keccak.ts';
+import { splitBlocks } from '../../src/protocols/ethereum/blocks/split-blocks.ts';
+import { createBlockVerifier } from '../../src/protocols/ethereum/blocks/verify-blocks.ts';
+import { readFileParts } from '../../src/protocols/ethereum/files/parts.ts';
+import { createSealReaderFactory, type SealReader } from '../../src/protocols/ethereum/seals/seal-reader.ts';
+import { feedVerifier } from '../../src/protocols/ethereum/verify-file.ts';
+import { parseMultisigScript } from '../../src/protocols/multichain/multisig.ts';
+import { createTarReader } from '../../src/protocols/multichain/state/tar.ts';
+import { extractOwnedPublicKeys } from '../../src/protocols/multichain/state/wallet-dat.ts';
+import { WALLET_FILE_CONTENT, WALLET_FILE_READINGS } from '../../src/protocols/multichain/wallet-file-formats.ts';
+import { Outline } from '../../src/protocols/splice/disaster/outline.ts';
+import { buildWalletDat } from '../fakes/multichain/wallet-dat.ts';
+import { splitIntoChunks } from '../support/bytes.ts';
+import { writeTar } from '../support/chain/tar.ts';
+import { testTextWithDamage, testWithDamage } from '../support/damage.ts';
+import { readFixture } from '../support/fixtures.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
+
+const readPlainFixture = (name: string): Buffer => readFileSync(new URL(`../fixtures/${name}`, import.meta.url));
+const GENESIS = readPlainFixture('besu/qbft/genesis.json').toString();
+
+let keccak: Keccak;
+let openSeals: () => SealReader;
+beforeAll(async () => {
+  keccak = await createKeccak256();
+  openSeals = await createSealReaderFactory(keccak, parseGenesis(GENESIS).consensus);
+});
+
+async function verifyBlocks(bytes: Buffer, seals?: SealReader): Promise<unknown[]> {
+  return Array.fromAsync(readFileParts(splitIntoChunks(bytes, 4096), 'blocks', keccak), async (part) => {
+    if ('sums' in part) return part;
+    const verifier = createBlockVerifier(keccak, 'auto', seals?.readBlock);
+    await feedVerifier(part.blocks, verifier);
+    return [verifier.report(), seals?.getSpans()];
+  });
+}
+
+async function readFirstBlocks(): Promise<Buffer> {
+  const blocks = splitBlocks(splitIntoChunks(readFixture('besu/qbft/blocks.rlp'), 4096));
+  return Buffer.concat((await Array.fromAsync(blocks, (block) => Buffer.from(block))).slice(0, 2));
+}
+
+testWithDamage('blocks and their seals', readFirstBlocks, (bytes) => verifyBlocks(bytes, openSeals()));
+testWithDamage('an Era1 file', () => readPlainFixture('era/unknown-00000-6905b6b9.era1'), verifyBlocks);
+testWithDamage('an EraE file', () => readPlainFixture('era/unknown-00000-1a7580dc-noproofs.ere'), verifyBlocks);
+testWithDamage(
+  'a list of checksums',
+  () => writeTar([{ name: 'SHA256SUMS', bytes: Buffer.from(`${'ab'.repeat(32)}  blocks.rlp\n`.repeat(2)) }]),
+  verifyBlocks,
+);
+testTextWithDamage('a genesis', JSON.stringify({ ...JSON.parse(GENESIS), alloc: {} }), parseGenesis);
+
+interface Call {
+  readonly method: string;
+  readonly params: readonly unknown[];
+  readonly reply: { readonly result: unknown };
+}
+
+testWithDamage(
+  'a block in JSON',
+  () => {
+    const calls = JSON.parse(readFixture('besu/qbft/rpc.json').toString()) as Call[];
+    const call = calls.find(({ method, params }) => method === 'eth_getBlockByNumber' && params[0] === '0x3');
+    return JSON.stringify(call?.reply.result);
+  },
+  (bytes) => createJsonToRlpBlockRebuilder(keccak)(tryParseJson(bytes), []),
+);
+
+const STATEMENTS = packStatements(['PRAGMA foreign_keys = ON', "UPDATE vars SET val = 'ü'"]);
+
+testWithDamage(
+  'the statements of a Lightning write',
+  () => STATEMENTS,
+  (bytes) => [...unpackStatements(bytes)],
+);
+testWithDamage('a record of a Lightning log', () => encodeRecord(1, 7, STATEMENTS).bytes, decodeRecord);
+testWithDamage(
+  'a Lightning journal',
+  () =>
+    Buffer.concat(
+      [0, 1].flatMap((number) =>
+        encodeBatch({ epoch: 1, number, entries: [{ file: 'log', position: 9, bytes: STATEMENTS }] }),
+      ),
+    ),
+  decodeConsecutiveBatches,
+);
+testWithDamage(
+  'frames for a Lightning replica',
+  () => Buffer.concat([encodeFrame(3), encodeFrame(2, STATEMENTS)]),
+  (bytes) => [...new FrameDecoder(() => 4096).decode(bytes)],
+);
+testWithDamage(
+  'a Lightning entry in the vault',
+  async () => {
+    const place = { n: 1, previous: null, base: 1, version: 7, replica: { log: 1, position: 0 } };
+    const fields = { ...place, node: 'bank', at: toInstant(new Date(0)), kind: 'writes' } as const;
+    return (await createSignedEntry(fields, STATEMENTS, generateKeys().signer)).bytes;
+  },
+  (bytes) => decodeSignedEntry('entry', bytes),
+);
+
+testWithDamage(
+  'a MultiChain wallet',
+  () => buildWalletDat([]),
+  (bytes) => WALLET_FILE_READINGS[WALLET_FILE_CONTENT]?.(bytes) && extractOwnedPublicKeys(bytes),
+);
+testWithDamage(
+  'a MultiChain data folder',
+  () =>
+    writeTar([
+      { name: 'blocks/', type: '5' },
+      { name: 'params.dat', bytes: Buffer.from('a = 1') },
+    ]),
+  (bytes) => {
+    const paths: string[] = [];
+    const reader = createTarReader(({ path }) => paths.push(path));
+    reader.push(bytes);
+    reader.end();
+    return paths;
+  },
+);
+testTextWithDamage('a multisig script', `5121${'02'.repeat(33)}21${'03'.repeat(33)}52ae`, parseMultisigScript);
+
+testWithDamage('a message of Canton', () => wrapVersionedMessage(Buffer.alloc(200, 1)), unwrapVersionedMessage);
+
+const Refused = defineError('Refused', 'violation');
+
+testWithDamage(
+  'a data snapshot of Splice',
+  () => JSON.stringify({ id: 'a"b', data: { list: [1, 'two'] }, more: [{ data: null }] }),
+  (bytes) =>
+    new Outline('data', (why) => {
+      throw new Refused(why, 'Use another.');
+    }).consumeAndExtractFieldBytes(bytes),
+);

@@ -1,0 +1,33 @@
+import * as z from 'zod';
+import { parseConfig } from '../../src/config/parse.ts';
+import { describeJsonError } from '../../src/core/json.ts';
+import { parseUserTime } from '../../src/core/time/parse-time.ts';
+import { parseCanonicalDocument } from '../../src/vault/documents.ts';
+import { testTextWithDamage, testWithDamage } from '../support/damage.ts';
+
+const CONFIG = `network: acme # ours
+vault: { s3: { bucket: acme-vault, prefix: acme, region: eu-west-1 } }
+encryption: none
+signing: { keyFile: "./signing-key.pem" }
+timeZone: Europe/Zurich
+retention: { keepLast: 9 }
+nodes:
+  - name: bank
+    protocol: canton
+    every: 4 hours
+    components:
+      participant: &first { postgres: { url: 'postgres://me@db:5432/participant' } }
+`;
+const DOCUMENT = '{"format":"ledgerhold/toy/1","list":[1,2.5,null],"text":"ü\\n"}';
+const Toy = z.object({ format: z.literal('ledgerhold/toy/1') });
+
+testTextWithDamage('a config', CONFIG, (text) => parseConfig('ledgerhold.yaml', text));
+testWithDamage(
+  'a document of the vault',
+  () => DOCUMENT,
+  (bytes) => parseCanonicalDocument('toy.json', bytes, Toy),
+);
+testTextWithDamage('JSON for an error message', DOCUMENT, describeJsonError);
+
+for (const time of ['2026-10-25 02:30:59.123', '2026-11-21T08:00:00+05:45'])
+  testTextWithDamage(`the time ${time}`, time, (text) => parseUserTime(text, 'Europe/Zurich'));
