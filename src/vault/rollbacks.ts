@@ -1,5 +1,6 @@
 import { formatSetId, Instant, toInstant } from '../core/names.ts';
 import type { Clock } from '../core/ports.ts';
+import { areAddressesKnownToDiffer } from '../core/restore/backup-guard.ts';
 import { findOrigin } from '../core/restore/rds.ts';
 import type { RestoreEntry } from '../core/restore/restore-log.ts';
 import { explainUnacceptedSource, getSourceIds, isReplacementRecorded } from '../core/restore/source-ids.ts';
@@ -229,9 +230,12 @@ async function recordFallenPositions(ports: RollbackPorts, backup: NewBackup, ne
     const shared = earlier.value.components.filter(({ component }) => unchecked.has(component));
     const positions = await readPositions(vault, shared);
     if (positions.some(({ component, reading }) => hasMigrated(reading, unchecked.get(component)))) return;
-    const drops = positions.flatMap(({ component, reading }) =>
-      listPositionDrops(component, reading, unchecked.get(component)),
-    );
+    const drops: PositionDrop[] = [];
+    for (const { component, reading } of positions) {
+      const fallen = listPositionDrops(component, reading, unchecked.get(component));
+      if (fallen.length > 0 && !(await isLeftByMigration(vault, backup, component, earlier.value.seq)))
+        drops.push(...fallen);
+    }
     if (drops.length > 0) {
       const capturedAt = Math.min(...positions.map(({ startedAt }) => Date.parse(startedAt)));
       const [move] = await listMovesSince(ports, backup, capturedAt, newestSeqBefore);
@@ -245,6 +249,30 @@ async function recordFallenPositions(ports: RollbackPorts, backup: NewBackup, ne
     for (const { component, isImported } of positions) if (!isImported) unchecked.delete(component);
     if (unchecked.size === 0) return;
   }
+}
+
+/**
+ * Whether the backups up to `seq` took a component from the database that a migration had left behind, as when the config
+ * is edited late: it has another address now, and stood still at the old one since the node migrated.
+ */
+async function isLeftByMigration(vault: Vault, backup: NewBackup, name: string, seq: number): Promise<boolean> {
+  const present = await readPositions(vault, backup.components);
+  const readAddress = async (each: NewBackup) => (await readStartReceipt(vault, each, name))?.source.at ?? '';
+  const presentAddress = await readAddress(backup);
+  let oldAddress: string | undefined;
+  let last: Reading | undefined;
+  for await (const { value } of readEarlierBackups(vault, backup.node, seq)) {
+    const address = await readAddress(value);
+    oldAddress ??= address;
+    if (address !== oldAddress || !areAddressesKnownToDiffer(address, presentAddress)) return false;
+    const positions = new Map<string, Reading>(
+      (await readPositions(vault, value.components)).map((each) => [each.component, each.reading]),
+    );
+    if (present.some(({ component, reading }) => hasMigrated(positions.get(component), reading))) return true;
+    last ??= positions.get(name);
+    if (listPositionDrops(name, last, positions.get(name)).length > 0) return false;
+  }
+  return false;
 }
 
 /** Leaves out components without counters, and those with damaged receipts: `verify` reports these. */
