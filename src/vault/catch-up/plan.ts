@@ -167,7 +167,8 @@ async function planOwnBranch(vault: Vault, branches: Branches, taken: readonly O
     duplicate.push(...cited.map(({ key }) => key));
     // Chunks may be shared with backups that stay. Retention removes those that nothing needs.
     const isOwnOnly = ({ key, sha256 }: CitedObject) => !key.includes('/pieces/') && digests.get(key) !== sha256;
-    remove.push(...cited.filter(isOwnOnly).map(({ key }) => key));
+    // A record goes before its file. If an interruption left it alone, the file would count as lost.
+    remove.push(...cited.toReversed().flatMap((each) => (isOwnOnly(each) ? [each.key] : [])));
   }
   if ('components' in ownHead) {
     const tombstones = await listKeys(getTombstonesPrefix(node));

@@ -16,11 +16,11 @@ import {
   parseKeyNumber,
 } from '../layout.ts';
 import { type ManifestLog, SETS } from '../manifest-log.ts';
-import type { LogComparison } from '../members/compare-logs.ts';
+import { isAsSigned, type LogComparison } from '../members/compare-logs.ts';
 import { readRetentionSummary } from '../sets/summary.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
-import { assertCopiesMatch, type CopyContext, copyObjectOrMarkDamaged, copyWithSignature } from './copy-object.ts';
+import { assertCopiesMatch, CopiesDiffer, type CopyContext, copyObjectOrMarkDamaged, copyWithSignature } from './copy-object.ts';
 import { hasChanged, wasWrittenAfter } from './inspect-copy.ts';
 
 export interface BackupCopyContext extends CopyContext {
@@ -222,16 +222,26 @@ async function copySignedDocument(
   const { key, sha256 } = document;
   const signatureKey = getSignatureKey(key, sha256);
   const copy = wasCopied ? await pass.findCopy(key) : undefined;
-  if (copy === undefined) return copyWithSignature(pass, document);
-  if (pass.recheck === undefined) return;
-  if ((await pass.findCopy(signatureKey)) === undefined) return copyWithSignature(pass, document);
+  if (copy !== undefined && pass.recheck === undefined) return;
+  if (copy === undefined || (await pass.findCopy(signatureKey)) === undefined)
+    return copyWithSignature(pass, document).catch(async (error: unknown) => {
+      if (!(error instanceof CopiesDiffer && (await hasEquivalentTombstone(pass.to, document)))) throw error;
+    });
   if (pass.recheck !== 'documents') return;
-  if ((await hashObject(pass.to, key)) !== sha256) pass.damagedCopies.add(key);
+  if ((await hashObject(pass.to, key)) !== sha256 && !(await hasEquivalentTombstone(pass.to, document)))
+    pass.damagedCopies.add(key);
   // Two signatures of the same bytes may differ, and both be valid.
   const publicKey = await pass.from.get(getPublicKeyObjectKey(document.value.signer));
   const signature = await pass.to.get(signatureKey);
   if (publicKey && signature && !verifySignature(Buffer.from(publicKey).toString(), document.bytes, signature))
     pass.damagedCopies.add(signatureKey);
+}
+
+/** A vault that came back from an older image lets a backup expire a second time, with a tombstone of another date. */
+async function hasEquivalentTombstone(copy: Vault, { key, value }: Document<unknown>): Promise<boolean> {
+  const own = Tombstone.safeParse(value).data;
+  const other = own && (await readOrAddFinding([], key, () => readDocument(copy, key, Tombstone)));
+  return other !== undefined && other.value.manifest === own?.manifest && isAsSigned(copy, key, other.bytes);
 }
 
 /** Copies the objects under a prefix that `to` lacks. Throws `CopiesDiffer` if one has another size there. */

@@ -7,6 +7,8 @@ import { getProtocol } from '../../../src/protocols/registry.ts';
 import { applyCatchUp } from '../../../src/vault/catch-up/apply.ts';
 import { assertCatchUpFinished, carryOverForks } from '../../../src/vault/catch-up/carry-over.ts';
 import { planCatchUp } from '../../../src/vault/catch-up/plan.ts';
+import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
+import { readChainBackups } from '../../../src/vault/checks/chain.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
 import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout.ts';
@@ -41,17 +43,17 @@ function clone(vault: MemoryVault, prefix = ''): MemoryVault {
   return copy;
 }
 
-async function keepLast(vault: MemoryVault, count: number): Promise<void> {
+async function keepLast(vault: MemoryVault, count: number, now = day(20)): Promise<void> {
   const request = {
     vault,
     node: 'toy-1',
     keep: { keepLast: count },
     timeZone: 'UTC',
     network: 'toy-net',
-    now: day(20),
+    now,
     publicKeys,
   };
-  const ports = { vault, janitor: vault, signer: keys.signer, clock: { now: () => day(20) } };
+  const ports = { vault, janitor: vault, signer: keys.signer, clock: { now: () => now } };
   await applyRetention(await planRetention(request), ports);
 }
 
@@ -279,6 +281,27 @@ describe('catching up a vault that was rolled back', () => {
     }
   });
 
+  test.each([
+    ['with its backup', []],
+    ['before its backup', [getManifestKey('toy-1', 1), getManifestKey('toy-1', 2)]],
+  ])('a backup that expires again in an older vault stops no copy, if its first tombstone arrived %s', async (_, notCopied) => {
+    const first = new MemoryVault();
+    await backUp(first, [1, 2]);
+    const vault = clone(first);
+    await keepLast(first, 1);
+    const second = new MemoryVault();
+    await copyMissingVaultObjects(first, second);
+    for (const key of notCopied) second.objects.delete(key);
+    await keepLast(vault, 1, day(21));
+    await backUp(vault, [22]);
+    await expectBothSound(vault, second);
+    await expectBothSound(vault, second);
+
+    const key = getTombstoneKey('toy-1', 1);
+    second.objects.set(key, Buffer.from(String(Buffer.from(second.objects.get(key) ?? [])).replace('-11-20', '-11-19')));
+    await expect(copyMissingVaultObjects(vault, second, { recheck: 'documents' })).rejects.toThrow(key);
+  });
+
   test('a copy is not newer because backups have expired only there', async () => {
     const { second } = await createOlderVault();
     const vault = clone(second);
@@ -335,5 +358,38 @@ describe('catching up a vault that was rolled back', () => {
     expect((await verify(clone(vault, `${fork}/`))).chains).toMatchObject(proven(24));
     await run(vault, 30, 'three');
     await expectBothSound(vault, second, 'acme');
+  });
+
+  test('a chain stays restorable if `catch-up` is killed at any removal', async () => {
+    const run = async (vault: MemoryVault, blocks: number, slot: string) =>
+      (await createHistoryRunner({ vault, keys, network: 'acme', now: clock.now }, blocks)).run(slot);
+    const second = new MemoryVault();
+    await run(second, 2, 'one');
+    const forked = clone(second);
+    await run(second, 3, 'two');
+    await run(forked, 4, 'three');
+    const trust = await resolveTrustedKeys(forked, publicKeys);
+    const ports = {
+      now: clock.now(),
+      network: NetworkName.parse('acme'),
+      lookupProtocol,
+      readTrust: async () => trust,
+      verifySnapshots: async () => [],
+      inspectSecret: async () => ({}),
+      readEvidence: async () => NO_EVIDENCE,
+    };
+    for (let allowed = 0, isDone = false; !isDone; allowed += 1) {
+      const vault = clone(forked);
+      let left = allowed;
+      const mortal: MemoryVault = Object.assign(Object.create(vault), {
+        remove: (key: string) => (left-- > 0 ? vault.remove(key) : Promise.reject(new Error('killed'))),
+      });
+      isDone = await catchUp(mortal, second, 'acme').then(Boolean, (error: Error) => error.message !== 'killed');
+      await catchUp(vault, second, 'acme');
+      expect([allowed, await readChainBackups('consortium', { ...ports, vault })]).toMatchObject([
+        allowed,
+        { usable: { id: 'consortium/2' }, rejections: [] },
+      ]);
+    }
   });
 });

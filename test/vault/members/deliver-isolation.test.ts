@@ -75,6 +75,22 @@ describe('a fault in one chain, member or registration', () => {
     expect(held('bank-a').length).toBeLessThan(shared().length);
   });
 
+  test('a delivery stops when its member is suspended, and the others go on', async () => {
+    const { history, join, run, held, shared, storeOf, later, act } = createDeliveryFixture();
+    for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
+    await join('bank-a', 'bank-b');
+    const store = storeOf('bank-a');
+    const put = store.put.bind(store);
+    let suspending: Promise<unknown> | undefined;
+    store.put = async (...args) => {
+      await (suspending ??= act('bank-a', { what: 'suspend', fault: { name: 'X', message: 'm', remedy: 'r' } }));
+      later(6);
+      return put(...args);
+    };
+    expect(await run()).toMatchObject({ 'bank-a': { outcome: 'off' }, 'bank-b': { outcome: 'whole' } });
+    expect(held('bank-a').length).toBeLessThan(shared().length / 2);
+  });
+
   test('a hanging upload to one consortium member delays no other member', async () => {
     const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     const time = new VirtualTime();
