@@ -1,11 +1,36 @@
 import { MAX_SEQ } from '../core/names.ts';
+import type { Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
+import { putDocumentIfAbsent, putSigned } from './documents.ts';
 import { parseKeyNumber } from './layout.ts';
 
 /** Documents that are numbered from 1 under one prefix, such as a node's manifests. */
 export interface NumberedKeys {
   readonly prefix: string;
   readonly keyOf: (n: number) => string;
+}
+
+export const toLog = (prefix: string): NumberedKeys => ({
+  prefix,
+  keyOf: (n) => `${prefix}${String(n).padStart(8, '0')}.json`,
+});
+
+/**
+ * Stores the record that `build` makes for the next free number, with a signature if there is a `signer`. If another
+ * writer takes that number first, it tries the next. A record that cites the one before it needs a loop that reads again.
+ */
+export async function appendRecord<T>(
+  vault: Vault,
+  log: NumberedKeys,
+  build: (n: number) => T,
+  signer?: Signer,
+): Promise<{ readonly key: string; readonly record: T }> {
+  for (let n = (await findNewestNumber(vault, log)) + 1; ; n += 1) {
+    const key = log.keyOf(n);
+    const record = build(n);
+    const { won } = await (signer ? putSigned(vault, signer, key, record) : putDocumentIfAbsent(vault, key, record));
+    if (won) return { key, record };
+  }
 }
 
 /**

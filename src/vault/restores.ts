@@ -5,16 +5,13 @@ import type { RestorePlan } from '../core/restore/plan.ts';
 import { RestoreEntry } from '../core/restore/restore-log.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
-import { type Document, putSigned, readDocument } from './documents.ts';
+import { type Document, readDocument } from './documents.ts';
 import { getRestoreKey, getRestoresPrefix } from './layout.ts';
-import { findNewestNumber } from './numbered.ts';
+import { appendRecord, findNewestNumber, toLog } from './numbered.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
 export const computePlanDigest = (plan: RestorePlan): Sha256 => sha256(toCanonicalBytes(plan));
-
-const findNewestEntryNumber = (vault: Vault, node: string): Promise<number> =>
-  findNewestNumber(vault, { prefix: getRestoresPrefix(node), keyOf: (n) => getRestoreKey(node, n) });
 
 export type RestoreEntryFields = Pick<RestoreEntry, 'act' | 'at' | 'user' | 'by' | 'until' | 'databases'>;
 
@@ -35,17 +32,14 @@ export async function appendRestoreEntry(
   signer: Signer,
   entry: Omit<RestoreEntry, 'format' | 'n' | 'signer'>,
 ): Promise<RestoreEntry> {
-  const { node } = entry;
   const about = { ...entry, signer: await storeSignerPublicKey(vault, signer) };
-  for (let n = (await findNewestEntryNumber(vault, node)) + 1; ; n += 1) {
-    const record = RestoreEntry.parse({ format: 'ledgerhold/restore/1', n, ...about });
-    if ((await putSigned(vault, signer, getRestoreKey(node, n), record)).won) return record;
-  }
+  const build = (n: number) => RestoreEntry.parse({ format: 'ledgerhold/restore/1', n, ...about });
+  return (await appendRecord(vault, toLog(getRestoresPrefix(entry.node)), build, signer)).record;
 }
 
 /** Yields a node's restore entries, newest first. Skips entries that cannot be read. */
 export async function* readRestoresNewestFirst(vault: Vault, node: string): AsyncGenerator<Document<RestoreEntry>> {
-  for (let n = await findNewestEntryNumber(vault, node); n > 0; n -= 1) {
+  for (let n = await findNewestNumber(vault, toLog(getRestoresPrefix(node))); n > 0; n -= 1) {
     const key = getRestoreKey(node, n);
     const entry = await readOrAddFinding([], key, () => readDocument(vault, key, RestoreEntry));
     if (entry?.value.node === node && entry.value.n === n) yield entry;

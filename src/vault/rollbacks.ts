@@ -3,7 +3,7 @@ import type { Clock } from '../core/ports.ts';
 import { areAddressesKnownToDiffer } from '../core/restore/backup-guard.ts';
 import { findOrigin } from '../core/restore/rds.ts';
 import type { RestoreEntry } from '../core/restore/restore-log.ts';
-import { explainUnacceptedSource, getSourceIds, isReplacementRecorded } from '../core/restore/source-ids.ts';
+import { getSourceIds, isReplacementRecorded } from '../core/restore/source-ids.ts';
 import type { Manifest } from '../core/sets/manifest.ts';
 import { listEarlierIdentities, listIdentities } from '../core/sets/node-identities.ts';
 import { getReadingIfKnown, type Reading } from '../core/sets/positions.ts';
@@ -18,10 +18,10 @@ import {
 } from '../core/sets/rollback.ts';
 import { isInFuture } from '../core/time/future.ts';
 import type { Vault } from '../core/vault.ts';
-import { putDocumentIfAbsent, readDocument } from './documents.ts';
-import { getManifestKey, getRollbackKey, getRollbacksPrefix } from './layout.ts';
+import { readDocument } from './documents.ts';
+import { getManifestKey, getRollbacksPrefix } from './layout.ts';
 import { readManifest, readReceipts, type StoredManifest } from './manifests.ts';
-import { findNewestNumber } from './numbered.ts';
+import { appendRecord, toLog } from './numbered.ts';
 import { readRestoresNewestFirst } from './restores.ts';
 import { findNewestManifest } from './sets/newest.ts';
 import { readNewestTakeover } from './takeovers.ts';
@@ -37,12 +37,6 @@ export async function readOpenReplacements(vault: Vault, node: string): Promise<
   const open = await readOrAddFinding([], getRollbacksPrefix(node), () => readOpenRollbacks(vault, node));
   return (open ?? []).filter((each) => getRollbackKind(each) === 'source');
 }
-
-/** Like `explainUnacceptedSource`. Makes no request for a backup whose sources have no ids. */
-export const findUnacceptedSource = async (vault: Vault, backup: Manifest): Promise<string | undefined> =>
-  getSourceIds(backup).size === 0
-    ? undefined
-    : explainUnacceptedSource(backup, await readOpenReplacements(vault, backup.node));
 
 /** The records that give up identities of one node's backups. Makes no request if all have the same identities. */
 export async function readGivenUpIdentities(vault: Vault, backups: readonly Manifest[]): Promise<Rollback[]> {
@@ -85,12 +79,9 @@ export async function acceptOpenRollbacks(ports: RollbackPorts, node: string, by
 }
 
 async function appendRollback({ vault, clock }: RollbackPorts, fields: Omit<Rollback, 'format' | 'n' | 'at'>) {
-  const keyOf = (n: number) => getRollbackKey(fields.node, n);
   const at = toInstant(clock.now());
-  for (let n = (await findNewestNumber(vault, { prefix: getRollbacksPrefix(fields.node), keyOf })) + 1; ; n += 1) {
-    const record = Rollback.parse({ ...fields, format: 'ledgerhold/rollback/1', n, at });
-    if ((await putDocumentIfAbsent(vault, keyOf(n), record)).won) return;
-  }
+  const build = (n: number) => Rollback.parse({ ...fields, format: 'ledgerhold/rollback/1', n, at });
+  await appendRecord(vault, toLog(getRollbacksPrefix(fields.node)), build);
 }
 
 /** A backup whose database could not be read has no position, so up to this many older ones are searched. */

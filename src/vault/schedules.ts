@@ -5,10 +5,9 @@ import { isInFuture } from '../core/time/future.ts';
 import { type RecordedSchedule, ScheduleRecord, toRecordedSchedule } from '../core/time/recorded-schedule.ts';
 import { DAY_SECONDS } from '../core/time/schedule.ts';
 import { readChainManifestsNewestFirst } from './chain/newest-history.ts';
-import { putSigned } from './documents.ts';
 import type { EvidenceReader, EvidenceWriter } from './evidence.ts';
 import { getScheduleKey, getSchedulesPrefix, parseKeyNumber } from './layout.ts';
-import { findNewestNumber } from './numbered.ts';
+import { appendRecord, toLog } from './numbered.ts';
 import { readManifestsNewestFirst } from './sets/newest.ts';
 import { readIfIntact } from './summaries.ts';
 import { isSignedByTrustedKey, storeSignerPublicKey } from './trust.ts';
@@ -72,14 +71,7 @@ export async function updateRecordedSchedule(
   const recorded = (await readSignedSchedule(writer, node, clock.now()))?.schedule;
   const schedule = change(recorded);
   if (schedule === undefined || isDeepStrictEqual(schedule, recorded)) return;
-  const keyOf = (n: number) => getScheduleKey(node, n);
-  const n = (await findNewestNumber(vault, { prefix: getSchedulesPrefix(node), keyOf })) + 1;
-  const about = { network, node, n, at: toInstant(clock.now()), signer: await storeSignerPublicKey(vault, signer) };
-  // Whoever takes the number first runs the same config.
-  await putSigned(
-    vault,
-    signer,
-    keyOf(n),
-    ScheduleRecord.parse({ format: 'ledgerhold/schedule/1', ...about, schedule }),
-  );
+  const about = { network, node, at: toInstant(clock.now()), signer: await storeSignerPublicKey(vault, signer) };
+  const build = (n: number) => ScheduleRecord.parse({ format: 'ledgerhold/schedule/1', n, ...about, schedule });
+  await appendRecord(vault, toLog(getSchedulesPrefix(node)), build, signer);
 }

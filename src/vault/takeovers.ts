@@ -1,18 +1,12 @@
 import { Takeover } from '../core/restore/takeover.ts';
 import type { Vault } from '../core/vault.ts';
-import { NotADocument, putDocumentIfAbsent, readDocument } from './documents.ts';
+import { NotADocument, readDocument } from './documents.ts';
 import { getTakeoverKey, getTakeoversPrefix } from './layout.ts';
-import { findNewestNumber } from './numbered.ts';
-
-const findNewestTakeoverNumber = (vault: Vault, node: string): Promise<number> =>
-  findNewestNumber(vault, { prefix: getTakeoversPrefix(node), keyOf: (n) => getTakeoverKey(node, n) });
+import { appendRecord, findNewestNumber, toLog } from './numbered.ts';
 
 export async function recordTakeover(vault: Vault, takeover: Omit<Takeover, 'format' | 'n'>): Promise<Takeover> {
-  const { node } = takeover;
-  for (let n = (await findNewestTakeoverNumber(vault, node)) + 1; ; n += 1) {
-    const record = Takeover.parse({ format: 'ledgerhold/takeover/1', n, ...takeover });
-    if ((await putDocumentIfAbsent(vault, getTakeoverKey(node, n), record)).won) return record;
-  }
+  const build = (n: number) => Takeover.parse({ format: 'ledgerhold/takeover/1', n, ...takeover });
+  return (await appendRecord(vault, toLog(getTakeoversPrefix(takeover.node)), build)).record;
 }
 
 /** Undefined if the node was never restored into a running one. Rejects with `NotADocument` if the newest is unreadable. */
@@ -22,7 +16,8 @@ export async function readNewestTakeover(vault: Vault, node: string): Promise<Ta
 
 /** Yields a node's takeovers, newest first. Rejects with `NotADocument` when it reaches an unreadable one. */
 export async function* readTakeoversNewestFirst(vault: Vault, node: string): AsyncGenerator<Takeover, void> {
-  for (let n = await findNewestTakeoverNumber(vault, node); n > 0; n -= 1) yield await readTakeover(vault, node, n);
+  const newest = await findNewestNumber(vault, toLog(getTakeoversPrefix(node)));
+  for (let n = newest; n > 0; n -= 1) yield await readTakeover(vault, node, n);
 }
 
 async function readTakeover(vault: Vault, node: string, n: number): Promise<Takeover> {

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { getManifestKey, getManifestsPrefix, getSignatureKey } from '../../src/vault/layout.ts';
-import { findNewestNumber } from '../../src/vault/numbered.ts';
+import { appendRecord, findNewestNumber, toLog } from '../../src/vault/numbered.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 const numbered = { prefix: getManifestsPrefix('n'), keyOf: (n: number) => getManifestKey('n', n) };
@@ -51,4 +51,15 @@ test('finding the newest of 21,900 vault files takes at most 16 list requests', 
   const before = listings();
   await findNewestNumber(vault, numbered, 21_899);
   expect(listings() - before).toBe(1);
+});
+
+test('records that are appended at once each get a number of their own', async () => {
+  const vault = new MemoryVault();
+  const append = (by: string) => appendRecord(vault, toLog('holds/one/'), (n) => ({ n, by }));
+  await Promise.all(['a', 'b', 'c'].map(append));
+  expect([...vault.objects].map(([key, bytes]) => `${key} ${Buffer.from(bytes)}`)).toEqual([
+    'holds/one/00000001.json {"by":"a","n":1}',
+    'holds/one/00000002.json {"by":"b","n":2}',
+    'holds/one/00000003.json {"by":"c","n":3}',
+  ]);
 });

@@ -10,8 +10,8 @@ import { type Document, readDocument } from '../documents.ts';
 import { FORKS_PREFIX, getEndorsementKey, getPublicKeyObjectKey } from '../layout.ts';
 import { listFolderNames } from '../listing.ts';
 import type { ManifestLog } from '../manifest-log.ts';
-import { isAsSigned, toLog } from '../members/compare-logs.ts';
-import { findNewestNumber } from '../numbered.ts';
+import { isAsSigned } from '../members/compare-logs.ts';
+import { findNewestNumber, toLog } from '../numbered.ts';
 import { checkTrustedSignature, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
 
 /** Nothing was taken from this copy. */

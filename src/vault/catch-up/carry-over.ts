@@ -23,8 +23,8 @@ import {
   parseKeyNumber,
 } from '../layout.ts';
 import { listFolderNames } from '../listing.ts';
-import { toLog } from '../members/compare-logs.ts';
 import { NODE_RECORD_SCHEMAS, type NodeRecord } from '../node-records.ts';
+import { toLog } from '../numbered.ts';
 import { recordRollbacks } from '../rollbacks.ts';
 import { listActiveHolds, placeRetentionHold } from '../sets/holds.ts';
 import { RetentionRefused } from '../sets/retain.ts';

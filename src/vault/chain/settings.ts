@@ -4,14 +4,14 @@ import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getSettingsKey, getSettingsPrefix } from '../layout.ts';
-import { findNewestNumber } from '../numbered.ts';
+import { findNewestNumber, toLog } from '../numbered.ts';
 
 /** The newest version of a chain's settings. Undefined if nobody has set any. Rejects with `NotADocument`. */
 export async function readNewestStoredSettings(
   vault: Vault,
   node: string,
 ): Promise<Document<StoredSettings> | undefined> {
-  const n = await findNewestNumber(vault, { prefix: getSettingsPrefix(node), keyOf: (at) => getSettingsKey(node, at) });
+  const n = await findNewestNumber(vault, toLog(getSettingsPrefix(node)));
   if (n === 0) return undefined;
   const key = getSettingsKey(node, n);
   const found = await readDocument(vault, key, StoredSettings);

@@ -20,7 +20,13 @@ import { isAsSigned, type LogComparison } from '../members/compare-logs.ts';
 import { readRetentionSummary } from '../sets/summary.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
-import { assertCopiesMatch, CopiesDiffer, type CopyContext, copyObjectOrMarkDamaged, copyWithSignature } from './copy-object.ts';
+import {
+  assertCopiesMatch,
+  CopiesDiffer,
+  type CopyContext,
+  copyObjectOrMarkDamaged,
+  copyWithSignature,
+} from './copy-object.ts';
 import { hasChanged, wasWrittenAfter } from './inspect-copy.ts';
 
 export interface BackupCopyContext extends CopyContext {

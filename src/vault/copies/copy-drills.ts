@@ -1,17 +1,13 @@
 import { CopyDrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
-import { putDocumentIfAbsent, readDocument } from '../documents.ts';
+import { readDocument } from '../documents.ts';
 import { getCopyDrillLog } from '../layout.ts';
-import { findNewestNumber } from '../numbered.ts';
+import { appendRecord } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** Stores the second account's test in its vault. The numbers of `drills/` belong to the first vault. Resolves to its key. */
-export async function recordCopyDrill(second: Vault, drill: CopyDrillRecord): Promise<string> {
-  const log = getCopyDrillLog(drill.node);
-  let n = (await findNewestNumber(second, log)) + 1;
-  while (!(await putDocumentIfAbsent(second, log.keyOf(n), drill)).won) n += 1;
-  return log.keyOf(n);
-}
+export const recordCopyDrill = async (second: Vault, drill: CopyDrillRecord): Promise<string> =>
+  (await appendRecord(second, getCopyDrillLog(drill.node), () => drill)).key;
 
 /** Yields the tests that have passed or failed, newest first. `record` is undefined if it is damaged. */
 export async function* readCopyDrillsNewestFirst(second: Vault, node: string) {

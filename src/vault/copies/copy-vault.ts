@@ -9,10 +9,9 @@ import {
   isBehindOrForked,
   type LogComparison,
   listMemberLogs,
-  toLog,
   VaultOutdated,
 } from '../members/compare-logs.ts';
-import { findNewestNumber } from '../numbered.ts';
+import { findNewestNumber, toLog } from '../numbered.ts';
 import { type BackupCopyContext, copyChainBackups, copySetBackups, copyUnderPrefix } from './copy-backups.ts';
 import { CopiesDiffer, CopyDamaged, CopyRefused, copyObjectOrMarkDamaged, type LargeCopy } from './copy-object.ts';
 import { copyStates, expireCopiedStates } from './copy-states.ts';

@@ -12,7 +12,7 @@ import {
   getManifestsPrefix,
   getSignatureKey,
 } from '../layout.ts';
-import { findNewestNumber, type NumberedKeys, recallNewestNumber } from '../numbered.ts';
+import { findNewestNumber, type NumberedKeys, recallNewestNumber, toLog } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { readMemberVersions } from './members.ts';
 
@@ -22,11 +22,6 @@ export const VaultOutdated = defineError('VaultOutdated', 'violation', (copyUrl:
   'Keep that copy as it is, and run `ledgerhold catch-up`.',
 ]);
 export type VaultOutdated = InstanceType<typeof VaultOutdated>;
-
-export const toLog = (prefix: string): NumberedKeys => ({
-  prefix,
-  keyOf: (n) => `${prefix}${String(n).padStart(8, '0')}.json`,
-});
 
 /** The logs of a node in which each entry continues the one before, so that two branches must never be mixed. */
 export const getNodeLogs = (node: string) => ({

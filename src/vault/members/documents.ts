@@ -12,7 +12,7 @@ import {
   getReadBacksPrefix,
   getSignatureKey,
 } from '../layout.ts';
-import { findNewestNumber } from '../numbered.ts';
+import { findNewestNumber, toLog } from '../numbered.ts';
 
 /** Fields of both receipts and proofs. They are numbered from 1, and each cites the one before it. */
 export interface MemberDocument {
@@ -43,9 +43,9 @@ export const PROOFS: DocumentKind<ReadBack> = {
 /** Number of a member's newest document of a kind, for any destination; 0 if there is none. */
 export const findNewestDocumentSeq = <T extends MemberDocument>(
   vault: Vault,
-  { getPrefix, getKey }: DocumentKind<T>,
+  { getPrefix }: DocumentKind<T>,
   member: string,
-) => findNewestNumber(vault, { prefix: getPrefix(member), keyOf: (n) => getKey(member, n) });
+) => findNewestNumber(vault, toLog(getPrefix(member)));
 
 /** A document whose `signature` has been verified. */
 export interface SignedDocument<T> extends Document<T> {

@@ -2,10 +2,10 @@ import { toRestoreResults } from '../../core/evidence/drill-results.ts';
 import type { Signer } from '../../core/ports.ts';
 import { type CopyDrillRecord, DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
-import { putSigned, readDocument } from '../documents.ts';
+import { readDocument } from '../documents.ts';
 import { recordResults } from '../evidence.ts';
 import { getDrillKey, getDrillsPrefix } from '../layout.ts';
-import { findNewestNumber } from '../numbered.ts';
+import { appendRecord, findNewestNumber, toLog } from '../numbered.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
@@ -18,17 +18,15 @@ export async function recordDrill(
 ): Promise<string> {
   const { network, node, endedAt } = drill;
   const record: DrillRecord = { ...drill, signer: await storeSignerPublicKey(vault, signer) };
-  let n = (await findNewestDrillNumber(vault, node)) + 1;
-  // If another drill takes the number first, try the next one.
-  while (!(await putSigned(vault, signer, getDrillKey(node, n), record)).won) n += 1;
+  const { key } = await appendRecord(vault, toLog(getDrillsPrefix(node)), () => record, signer);
   const trust = await resolveTrustedKeys(vault, [await signer.publicKeyPem(), ...publicKeys]);
   const clock = { now: () => new Date(endedAt) };
   await recordResults({ vault, network, trust, signer, clock, by: 'restore test' }, node, toRestoreResults(drill));
-  return getDrillKey(node, n);
+  return key;
 }
 
 const findNewestDrillNumber = (vault: Vault, node: string): Promise<number> =>
-  findNewestNumber(vault, { prefix: getDrillsPrefix(node), keyOf: (n) => getDrillKey(node, n) });
+  findNewestNumber(vault, toLog(getDrillsPrefix(node)));
 
 export interface StoredDrill {
   readonly key: string;

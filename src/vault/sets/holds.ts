@@ -6,9 +6,9 @@ import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { createSeqRange } from '../concurrency.ts';
-import { NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
+import { NotADocument, readDocument } from '../documents.ts';
 import { getHoldKey, getHoldsPrefix } from '../layout.ts';
-import { findNewestNumber } from '../numbered.ts';
+import { appendRecord, toLog } from '../numbered.ts';
 import { readOpenRollbacks } from '../rollbacks.ts';
 
 interface HoldRequest {
@@ -25,11 +25,8 @@ export async function placeRetentionHold(
 ): Promise<string> {
   const [at, end] = [clock.now(), until].map(toInstant);
   const what = { node: NodeName.parse(node), seq: Seq.parse(seq), by, at, until: end };
-  const ofNode = { prefix: getHoldsPrefix(node), keyOf: (n: number) => getHoldKey(node, n) };
-  for (let n = (await findNewestNumber(vault, ofNode)) + 1; ; n += 1) {
-    const hold = Hold.parse({ format: 'ledgerhold/hold/1', n, ...what });
-    if ((await putDocumentIfAbsent(vault, getHoldKey(node, n), hold)).won) return getHoldKey(node, n);
-  }
+  const build = (n: number) => Hold.parse({ format: 'ledgerhold/hold/1', n, ...what });
+  return (await appendRecord(vault, toLog(getHoldsPrefix(node)), build)).key;
 }
 
 /**

@@ -3,9 +3,8 @@ import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
-import { toLog } from '../members/compare-logs.ts';
 import { NODE_RECORD_SCHEMAS, type NodeRecord } from '../node-records.ts';
-import { listDocumentNumbers } from '../numbered.ts';
+import { listDocumentNumbers, toLog } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 type RecordKind = readonly [folder: string, schema: z.ZodType<NodeRecord>];

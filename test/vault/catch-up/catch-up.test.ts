@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
 import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { Vault } from '../../../src/core/vault.ts';
@@ -7,7 +8,6 @@ import { getProtocol } from '../../../src/protocols/registry.ts';
 import { applyCatchUp } from '../../../src/vault/catch-up/apply.ts';
 import { assertCatchUpFinished, carryOverForks } from '../../../src/vault/catch-up/carry-over.ts';
 import { planCatchUp } from '../../../src/vault/catch-up/plan.ts';
-import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
 import { readChainBackups } from '../../../src/vault/checks/chain.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
@@ -284,23 +284,29 @@ describe('catching up a vault that was rolled back', () => {
   test.each([
     ['with its backup', []],
     ['before its backup', [getManifestKey('toy-1', 1), getManifestKey('toy-1', 2)]],
-  ])('a backup that expires again in an older vault stops no copy, if its first tombstone arrived %s', async (_, notCopied) => {
-    const first = new MemoryVault();
-    await backUp(first, [1, 2]);
-    const vault = clone(first);
-    await keepLast(first, 1);
-    const second = new MemoryVault();
-    await copyMissingVaultObjects(first, second);
-    for (const key of notCopied) second.objects.delete(key);
-    await keepLast(vault, 1, day(21));
-    await backUp(vault, [22]);
-    await expectBothSound(vault, second);
-    await expectBothSound(vault, second);
+  ])(
+    'a backup that expires again in an older vault stops no copy, if its first tombstone arrived %s',
+    async (_, notCopied) => {
+      const first = new MemoryVault();
+      await backUp(first, [1, 2]);
+      const vault = clone(first);
+      await keepLast(first, 1);
+      const second = new MemoryVault();
+      await copyMissingVaultObjects(first, second);
+      for (const key of notCopied) second.objects.delete(key);
+      await keepLast(vault, 1, day(21));
+      await backUp(vault, [22]);
+      await expectBothSound(vault, second);
+      await expectBothSound(vault, second);
 
-    const key = getTombstoneKey('toy-1', 1);
-    second.objects.set(key, Buffer.from(String(Buffer.from(second.objects.get(key) ?? [])).replace('-11-20', '-11-19')));
-    await expect(copyMissingVaultObjects(vault, second, { recheck: 'documents' })).rejects.toThrow(key);
-  });
+      const key = getTombstoneKey('toy-1', 1);
+      second.objects.set(
+        key,
+        Buffer.from(String(Buffer.from(second.objects.get(key) ?? [])).replace('-11-20', '-11-19')),
+      );
+      await expect(copyMissingVaultObjects(vault, second, { recheck: 'documents' })).rejects.toThrow(key);
+    },
+  );
 
   test('a copy is not newer because backups have expired only there', async () => {
     const { second } = await createOlderVault();
