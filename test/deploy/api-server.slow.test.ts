@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -7,14 +8,16 @@ import { buildNodeControl } from '../../src/core/restore/deployments.ts';
 import { askShell } from '../../src/features/restore/deployment/deployment.ts';
 import { openKubernetes } from '../../src/features/restore/deployment/kubernetes.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import { splitShellWords } from '../../src/io/postgres/shell-words.ts';
 import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { behavesLikeABackupKind } from '../conformance/behaves-like-a-backup-kind.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { type ApiServer, defineSnapshotResource, startApiServer } from '../support/deploy/api-server.ts';
 import { CHART } from '../support/deploy/chart.ts';
 import { describeWithPrograms } from '../support/deploy/describe.ts';
+import { defineOtherObjects, defineValidatorApp } from '../support/deploy/splice-namespace.ts';
 import { askByCli } from '../support/kinds/cli-site.ts';
-import { type Loopback, serveTcp } from '../support/loopback.ts';
+import { type Loopback, serve, serveTcp } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 import { appendEvent, startVolumeDatabases } from '../support/sets/volume-databases.ts';
@@ -123,6 +126,33 @@ nodes:
     await service[Symbol.asyncDispose]();
     await postgres.stop();
     await rm(folder, { recursive: true });
+  });
+
+  test('`init --namespace` and the two commands that it prints install the chart beside a validator', async () => {
+    Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' });
+    // It is both the login provider and an empty bucket.
+    await using outside = await serve(({ method }, response) =>
+      response.writeHead(method === 'HEAD' ? 404 : 200).end('{"token_endpoint":"https://login.example.test/token"}'),
+    );
+    const items = [
+      defineValidatorApp('validator-app', 'postgres'),
+      ...defineOtherObjects('postgres', outside.origin, randomUUID()),
+    ];
+    await kubectl('create namespace splice');
+    await kubectl('-n splice create -f -', { apiVersion: 'v1', kind: 'List', items });
+    const cwd = await mkdtemp(join(folder, 'init-'));
+    const vault = `s3://backups?region=us-east-1&endpoint=${outside.origin}`;
+    const args = ['init', '--namespace', 'splice', '--image', 'example.test/ledgerhold', '--vault', vault];
+    const { stdout, stderr } = await runCli(args, { cwd, env: api.env });
+    const commands = stdout.match(/(?<=^ {2})(kubectl|helm) .*/gm) ?? [stderr];
+    expect(commands).toEqual([expect.stringMatching(/^kubectl/), expect.stringMatching(/^helm/)]);
+    for (const command of commands) await api.run(splitShellWords(command), undefined, cwd);
+    expect(await kubectl('-n splice get configmap ledgerhold -o yaml')).toContain('postgres:5432/participant_4');
+    expect(await kubectl('-n splice get deployment ledgerhold -o yaml')).toContain('postgres-secrets');
+    const account = '--as=system:serviceaccount:splice:ledgerhold';
+    expect(await kubectl(`-n splice auth can-i patch deployments/validator-app --subresource=scale ${account}`)).toBe(
+      'yes\n',
+    );
   });
 
   test('the pod may stop the Deployments of its config, and waits only for their live pods', async () => {

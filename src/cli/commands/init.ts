@@ -14,6 +14,8 @@ import {
 import { type RecoverRequest, recoverConfig } from '../../features/setup/recover-config.ts';
 import { takeOverForConstruct, takeOverSecondVault } from '../../features/setup/take-over.ts';
 import { writeRecoveryPage } from '../../features/setup/write-page.ts';
+import { formatRecoveryPage } from '../../features/shared/recovery-page.ts';
+import { detectSetup } from '../../features/shared/setup.ts';
 import { refuseOptions, UsageError } from '../../features/shared/usage-error.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
@@ -27,11 +29,14 @@ import {
 } from '../render/setup.ts';
 import { createConfigFromAddresses } from './init-address.ts';
 import { createAwsConfig } from './init-aws.ts';
+import { createConfigFromNamespace } from './init-namespace.ts';
 import { runInitForConstruct } from './init-stack.ts';
 
 interface Flags
   extends Partial<Omit<RecoverRequest, 'configFile'>>,
     Omit<WorkingConfigRequest, 'configFile' | 'addresses' | 'vault'> {
+  readonly namespace?: string;
+  readonly image?: string;
   readonly page?: boolean;
   readonly aws?: boolean;
   readonly outputs?: string;
@@ -57,6 +62,23 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--token-url <url>', 'the validator’s OAuth 2 token endpoint')
     .option('--client-id <id>', 'its client; set VALIDATOR_CLIENT_SECRET too')
     .option('--audience <name>', 'its audience; default: https://canton.network.global')
+    .addOption(
+      new Option(
+        '--namespace <name>',
+        'read a Splice validator in Kubernetes, and write the chart’s values too',
+      ).conflicts([
+        ...OTHER_MODES,
+        'page',
+        'takeOver',
+        'rehearsal',
+        'protocol',
+        'via',
+        'genesis',
+        'clientId',
+        'audience',
+      ]),
+    )
+    .option('--image <name>', 'with --namespace: Ledgerhold’s image in your registry')
     .addOption(protocol)
     .addOption(new Option('--aws', 'write a config and a CDK app for AWS').conflicts(['outputs', 'retained']))
     .option('--outputs <file>', 'write a stack’s vault and keys into the config, from `cdk deploy --outputs-file`')
@@ -102,6 +124,11 @@ async function runInit(cli: CliContext, flags: Flags, args: readonly string[]): 
   const settings = { network, via, genesis, tokenUrl, clientId, audience };
   if (args.length === 0 && (cli.flags.stack !== undefined || (flags.retained === true && network !== undefined)))
     return runInitForConstruct(cli, flags);
+  if (args.length === 0 && flags.namespace !== undefined) {
+    if (flags.publicKey === undefined) refuseOptions({ identity: flags.identity }, 'needs --public-key');
+    return createConfigFromNamespace(cli, { ...flags, namespace: flags.namespace, configFile: cli.flags.config });
+  }
+  refuseOptions({ image: flags.image }, 'needs --namespace, and no address');
   const shouldAsk = args.length === 0 && (protocol ?? vault) === undefined && Object.keys(otherModes).length === 0;
   const addresses = shouldAsk ? ((await cli.ask?.(ADDRESS_QUESTION))?.match(/\S+/g) ?? []) : args;
   if (addresses.length === 0) {
@@ -156,7 +183,20 @@ async function runInitWithoutAddress(
     'Add --vault URL to fetch the config of your backups.',
   );
   if (page === true) {
-    const data = { page: await writeRecoveryPage(await loadContext(cli)) };
+    const ctx = await loadContext(cli);
+    // A pod cannot write beside its config, and whoever wants the page is outside.
+    if (detectSetup(ctx).kind === 'chart') {
+      const text = await formatRecoveryPage(ctx);
+      return {
+        exit: 0,
+        code: 'PRINTED',
+        data: { page: '-', text },
+        schema: RecoveryPageJson,
+        text: text.trimEnd().split('\n'),
+        isDocument: true,
+      };
+    }
+    const data = { page: await writeRecoveryPage(ctx) };
     return {
       exit: 0,
       code: 'WRITTEN',

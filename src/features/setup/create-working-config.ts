@@ -139,7 +139,12 @@ const HEADER = ` Every key is explained in ${MANUAL_FOLDER}/config.md. Paths are
  Restart \`ledgerhold serve\` after a change. The name of the network cannot be changed after the first backup.`;
 
 /** The config, with a placeholder for the recipient. Throws `ConfigInvalid` if the discovery is not a valid one. */
-function formatConfig(network: string, vault: object, { protocol, nodes }: Discovery): string {
+export function formatConfig(
+  network: string,
+  vault: object,
+  { protocol, nodes }: Pick<Discovery, 'protocol' | 'nodes'>,
+  testFolder?: string,
+): string {
   const isChain = protocol === 'ethereum';
   const config = {
     network,
@@ -148,7 +153,7 @@ function formatConfig(network: string, vault: object, { protocol, nodes }: Disco
     signing: { keyFile: './signing-key.pem' },
     nodes,
     ...(!isChain && { retention: { keepLast: 12, daily: 14, weekly: 2 } }),
-    restoreTests: { every: isChain ? '1 day' : '7 days' },
+    restoreTests: { every: isChain ? '1 day' : '7 days', dir: testFolder },
   };
   const document = new Document(config, { aliasDuplicateObjects: false });
   document.commentBefore = HEADER;

@@ -17,7 +17,10 @@ export const NewConfigJson = z.object({
   page: z.string(),
 });
 
-export const RecoveryPageJson = NewConfigJson.pick({ page: true });
+export const RecoveryPageJson = NewConfigJson.pick({ page: true }).extend({
+  /** In the chart's pod, where `page` is `-` and no file is written. */
+  text: z.string().optional(),
+});
 
 export const RecoveredConfigJson = NewConfigJson.pick({
   file: true,

@@ -17,6 +17,9 @@ export type PageSource = Pick<LoadedConfig, 'configFile' | 'path'> & {
   readonly fingerprint?: string | undefined;
 };
 
+/** Where the chart mounts the signing key. */
+export const POD_KEY_FILE = '/run/secrets/ledgerhold/signing-key.pem';
+
 /** Begins the last part of the page, which older pages lack. */
 export const REHEARSAL_HEADING = 'REHEARSE';
 
@@ -50,6 +53,7 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     init,
     `  ledgerhold restore run${options}`,
     '',
+    ...formatChartRecovery(source.config),
     ...(source.config.nodes.length > 1
       ? ['If several nodes of a Canton network are lost, name them all with --lost instead of --node.']
       : []),
@@ -69,6 +73,16 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     `     ledgerhold restore test${options}`,
     '',
   ].join('\n');
+}
+
+/** The config's addresses work only inside the cluster. */
+function formatChartRecovery({ signing, nodes }: PageSource['config']): string[] {
+  const [node] = nodes;
+  const namespace = node?.protocol === 'splice' ? node.deployment?.kubernetes?.namespace : undefined;
+  if (signing.keyFile !== POD_KEY_FILE || namespace === undefined) return [];
+  return [
+    `In Kubernetes, first install Splice’s charts again. Add --namespace ${namespace} to the first command, and follow what it prints instead of the second.`,
+  ];
 }
 
 /** Names the settings that no vault has, because they can hold secrets and nothing encrypts them. */

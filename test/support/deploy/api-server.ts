@@ -69,8 +69,8 @@ export async function startApiServer(folder: string) {
   ];
   const ended = Promise.all(servers.map((server) => once(server, 'exit')));
   /** Runs a client as the cluster's administrator, with `input` as JSON, and resolves to its stdout. */
-  const run = async ([program = '', ...args]: readonly string[], input?: object) => {
-    const running = promisify(execFile)(program, args, { env, cwd: ROOT });
+  const run = async ([program = '', ...args]: readonly string[], input?: object, cwd = ROOT) => {
+    const running = promisify(execFile)(program, args, { env, cwd });
     running.child.stdin?.end(JSON.stringify(input));
     return (await running).stdout;
   };
@@ -89,7 +89,7 @@ export async function startApiServer(folder: string) {
     await stop();
     throw error;
   });
-  return { run, logIn, stop };
+  return { env, run, logIn, stop };
 }
 
 /** A definition with the names of the CSI snapshotter's, which accepts any fields. */

@@ -11,7 +11,7 @@ const DEFAULT_AUDIENCE = 'https://canton.network.global';
 const OLDER_AUDIENCE = 'https://validator.example.com';
 const USERS = ['administrator', 'ledger-api-user'];
 
-const IN_DATABASE = { keptElsewhere: 'in the participant’s database, or in its KMS' };
+export const IN_DATABASE = { keptElsewhere: 'in the participant’s database, or in its KMS' };
 
 const SIGN_IN = 'Give the validator’s own OAuth 2 client: --token-url, --client-id, and VALIDATOR_CLIENT_SECRET.';
 
