@@ -11,6 +11,7 @@ export interface Service {
 }
 
 export interface Obstacle extends CheckFinding {
+  readonly remedy?: string;
   /** Another user or machine may not have it, so `doctor` only warns. */
   readonly isLocal?: boolean;
 }
