@@ -7,13 +7,19 @@ import { LedgerholdError } from '../src/core/errors.ts';
 
 const app = new App();
 
-/** The config file: `-c config=FILE`, else `ledgerhold.yaml` in the working directory, else the example. */
-const file: string =
-  app.node.tryGetContext('config') ??
-  ['ledgerhold.yaml', 'examples/splice-validator/ledgerhold.yaml'].find((each) => existsSync(each));
+/** The config file: `-c config=FILE`, else `ledgerhold.yaml` in the working directory. */
+const file: string | undefined = app.node.tryGetContext('config') ?? ['ledgerhold.yaml'].find(existsSync);
+/** `demo:aws` asks for the trial also where there is a config: `emulator`, or the account that it must go to. */
+const trial: string | undefined = app.node.tryGetContext('trial');
 
 try {
-  withConfigFile(file, (config, document) => createAllStacks(app, config, document));
+  if (file !== undefined && trial === undefined) {
+    withConfigFile(file, (config, document) => createAllStacks(app, config, document));
+  } else {
+    const { TrialStack } = await import('../lib/trial/stack.ts');
+    const account = /^\d{12}$/.exec(trial ?? '')?.[0] ?? process.env['CDK_DEFAULT_ACCOUNT'];
+    new TrialStack(app, { account, isEmulated: trial === 'emulator' });
+  }
 } catch (error) {
   if (!(error instanceof LedgerholdError)) throw error;
   process.stderr.write(`${error.stack}\n`);

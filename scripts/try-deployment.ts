@@ -1,18 +1,13 @@
 import { randomUUID } from 'node:crypto';
-import { GetFunctionConfigurationCommand, LambdaClient, paginateListFunctions } from '@aws-sdk/client-lambda';
 import {
-  CreateDBSnapshotCommand,
   type DBSnapshot,
   DeleteDBInstanceCommand,
-  DeleteDBSnapshotCommand,
   DescribeDBInstancesCommand,
-  DescribeDBSnapshotsCommand,
   DescribeEventsCommand,
   paginateDescribeDBSnapshots,
   RDSClient,
   RestoreDBInstanceFromDBSnapshotCommand,
   waitUntilDBInstanceAvailable,
-  waitUntilDBSnapshotAvailable,
 } from '@aws-sdk/client-rds';
 import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
 import { extractCredentials } from '../src/aws/assumed-role.ts';
@@ -28,8 +23,6 @@ export interface DeploymentDeps {
   readonly rds: RDSClient;
   /** A deployed network, whose resources are only read. */
   readonly network?: string | undefined;
-  /** An RDS instance, of which one snapshot is taken and deleted. */
-  readonly database?: string | undefined;
   /** A role with `grantRestore`, as which one snapshot is restored. */
   readonly role?: string | undefined;
 }
@@ -95,22 +88,13 @@ async function restoreAsRole(deps: DeploymentDeps): Promise<string> {
   }
 }
 
-/** The claims of `try-on-aws.ts` that need a database, a private network or two accounts. */
+/** The claims of `try-on-aws.ts` that need a deployed network. */
 export const DEPLOYMENT_CLAIMS = [
   {
     what: 'the KMS actions of `grantRestore` are enough to restore an encrypted snapshot',
     page: 'RDS User Guide, AWS KMS key management',
     assumed: [DONE],
     observe: restoreAsRole,
-  },
-  {
-    what: 'a role that may not use a database’s key can take its snapshot',
-    page: 'RDS User Guide, AWS KMS key management',
-    assumed: [DONE],
-    observe: async (deps: DeploymentDeps) => {
-      const encrypted = (await listSnapshots(deps, 'own')).filter(({ Encrypted }) => Encrypted);
-      return describeStatuses(encrypted) || `${NOT_TRIED}--network, after a backup of an encrypted instance`;
-    },
   },
   {
     what: 'the statement of docs/second-vault.md lets the second account copy a snapshot',
@@ -132,43 +116,6 @@ export const DEPLOYMENT_CLAIMS = [
       if (seconds.length === 0) return NEEDS_COPIES;
       const longest = Math.max(...seconds);
       return longest <= MAX_SNAPSHOT_SECONDS ? DONE : `${Math.round(longest / 60)} minutes`;
-    },
-  },
-  {
-    what: 'Lambda joins a private network with rights to the network interfaces of one account and Region',
-    page: 'Lambda Developer Guide, Giving Lambda functions access to resources in an Amazon VPC',
-    assumed: ['Active', 'Inactive Idle'],
-    observe: async ({ region, network }: DeploymentDeps) => {
-      const client = new LambdaClient({ region });
-      const pages = network === undefined ? [] : await Array.fromAsync(paginateListFunctions({ client }, {}));
-      const found = pages
-        .flatMap(({ Functions = [] }) => Functions)
-        .find(
-          ({ Environment, VpcConfig }) =>
-            Environment?.Variables?.['VAULT_PREFIX'] === network && VpcConfig?.SubnetIds?.length,
-        );
-      if (found === undefined) return `${NOT_TRIED}--network, with a node that has \`vpc\``;
-      const { FunctionName } = found;
-      const { State, StateReasonCode = '' } = await client.send(new GetFunctionConfigurationCommand({ FunctionName }));
-      return `${State} ${StateReasonCode}`.trim();
-    },
-  },
-  {
-    what: 'a new snapshot is visible to the first poll',
-    page: 'RDS API reference, CreateDBSnapshot',
-    assumed: [DONE],
-    observe: async ({ rds, database }: DeploymentDeps) => {
-      if (database === undefined) return `${NOT_TRIED}--database`;
-      const named = { DBSnapshotIdentifier: `try-on-aws-${randomUUID()}` };
-      await rds.send(new CreateDBSnapshotCommand({ ...named, DBInstanceIdentifier: database }));
-      const seen = await rds.send(new DescribeDBSnapshotsCommand(named)).then(
-        () => DONE,
-        (error: Error) => error.name,
-      );
-      console.log(`Waiting for the snapshot ${named.DBSnapshotIdentifier}. If you stop this, delete it yourself.`);
-      await waitUntilDBSnapshotAvailable({ client: rds, maxWaitTime: MAX_SNAPSHOT_SECONDS }, named);
-      await rds.send(new DeleteDBSnapshotCommand(named));
-      return seen;
     },
   },
 ];

@@ -41,15 +41,14 @@ import { sha256 } from '../src/io/digest.ts';
 import { DEPLOYMENT_CLAIMS, type DeploymentDeps, NOT_TRIED } from './try-deployment.ts';
 import { RENAME_CLAIMS } from './try-renames.ts';
 
-const USAGE = `node scripts/try-on-aws.ts --account DIGITS --region REGION [--network NAME] [--database INSTANCE] [--role ARN]
+const USAGE = `node scripts/try-on-aws.ts --account DIGITS --region REGION [--network NAME] [--role ARN]
 
-Tries on real AWS what the tests take for granted about it, because AWS's pages contradict each other or no emulator
-does it. Makes a stack with two small buckets and a role, which cost less than a cent, and deletes them again. Needs
+Tries on real AWS what the tests take for granted about it, and what the trial (npm run demo:aws) does not reach.
+Makes a stack with two small buckets and a role, which cost less than a cent, and deletes them again. Needs
 credentials of an administrator of this account, best of one for experiments.
 
---network also reads the snapshots and functions of a deployed network: run it in both accounts. --database takes one
-snapshot of this RDS instance, and deletes it. --role, with --network, restores one snapshot as this role, which has
-only \`grantRestore\`, and deletes the instance: that costs up to an hour of it.`;
+--network also reads the snapshots of a deployed network: run it in both accounts. --role, with --network, restores one
+snapshot as this role, which has only \`grantRestore\`, and deletes the instance: that costs up to an hour of it.`;
 
 const STACK = 'ledgerhold-try-on-aws';
 const NETWORK = 'try';
@@ -133,19 +132,13 @@ async function measureLargeOutput({ region }: Deps): Promise<string> {
 
 const CLAIMS: readonly Claim[] = [
   {
-    what: 'a delivery copies a file into a bucket whose policy demands If-None-Match',
-    page: 'S3 User Guide, Enforce conditional writes on Amazon S3 buckets',
-    assumed: ['written'],
-    observe: deliver,
-  },
-  {
-    what: 'the same delivery again finds the file there',
+    what: 'a repeated delivery of a file finds it there',
     page: 'S3 API reference, CompleteMultipartUpload',
     assumed: ['there'],
-    observe: deliver,
+    observe: (deps) => deliver(deps).then(() => deliver(deps)),
   },
   {
-    what: 'CopyObject with If-None-Match into that bucket (the guide: 501, the API reference: it copies)',
+    what: 'CopyObject with If-None-Match into a member’s bucket (the guide: 501, the API reference: it copies)',
     page: 'S3 User Guide, Enforce conditional writes on Amazon S3 buckets; S3 API reference, CopyObject',
     assumed: ['501 NotImplemented', DONE],
     observe: (deps) =>
@@ -154,13 +147,6 @@ const CLAIMS: readonly Claim[] = [
           new CopyObjectCommand({ ...getTargetParams(deps, 'copy'), ...getCopySourceParams(deps), IfNoneMatch: '*' }),
         ),
       ),
-  },
-  {
-    what: 'a write without If-None-Match into that bucket is refused',
-    page: 'S3 User Guide, Enforce conditional writes on Amazon S3 buckets',
-    assumed: ['403 AccessDenied'],
-    observe: (deps) =>
-      describeOutcome(deps.s3.send(new PutObjectCommand({ ...getTargetParams(deps, 'put'), Body: BODY }))),
   },
   {
     what: 'a range of an object under 5 MB cannot be copied',
@@ -396,7 +382,6 @@ async function main(): Promise<number> {
       account: { type: 'string' },
       region: { type: 'string' },
       network: { type: 'string' },
-      database: { type: 'string' },
       role: { type: 'string' },
     },
   }).values;

@@ -1,5 +1,7 @@
 import { defineError } from '../../src/core/errors.ts';
 
+export const COMMAND = 'npm run demo:aws --';
+
 /** This machine lacks something that the demo needs. */
 export const DemoUnavailable = defineError('DemoUnavailable', 'usage');
 
@@ -8,3 +10,6 @@ export const DemoStepFailed = defineError('DemoStepFailed', 'external', (what: s
   what,
   'Run it again. If it fails again, please report it with its output.',
 ]);
+
+/** Resources of the trial remain, and may cost money. */
+export const TrialNotRemoved = defineError('TrialNotRemoved', 'external');

@@ -5,19 +5,18 @@ import { join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { getExitCode, SIGNAL_CODES } from '../../src/cli/exit-codes.ts';
 import { formatFailure } from '../../src/cli/render/failure.ts';
+import { REGION } from '../../src/core/partitions.ts';
 import { Interrupted } from '../../src/features/shared/interrupted.ts';
-import { DemoUnavailable } from './errors.ts';
+import { COMMAND, DemoUnavailable } from './errors.ts';
 import { findKeptDemo } from './kept.ts';
 import { assertPortFree, assertProgramsPresent, installEmulatorIfNeeded, PROGRAM } from './prerequisites.ts';
 import type { WorkerMessage, WorkerOptions } from './worker.ts';
 
-// `npm run demo:aws`: the real stacks, deployed to an emulator of AWS on loopback.
-
-const COMMAND = 'npm run demo:aws --';
+// `npm run demo:aws`: deploys the trial, by default to an emulator of AWS on loopback, and follows a backup through it.
 
 const NOT_SHOWN = [
   'The emulator does not show: data in the snapshots (so no restore), AWS’s timing',
-  'and quotas, private networks, a member in another account, or what it costs.',
+  'and quotas, private networks, or a member in another account.',
 ];
 
 interface Flags {
@@ -25,11 +24,34 @@ interface Flags {
   readonly port?: number;
   readonly console?: boolean;
   readonly stop?: boolean;
+  readonly account?: string;
+  readonly region?: string;
+  readonly remove?: boolean;
 }
 
 function parsePort(text: string): number {
   if (/^[1-9]\d{0,4}$/.test(text) && Number(text) <= 65_535) return Number(text);
   throw new InvalidArgumentError('It must be a number from 1 to 65535.');
+}
+
+const parseMatching = (pattern: string, example: string) => (text: string) => {
+  if (new RegExp(`^${pattern}$`).test(text)) return text;
+  throw new InvalidArgumentError(`Write it like ${example}.`);
+};
+
+async function runCommand(flags: Flags, signal: AbortSignal): Promise<number> {
+  const { account, region, remove } = flags;
+  if (account !== undefined && region !== undefined) {
+    const { removeFromAccount, runInAccount } = await import('./on-aws.ts');
+    return (remove === true ? removeFromAccount : runInAccount)({ account, region }, signal);
+  }
+  if ((account ?? region ?? remove) !== undefined)
+    throw new DemoUnavailable(
+      'a real account needs both --account and --region',
+      'Without them, the emulator is used.',
+    );
+  if (flags.stop === true) return stopKeptDemo();
+  return flags.console === true ? openConsole(signal) : runDemo(flags, signal);
 }
 
 async function runDemo({ keep = false, port }: Flags, signal: AbortSignal): Promise<number> {
@@ -40,14 +62,14 @@ async function runDemo({ keep = false, port }: Flags, signal: AbortSignal): Prom
   await assertProgramsPresent();
   signal.throwIfAborted();
   const startedAt = performance.now();
-  console.log('The real stacks on an emulator of AWS, with toy nodes. No account is used.');
+  console.log('The trial on an emulator of AWS, with a toy ledger. No account is used.');
   const exit = await runWorker({ python, port, keep }, signal);
   signal.throwIfAborted();
   if (exit !== 0) return exit;
   const done = `Done in ${Math.round((performance.now() - startedAt) / 1000)} s.`;
   const end = keep
     ? [
-        `${done} It keeps running, with a backup every minute:`,
+        `${done} It keeps running:`,
         `  ${COMMAND} --console    # open the console on its vault`,
         `  ${COMMAND} --stop       # remove everything`,
       ]
@@ -102,12 +124,21 @@ async function stopKeptDemo(): Promise<number> {
   return 0;
 }
 
+const EMULATOR_FLAGS = ['keep', 'port', 'console', 'stop'];
+
 const flags = new Command(COMMAND)
-  .description('Deploy the real stacks to an emulator of AWS, and follow a backup through them.')
+  .description('Deploy the trial to an emulator of AWS, or to a real account, and follow a backup through it.')
   .option('--keep', 'leave it running')
   .option('--port <number>', 'the emulator’s port on 127.0.0.1; default: a free one', parsePort)
   .addOption(new Option('--console', 'open the console of the kept demo').conflicts(['keep', 'port', 'stop']))
   .addOption(new Option('--stop', 'remove the kept demo').conflicts(['keep', 'port']))
+  .addOption(
+    new Option('--account <digits>', 'use this real account instead, which costs money; it asks first')
+      .argParser(parseMatching('\\d{12}', '111111111111'))
+      .conflicts(EMULATOR_FLAGS),
+  )
+  .option('--region <region>', 'with --account: the Region', parseMatching(REGION, 'eu-central-1'))
+  .option('--remove', 'with --account: only remove a trial from it, with its snapshots and buckets')
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse()
   .opts<Flags>();
@@ -117,11 +148,12 @@ process.on('SIGINT', () => abort.abort(new Interrupted('SIGINT')));
 for (const name of ['SIGTERM', 'SIGHUP']) process.on(name, () => abort.abort(new Interrupted('SIGTERM')));
 
 try {
-  if (flags.stop === true) process.exitCode = await stopKeptDemo();
-  else process.exitCode = await (flags.console === true ? openConsole(abort.signal) : runDemo(flags, abort.signal));
+  process.exitCode = await runCommand(flags, abort.signal);
 } catch (error) {
   const exit = getExitCode(error);
-  console.error(abort.signal.aborted ? 'Interrupted. Everything is removed.' : formatFailure(error, exit).join('\n'));
+  console.error(
+    error instanceof Interrupted ? 'Interrupted. Everything is removed.' : formatFailure(error, exit).join('\n'),
+  );
   process.exitCode = exit;
 }
 // A kept worker must not hold this process.

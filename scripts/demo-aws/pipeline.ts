@@ -1,151 +1,170 @@
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
-import { KMSClient } from '@aws-sdk/client-kms';
-import { DescribeDBSnapshotsCommand, RDSClient } from '@aws-sdk/client-rds';
-import { CreateBucketCommand, PutBucketPolicyCommand, S3Client } from '@aws-sdk/client-s3';
+import {
+  CloudFormationClient,
+  CreateStackCommand,
+  DescribeStacksCommand,
+  waitUntilStackCreateComplete,
+} from '@aws-sdk/client-cloudformation';
+import { CloudWatchClient, DescribeAlarmsCommand } from '@aws-sdk/client-cloudwatch';
+import { paginateDescribeDBSnapshots, RDSClient } from '@aws-sdk/client-rds';
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { DescribeExecutionCommand, ListExecutionsCommand, SFNClient } from '@aws-sdk/client-sfn';
-import { createKmsSigner } from '../../src/aws/kms-signer.ts';
-import { CHAIN_NODE, DEMO_NETWORK, VALIDATOR_NODE } from '../../src/cli/demo/network/config.ts';
-import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
-import { formatCount } from '../../src/core/format-count.ts';
-import type { OwnStatus } from '../../src/features/members/client/member.ts';
+import * as trial from '../../lib/trial/names.ts';
+import { CONFIG_OUTPUT, getIdentitiesSecretName, getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { runProgram } from '../../src/io/process/program.ts';
-import { type DeployedApp, prepareCdkApp } from '../emulator/cdk.ts';
-import { ACCOUNT, type Ministack, REGION } from '../emulator/ministack.ts';
 import { waitFor } from '../emulator/poll.ts';
-import { assertNothingDenied, runWatchdog } from './check-permissions.ts';
 import { DemoStepFailed } from './errors.ts';
 import { PROGRAM } from './prerequisites.ts';
-import { DATABASES, MEMBER, MEMBER_BUCKET, type World } from './world.ts';
+import { type Account, MEMBER_STACK } from './remove.ts';
 
-const PUBLIC_KEY_FILE = 'public-key.pem';
-
-/** How to run `ledgerhold` against the emulator, and against nothing else. */
+/** How to run `ledgerhold` against the deployed trial. */
 export interface Deployment {
   readonly cwd: string;
-  readonly env: Readonly<Record<string, string>>;
+  readonly env: NodeJS.ProcessEnv;
   readonly vault: string;
+  /** Its fingerprint. */
   readonly publicKey: string;
+  readonly memberBucket: string;
 }
 
-interface Pipeline {
-  readonly ministack: Ministack;
-  readonly world: World;
+/** The emulator, or a real account. */
+export interface Target extends Account, Pick<Deployment, 'cwd' | 'env'> {
+  readonly cdk: (...args: readonly string[]) => Promise<unknown>;
+  readonly isEmulated: boolean;
   readonly signal: AbortSignal;
   readonly report: (label: string, text: string) => void;
 }
 
-interface Deployed extends Pipeline {
-  readonly app: DeployedApp;
-  /** Resolves to the JSON result of a command that has succeeded. */
-  readonly ledgerhold: <Json>(...args: readonly string[]) => Promise<Json>;
+type Invitation = Readonly<Record<'invitation' | 'fingerprint' | 'bucket' | 'copy', string>>;
+
+/** What the demo reads of the config that the stack publishes. */
+interface PublishedConfig {
+  readonly vault: { readonly s3: { readonly bucket: string } };
+  readonly nodes: readonly [
+    { readonly components: Readonly<Record<'validator-app' | 'participant', { rds: string }>> },
+  ];
 }
 
-/** Deploys the stacks, and follows one backup of each kind to its verification. */
-export async function runPipeline(pipeline: Pipeline): Promise<Deployment> {
-  const { ministack, signal } = pipeline;
-  const app = await deploy(pipeline);
-  const [, apiId] = /\/\/(\w+)\./.exec(await app.output('Url')) ?? [];
-  const env = {
-    ...ministack.env,
-    HOME: ministack.home,
-    // The emulator serves an API under a path, not under a host name of its own.
-    LEDGERHOLD_API: `${ministack.endpoint}/_aws/execute-api/${apiId}/v1`,
-    LEDGERHOLD_MEMBER: MEMBER,
-  };
-  const deployment = { cwd: ministack.home, env, vault: await app.output('Vault'), publicKey: PUBLIC_KEY_FILE };
-  const ledgerhold = <Json>(...args: readonly string[]) => runLedgerhold<Json>(deployment, args, signal);
-  const deployed = { ...pipeline, app, ledgerhold };
-  await ledgerhold('init', '--outputs', 'outputs.json');
-  const signer = createKmsSigner(new KMSClient(ministack.connection), await app.output('SigningKey'));
-  await writeFile(join(ministack.home, PUBLIC_KEY_FILE), await signer.publicKeyPem());
-  // The chain comes first, so that the schedule has time to fire.
-  await backUpChainAndDeliver(deployed);
-  await waitForScheduledBackup(deployed);
-  await checkSnapshotOrder(deployed);
-  await checkIdentities(deployed);
-  const watched = await runWatchdog(ministack).finally(() => assertNothingDenied(ministack, MEMBER_BUCKET));
-  pipeline.report('watchdog', `saw ${formatCount(watched, 'node')}; IAM denied no call of any function`);
-  await ledgerhold('verify', '--all', '--vault', deployment.vault, '--public-key', PUBLIC_KEY_FILE);
-  pipeline.report('verify', 'the whole vault is verified, with the public key from KMS');
-  return deployment;
-}
+const STACK = ['--stack', trial.TRIAL_STACK];
 
-async function deploy({ ministack, world, signal, report }: Pipeline): Promise<DeployedApp> {
-  const app = await prepareCdkApp(ministack, world.config, { signal });
-  await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
-  report('cdk bootstrap', 'done; cdk deploy takes up to a minute');
-  const output = await app.cdk('deploy', '--all', '--require-approval', 'never');
-  const stacks = output.match(/^Stack ARN:/gm) ?? [];
-  report('cdk deploy', `${formatCount(stacks.length, 'stack')}: vault, keys, Lambdas, workflows, schedules, API`);
-  return app;
-}
-
-async function backUpChainAndDeliver({ ministack, ledgerhold, signal, report }: Deployed): Promise<void> {
-  const { head } = await ledgerhold<{ head: { number: number } }>('backup', '--node', CHAIN_NODE);
+/** Deploys the trial, and follows one backup of each kind to its verification. Stops at the first step that fails. */
+export async function runPipeline(target: Target): Promise<Deployment> {
+  const { cwd, env, report } = target;
+  const { config, pagerTopic } = await deploy(target);
+  // The invitation comes first, so that the operator's side meets a bucket that does not exist yet.
+  const invited = await runLedgerhold<Invitation>(target, ...STACK, 'members', 'invite', trial.TRIAL_MEMBER);
+  report(
+    'invitation',
+    `one file for ${trial.TRIAL_MEMBER}, with the key’s fingerprint ${invited.fingerprint.slice(0, 8)}…`,
+  );
+  const { head } = await backUp<{ head: { number: number } }>(target, trial.TRIAL_CHAIN);
   report('chain', `Lambdas exported blocks 0 to ${head.number}; both validators agree`);
-
-  const bucket = ['--bucket', MEMBER_BUCKET];
-  const { template } = await ledgerhold<{ template: string }>('member', 'template', '--for', 'json', ...bucket);
-  const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
-  await s3.send(new CreateBucketCommand({ Bucket: MEMBER_BUCKET }));
-  await s3.send(new PutBucketPolicyCommand({ Bucket: MEMBER_BUCKET, Policy: template }));
-  await ledgerhold('member', 'register', ...bucket, '--region', REGION);
-  report('member', `${MEMBER} registered its own bucket through the API`);
-
-  await ledgerhold('member', 'resume');
-  const findDelivered = async () => {
-    const { status } = await ledgerhold<OwnStatus>('member', 'status');
-    return status?.behind.some(({ block, manifests }) => block === head.number && manifests === 0) || undefined;
-  };
-  await waitFor('the delivery', findDelivered, signal);
-  await ledgerhold('member', 'verify', '--public-key', PUBLIC_KEY_FILE);
-  report('delivery', `${MEMBER} received blocks 0 to ${head.number}, and verified them itself`);
+  await backUp(target, trial.TRIAL_VALIDATOR);
+  await checkSnapshotOrder(target, config);
+  await checkIdentities(target);
+  const vault = `s3://${config.vault.s3.bucket}/${trial.TRIAL_NETWORK}`;
+  const verify = (url: string) =>
+    runLedgerhold(target, 'verify', '--all', '--vault', url, '--public-key', invited.fingerprint);
+  await verify(vault);
+  report('verify', 'the whole vault is verified, with only that fingerprint');
+  await joinAsMember(target, invited, head.number);
+  await verify(invited.copy);
+  report('member', `${trial.TRIAL_MEMBER} deployed the file, and verified its copy of all blocks`);
+  await testRestore(target);
+  await checkNothingPages(target, pagerTopic);
+  return { cwd, env, vault, publicKey: invited.fingerprint, memberBucket: invited.bucket };
 }
 
-/** The first run may fire while the stack is still being deployed. */
-const MAX_FAILED_RUNS = 1;
-
-/** Nothing here starts this workflow, so each execution is the schedule's. */
-async function waitForScheduledBackup({ ministack, app, signal, report }: Deployed): Promise<void> {
-  const sfn = new SFNClient(ministack.connection);
-  const stateMachineArn = await app.output('BackupArn');
-  const findSucceeded = async () => {
-    const { executions = [] } = await sfn.send(new ListExecutionsCommand({ stateMachineArn }));
-    const failed = executions.filter(({ status }) => status === 'FAILED');
-    if (failed.length <= MAX_FAILED_RUNS) return executions.find(({ status }) => status === 'SUCCEEDED');
-    const { error, cause } = await sfn.send(new DescribeExecutionCommand({ executionArn: failed[0]?.executionArn }));
-    throw new DemoStepFailed(`the scheduled backup failed with ${error}: ${cause}`);
-  };
-  report('schedule', 'fires at the next full minute, unless it already has');
-  const { startDate } = await waitFor('a scheduled backup', findSucceeded, signal);
-  const time = startDate?.toISOString().slice(11, 16);
-  report('Step Functions', `backed up ${VALIDATOR_NODE}, started by the schedule at ${time} UTC`);
+async function deploy({ cdk, connection, report }: Target) {
+  const StackName = trial.TRIAL_STACK;
+  const accepted = ['--parameters', `${trial.COST_PARAMETER}=yes`, '--require-approval', 'never'];
+  await cdk('deploy', StackName, ...accepted).catch((error: unknown) => {
+    throw error instanceof Error && error.name === 'Error' ? new DemoStepFailed(error.message.slice(-3000)) : error;
+  });
+  report('cdk deploy', 'toy ledger, vault, keys, Lambdas, workflows, schedules, alarms');
+  const { Stacks } = await new CloudFormationClient(connection).send(new DescribeStacksCommand({ StackName }));
+  const read = (name: string) => Stacks?.[0]?.Outputs?.find(({ OutputKey }) => OutputKey === name)?.OutputValue ?? '';
+  return { config: JSON.parse(read(CONFIG_OUTPUT)) as PublishedConfig, pagerTopic: read('PagerTopic') };
 }
 
-async function checkSnapshotOrder({ ministack, report }: Deployed): Promise<void> {
-  const rds = new RDSClient(ministack.connection);
-  const { DBSnapshots = [] } = await rds.send(new DescribeDBSnapshotsCommand({ SnapshotType: 'manual' }));
-  const byTime = DBSnapshots.toSorted((a, b) => Number(a.SnapshotCreateTime) - Number(b.SnapshotCreateTime));
-  const order = [...new Set(byTime.map(({ DBInstanceIdentifier }) => DBInstanceIdentifier))].join(', then ');
-  if (order !== DATABASES.join(', then ')) throw new DemoStepFailed(`RDS has snapshots in the order "${order}"`);
-  report('RDS', `snapshots in order: ${order}`);
+/** The deployment starts a first backup by itself, which may still be running. */
+async function backUp<Json>(target: Target, node: string): Promise<Json> {
+  for (;;) {
+    try {
+      return await runLedgerhold<Json>(target, ...STACK, 'backup', '--node', node);
+    } catch (error) {
+      if (!(error instanceof DemoStepFailed && error.message.includes('"SLOT_RUNNING"'))) throw error;
+      await sleep(30_000, undefined, { signal: target.signal });
+    }
+  }
 }
 
-async function checkIdentities({ ministack, world, report }: Deployed): Promise<void> {
-  const SecretId = getIdentitiesSecretName(DEMO_NETWORK, VALIDATOR_NODE);
-  const secret = await new SecretsManagerClient(ministack.connection).send(new GetSecretValueCommand({ SecretId }));
+async function checkSnapshotOrder({ connection, report }: Target, { nodes: [{ components }] }: PublishedConfig) {
+  const pages = paginateDescribeDBSnapshots({ client: new RDSClient(connection) }, { SnapshotType: 'manual' });
+  const sources = (await Array.fromAsync(pages))
+    .flatMap(({ DBSnapshots = [] }) => DBSnapshots)
+    .filter(({ DBSnapshotIdentifier }) => DBSnapshotIdentifier?.startsWith(getSnapshotPrefix(trial.TRIAL_NETWORK)))
+    .toSorted((a, b) => Number(a.SnapshotCreateTime) - Number(b.SnapshotCreateTime))
+    .map(({ DBInstanceIdentifier }) => DBInstanceIdentifier);
+  const order = [...new Set(sources)].join(', then ');
+  if (order !== `${components['validator-app'].rds}, then ${components.participant.rds}`)
+    throw new DemoStepFailed(`RDS has snapshots in the order "${order}"`);
+  report('RDS', 'snapshots in order: validator-app, then participant');
+}
+
+async function checkIdentities({ connection, report }: Target): Promise<void> {
+  const SecretId = getIdentitiesSecretName(trial.TRIAL_NETWORK, trial.TRIAL_VALIDATOR);
+  const secret = await new SecretsManagerClient(connection).send(new GetSecretValueCommand({ SecretId }));
   const { gzip } = JSON.parse(secret.SecretString ?? '{}') as { gzip?: string };
   const text = gzip === undefined ? '' : gunzipSync(Buffer.from(gzip, 'base64')).toString();
-  if (!text.includes(world.participantId)) throw new DemoStepFailed(`${SecretId} lacks the validator’s identities`);
+  if (!text.includes('PAR::toy-validator::')) throw new DemoStepFailed(`${SecretId} lacks the validator’s identities`);
   report('identities', `in Secrets Manager: ${SecretId}`);
 }
 
-async function runLedgerhold<Json>({ cwd, env }: Deployment, args: readonly string[], signal: AbortSignal) {
-  const argv = [process.execPath, PROGRAM, ...args, '--json'];
-  const { status, stdout, stderr } = await runProgram({ argv, cwd, environment: env }, { signal });
+interface MemberList {
+  readonly members: readonly [{ readonly chains: readonly { readonly block: number; readonly manifests: number }[] }];
+}
+
+/** Deploys the invitation, and waits for the files. Asks for the check, which would otherwise come within an hour. */
+async function joinAsMember(target: Target, { invitation }: Invitation, head: number): Promise<void> {
+  const { connection, signal } = target;
+  const client = new CloudFormationClient(connection);
+  const stack = { StackName: MEMBER_STACK };
+  await client.send(new CreateStackCommand({ ...stack, TemplateBody: invitation }));
+  await waitUntilStackCreateComplete(
+    { client, maxWaitTime: 600, minDelay: 1, maxDelay: 5, abortSignal: signal },
+    stack,
+  );
+  await runLedgerhold(target, ...STACK, 'members', 'check', trial.TRIAL_MEMBER);
+  const findDelivered = async () => {
+    const { members } = await runLedgerhold<MemberList>(target, ...STACK, 'members', 'list');
+    return members[0].chains.some(({ block, manifests }) => block === head && manifests === 0) || undefined;
+  };
+  await waitFor('the delivery', findDelivered, signal);
+}
+
+async function testRestore(target: Target): Promise<void> {
+  if (target.isEmulated) return target.report('restore test', 'not run: the emulator’s snapshots hold no data');
+  await runLedgerhold(target, ...STACK, 'restore', 'test', '--node', trial.TRIAL_VALIDATOR);
+  target.report('restore test', 'both snapshots were restored, and are consistent');
+}
+
+async function checkNothingPages(target: Target, pagerTopic: string): Promise<void> {
+  await runLedgerhold(target, ...STACK, 'status', '--check');
+  const request = new DescribeAlarmsCommand({ StateValue: 'ALARM', ActionPrefix: pagerTopic });
+  const { MetricAlarms = [] } = await new CloudWatchClient(target.connection).send(request);
+  if (MetricAlarms.length > 0)
+    throw new DemoStepFailed(`these alarms page: ${MetricAlarms.map(({ AlarmName }) => AlarmName).join(', ')}`);
+  target.report('alarms', '`status --check` passes, and no alarm pages');
+}
+
+/** A restore test on AWS takes up to an hour. */
+const COMMAND_TIMEOUT_SECONDS = 3 * 3600;
+
+/** Resolves to the JSON result of a command that has succeeded. */
+async function runLedgerhold<Json>({ cwd, env, signal }: Target, ...args: readonly string[]): Promise<Json> {
+  const command = { argv: [process.execPath, PROGRAM, ...args, '--json'], cwd, environment: env };
+  const { status, stdout, stderr } = await runProgram(command, { signal, timeoutSeconds: COMMAND_TIMEOUT_SECONDS });
   if (status === 0) return JSON.parse(stdout.toString()) as Json;
   throw new DemoStepFailed(`ledgerhold ${args.join(' ')} exited with ${status}: ${stderr} ${stdout.toString()}`);
 }

@@ -24,8 +24,12 @@ export async function assertPortFree(port: number): Promise<void> {
   await once(server.close(), 'close');
 }
 
-export async function assertProgramsPresent(): Promise<void> {
+export function assertBuilt(): void {
   if (!existsSync(PROGRAM)) throw new DemoUnavailable('ledgerhold is not built', 'Run `npm run build`.');
+}
+
+export async function assertProgramsPresent(): Promise<void> {
+  assertBuilt();
   if (await succeeds('openssl', 'version')) return;
   throw new DemoUnavailable(
     'openssl is missing; it makes the emulator’s certificate',

@@ -2,12 +2,14 @@ import { once } from 'node:events';
 import { formatRow } from '../../src/cli/demo/summary.ts';
 import { getExitCode } from '../../src/cli/exit-codes.ts';
 import { formatFailure } from '../../src/cli/render/failure.ts';
-import { startMinistack } from '../emulator/ministack.ts';
+import { formatCount } from '../../src/core/format-count.ts';
+import { prepareCdkApp } from '../emulator/cdk.ts';
+import { ACCOUNT, REGION, startMinistack } from '../emulator/ministack.ts';
+import { assertNothingDenied, runWatchdog } from './check-permissions.ts';
 import { serveKeptDemo } from './kept.ts';
 import { runPipeline } from './pipeline.ts';
-import { startWorld } from './world.ts';
 
-// The process that owns the emulator and the toy nodes. `main.ts` starts it without the user's environment, so that no
+// The process that owns the emulator. `main.ts` starts it without the user's environment, so that no
 // library can find a credential, a profile or a proxy. With `keep`, it outlives `main.ts`.
 
 export interface WorkerOptions {
@@ -32,9 +34,15 @@ try {
   await using cleanup = new AsyncDisposableStack();
   const ministack = await startMinistack(python, { enforced: true, port, signal });
   cleanup.defer(ministack.stop);
-  const world = await startWorld(ministack, cleanup, signal);
   report('emulator', `MiniStack on ${ministack.endpoint}, enforcing IAM`);
-  const deployment = await runPipeline({ ministack, world, signal, report });
+  const { cdk } = await prepareCdkApp(ministack, undefined, { context: { trial: 'emulator' }, signal });
+  await cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
+  const { connection, home } = ministack;
+  const env = { ...ministack.env, HOME: home };
+  const target = { account: ACCOUNT, connection, cwd: home, env, cdk, isEmulated: true, signal, report };
+  const deployment = await runPipeline(target);
+  const watched = await runWatchdog(ministack).finally(() => assertNothingDenied(ministack, deployment.memberBucket));
+  report('watchdog', `saw ${formatCount(watched, 'node')}; IAM denied no call of any function`);
   if (keep) {
     cleanup.use(await serveKeptDemo(deployment, stop));
     process.off('disconnect', stop);

@@ -5,7 +5,7 @@ import { BIN, ROOT } from './emulator.ts';
 import type { Ministack } from './ministack.ts';
 
 const PRELOAD = new URL('./cdk-preload.mjs', import.meta.url).href;
-const TIMEOUT_SECONDS = 1800;
+const TIMEOUT_SECONDS = 7200;
 
 /** The published CDK CLI, on this project's unchanged app. */
 export interface DeployedApp {
@@ -22,17 +22,35 @@ interface AppOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Writes a config into the emulator's folder, and returns the app for it. */
+/** Runs the CDK CLI on this project's app, with its files in `home`. Resolves to its output, and rejects with it. */
+export async function runCdk(
+  args: readonly string[],
+  home: string,
+  environment: NodeJS.ProcessEnv,
+  signal: AbortSignal | undefined,
+): Promise<string> {
+  // In the app's folder, the CLI would synthesize the app before it prepares an account.
+  const cwd = args[0] === 'bootstrap' ? home : ROOT;
+  const all = [...args, '--no-notices', '--no-color', '--output', join(home, 'cdk.out')];
+  const argv = ['/bin/sh', '-c', 'exec "$@" 2>&1', 'sh', join(BIN, 'cdk'), ...all];
+  const ended = await runProgram({ argv, cwd, environment }, { signal, timeoutSeconds: TIMEOUT_SECONDS });
+  const text = ended.stdout.toString();
+  if (ended.status !== 0) throw new Error(`cdk ${args[0]} ended with ${ended.status}: ${text}`);
+  return text;
+}
+
+/** Writes a config, if one is given, into the emulator's folder, and returns the app for it. */
 export async function prepareCdkApp(
   { home, env: emulatorEnv }: Ministack,
-  yaml: string,
+  yaml: string | undefined,
   { context, env = {}, signal }: AppOptions = {},
 ): Promise<DeployedApp> {
   const config = join(home, 'ledgerhold.yaml');
   const outputs = join(home, 'outputs.json');
-  await writeFile(config, yaml);
-  const given = Object.entries({ config, ...context }).flatMap(([key, value]) => ['--context', `${key}=${value}`]);
-  const always = ['--no-notices', '--no-color', '--output', join(home, 'cdk.out'), ...given];
+  if (yaml !== undefined) await writeFile(config, yaml);
+  const given = Object.entries({ ...(yaml !== undefined && { config }), ...context }).map(
+    (pair) => `--context=${pair.join('=')}`,
+  );
   const environment = {
     ...emulatorEnv,
     ...env,
@@ -46,16 +64,13 @@ export async function prepareCdkApp(
     CDK_VALIDATION: 'false',
   };
   return {
-    async cdk(...args) {
-      const all = [...args, ...always, ...(args[0] === 'deploy' ? ['--outputs-file', outputs] : [])];
-      // In the app's folder, the CLI would synthesize the app before it prepares an account.
-      const cwd = args[0] === 'bootstrap' ? home : ROOT;
-      const argv = ['/bin/sh', '-c', 'exec "$@" 2>&1', 'sh', join(BIN, 'cdk'), ...all];
-      const ended = await runProgram({ argv, cwd, environment }, { signal, timeoutSeconds: TIMEOUT_SECONDS });
-      const text = ended.stdout.toString();
-      if (ended.status !== 0) throw new Error(`cdk ${args.join(' ')} ended with ${ended.status}: ${text}`);
-      return text;
-    },
+    cdk: (...args) =>
+      runCdk(
+        [...args, ...given, ...(args[0] === 'deploy' ? ['--outputs-file', outputs] : [])],
+        home,
+        environment,
+        signal,
+      ),
     async output(name) {
       const stacks: Record<string, Record<string, string>> = JSON.parse(await readFile(outputs, 'utf8'));
       const all = Object.values(stacks).flatMap((each) => Object.entries(each));

@@ -6,11 +6,14 @@ name before the message, and the answer is parted again.
 The log of a call is whole: the worker marks its end, where MiniStack takes a pause of 5 ms for it.
 And what RDS has nothing to say about it leaves out, where MiniStack says it with an empty text: no cluster is called "".
 It tells how much of the account's snapshot quotas is used, of 100 each.
-Its CloudFormation gives a bucket the locks of objects that the template asks for, and refers to a secret by its ARN.
+Its CloudFormation gives a bucket the locks of objects and the account-regional name that the template asks for, and refers
+to a secret by its ARN. A function's URL is on the emulator, where MiniStack gives an address at AWS. A deleted stack
+still lists its resources.
 Where IAM decides, a call that names a snapshot or a subnet group is about that one, and one that lists snapshots about all
 snapshots, and not about everything.
 Its scheduler says to a target at which time it was due; MiniStack leaves the placeholder of that time as it is.
-Of the cron schedules only those of every minute fire, so that no test depends on the time of day.
+Of the cron schedules only those of every minute fire, so that no test depends on the time of day. Nor does the schedule
+that starts missing backups, which would add runs to whichever test lasts some minutes.
 CloudTrail knows the calls of RDS by their names, where MiniStack takes them from the address of a call alone.
 A search of a log for members of JSON finds the lines that have them, where MiniStack finds every line.
 Policies may ask whether a write of S3 has a condition, and whether it creates an object; a session's principal is its
@@ -25,11 +28,13 @@ It also adds each call that IAM denies to `denials.log` in its folder.
 """
 
 import json
+import os
 import queue
 import re
 import time
 
 from ministack.core import iam_actions, iam_evaluator, lambda_runtime
+from ministack.core.responses import get_account_id, get_region
 from ministack.services import (
     cloudtrail,
     cloudwatch,
@@ -43,7 +48,7 @@ from ministack.services import (
     secretsmanager,
     stepfunctions,
 )
-from ministack.services.cloudformation import provisioners
+from ministack.services.cloudformation import handlers, provisioners
 
 MARK = "\x1f"
 LOST = "error: String(err.message || err)"
@@ -172,14 +177,48 @@ BUCKETS = provisioners._RESOURCE_HANDLERS["AWS::S3::Bucket"]
 create_bucket = BUCKETS["create"]
 
 
-def create_bucket_with_locks(logical_id, properties, stack_name):
+def create_bucket_as_asked(logical_id, properties, stack_name):
+    if properties.get("BucketNamespace") == "account-regional":
+        properties = {**properties, "BucketName": f"{properties['BucketNamePrefix']}-{get_account_id()}-{get_region()}-an"}
     name, attributes = create_bucket(logical_id, properties, stack_name)
     if str(properties.get("ObjectLockEnabled")).lower() == "true":
         s3._bucket_object_lock[name] = {"enabled": True, "default_retention": None}
     return name, attributes
 
 
-BUCKETS["create"] = create_bucket_with_locks
+BUCKETS["create"] = create_bucket_as_asked
+
+URL_AT_AWS = re.compile(r"https://([\w-]+)\.lambda-url\..*")
+URL_HERE = rf"http{'s' if os.environ.get('USE_SSL') else ''}://127.0.0.1:{os.environ.get('GATEWAY_PORT')}/_aws/lambda-url/\1/"
+url_attributes = provisioners._lambda_url_attributes
+provisioners._lambda_url_attributes = lambda config: {
+    **url_attributes(config),
+    "FunctionUrl": URL_AT_AWS.sub(URL_HERE, config["FunctionUrl"]),
+}
+
+STACKS = handlers._ACTION_HANDLERS
+delete_stack, list_resources = STACKS["DeleteStack"], STACKS["ListStackResources"]
+
+
+def delete_and_remember(parameters):
+    stack = handlers._resolve_stack(handlers._p(parameters, "StackName"))
+    if stack is not None:
+        stack.setdefault("_former", dict(stack.get("_resources", {})))
+    return delete_stack(parameters)
+
+
+def list_former_resources(parameters):
+    stack = handlers._resolve_stack(handlers._p(parameters, "StackName"))
+    if stack is None or stack["StackStatus"] != "DELETE_COMPLETE":
+        return list_resources(parameters)
+    stack["_resources"] = stack.get("_former", {})
+    try:
+        return list_resources(parameters)
+    finally:
+        stack["_resources"] = {}
+
+
+STACKS.update(DeleteStack=delete_and_remember, ListStackResources=list_former_resources)
 
 SECRETS = provisioners._RESOURCE_HANDLERS["AWS::SecretsManager::Secret"]
 create_secret = SECRETS["create"]
@@ -240,7 +279,8 @@ def is_due_by_time_of_day(schedule):
 
 
 def invoke_at_its_time(target, event, rule, view=None):
-    if event.get("Source") == "aws.scheduler" and is_due_by_time_of_day(rule):
+    is_catch_up = '"isRetained"' in (target.get("Input") or "")
+    if event.get("Source") == "aws.scheduler" and (is_due_by_time_of_day(rule) or is_catch_up):
         return None
     if event.get("Source") == "aws.scheduler" and target.get("Input"):
         # Its turns are some seconds late; schedules are due at whole minutes.

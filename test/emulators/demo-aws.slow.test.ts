@@ -5,19 +5,38 @@ import { Agent } from 'node:https';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import {
+  CloudFormationClient,
+  CreateStackCommand,
+  DescribeStacksCommand,
+  waitUntilStackCreateComplete,
+} from '@aws-sdk/client-cloudformation';
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
+import {
+  CreateDBSnapshotCommand,
+  DescribeDBInstancesCommand,
+  DescribeDBSnapshotsCommand,
+  RDSClient,
+  RestoreDBInstanceFromDBSnapshotCommand,
+} from '@aws-sdk/client-rds';
 import {
   CreateBucketCommand,
   DeleteObjectCommand,
   GetObjectCommand,
+  ListBucketsCommand,
   ListObjectsV2Command,
   PutBucketPolicyCommand,
+  PutObjectLegalHoldCommand,
   S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { TRIAL_NETWORK, TRIAL_STACK } from '../../lib/trial/names.ts';
 import { findKeptDemo } from '../../scripts/demo-aws/kept.ts';
 import type { Deployment } from '../../scripts/demo-aws/pipeline.ts';
+import { createDatabase } from '../../scripts/emulator/rds.ts';
 import { listSchedules } from '../../scripts/emulator/scheduler.ts';
+import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
+import { watchStack } from '../support/alarms/watched-network.ts';
 import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/fixture.ts';
 import { findAccessibilityViolations, openConsolePage } from '../support/console/browser.ts';
 import { describeWithChromium } from '../support/console/describe.ts';
@@ -25,9 +44,16 @@ import { startConsoleProgram } from '../support/console/program.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION } from '../support/emulators/ministack.ts';
 import { serve } from '../support/loopback.ts';
-import { pollUntilDefined } from '../support/processes.ts';
 
 const SCRIPT = join(import.meta.dirname, '../../scripts/demo-aws/main.ts');
+
+interface Resource {
+  readonly Type: string;
+  readonly DeletionPolicy?: string;
+  readonly Properties?: { readonly AlarmName?: string; readonly AlarmActions?: unknown };
+}
+
+const REAL_ACCOUNT = ['--account', ACCOUNT, '--region', REGION];
 
 let folder: string;
 /** Stands for the user's proxy, endpoint and metadata service. */
@@ -56,6 +82,7 @@ const start = (args: readonly string[], env: NodeJS.ProcessEnv = {}) =>
       TMPDIR: join(folder, 'tmp'),
       NODE_COMPILE_CACHE: undefined,
       AWS_PROFILE: 'no-such-profile',
+      AWS_ENDPOINT_URL: trap.origin,
       AWS_ENDPOINT_URL_S3: trap.origin,
       AWS_EC2_METADATA_SERVICE_ENDPOINT: trap.origin,
       HTTPS_PROXY: trap.origin,
@@ -80,6 +107,20 @@ describe('npm run demo:aws refuses to start', () => {
   test('the AWS demo refuses to start on a port in use', async () => {
     const result = await waitForResult(start(['--port', new URL(trap.origin).port]));
     expect(result).toMatchObject({ status: 2, stderr: expect.stringMatching(/is in use\n.*leave out --port/) });
+  });
+
+  test.each([
+    [['--account', ACCOUNT], 'both --account and --region'],
+    [['--region', REGION], 'both --account and --region'],
+    [['--remove'], 'both --account and --region'],
+    [[...REAL_ACCOUNT, '--keep'], 'cannot be used with'],
+    [REAL_ACCOUNT, 'you did not type yes'],
+    [[...REAL_ACCOUNT, '--remove'], 'you did not type yes'],
+  ])('the AWS demo calls no account with %j, and no answer', async (args, reason) => {
+    const child = start(args);
+    child.stdin.end();
+    expect(await waitForResult(child)).toMatchObject({ status: 2, stderr: expect.stringContaining(reason) });
+    expect(trapped).toBe(0);
   });
 
   test('the AWS demo refuses to open the console unless a demo was left running', async () => {
@@ -109,7 +150,11 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       const kept = await findKeptDemo(folder);
       if (kept === undefined) throw new Error('no demo is kept');
       kept.disconnect();
-      deployment = kept.deployment;
+      const { cwd, env } = kept.deployment;
+      const [, id] = /\/\/(\w+)\.execute-api/.exec(await readFile(join(cwd, 'outputs.json'), 'utf8')) ?? [];
+      // The emulator serves an API under a path, not under a host name of its own.
+      const api = `${env['AWS_ENDPOINT_URL']}/_aws/execute-api/${id}/v1`;
+      deployment = { ...kept.deployment, env: { ...env, LEDGERHOLD_API: api, LEDGERHOLD_MEMBER: 'bank-a' } };
       const { AWS_ENDPOINT_URL = '', AWS_SECRET_ACCESS_KEY = '', AWS_CA_BUNDLE = '' } = deployment.env;
       connection = {
         endpoint: AWS_ENDPOINT_URL,
@@ -124,6 +169,11 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       const { cwd, env } = deployment;
       return waitForResult(spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd, env }));
     };
+    async function readTemplate() {
+      const file = join(deployment.cwd, 'cdk.out', `${TRIAL_STACK}.template.json`);
+      const { Parameters, Rules, Resources, Outputs } = JSON.parse(await readFile(file, 'utf8'));
+      return { Parameters, Rules, Outputs, Resources: Object.values<Resource>(Resources) };
+    }
     const runOnVault = (...args: string[]) =>
       run(...args, '--vault', deployment.vault, '--public-key', deployment.publicKey);
 
@@ -132,17 +182,37 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       expect(lines.length).toBeLessThanOrEqual(20);
       expect(lines.filter((line) => line.length > 80)).toEqual([]);
       expect(result.stdout).toMatch(
-        /cdk deploy +\d stacks[^]*received blocks 0 to 28[^]*started by the schedule[^]*validator-app, then participant[^]*Secrets Manager[^]*saw 2 nodes; IAM denied no call[^]*is verified[^]*does not show[^]*--console[^]*--stop/,
+        /cdk deploy[^]*invitation[^]*blocks 0 to 100[^]*validator-app, then participant[^]*Secrets Manager[^]*is verified[^]*verified its copy[^]*restore test +not run[^]*no alarm pages[^]*saw 2 nodes; IAM denied no call[^]*does not show[^]*--console[^]*--stop/,
       );
     });
 
     test('the AWS demo leaves a healthy vault, which the console can open', async () => {
-      // Backups are due every minute, so one slow run makes the node overdue for a moment.
-      const isHealthy = async () => (await runOnVault('status', '--check')).status === 0 || undefined;
-      await pollUntilDefined(isHealthy, 'a healthy status');
+      expect(await runOnVault('status', '--check')).toMatchObject({ status: 0 });
       const child = start(['--console']);
       child.stdout.once('data', () => child.kill('SIGINT'));
       expect(await waitForResult(child)).toMatchObject({ status: 0, stdout: expect.stringContaining('is running') });
+    });
+
+    test('by the watchdog’s metrics, the trial raises no alarm that pages', async () => {
+      const ministack = { connection, env: deployment.env, home: deployment.cwd } as Ministack;
+      const raised = await (await watchStack(ministack, TRIAL_STACK)).raised();
+      const { Resources, Outputs } = await readTemplate();
+      const paging = Resources.filter(({ Properties }) =>
+        JSON.stringify(Properties?.AlarmActions ?? '').includes(Outputs.PagerTopic.Value.Ref),
+      ).map(({ Properties }) => Properties?.AlarmName);
+      expect(paging.length).toBeGreaterThan(5);
+      expect(raised.filter((name) => paging.includes(name))).toEqual([]);
+    });
+
+    test('the trial needs the cost accepted, and keeps only its buckets when its stack is deleted', async () => {
+      const { Parameters, Rules, Resources } = await readTemplate();
+      expect(Parameters.AcceptCost).toEqual({ Type: 'String', Description: expect.stringContaining('US dollars') });
+      expect(Rules.Accepted.Assertions).toMatchObject([
+        { Assert: { 'Fn::Equals': [{ Ref: 'AcceptCost' }, 'yes'] } },
+        { Assert: { 'Fn::Equals': [{ Ref: 'AWS::AccountId' }, ACCOUNT] } },
+      ]);
+      const kept = Resources.filter(({ DeletionPolicy = 'Delete' }) => DeletionPolicy !== 'Delete');
+      expect(kept.map(({ Type }) => Type)).toEqual(['AWS::S3::Bucket', 'AWS::S3::Bucket']);
     });
 
     test('only one AWS demo can be left running at a time', async () => {
@@ -157,7 +227,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       );
       const output = JSON.parse(answer.Payload?.transformToString() ?? '');
       expect(output).toMatchObject({ key: expect.stringMatching(/^reports\/.*\.html$/) });
-      const Key = `demo/${output.key.replace(/html$/, 'json')}`;
+      const Key = `${TRIAL_NETWORK}/${output.key.replace(/html$/, 'json')}`;
       const { Body } = await s3.send(new GetObjectCommand({ Bucket: new URL(deployment.vault).host, Key }));
       const { controls } = JSON.parse((await Body?.transformToString()) ?? '');
       expect(controls[0]).toMatchObject({ id: 'integrity', result: 'met' });
@@ -165,22 +235,23 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
     });
 
     test('in the AWS demo, a consortium member lists its files and detects a deleted one', async () => {
-      expect((await run('member', 'files')).json).toMatchObject({ chains: [{ files: [{ lastBlock: 28 }] }] });
-      const Key = 'ledgerhold/demo/bank-a/chain/consortium/manifests/00000001.json';
-      await s3.send(new DeleteObjectCommand({ Bucket: 'bank-a-chain', Key }));
+      expect((await run('member', 'files')).json).toMatchObject({ chains: [{ files: [{ lastBlock: 100 }] }] });
+      const Key = `ledgerhold/${TRIAL_NETWORK}/bank-a/chain/consortium/manifests/00000001.json`;
+      await s3.send(new DeleteObjectCommand({ Bucket: deployment.memberBucket, Key }));
       const verified = await run('member', 'verify', '--public-key', deployment.publicKey);
       expect(verified).toMatchObject({ status: 1, stdout: expect.stringMatching(/DELIVERY_MISSING/) });
     });
 
     describeWithChromium('in a member’s console', (getBrowser) => {
-      const readStatus = async () => (await run('member', 'status', '--member', 'bank-b')).json['status'];
+      const readStatus = async () => (await run('member', 'status')).json['status'];
       async function countManifests(): Promise<number> {
         const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: 'bank-b-chain' }));
         return Contents.filter(({ Key = '' }) => /chain\/consortium\/manifests\/\d+\.json$/.test(Key)).length;
       }
 
-      test('a new consortium member registers in the web console and receives past backups', async () => {
-        const args = ['--member', 'bank-b', '--public-key', deployment.publicKey, '--allow-actions'];
+      test('a consortium member that has left registers another bucket in the web console and receives past backups', async () => {
+        await run('member', 'leave');
+        const args = ['--member', 'bank-a', '--public-key', deployment.publicKey, '--allow-actions'];
         await using program = await startConsoleProgram(args, deployment);
         await using view = await openConsolePage(getBrowser(), program);
         const { page, panel } = view;
@@ -216,6 +287,94 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
         expect([await findAccessibilityViolations(page), view.faults]).toEqual([[], []]);
         const { secretAccessKey } = connection.credentials;
         expect(view.answers.filter((answer) => answer.includes(secretAccessKey))).toEqual([]);
+      });
+    });
+
+    describe('with --account, for which the emulator stands in', () => {
+      function startAndAccept(...args: string[]) {
+        const env = { ...deployment.env, PATH: process.env['PATH'], TMPDIR: deployment.cwd };
+        const child = spawn(process.execPath, [SCRIPT, ...args], { cwd: folder, env });
+        child.stdin.end('yes\n');
+        return child;
+      }
+      const runInAccount = (...args: string[]) => waitForResult(startAndAccept(...REAL_ACCOUNT, ...args));
+
+      async function listAccount() {
+        const rds = new RDSClient(connection);
+        const { Stacks = [] } = await new CloudFormationClient(connection).send(new DescribeStacksCommand());
+        const { DBInstances = [] } = await rds.send(new DescribeDBInstancesCommand());
+        const { DBSnapshots = [] } = await rds.send(new DescribeDBSnapshotsCommand());
+        const { Buckets = [] } = await s3.send(new ListBucketsCommand());
+        return [
+          ...Stacks.map(({ StackName }) => StackName),
+          ...DBInstances.map(({ DBInstanceIdentifier }) => DBInstanceIdentifier),
+          ...DBSnapshots.map(({ DBSnapshotIdentifier }) => DBSnapshotIdentifier),
+          ...Buckets.map(({ Name }) => Name).filter((name) => !/^(cdk-|bank-b-chain)/.test(`${name}`)),
+        ];
+      }
+
+      test('the demo states the cost, and leaves alone another account and a trial that it has not made', async () => {
+        const before = await listAccount();
+        const other = await waitForResult(startAndAccept('--account', '222222222222', '--region', REGION));
+        expect(other).toMatchObject({ status: 2, stderr: expect.stringContaining(`for the account ${ACCOUNT}`) });
+        expect(await runInAccount()).toMatchObject({
+          status: 2,
+          stdout: expect.stringMatching(/US dollars a day[^]*Type yes/),
+          stderr: expect.stringMatching(/already exists[^]*--remove/),
+        });
+        expect(await listAccount()).toEqual(before);
+      });
+
+      test('--remove lists what it cannot remove, removes that the next time, and spares all else', async () => {
+        const rds = new RDSClient(connection);
+        const { DBInstances: [toy] = [] } = await rds.send(new DescribeDBInstancesCommand());
+        // As an interrupted restore test leaves it.
+        const { DBSnapshots: [snapshot] = [] } = await rds.send(new DescribeDBSnapshotsCommand());
+        await rds.send(
+          new RestoreDBInstanceFromDBSnapshotCommand({
+            DBInstanceIdentifier: 'restored',
+            DBSnapshotIdentifier: snapshot?.DBSnapshotIdentifier,
+            DBSubnetGroupName: toy?.DBSubnetGroup?.DBSubnetGroupName,
+          }),
+        );
+        await createDatabase(rds, 'real');
+        const DBSnapshotIdentifier = `${getSnapshotPrefix(TRIAL_NETWORK)}real`;
+        await rds.send(new CreateDBSnapshotCommand({ DBInstanceIdentifier: 'real', DBSnapshotIdentifier }));
+        const object = { Bucket: new URL(deployment.vault).host, Key: `${TRIAL_NETWORK}/format.json` };
+        const hold = (Status: 'ON' | 'OFF') =>
+          s3.send(new PutObjectLegalHoldCommand({ ...object, LegalHold: { Status } }));
+        const others = ['CDKToolkit', 'real', DBSnapshotIdentifier];
+
+        await hold('ON');
+        const stderr = expect.stringContaining(`- the bucket ${object.Bucket}`);
+        expect(await runInAccount('--remove')).toMatchObject({ status: 4, stderr });
+        expect(await listAccount()).toEqual([...others, object.Bucket]);
+        await hold('OFF');
+        expect(await runInAccount('--remove')).toMatchObject({ status: 0, stderr: '' });
+        expect(await listAccount()).toEqual(others);
+      });
+
+      test('after Ctrl-C the demo goes on to remove the trial', async () => {
+        const child = startAndAccept(...REAL_ACCOUNT);
+        child.stdout.on('data', (text: Buffer) => /is killed|Removing/.test(`${text}`) && child.kill('SIGINT'));
+        const stdout = expect.stringContaining('The trial is removed');
+        expect(await waitForResult(child)).toMatchObject({ status: 130, stdout, stderr: 'Interrupted.\n' });
+      });
+
+      test('--remove spares somebody’s own stack that has the trial’s name', async () => {
+        const TemplateBody = JSON.stringify({ Resources: { Own: { Type: 'AWS::S3::Bucket' } } });
+        const client = new CloudFormationClient(connection);
+        await client.send(new CreateStackCommand({ StackName: TRIAL_STACK, TemplateBody }));
+        await waitUntilStackCreateComplete(
+          { client, maxWaitTime: 600, minDelay: 1, maxDelay: 2 },
+          { StackName: TRIAL_STACK },
+        );
+        const before = await listAccount();
+        expect(await runInAccount('--remove')).toMatchObject({
+          status: 2,
+          stderr: expect.stringContaining('not the trial'),
+        });
+        expect(await listAccount()).toEqual(before);
       });
     });
 

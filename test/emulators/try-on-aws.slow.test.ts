@@ -44,13 +44,12 @@ describeWithEmulator('ministack', 'the script that tests our assumptions about A
     await createDatabase(rds, 'one');
     const DBSnapshotIdentifier = `${getSnapshotPrefix('acme')}one`;
     await rds.send(new CreateDBSnapshotCommand({ DBInstanceIdentifier: 'one', DBSnapshotIdentifier }));
-    const { stdout, stderr } = await run([...HERE, '--network', 'acme', '--database', 'one']);
+    const { stdout, stderr } = await run([...HERE, '--network', 'acme']);
     expect((await rds.send(new DescribeDBSnapshotsCommand({}))).DBSnapshots).toHaveLength(1);
-    expect(stdout).toContain('as assumed  a new snapshot is visible');
-    expect(stdout.match(/^not tried /gm)).toHaveLength(7);
+    expect(stdout.match(/^not tried /gm)).toHaveLength(6);
     expect(stderr).toBe('');
-    expect(stdout).toContain('as assumed  a delivery copies a file into a bucket');
-    expect(stdout.match(/^(as assumed|DIFFERS) /gm)).toHaveLength(16);
+    expect(stdout).toContain('as assumed  a repeated delivery of a file finds it there');
+    expect(stdout.match(/^(as assumed|DIFFERS) /gm)).toHaveLength(12);
     expect(stdout).toContain('as assumed  a stack output has room');
     expect(stdout).toContain('Removed all of it');
     expect(await left()).toEqual([]);

@@ -17,6 +17,7 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['For a Besu network', 'init --protocol besu'],
     ['For a deployment on AWS', 'init --aws'],
     ['On a new machine', 'init --vault s3://my-backups --public-key public-key.pem'],
+    ['For a rehearsal', 'init --vault /mnt/vault --public-key key.pem --rehearsal'],
   ],
   doctor: [
     ['Check everything', 'doctor'],
@@ -112,6 +113,8 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'member files': [['List the files of one chain', 'member files --chain consortium']],
   'member verify': [['Verify your copy', 'member verify --public-key operator.pem --remember seen.json']],
   'nodes list': [['See the schedule of each chain', 'nodes list']],
+  'nodes maintenance': [['Before an upgrade', 'nodes maintenance validator-1 --reason upgrade --for 2h']],
+  'nodes end-maintenance': [['After it', 'nodes end-maintenance validator-1']],
   'nodes set': [['Back up a chain twice a day', 'nodes set consortium --enable --times-a-day 2']],
   deliver: [['Send one member its missing files', 'deliver --member bank-a']],
   'lightning replica': [

@@ -96,7 +96,7 @@ export type Operator = Awaited<ReturnType<typeof deployOperator>>;
 
 /** Runs the manual's commands for joining with curl, as `member`. `query` is added to the request for the template. */
 export async function joinWithCurl(who: Ministack, member: string, api: string, query = ''): Promise<string> {
-  const manual = await readFile(join(import.meta.dirname, '../../../docs/members.md'), 'utf8');
+  const manual = await readFile(join(import.meta.dirname, '../../../docs/member-api.md'), 'utf8');
   const [, commands = 'false'] = /```sh\n(api\(\).*?)```/s.exec(manual) ?? [];
   const script = commands.replaceAll('bank-a', member).replace('for=cloudformation', `$&${query}`);
   const PATH = [findEmulatorBin('aws-cli'), process.env['PATH']].join(delimiter);

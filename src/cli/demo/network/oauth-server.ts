@@ -102,7 +102,7 @@ async function handleOAuthRequest(
 }
 
 /** RFC 6749, 2.3.1: a form-encoded pair in a Basic header, or two fields of the form. */
-function parseClientCredentials(authorizationHeader: string | undefined, form: URLSearchParams): Client {
+export function parseClientCredentials(authorizationHeader: string | undefined, form: URLSearchParams): Client {
   const basic = /^Basic (.+)$/i.exec(authorizationHeader ?? '')?.[1];
   if (basic === undefined) return { id: form.get('client_id') ?? '', secret: form.get('client_secret') ?? '' };
   const [id = '', secret = ''] = Buffer.from(basic, 'base64').toString().split(':');

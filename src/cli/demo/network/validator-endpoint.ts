@@ -68,7 +68,7 @@ export async function startValidatorEndpoint(options: EndpointOptions): Promise<
 }
 
 /** `NodeIdentitiesDump` from Splice's OpenAPI. The snapshot is different in each answer, as in a real validator. */
-function buildIdentitiesDump({ id, keys }: DemoParticipant, keyStorage: 'plaintext' | 'kms') {
+export function buildIdentitiesDump({ id, keys }: DemoParticipant, keyStorage: 'plaintext' | 'kms') {
   return {
     id,
     keys: keyStorage === 'kms' ? keys.map(toKmsKey) : keys.map(toPlaintextKey),

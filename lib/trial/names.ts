@@ -1,0 +1,12 @@
+/** Without a hyphen, so that no config's stack, `Ledgerhold-NETWORK`, has this name. */
+export const TRIAL_STACK = 'LedgerholdTrial';
+export const TRIAL_NETWORK = 'toy-trial';
+export const TRIAL_VALIDATOR = 'validator-1';
+export const TRIAL_CHAIN = 'consortium';
+export const TRIAL_MEMBER = 'bank-a';
+
+/** The stack's parameter that has no default, and takes only `yes`. */
+export const COST_PARAMETER = 'AcceptCost';
+
+/** docs/demo.md has the sum. */
+export const TRIAL_COST = 'about 2 US dollars a day, mostly for two db.t4g.micro instances, alarms and keys';

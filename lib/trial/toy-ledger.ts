@@ -1,0 +1,98 @@
+import { join } from 'node:path';
+import { Duration, RemovalPolicy, Stage } from 'aws-cdk-lib';
+import { InstanceType, type IVpc, Peer, Port, SecurityGroup, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
+import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
+import { Key } from 'aws-cdk-lib/aws-kms';
+import { Code, type FunctionOptions, FunctionUrlAuthType, Function as Lambda, Runtime } from 'aws-cdk-lib/aws-lambda';
+import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
+import * as rds from 'aws-cdk-lib/aws-rds';
+import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
+import { Trigger } from 'aws-cdk-lib/triggers';
+import { Construct } from 'constructs';
+import { buildSync } from 'esbuild';
+import { acknowledge } from '../acknowledge.ts';
+import { addRolePermission } from '../grants.ts';
+import { allowVpcAttachment } from '../private-network.ts';
+
+const USER = 'toy';
+const ISOLATED = { subnetType: SubnetType.PRIVATE_ISOLATED };
+/** What `Vpc` takes by default. */
+const CIDR_BLOCK = '10.0.0.0/16';
+
+/** What a team has before it adds Ledgerhold: a validator's two databases, its API, and the nodes of a chain. */
+export class ToyLedger extends Construct {
+  readonly app: rds.IDatabaseInstance;
+  readonly participant: rds.IDatabaseInstance;
+  /** The password of the databases and of the API's client. The toy's keys are derived from it. */
+  readonly secret: ISecret;
+  /** The public address of the function that plays all nodes. It ends in a slash. */
+  readonly url: string;
+  readonly #vpc: IVpc;
+
+  constructor(scope: Construct, id: string) {
+    super(scope, id);
+    for (const rule of ['VPC7', 'RDS3', 'RDS10', 'RDS11', 'RDS13', 'SMG4', 'L1'])
+      acknowledge(this, `AwsSolutions-${rule}`, 'It is a toy, which should cost little and be easy to remove.');
+    this.secret = new Secret(this, 'Secret', { generateSecretString: { excludePunctuation: true } }) as ISecret;
+    const vpc = new Vpc(this, 'Vpc', { maxAzs: 2, subnetConfiguration: [{ name: 'databases', ...ISOLATED }] }) as IVpc;
+    this.#vpc = vpc;
+    const group = new SecurityGroup(this, 'Databases', { vpc });
+    group.addIngressRule(Peer.ipv4(CIDR_BLOCK), Port.POSTGRES);
+    const key = new Key(this, 'Key', { enableKeyRotation: true });
+    const createDatabase = (name: string) =>
+      new rds.DatabaseInstance(this, name, {
+        engine: rds.DatabaseInstanceEngine.postgres({ version: rds.PostgresEngineVersion.VER_17 }),
+        instanceType: new InstanceType('t4g.micro'),
+        allocatedStorage: 20,
+        storageType: rds.StorageType.GP3,
+        storageEncryptionKey: key,
+        databaseName: name.toLowerCase(),
+        credentials: rds.Credentials.fromPassword(USER, this.secret.secretValue),
+        backupRetention: Duration.days(0),
+        removalPolicy: RemovalPolicy.DESTROY,
+        vpc,
+        vpcSubnets: ISOLATED,
+        securityGroups: [group],
+      });
+    this.app = createDatabase('Validator');
+    this.participant = createDatabase('Participant');
+    this.url = this.#createFunction('node').addFunctionUrl({ authType: FunctionUrlAuthType.NONE }).url;
+  }
+
+  /** Writes the toy's tables into the databases, once, during the deployment. */
+  fillDatabases(): Construct {
+    const locate = ({ dbInstanceEndpointAddress: host }: rds.IDatabaseInstance, database: string) =>
+      `postgres://${USER}:${this.secret.secretValue.unsafeUnwrap()}@${host}/${database}?sslmode=no-verify`;
+    const handler = this.#createFunction('seed', { vpc: this.#vpc, vpcSubnets: ISOLATED });
+    handler.addEnvironment('APP_URL', locate(this.app, 'validator'));
+    handler.addEnvironment('PARTICIPANT_URL', locate(this.participant, 'participant'));
+    return new Trigger(this, 'Fill', { handler, executeOnHandlerChange: false });
+  }
+
+  /** `name`: its file in `bin/toy-ledger`. */
+  #createFunction(name: string, placement: Pick<FunctionOptions, 'vpc' | 'vpcSubnets'> = {}): Lambda {
+    const scope = new Construct(this, name);
+    const outdir = join(Stage.of(this)?.outdir ?? 'cdk.out', 'toy-ledger', name);
+    const entryPoints = { index: join(import.meta.dirname, `../../bin/toy-ledger/${name}.ts`) };
+    buildSync({ entryPoints, outdir, bundle: true, platform: 'node', external: ['pg-native'], logLevel: 'error' });
+    const role = new Role(scope, 'Role', { assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
+    const logGroup = new LogGroup(scope, 'Logs', { retention: RetentionDays.ONE_WEEK });
+    addRolePermission(role, {
+      because: 'It writes its log.',
+      actions: ['logs:CreateLogStream', 'logs:PutLogEvents'],
+      resources: [logGroup.logGroupArn],
+    });
+    if (placement.vpc !== undefined) allowVpcAttachment(role);
+    return new Lambda(scope, 'Function', {
+      role,
+      logGroup,
+      runtime: Runtime.NODEJS_24_X,
+      code: Code.fromAsset(outdir),
+      handler: 'index.handler',
+      timeout: Duration.minutes(1),
+      // CloudFormation puts the value in. It guards nothing but the toy.
+      environment: { SECRET: this.secret.secretValue.unsafeUnwrap() },
+      ...placement,
+    });
+  }
+}

@@ -1,0 +1,97 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts';
+import { TRIAL_COST, TRIAL_STACK } from '../../lib/trial/names.ts';
+import { formatRow } from '../../src/cli/demo/summary.ts';
+import { getExitCode } from '../../src/cli/exit-codes.ts';
+import { formatFailure } from '../../src/cli/render/failure.ts';
+import { getErrorMessage } from '../../src/core/errors.ts';
+import type { AwsLocation } from '../../src/core/members/template.ts';
+import { runCdk } from '../emulator/cdk.ts';
+import { COMMAND, DemoUnavailable, TrialNotRemoved } from './errors.ts';
+import { runPipeline } from './pipeline.ts';
+import { assertBuilt } from './prerequisites.ts';
+import { type Account, listTrialStacks, removeTrial } from './remove.ts';
+
+// The demo in a real account, with the user's own credentials.
+
+const formatRemoveCommand = ({ account, region }: AwsLocation): string =>
+  `${COMMAND} --account ${account} --region ${region} --remove`;
+
+/** Asks, runs the pipeline, and removes the trial however that ends. Resolves to the exit code. */
+export async function runInAccount(place: AwsLocation, signal: AbortSignal): Promise<number> {
+  const { account, region } = place;
+  assertBuilt();
+  console.log(
+    `This deploys the stack ${TRIAL_STACK} to the real account ${account} in ${region}, and removes it again.`,
+  );
+  console.log(`That takes about two hours. The trial costs ${TRIAL_COST}.`);
+  await requireYes('Type yes to accept the cost: ', signal);
+  const target = await openAccount(place);
+  const existing = (await listTrialStacks(target)).find(({ isDeleted }) => !isDeleted);
+  if (existing !== undefined) {
+    const remedy = existing.isTrial ? `Remove it first: ${formatRemoveCommand(place)}` : 'Use another Region.';
+    throw new DemoUnavailable(`the stack ${existing.name} already exists in ${region}`, remedy);
+  }
+  console.log(`If this process is killed, remove the trial with: ${formatRemoveCommand(place)}`);
+  // After the terminal has closed, the removal must still run.
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
+  const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-trial-'));
+  const { LEDGERHOLD_CONFIG: _, LEDGERHOLD_STACK: __, ...inherited } = process.env;
+  const env = { ...inherited, AWS_REGION: region, AWS_DEFAULT_REGION: region };
+  const cdk = (...args: readonly string[]) => runCdk([...args, `--context=trial=${account}`], cwd, env, signal);
+  const report = (label: string, text: string) => console.log(formatRow(label, text));
+  let exit = 0;
+  try {
+    await runPipeline({ ...target, cwd, env, cdk, isEmulated: false, signal, report });
+  } catch (error) {
+    exit = getExitCode(signal.aborted ? signal.reason : error);
+    console.error(signal.aborted ? 'Interrupted.' : formatFailure(error, exit).join('\n'));
+  }
+  await removeAndReport(target, place).finally(() => rm(cwd, { recursive: true, force: true }));
+  return exit;
+}
+
+/** Removes a trial that `cdk deploy` has made, or that a killed demo has left. */
+export async function removeFromAccount(place: AwsLocation, signal: AbortSignal): Promise<number> {
+  await requireYes(`Type yes to delete the trial in ${place.account}, ${place.region}, with its backups: `, signal);
+  const target = await openAccount(place);
+  const other = (await listTrialStacks(target)).find(({ isDeleted, isTrial }) => !isDeleted && !isTrial);
+  if (other !== undefined)
+    throw new DemoUnavailable(`the stack ${other.name} is not the trial`, 'Nothing was changed.');
+  await removeAndReport(target, place);
+  return 0;
+}
+
+/** Ignores further signals: npm passes each Ctrl-C on, so one arrives twice. */
+async function removeAndReport(target: Account, place: AwsLocation): Promise<void> {
+  console.log('Removing the trial. That can take 40 minutes, and Ctrl-C does not stop it.');
+  const left = await removeTrial(target);
+  if (left.length > 0) {
+    const message = ['these are not removed, and may cost money:', ...left].join('\n  - ');
+    throw new TrialNotRemoved(message, `Delete them yourself, or run: ${formatRemoveCommand(place)}`);
+  }
+  console.log('The trial is removed, with its snapshots and buckets. KMS deletes its keys in 30 days, at no cost.');
+  console.log(`CDK keeps the uploaded code in its bucket, and the log /aws/lambda/${TRIAL_STACK}-AWSCDKTrigger….`);
+}
+
+async function requireYes(question: string, signal: AbortSignal): Promise<void> {
+  process.stdout.write(question);
+  const lines = createInterface({ input: process.stdin, signal });
+  const { value: answer } = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  if (signal.aborted || answer?.trim() !== 'yes')
+    throw new DemoUnavailable('you did not type yes', 'Nothing was changed.');
+}
+
+/** Rejects with `DemoUnavailable` unless the credentials are those of this account. */
+async function openAccount({ account, region }: AwsLocation): Promise<Account> {
+  const remedy = `Use the credentials of an administrator of ${account}, such as with AWS_PROFILE.`;
+  const { Account } = await new STSClient({ region }).send(new GetCallerIdentityCommand()).catch((cause: unknown) => {
+    throw new DemoUnavailable(`AWS did not accept a login: ${getErrorMessage(cause)}`, remedy, { cause });
+  });
+  if (Account !== account) throw new DemoUnavailable(`your credentials are for the account ${Account}`, remedy);
+  return { account, connection: { region } };
+}
