@@ -1,6 +1,6 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { createKeyInspector, findKeyUnusableReason } from '../../src/aws/key-states.ts';
+import { createKeyInspector, fetchKeyCreationDate, findKeyUnusableReason } from '../../src/aws/key-states.ts';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { createTopologyReader } from '../../src/aws/replication-topology.ts';
 import { fetchSecretVersionOrFault } from '../../src/aws/secret-states.ts';
@@ -36,6 +36,8 @@ export const handler = serve(watchdog, run, (env, journal) => {
     vaultKeys: [env.ENVELOPE_KEY, env.BUCKET_KEY],
     readingKeys: [env.SIGNING_KEY, env.BUCKET_KEY],
     findKeyProblem: (arn) => findKeyUnusableReason(kms, arn),
+    // The signing key is made with the stack.
+    readDeploymentTime: async () => (await fetchKeyCreationDate(kms, env.SIGNING_KEY)) ?? ports.clock.now(),
     inspectKey: createKeyInspector(LIMITS),
     listRetainedSets: createCachedRetainedSetsReader(ports.vault, ports.clock, { account, region }),
     secretState: (arn) => fetchSecretVersionOrFault(secrets, arn),

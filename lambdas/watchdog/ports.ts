@@ -5,7 +5,10 @@ import type { KeyPorts } from '../../src/vault/checks/keys.ts';
 import type { VaultCheckPorts } from '../../src/vault/checks/ports.ts';
 import type { ReplicationPorts } from './watch-replication.ts';
 
-export interface WatchdogPorts extends KeyPorts, ReplicationPorts, Pick<VaultCheckPorts, 'openRestoreNeeds'> {
+export interface WatchdogPorts
+  extends KeyPorts,
+    ReplicationPorts,
+    Pick<VaultCheckPorts, 'openRestoreNeeds' | 'readDeploymentTime'> {
   readonly vault: Vault;
   readonly clock: Clock;
   /** The key that signs manifests, from KMS and never from the vault. */

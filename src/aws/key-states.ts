@@ -23,6 +23,11 @@ export async function findKeyUnusableReason(client: KMSClient, keyArn: string): 
   }
 }
 
+export async function fetchKeyCreationDate(client: KMSClient, keyArn: string): Promise<Date | undefined> {
+  const { KeyMetadata } = await callKms(keyArn, () => client.send(new DescribeKeyCommand({ KeyId: keyArn })));
+  return KeyMetadata?.CreationDate;
+}
+
 const AWS_KEY_PATTERN = /^(?:arn:[^:]+:kms:|alias\/|mrk-|[0-9a-f]{8}-)/;
 
 /**

@@ -75,6 +75,30 @@ describe('a ledger position that goes backwards', () => {
     },
   );
 
+  // Each backup is the migration, the ledger's database and its position.
+  test.each([
+    ['two slots late', '3 old 90, 4 old 95, 4 old 95, 4 new 2', []],
+    ['although the old database went on', '3 old 90, 4 old 95, 4 old 99, 4 new 2', [3]],
+    ['without a migration', '4 old 90, 4 old 90, 4 new 2', [2]],
+    ['a second time', '3 old 90, 4 new 9, 4 other 2', [2]],
+  ])(
+    'a config that is edited after a migration is no rollback, unless the node has lost data (%s)',
+    async (_, history, kept) => {
+      const { vault, listKept } = createNode();
+      for (const [n, backup] of history.split(', ').entries()) {
+        const [migration, database, end] = backup.split(' ');
+        const { app, ledger } = at(Number(end));
+        const readings = { ledger, app: { ...app, migration: Number(migration) } };
+        const steps = createToySteps({ vault, keys, now: () => day(n + 1) }, buildToyRun(toSlot(day(n + 1))), readings);
+        Object.assign(steps.ports.captures, { source: () => ({ kind: 'toy', at: `postgres://host/${database}` }) });
+        await steps.claim();
+        await steps.capture();
+        await steps.seal();
+      }
+      expect(await listKept()).toEqual(kept);
+    },
+  );
+
   test('the last backup before a ledger rollback is kept until a person accepts the rollback', async () => {
     const { vault, backUp, listKept, expire } = createNode();
     for (const [n, end] of [100, 207, 6, 300].entries()) await backUp(n + 1, at(end));

@@ -14,7 +14,6 @@ import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { findObservedSplit, findRecentFinalBlockReplacement } from '../chain/observations.ts';
-import { readStoredConfigs } from '../configs.ts';
 import { readOpenRollbacks } from '../rollbacks.ts';
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
 import { findFirstAttemptTime } from '../sets/first-attempt.ts';
@@ -49,12 +48,9 @@ function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection
 /** A backup that was ruled out for any other cause needs a person, whatever comes next. */
 const MENDED_BY_BACKUP: readonly Rejection['cause'][] = ['other-source', 'not-fitting', 'discarded', 'too-old'];
 
-/** When the wait for a node's first backup on AWS began: with its first stored config, or its first run. */
-async function findDeploymentTime({ name }: CheckedNode, { vault, now, readTrust }: Inspector) {
-  const { verified } = await readStoredConfigs(vault, await readTrust());
-  const stored = verified.findLast(({ nodes }) => nodes.some((node) => node === name));
-  return stored ? new Date(stored.storedAt) : findFirstAttemptTime(vault, name, new Date(0), now);
-}
+/** When the wait for a node's first backup on AWS began: with its first run, or else with the deployment. */
+const findDeploymentTime = async ({ name }: CheckedNode, { vault, now, readDeploymentTime }: Inspector) =>
+  (await findFirstAttemptTime(vault, name, new Date(0), now)) ?? readDeploymentTime?.();
 
 export const restorableCheck: VaultCheck = {
   id: 'restorable',

@@ -81,6 +81,8 @@ export interface VaultCheckPorts {
   readonly openRestoreNeeds?: (region: string, kind: SnapshotKind, id: string) => Promise<RestoreNeeds | undefined>;
   /** The newest test of a member, who records it outside its copy. */
   readonly readOwnDrill?: (node: string) => Promise<StoredDrill | undefined>;
+  /** When the stack was first deployed. Asked only for a node that no run has begun to back up. */
+  readonly readDeploymentTime?: () => Promise<Date>;
   readonly inspectSecret: (id: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
 }
 

@@ -21,7 +21,7 @@ const IDS = ALL_CHECKS.map(({ id }) => id);
 
 test('every health check is documented and has a fault injection test', () => {
   expect(Object.keys(FAULTS).sort()).toEqual(IDS.toSorted());
-  const manual = readFileSync(new URL('../../../docs/checks.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../../spec/checks.md', import.meta.url), 'utf8');
   expect(IDS.filter((id) => !manual.includes(`\`${id}\``))).toEqual([]);
 });
 

@@ -13,7 +13,6 @@ import type { StoredObject } from '../../../src/core/vault.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { OUTSIDE_PARTS } from '../../../src/protocols/multichain/multichain.ts';
-import { storeConfig } from '../../../src/vault/configs.ts';
 import { updateMaintenance } from '../../../src/vault/maintenance.ts';
 import { addAdoptionMark, readAdoptionMarks } from '../../../src/vault/sets/adoptions.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
@@ -306,13 +305,17 @@ describe('one watchdog run', () => {
 
   test('a new node’s age gets no value until its first backup is overdue', async () => {
     const vault = new WatchedVault();
-    const config = { network, nodes: [NodeName.parse('toy-1')], text: '', omitted: [] };
-    await storeConfig(vault, keys.signer, { ...config, storedAt: toInstant(new Date(SLOT)) });
     const { values, turn } = fixture(vault);
-    await turn(['toy-1']);
-    expect(values.get('RpoAge toy-1 app')).toBeUndefined();
-    await turn(['toy-1'], { clock: { now: () => new Date('2026-11-01T14:01:00Z') } });
-    expect(values.get('RpoAge toy-1 app')).toBe(365 * 86_400);
+    const measure = async (time: string, deployedAt: string) => {
+      values.clear();
+      const clock = { now: () => new Date(`2026-11-01T${time}Z`) };
+      await turn(['toy-1'], { clock, readDeploymentTime: async () => new Date(deployedAt) });
+      return values.get('RpoAge toy-1 app');
+    };
+    expect([await measure('08:10', SLOT), await measure('14:01', SLOT)]).toEqual([undefined, 365 * 86_400]);
+    // A node that joins an old stack counts from its first run.
+    await createToySteps({ vault, keys, now: () => new Date(SLOT) }, buildToyRun(SLOT)).claim();
+    expect([await measure('08:30', '2020'), await measure('14:01', '2020')]).toEqual([undefined, 365 * 86_400]);
   });
 
   test('during maintenance, the age and the silence of the schedule get no value', async () => {
