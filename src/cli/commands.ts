@@ -158,7 +158,6 @@ const HARMLESS_COMMANDS = [
   'restore',
   'restore plan',
   'restore test',
-  'restore check',
   'drill',
   'rotation status',
   'nodes list',
