@@ -1,12 +1,13 @@
 import { formatCount } from '../../core/format-count.ts';
 import { listData } from '../../core/kinds/kinds.ts';
+import { formatSetId, parseSetSeq } from '../../core/names.ts';
 import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { verifyHistory } from '../chain/verify-history.ts';
 import { readSnapshotCopyRecord } from '../copies/usable-copy.ts';
-import { verifySets } from '../verify/verify.ts';
+import { verifyStoredSets } from '../sets/status.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { citeEnds, getBasis, type ReportedBackup, type ReportedNode, type ReportFacts } from './backups.ts';
 
@@ -76,16 +77,14 @@ type Damage = ReadonlyMap<string, string | null>;
 async function verifySetCopies(
   facts: ReportFacts,
   vault: Vault,
-  _: string,
+  node: string,
   kept: readonly ReportedBackup[],
 ): Promise<Damage> {
-  const { trust, lookupProtocol, signal } = facts;
-  const publicKeys = [...trust.values()];
-  const sets = kept.map(({ id }) => id);
-  const reports = await verifySets({ vault, publicKeys, lookupProtocol, signal, sets, depth: 'structure' });
+  const named = kept.map(({ id }) => parseSetSeq(id));
+  const sets = named.length === 0 ? [] : await verifyStoredSets(vault, node, { named, others: 'none' }, facts);
   return new Map(
-    reports.map(({ set, expired, findings }) => [
-      set,
+    sets.map(({ seq, expired, findings }) => [
+      formatSetId(node, seq),
       expired ? 'its files were removed' : (findings.find(({ level }) => level === 'violation')?.text ?? null),
     ]),
   );

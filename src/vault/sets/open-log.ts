@@ -16,20 +16,13 @@ import {
   verifyManifestLog,
 } from '../verify-log.ts';
 import { listOpenSeqs } from './kept.ts';
-import { EXPIRED_PER_SUMMARY, readRetentionSummary } from './summary.ts';
+import { EXPIRED_PER_SUMMARY } from './summary.ts';
 
 type LogContext = Omit<VerifyContext, 'slots'>;
 
-/** Like `verifyOpenLog`, with the node's newest summary. Also verifies the backups with these ids, even expired ones. */
-export async function verifyOpenLogWith(context: LogContext, ids: readonly string[] = []): Promise<VerifiedLog> {
-  const { vault, node, trust } = context;
-  const named = ids.filter((id) => id.startsWith(`${node}/`)).map((id) => Number(id.slice(node.length + 1)));
-  return verifyOpenLog(context, await readRetentionSummary(vault, node, { trust }), named);
-}
-
 /**
  * Verifies a node's manifest log like `verifyManifestLog`, but leaves out the backups that the summary shows as expired.
- * Each remaining one gets the findings that it has in the whole log.
+ * Each remaining one gets the findings that it has in the whole log. `alsoSeqs` are verified even if they have expired.
  */
 export async function verifyOpenLog(
   context: LogContext,

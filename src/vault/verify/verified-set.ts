@@ -1,3 +1,5 @@
+import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
+import { RDS } from '../../core/kinds/rds.ts';
 import { formatSetId } from '../../core/names.ts';
 import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
@@ -5,6 +7,7 @@ import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { NoSuchSet, readManifest, type StoredManifest } from '../manifests.ts';
 import { type SetStatus, verifyStoredSets } from '../sets/status.ts';
+import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import type { SetVerification } from '../sets/verify-set.ts';
 import { resolveTrustedKeys } from '../trust.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
@@ -47,7 +50,7 @@ export function toVerifiedSet(set: string, status: SetStatus | undefined): Verif
 
 /** Reads every byte that a set has of one component. */
 export async function verifyComponentBytes(
-  { proof }: VerifiedSet,
+  { manifest, proof }: VerifiedSet,
   component: string,
   options: VerifySetOptions,
 ): Promise<readonly Finding[]> {
@@ -55,6 +58,8 @@ export async function verifyComponentBytes(
   const own = proof.artifacts.filter((each) => each.component === component);
   for (const { artifact } of await listArtifactsWithTheirChunks(options.vault, own, findings)) {
     findings.push(...(await verifyArtifactWithoutDecrypting(artifact, options)));
+    if (getKindOfArtifact(artifact) === RDS)
+      findings.push(...(await verifySnapshotReference(options.vault, artifact, { ...manifest.value, component })));
   }
   return findings;
 }

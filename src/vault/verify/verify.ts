@@ -23,7 +23,7 @@ import {
   verifyMemberDeliveries,
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
-import { listSetObjects, verifyOpenLogWith } from '../sets/open-log.ts';
+import { listSetObjects } from '../sets/open-log.ts';
 import { verifyReceiptContents } from '../sets/verify-receipts.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifyBackupContents } from '../sets/verify-set.ts';
@@ -135,48 +135,6 @@ interface VerifyState {
   readonly stored: Manifest[];
 }
 
-const NODE_CONCURRENCY = 8;
-
-/**
- * Verifies the sets of these nodes (default: those in `sets`) like `verifyVault`, and reads nothing else of the vault.
- * Unless they are named, may leave out expired sets. Resolves to no reports if the vault has a newer format.
- */
-export async function verifySets(
-  options: Omit<VerifyOptions, 'known'>,
-  nodes: Iterable<string> = new Set((options.sets ?? []).map((id) => id.split('/')[0] ?? '')),
-): Promise<SetReport[]> {
-  const findings: Finding[] = [];
-  const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(options.vault)))?.network;
-  if (findings.some(({ level }) => level === 'unknown')) return [];
-  const trust = await resolveTrustedKeys(options.vault, options.publicKeys);
-  const reports = await mapConcurrent(
-    nodes,
-    async (node) => {
-      const log = await verifyOpenLogWith({ vault: options.vault, node, network, trust }, options.sets);
-      return verifySetsOfLog(node, log, { ...options, revivesExpired: true }, createVerifyState(network, trust));
-    },
-    NODE_CONCURRENCY,
-  );
-  return reports.flat();
-}
-
-const createVerifyState = (
-  network: VerifyState['network'],
-  trust: Trust,
-  findings: Finding[] = [],
-  signers?: readonly string[],
-): VerifyState => ({
-  network,
-  trust,
-  findings,
-  signers: new Set(signers),
-  trails: [],
-  newestSigners: new Set(),
-  sealed: new Set(),
-  reached: [],
-  stored: [],
-});
-
 /** Verifies a vault using only its own content and public keys from outside. */
 export async function verifyVault(options: VerifyOptions): Promise<VerifyReport> {
   const { vault } = options;
@@ -188,7 +146,17 @@ export async function verifyVault(options: VerifyOptions): Promise<VerifyReport>
   if (findings.some(({ level }) => level === 'unknown')) return createEmptyReport(findings);
   findings.push(...(await findNewerFormatMarkers(vault)));
   const trust = await resolveTrustedKeys(vault, options.publicKeys);
-  const found = createVerifyState(network, trust, findings, options.known?.log.signers);
+  const found: VerifyState = {
+    network,
+    trust,
+    findings,
+    signers: new Set(options.known?.log.signers),
+    trails: [],
+    newestSigners: new Set(),
+    sealed: new Set(),
+    reached: [],
+    stored: [],
+  };
   const sets = await verifySetsOfAllNodes(options, found);
   const newest = options.newest === true && sets.length > 0;
   const { chains, units } = isWhole ? await verifyHistories({ ...options, newest }, found) : { chains: [], units: [] };
@@ -264,21 +232,15 @@ function addVerifiedLogToState(
 /** Verifies the log of every node, and those of its sets that were asked for. */
 async function verifySetsOfAllNodes(options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
   const sets: SetReport[] = [];
-  for (const node of await listVaultSubfolderNames(options.vault)) {
-    const known = findCheckpointLog(options.known, 'sets', node);
-    const log = await verifyManifestLog(options.vault, node, found.network, found.trust, known);
-    for (const each of await verifySetsOfLog(node, log, options, found)) sets.push(each);
-  }
+  for (const node of await listVaultSubfolderNames(options.vault))
+    for (const each of await verifySetsOfNode(node, options, found)) sets.push(each);
   return sets;
 }
 
-async function verifySetsOfLog(
-  node: string,
-  log: Awaited<ReturnType<typeof verifyManifestLog>>,
-  options: VerifyOptions,
-  found: VerifyState,
-): Promise<SetReport[]> {
+async function verifySetsOfNode(node: string, options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
   const { vault } = options;
+  const known = findCheckpointLog(options.known, 'sets', node);
+  const log = await verifyManifestLog(vault, node, found.network, found.trust, known);
   const read = new Map<string, Promise<Finding[]>>();
   found.findings.push(...log.findings);
   const manifests: VerifiedManifest[] = [];

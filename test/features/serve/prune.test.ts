@@ -13,7 +13,7 @@ import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts
 import { readEvidenceWithKeys } from '../../../src/vault/evidence.ts';
 import { forwardVault } from '../../../src/vault/forward.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
-import { verifySets } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { toyProtocol } from '../../support/sets/toy-sets.ts';
 import { CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
@@ -129,7 +129,8 @@ test('the off-site vault has its own retention, and the backups that it keeps ca
   const listExpired = async (name: string) => {
     const vault = createFolderVault(folder.resolve(name));
     const options = { vault, publicKeys: [folder.keys.publicKey], lookupProtocol: () => toyProtocol };
-    return (await verifySets({ ...options, depth: 'bytes' }, ['toy-1'])).map(({ expired }) => expired);
+    const { sets: verified } = await verifyVault({ ...options, depth: 'bytes', revivesExpired: true });
+    return verified.map(({ expired }) => expired);
   };
   expect(await listExpired('vault')).toEqual([true, true, false]);
   expect(await listExpired('second')).toEqual([true, false, false]);

@@ -1,10 +1,13 @@
 import { expect, test } from '@jest/globals';
 import { NetworkName, NodeName } from '../../../src/core/names.ts';
+import { getWorstFindingStatus } from '../../../src/core/proof.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import { getManifestKey } from '../../../src/vault/layout.ts';
+import { type SetSelection, verifyStoredSets } from '../../../src/vault/sets/status.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { withReadCache } from '../../../src/vault/verify/read-cache.ts';
-import { verifySets, verifyVault } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
@@ -26,10 +29,18 @@ test('verifying selected nodes gives the same results for them as verifying the 
   const options = { publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'structure' } as const;
   const { sets } = await verifyVault({ ...options, vault: memory });
   const vault = withReadCache(counted);
-  const some = await verifySets({ ...options, vault }, ['one', 'two']);
+  const verifying = { ...options, trust: await resolveTrustedKeys(vault, options.publicKeys) };
+  const verify = async (node: string, selection: SetSelection) =>
+    (await verifyStoredSets(vault, node, selection, verifying)).map(({ seq, expired, findings }) => ({
+      set: `${node}/${seq}`,
+      status: getWorstFindingStatus(findings),
+      expired,
+      findings,
+    }));
+  const some = [...(await verify('one', { others: 'kept' })), ...(await verify('two', { others: 'kept' }))];
   expect(some.map(({ set, status }) => `${set} ${status}`)).toContain('two/1 violated');
-  expect(some).toEqual(sets.filter(({ set }) => !set.startsWith('three/')));
-  expect(await verifySets({ ...options, vault, sets: ['one/2'] })).toEqual(sets.filter(({ set }) => set === 'one/2'));
+  expect(sets.filter(({ set }) => !set.startsWith('three/'))).toMatchObject(some);
+  expect(sets.filter(({ set }) => set === 'one/2')).toMatchObject(await verify('one', { named: [2], others: 'none' }));
   expect(read.filter((key) => key.includes('three') || key.startsWith('leases/'))).toEqual([]);
   expect(read).toHaveLength(new Set(read).size);
 });

@@ -10,8 +10,7 @@ import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
 import { type Backup, openCatalogue } from '../../../vault/sets/catalogue.ts';
 import { type SetSelection, verifyStoredSets } from '../../../vault/sets/status.ts';
 import { resolveTrustedKeys } from '../../../vault/trust.ts';
-import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
-import { verifySets } from '../../../vault/verify/verify.ts';
+import { toVerifiedSet, type VerifySetOptions, verifyComponentBytes } from '../../../vault/verify/verified-set.ts';
 
 export interface CandidateOptions extends VerifySetOptions {
   readonly now: Date;
@@ -70,6 +69,9 @@ async function reviewRecordedDamage(backup: Backup, options: CandidateOptions): 
 }
 
 export async function readEveryByte(backup: Backup, options: VerifySetOptions): Promise<Backup> {
-  const [report] = await verifySets({ ...options, sets: [backup.id], depth: 'bytes' });
-  return { ...backup, findings: report?.findings ?? backup.findings };
+  const set = toVerifiedSet(backup.id, backup.status);
+  const findings = [...backup.status.findings];
+  for (const { component } of set.manifest.value.components)
+    findings.push(...(await verifyComponentBytes(set, component, options)));
+  return { ...backup, findings };
 }

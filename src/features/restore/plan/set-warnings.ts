@@ -3,7 +3,9 @@ import { getIfChecked, listUnchecked } from '../../../core/restore/faults.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import { classifySetAge, getAgeWarning } from '../../../core/restore/set-age.ts';
+import type { Vault } from '../../../core/vault.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
+import { readCopyDrillsNewestFirst } from '../../../vault/copies/copy-drills.ts';
 import { createLedgerRecordReader } from '../../../vault/ledger-records.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
 import { compareWithConfig } from '../../../vault/sets/config-facts.ts';
@@ -58,9 +60,17 @@ export async function reportWhatStatusHolds(
   }
   const lacking = getIfChecked(facts.lacking) ?? [];
   const missed = lacking.map((name) => `it has no ${name}, so that is not restored`);
-  for (const text of [...missed, ...(getIfChecked(facts.moved) ?? []), ...listUnchecked(facts)])
+  const failed = await describeUnsignedFailure(vault, set.manifest.value.node, backup);
+  for (const text of [...missed, ...(getIfChecked(facts.moved) ?? []), ...failed, ...listUnchecked(facts)])
     ctx.report({ type: 'warning', message: `${backup.id}: ${text}` });
   return lacking;
+}
+
+/** Nobody signs the tests of a second account, so they must not steer a plan to an older backup. */
+async function describeUnsignedFailure(vault: Vault, node: string, { id, evidence }: Backup): Promise<string[]> {
+  if (evidence.restores.length > 0) return [];
+  const record = (await readCopyDrillsNewestFirst(vault, node).next()).value?.record;
+  return record?.set === id && record.outcome === 'failed' ? ['its restore test in this account has failed'] : [];
 }
 
 /** What the config says about sets to restore: how old they may be, and where the databases are. */

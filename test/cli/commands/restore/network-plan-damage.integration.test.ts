@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { NodeName } from '../../../../src/core/names.ts';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
+import { CopyDrillRecord } from '../../../../src/core/sets/drill.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
 import { type Vault, VaultUnavailable } from '../../../../src/core/vault.ts';
 import { chooseVerifiedStates } from '../../../../src/features/restore/plan/network/verified-states.ts';
@@ -12,6 +13,7 @@ import { surveyAffectedParts } from '../../../../src/features/restore/plan/surve
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
+import { recordCopyDrill } from '../../../../src/vault/copies/copy-drills.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { loadTestContext } from '../../../support/context.ts';
 import { buildReading, generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
@@ -78,6 +80,16 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
     expect(json()['plan']).toMatchObject({
       loses: expect.arrayContaining([expect.stringContaining('it passes over bank/3, bank/2 (bank/3: damaged')]),
     });
+  });
+
+  test('a plan names a failed test that nobody has signed, and does not take an older backup for it', async () => {
+    const at = '2026-11-01T09:00:00.000Z';
+    const about = { format: 'ledgerhold/drill/1', network: 'toy-net', node: 'bank', manifest: 'a'.repeat(64) };
+    const result = { set: 'bank/3', outcome: 'failed', startedAt: at, endedAt: at, steps: [], rtoMilliseconds: 1 };
+    await recordCopyDrill(createFolderVault(join(folder, 'vault')), CopyDrillRecord.parse({ ...about, ...result }));
+    const { stderr, parts } = await plan();
+    expect(stderr).toContain('bank/3: its restore test in this account has failed');
+    expect(parts.map(({ chosen }) => chosen)).toEqual(['bank/3', 'bank/3']);
   });
 
   test('a plan names the database that the backup lacks', async () => {
