@@ -136,8 +136,6 @@ export const getTakeoverKey = (node: string, takeoverNumber: number): string =>
   `${getTakeoversPrefix(node)}${padToEightDigits(takeoverNumber)}.json`;
 
 export const getRollbacksPrefix = (node: string): string => `rollbacks/${node}/`;
-export const getRollbackKey = (node: string, recordNumber: number): string =>
-  `${getRollbacksPrefix(node)}${padToEightDigits(recordNumber)}.json`;
 
 /** Each folder below it has what one `catch-up` set aside, under the keys that the objects had. */
 export const FORKS_PREFIX = 'forks/';

@@ -56,7 +56,7 @@ export function formatRecoveredConfig(
   if (recovered.isRehearsal === true)
     return [
       wrote,
-      'This is a rehearsal: only tests, dry runs and reading work, and nothing is written to the vault.',
+      'This is a rehearsal: only tests, dry runs and reading work, and this machine writes nothing to the vault.',
       '',
       ...placeholders,
       ...(missing.length + omitted.length === 0

@@ -1,12 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ChainSettings } from '../../../core/chain/settings.ts';
 import { listChainSchedules, setChainSchedule } from '../../../features/backup/chain/schedules.ts';
-import {
-  ChainScheduleJson,
-  ChainSchedulesJson,
-  toChainScheduleJson,
-  toChainSchedulesJson,
-} from '../../../features/backup/chain/schedules-json.ts';
+import { ChainScheduleJson, ChainSchedulesJson } from '../../../features/backup/chain/schedules-json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatChainSchedule, formatChainSchedules } from '../../render/chain/schedules.ts';
@@ -44,7 +39,7 @@ async function runNodesList(cli: CliContext): Promise<CommandResult> {
   return {
     exit: 0,
     code: schedules.nodes.length === 0 ? 'NO_CHAINS' : 'NODES',
-    data: toChainSchedulesJson(schedules),
+    data: { ...schedules },
     schema: ChainSchedulesJson,
     text: formatChainSchedules(schedules),
   };
@@ -60,7 +55,7 @@ async function runNodesSet(
   return {
     exit: 0,
     code: schedule.enabled ? 'ENABLED' : 'DISABLED',
-    data: toChainScheduleJson(schedule),
+    data: { ...schedule },
     schema: ChainScheduleJson,
     text: [formatChainSchedule(schedule)],
   };
