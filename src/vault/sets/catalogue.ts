@@ -15,7 +15,7 @@ import { getRollbacksPrefix } from '../layout.ts';
 import { readOpenRollbacks } from '../rollbacks.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { readRestoreLog } from './backup-guard.ts';
-import { explainDiscarded, readTimelines } from './discarded.ts';
+import { explainDiscarded, omitUnusedRestores, readTimelines } from './discarded.ts';
 import type { SetStatus } from './status.ts';
 
 /** A backup whose documents were verified, and whose files were listed. */
@@ -66,7 +66,7 @@ export function openCatalogue(node: string, ports: CataloguePorts): Catalogue {
   const { vault, now, verifySnapshots } = ports;
   const readEvidence = once(ports.readEvidence);
   const readLog = once(() => readRestoreLog(vault, node));
-  const readHistory = once(async () => readTimelines(vault, node, await readLog()));
+  const readHistory = once(async () => readTimelines(vault, node, omitUnusedRestores(await readLog())));
   const readRollbacks = once(() =>
     readOrAddFinding([], getRollbacksPrefix(node), () => readOpenRollbacks(vault, node)),
   );

@@ -12,7 +12,7 @@ import { readRestoreLog } from './backup-guard.ts';
 export type Timelines = ReadonlyMap<string, Timeline>;
 
 export async function readTimelines(vault: Vault, node: string, log?: readonly RestoreEntry[]): Promise<Timelines> {
-  const entries = omitUnusedRestores(log ?? (await readRestoreLog(vault, node)));
+  const entries = log ?? (await readRestoreLog(vault, node));
   const restores = entries.filter(({ act }) => act === 'restored');
   const sealed = new Map(
     await mapConcurrent(new Set(restores.flatMap(({ set }) => set ?? [])), async (set) => {
@@ -33,13 +33,21 @@ export async function readTimelines(vault: Vault, node: string, log?: readonly R
   );
 }
 
-/** A recovery that was abandoned before it started anything has given up no history: no node ran on what it restored. */
-function omitUnusedRestores(entries: readonly RestoreEntry[]): RestoreEntry[] {
-  const unused = entries.flatMap(({ run, at }) =>
-    run?.state === 'abandoned' && !hasStartedNode(run) ? { from: Date.parse(run.startedAt), to: Date.parse(at) } : [],
-  );
-  const isUnused = (at: number) => unused.some(({ from, to }) => from <= at && at <= to);
-  return entries.filter(({ act, at }) => act !== 'restored' || !isUnused(Date.parse(at)));
+/**
+ * A recovery that was abandoned before it started anything has given up no backup: no node ran on what it restored.
+ * If backups were resumed before the next restore, a person has started the node.
+ */
+export function omitUnusedRestores(entries: readonly RestoreEntry[]): RestoreEntry[] {
+  const restores = entries.filter(({ act }) => act === 'restored');
+  const isBetween = (from: string, to: string | undefined) => (entry: RestoreEntry) =>
+    Date.parse(entry.at) >= Date.parse(from) && (to === undefined || Date.parse(entry.at) <= Date.parse(to));
+  const unused = entries.flatMap(({ run, at }) => {
+    if (run?.state !== 'abandoned' || hasStartedNode(run)) return [];
+    const next = restores.find((each) => Date.parse(each.at) > Date.parse(at));
+    const isResumed = entries.filter(isBetween(run.startedAt, next?.at)).some(({ act }) => act === 'ended');
+    return isResumed ? [] : restores.filter(isBetween(run.startedAt, at));
+  });
+  return entries.filter((entry) => !unused.includes(entry));
 }
 
 /** Why a backup does not count at `now`: it continues a restore that an undo or a second try has given up. */

@@ -42,32 +42,37 @@ test.each([
 });
 
 test.each([
-  ['before it has started the node', [], 2],
-  ['after it has started the node', ['start-toy-1'], 1],
-])('a second try discards the first one’s backups only if the node ran: abandoned %s', async (_, ids, chosen) => {
-  const node = createNotedNode();
-  const record = (plan: string, entry: Pick<RestoreEntry, 'act' | 'run' | 'set' | 'databases'>) => {
-    node.wait(1);
-    return appendRestoreEntry(node.vault, node.signer, {
-      network: node.network,
-      node: NodeName.parse('toy-1'),
-      plan: Sha256.parse(plan.repeat(64)),
-      at: toInstant(node.clock.now()),
-      user: 'ann',
-      by: 'ann',
-      ...entry,
-    });
-  };
-  const databases = [{ component: 'ledger', database: 'ledger', keptAs: null }];
-  await node.backUp({});
-  await record('a', { act: 'restored', set: 'toy-1/1', databases });
-  await node.backUp({});
-  const at = toInstant(node.clock.now());
-  await record('b', { act: 'restored', set: 'toy-1/1', databases });
-  const steps = ids.map((id) => ({ id, how: 'ran', at }));
-  const run = { turn: 1, holder: '', nodes: ['toy-1'], startedAt: at, file: '', options: {}, steps, notes: {} };
-  await record('b', { act: 'run', run: RunRecord.parse({ ...run, state: 'abandoned' }) });
+  ['before it has started the node', [], false, 2],
+  ['after it has started the node', ['start-toy-1'], false, 1],
+  ['and backups are resumed by hand', [], true, 1],
+])(
+  'a second try discards the first one’s backups only if the node ran: abandoned %s',
+  async (_, ids, isResumed, chosen) => {
+    const node = createNotedNode();
+    const record = (plan: string, entry: Pick<RestoreEntry, 'act' | 'run' | 'set' | 'databases'>) => {
+      node.wait(1);
+      return appendRestoreEntry(node.vault, node.signer, {
+        network: node.network,
+        node: NodeName.parse('toy-1'),
+        plan: Sha256.parse(plan.repeat(64)),
+        at: toInstant(node.clock.now()),
+        user: 'ann',
+        by: 'ann',
+        ...entry,
+      });
+    };
+    const databases = [{ component: 'ledger', database: 'ledger', keptAs: null }];
+    await node.backUp({});
+    await record('a', { act: 'restored', set: 'toy-1/1', databases });
+    await node.backUp({});
+    const at = toInstant(node.clock.now());
+    await record('b', { act: 'restored', set: 'toy-1/1', databases });
+    const steps = ids.map((id) => ({ id, how: 'ran', at }));
+    const run = { turn: 1, holder: '', nodes: ['toy-1'], startedAt: at, file: '', options: {}, steps, notes: {} };
+    await record('b', { act: 'run', run: RunRecord.parse({ ...run, state: 'abandoned' }) });
+    if (isResumed) await record('b', { act: 'ended' });
 
-  expect(await node.choose()).toBe(chosen);
-  expect(await node.readRecovery()).toMatchObject({ backup: `toy-1/${chosen}` });
-});
+    expect(await node.choose()).toBe(chosen);
+    expect(await node.readRecovery()).toMatchObject({ backup: `toy-1/${chosen}` });
+  },
+);
