@@ -35,9 +35,24 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/ledgerhold
-          key: tools-${{ runner.arch }}-${{ hashFiles('scripts/install-*.sh') }}
+          key: tools-${{ runner.arch }}-${{ hashFiles('scripts/install-*.sh', 'python/*') }}
           restore-keys: tools-${{ runner.arch }}-
       - if: github.event_name == 'push' || github.event_name == 'pull_request'
         run: .ci/run
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         run: .ci/run long
+
+  # What a cloud team and a member run on a laptop. This job has not run yet.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm ci --no-audit --no-fund
+      - run: node dist/ledgerhold.js --version
+      - run: npm run test:laptop

@@ -21,10 +21,8 @@ export const markHolderFailed = (holder: string): void => void failedHolders.add
  */
 export function isHolderProcessCertainlyDead(holder: string): boolean {
   if (failedHolders.has(holder)) return true;
-  const [host, boot, namespace, pid, start] = holder.split('/');
-  const here = readMachineIds();
-  if (here.includes('-') || [host, boot, namespace].join('/') !== here.join('/')) return false;
-  return !/^\d+$/.test(pid ?? '') ? false : readProcessStartTime(Number(pid)) !== start;
+  const [, , , pid = '', start] = holder.split('/');
+  return isHolderVisible(holder) && /^\d+$/.test(pid) && readProcessStartTime(Number(pid)) !== start;
 }
 
 /** Like `isHolderProcessCertainlyDead`, for an id stored on this machine's own disk, where another boot id proves a reboot. */
@@ -34,8 +32,11 @@ export function isLocalHolderDead(holder: string): boolean {
   return (host === thisHost && boot !== thisBoot) || isHolderProcessCertainlyDead(holder);
 }
 
-/** Whether this process can see if the holder's process runs: it was started in this boot and pid namespace. */
-export const isHolderVisible = (holder: string): boolean => holder.startsWith(`${readMachineIds().join('/')}/`);
+/** Whether this process can see if the holder's process runs: it was started in this boot and pid namespace of Linux. */
+export function isHolderVisible(holder: string): boolean {
+  const here = readMachineIds();
+  return !here.includes('-') && holder.startsWith(`${here.join('/')}/`);
+}
 
 const readMachineIds = (): string[] => [
   hostname().replaceAll('/', '_'),

@@ -102,7 +102,7 @@ async function listOtherTests(parent: string): Promise<{ folder: string; isRunni
     const [holder, stats] = await Promise.all([readFile(file, 'utf8'), stat(file)]).catch(() => []);
     if (holder === undefined || stats === undefined || holder === ownHolder) continue;
     // A process that is seen to live may only be suspended, or have another time.
-    const isSeen = process.platform === 'linux' && isHolderVisible(holder);
+    const isSeen = isHolderVisible(holder);
     const isSilent = !isSeen && Math.abs(Date.now() - stats.mtimeMs) > MAX_SILENCE_MS;
     tests.push({ folder, isRunning: !isSilent && !isLocalHolderDead(holder) });
   }
