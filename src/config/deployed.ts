@@ -90,11 +90,12 @@ function getOncePerStackAlarms(
   sources: readonly CaptureSource[],
   config: Config,
 ): MonitoredStack['has'] {
-  const has = new Set<AwsRule['each'] | AwsAlarm>(PER_WORKFLOW);
+  // A network of chains has no workflow in its first stack.
+  const has = new Set<AwsRule['each'] | AwsAlarm>(config.nodes.every(isChainNode) ? [] : PER_WORKFLOW);
   if (!isFirstStack) return has;
   for (const each of ['retention', 'RETENTION_FAILED', 'KEY_ENDANGERED', 'CHECK_FAILED', 'WATCHDOG_SILENT'] as const)
     has.add(each);
-  has.add('config');
+  has.add('config').add('KEY_UNCONFIRMED');
   if (sources.some((source) => 'rds' in source)) has.add('SNAPSHOT_QUOTA');
   if (isSecondVaultCopiedOnAws(config)) has.add('second vault');
   return has;
