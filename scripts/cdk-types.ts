@@ -51,7 +51,8 @@ export function writeCdkTypes(): void {
   const used = new Set<string | undefined>();
   const files = new Set(['lib/cdk.ts']);
   for (const file of files) {
-    const text = readText(emitted, toDeclarationFile(file)).replaceAll(RELATIVE_IMPORT, (line, verb) => {
+    const unbranded = readText(emitted, toDeclarationFile(file)).replaceAll(/ & import\("zod"\)\.\$brand<"\w+">/g, '');
+    const text = unbranded.replaceAll(RELATIVE_IMPORT, (line, verb) => {
       const imports = listImports(file, line);
       const module = imports[0]?.module ?? '';
       if (module.startsWith('lib/')) return line;

@@ -1,15 +1,20 @@
 #!/bin/sh
-# Usage: scripts/release.sh [--all] [FOLDER]
+# Usage: scripts/release.sh [--python | --all] [FOLDER]
 # Builds the npm package, its SBOM, the Linux archive for this processor (or for ARCH), and their checksums into a new
 # folder (default: release). Run `npm ci` first. It publishes nothing.
-# --all builds both archives, the chart, the manual and the image. That needs helm, and docker or the program in DOCKER.
+# --python also builds the wheel, which needs Python 3.
+# --all builds both archives, the wheel, the chart, the manual and the image. That needs helm, and docker or the program in DOCKER.
 set -eu
 fail() { printf '%s\n  %s\n' "$1" "$2" >&2; exit 2; }
 
 all=false
-if [ "${1:-}" = --all ]; then all=true && shift; fi
+python=false
+case ${1:-} in
+  --all) all=true && python=true && shift ;;
+  --python) python=true && shift ;;
+esac
 out=${1:-release}
-usage='Usage: scripts/release.sh [--all] [FOLDER]'
+usage='Usage: scripts/release.sh [--python | --all] [FOLDER]'
 [ $# -le 1 ] || fail "$2 is one argument too many." "$usage"
 case $out in -*) fail "$out is not an option." "$usage" ;; /*) ;; *) out="$PWD/$out" ;; esac
 cd "$(dirname "$0")/.."
@@ -24,6 +29,7 @@ if $all; then
     command -v "$program" > /dev/null || fail "--all needs $program." 'Install it, or leave out --all.'
   done
 fi
+! $python || command -v python3 > /dev/null || fail 'The wheel needs python3.' 'Install it, with its module venv.'
 
 version=$(node -p "require('./package.json').version")
 [ ! -e "$out" ] || fail "$out exists already." 'Remove it, or name another folder.'
@@ -48,6 +54,12 @@ npm pack --ignore-scripts=false --loglevel warn --pack-destination "$work/files"
 git -c core.quotePath=false ls-files > "$work/tracked"
 stray=$(tar -tzf "$work/files/$name.tgz" | sed 's|^package/||' | grep -v '^dist/' | grep -vxFf "$work/tracked" || true)
 [ -z "$stray" ] || fail "The tarball would have files that are in no commit: $stray" 'Move them out of the checkout.'
+
+if $python; then
+  echo 'Building the wheel' >&2
+  sh scripts/install-python-tools.sh
+  node_modules/.bin/node scripts/build-wheel.ts "$work/files"
+fi
 
 # Writes a manifest and a lock file with the run-time packages and those development packages that $2 selects.
 select_packages() {

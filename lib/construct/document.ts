@@ -1,4 +1,4 @@
-import { Duration, Resource } from 'aws-cdk-lib';
+import { Duration, Resource, Token } from 'aws-cdk-lib';
 import { type ISecret, SecretTargetAttachment } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
@@ -38,9 +38,10 @@ export interface ConfigDocument {
 
 /** `placeNode` gives a node's network and stack group. Throws `PropsInvalid`. */
 export function toConfigDocument(
-  props: LedgerholdProps,
+  written: LedgerholdProps,
   placeNode: (node: AnyNodeProps) => { readonly vpc?: VpcPlacement; readonly stackGroup?: string },
 ): ConfigDocument {
+  const props = sortFields(written) as LedgerholdProps;
   const { network, timeZone, retention, members, recipients, secondVault, testRestoreEvery, settings } = props;
   const { earlierKeys: earlier, retained, notify, otherRegion, rolePath } = props;
   const found = { secrets: new Set<ISecret>(), logins: new Set<ISecret>(), databases: new Set<Database>() };
@@ -91,6 +92,14 @@ export function toConfigDocument(
     nodes,
   };
   return { ...found, document: toPlainValue(merge(document, settings), '', found.secrets) as Settings };
+}
+
+/** Python passes the fields of props in its own order, which must not change the template. Maps keep theirs. */
+function sortFields(value: unknown, name = ''): unknown {
+  if (Array.isArray(value)) return Token.isUnresolved(value) ? value : value.map((each) => sortFields(each));
+  if (!isPlainObject(value) || name === 'settings') return value;
+  const keys = ['components', 'validators'].includes(name) ? Object.keys(value) : Object.keys(value).toSorted();
+  return Object.fromEntries(keys.map((key) => [key, sortFields(value[key], key)]));
 }
 
 const toComponentProps = (given: Database | ComponentProps): ComponentProps =>

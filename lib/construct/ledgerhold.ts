@@ -157,7 +157,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     return grantOperator(grantee, this.#storage, 'backup', this.#grants);
   }
 
-  /** Like `grantRead`, and allows announcing and ending maintenance. It may sign, but stores nothing else. */
+  /** Like `grantRead`, and allows announcing and ending maintenance. It may sign, so trust it like a signer. */
   grantMaintenance(grantee: IGrantable): Grant {
     return grantOperator(grantee, this.#storage, 'maintenance', this.#grants);
   }
