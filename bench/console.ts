@@ -1,12 +1,19 @@
+import { spawnSync } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { launchChromium } from '../test/support/console/browser.ts';
-import { startConsoleProgram } from '../test/support/console/program.ts';
+import { PROGRAM, startConsoleProgram } from '../test/support/console/program.ts';
 import { countViewersRequests } from '../test/support/console/service.ts';
 import { buildToyVault, writeToyFolder } from '../test/support/console/toy-vault.ts';
+import { listTimesUpTo, writeToyBackups } from '../test/support/growth/long-histories.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 
 const SIZE = { backups: chooseSize(10_000, 10), chainBackups: chooseSize(120, 3), members: chooseSize(50, 2) };
+/** A week of backups, four a day, for each node. */
+const MANY = { nodes: chooseSize(50, 2), backups: chooseSize(28, 2) };
+const MANY_NODES_CPU_SECONDS = 3;
 const FIRST_VIEW_MS = 1000;
 const OTHER_VIEW_MS = 100;
 
@@ -41,6 +48,7 @@ export async function run(): Promise<BenchResult> {
     others.push(await measureUntilShown(page, text, view));
     console.log(`${view}: ${others.at(-1)?.toFixed(0)} ms`);
   }
+  await reportManyNodes(await browser.newPage());
   const slowest = Math.max(...others);
   return {
     name: 'console',
@@ -50,6 +58,33 @@ export async function run(): Promise<BenchResult> {
     ratio: first / slowest,
     limit: { name: 'goal for the first view', value: FIRST_VIEW_MS },
   };
+}
+
+/** Has a process write its processor time, with that of its threads, to `cpu` in its folder when it exits. */
+const CPU_HOOK = `process.on('exit', () => process.getBuiltinModule('fs').writeFileSync('cpu', JSON.stringify(process.cpuUsage())))`;
+
+/** Prints the CPU seconds of `status`, and those of the console up to its first verdict. */
+async function reportManyNodes(page: Page): Promise<void> {
+  const now = new Date();
+  const toy = await buildToyVault({ backups: MANY.backups, chainBackups: 2, members: 0, now });
+  for (let n = 2; n < MANY.nodes; n += 1)
+    await writeToyBackups({ ...toy, node: `validator-${n}` }, listTimesUpTo(now, MANY.backups, 6));
+  await using folder = await writeToyFolder(toy);
+  const { cwd, args } = folder;
+  const env = { ...process.env, NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(CPU_HOOK)}` };
+  const report = async (name: string) => {
+    const { user, system } = JSON.parse(await readFile(join(cwd, 'cpu'), 'utf8')) as NodeJS.CpuUsage;
+    const seconds = ((user + system) / 1e6).toFixed(1);
+    console.log(`${name} for ${MANY.nodes} nodes: ${seconds} CPU seconds (limit: ${MANY_NODES_CPU_SECONDS})`);
+  };
+  const status = spawnSync(process.execPath, [PROGRAM, 'status', ...args], { cwd, env, encoding: 'utf8' });
+  if (!status.stdout.includes('validator-1')) throw new Error(`status has failed: ${status.stderr}`);
+  await report('status');
+  await using program = await startConsoleProgram(args, { cwd, env });
+  await page.goto(await program.takeLink(), { waitUntil: 'commit' });
+  await measureUntilShown(page, 'nodes restorable');
+  await program.stop();
+  await report('the first verdict');
 }
 
 /** By the page's own clock, up to the first frame with the text. Counts from the page's start unless it opens `view`. */

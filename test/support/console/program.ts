@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
-const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');
+export const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');
 
 /** The built `ledgerhold console`, running. */
 export interface ConsoleProgram extends AsyncDisposable {
