@@ -1,6 +1,9 @@
 import { type Command, Option } from 'commander';
-import { SigningKeyJson, toSigningKeyJson } from '../../features/keys/json.ts';
-import { createNextSigningKey, type SigningKeyRequest } from '../../features/keys/rotate-signing-key.ts';
+import {
+  createNextSigningKey,
+  SigningKeyJson,
+  type SigningKeyRequest,
+} from '../../features/keys/rotate-signing-key.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { formatKeyRotationNextSteps } from '../render/keys.ts';
@@ -20,7 +23,7 @@ async function runKeysRotate(cli: CliContext, flags: SigningKeyRequest): Promise
   return {
     exit: 0,
     code: 'ENDORSED',
-    data: toSigningKeyJson(result),
+    data: result,
     schema: SigningKeyJson,
     text: formatKeyRotationNextSteps(result, ctx.configFile),
     details: [`current key  ${result.from}`, `next key     ${result.to}`],

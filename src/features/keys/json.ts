@@ -3,18 +3,7 @@ import { formatSetId, Instant, Sha256 } from '../../core/names.ts';
 import type { Json } from '../shared/json.ts';
 import type { BegunRotation } from './begin.ts';
 import type { RotationCheck } from './check-rotation.ts';
-import type { SigningKeyResult } from './rotate-signing-key.ts';
 import type { RotationStatus } from './status.ts';
-
-export const SigningKeyJson = z.object({
-  from: z.string(),
-  to: z.string(),
-  signing: z.string(),
-  publicKey: z.string(),
-  vault: z.string(),
-});
-
-export const toSigningKeyJson = (result: SigningKeyResult): Json<typeof SigningKeyJson> => ({ ...result });
 
 const CheckJson = z.object({
   node: z.string(),

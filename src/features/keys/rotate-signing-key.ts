@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { relative } from 'node:path';
+import * as z from 'zod';
 import { getErrorCode } from '../../core/errors.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -9,6 +10,7 @@ import { createKeyFileSigner, generateSigningKeyFile, KeyFileUnusable } from '..
 import { initOrAssertVaultNetwork } from '../../vault/format.ts';
 import { endorseKey } from '../../vault/trust.ts';
 import type { Context } from '../shared/context.ts';
+import type { Json } from '../shared/json.ts';
 import { FileNotWritten } from '../shared/new-file.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -21,18 +23,19 @@ export interface SigningKeyRequest {
   readonly kms?: string;
 }
 
-export interface SigningKeyResult {
+export const SigningKeyJson = z.object({
   /** The fingerprint of the current key. */
-  readonly from: string;
+  from: z.string(),
   /** The fingerprint of the next key. */
-  readonly to: string;
+  to: z.string(),
   /** The YAML to write under `signing` in the config. */
-  readonly signing: string;
+  signing: z.string(),
   /** The path of the next public key. */
-  readonly publicKey: string;
+  publicKey: z.string(),
   /** The vault's URL. */
-  readonly vault: string;
-}
+  vault: z.string(),
+});
+export type SigningKeyResult = Json<typeof SigningKeyJson>;
 
 /** Creates the next signing key, and lets both keys endorse each other. Repeatable. Does not change the config. */
 export async function createNextSigningKey(ctx: Context, request: SigningKeyRequest): Promise<SigningKeyResult> {

@@ -1,12 +1,7 @@
 import { hostname } from 'node:os';
 import { expect, test } from '@jest/globals';
 import { listChainSchedules, setChainSchedule } from '../../../src/features/backup/chain/schedules.ts';
-import {
-  ChainScheduleJson,
-  ChainSchedulesJson,
-  toChainScheduleJson,
-  toChainSchedulesJson,
-} from '../../../src/features/backup/chain/schedules-json.ts';
+import { ChainScheduleJson, ChainSchedulesJson } from '../../../src/features/backup/chain/schedules-json.ts';
 import { startChainCli } from '../../support/chain/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
@@ -19,12 +14,12 @@ test('changing a chain’s backup schedule records who changed it, and when', as
   const ctx = await loadTestContext({ cwd: chain.cwd, clock: { now: () => new Date(at) } });
   const initial = await listChainSchedules(ctx);
   expect(initial.nodes).toMatchObject([{ node, enabled: true, version: 0, at: null, by: null }]);
-  assertMatchesSchema(ChainSchedulesJson, toChainSchedulesJson(initial));
+  assertMatchesSchema(ChainSchedulesJson, initial);
 
   await setChainSchedule(ctx, { node, timesADay: 3 });
   const changed = await setChainSchedule(ctx, { node, enabled: false });
   expect(changed).toEqual({ node, enabled: false, timesADay: 3, version: 2, at, by: `tester@${hostname()}` });
-  assertMatchesSchema(ChainScheduleJson, toChainScheduleJson(changed));
+  assertMatchesSchema(ChainScheduleJson, changed);
 
   await expect(setChainSchedule(ctx, { node })).rejects.toThrow('no setting is given');
   await expect(setChainSchedule(ctx, { node: 'other', enabled: true })).rejects.toThrow('has no chain other');

@@ -2,8 +2,11 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import { SigningKeyJson, toSigningKeyJson } from '../../../src/features/keys/json.ts';
-import { createNextSigningKey, getNextKeyFileName } from '../../../src/features/keys/rotate-signing-key.ts';
+import {
+  createNextSigningKey,
+  getNextKeyFileName,
+  SigningKeyJson,
+} from '../../../src/features/keys/rotate-signing-key.ts';
 import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
@@ -29,7 +32,7 @@ test('after a signing key rotation, a user who trusts either the old or the new 
   const result = await createNextSigningKey(ctx, { keyFile: 'next.pem' });
 
   expect(result).toMatchObject({ from: await current.signer.fingerprint(), signing: 'keyFile: "next.pem"' });
-  assertMatchesSchema(SigningKeyJson, toSigningKeyJson(result));
+  assertMatchesSchema(SigningKeyJson, result);
   for (const key of [current.publicKey, await readFile(result.publicKey, 'utf8')]) {
     const trusted = await resolveTrustedKeys(await ctx.openVault(), [key]);
     expect([...trusted.keys()].sort()).toEqual([result.from, result.to].sort());

@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { checkBeforeStart } from '../../../src/features/lightning/use-cases/check.ts';
 import * as json from '../../../src/features/lightning/use-cases/json.ts';
-import { exportDatabaseForInspection } from '../../../src/features/lightning/use-cases/records.ts';
+import { exportDatabaseForInspection, RecordsJson } from '../../../src/features/lightning/use-cases/records.ts';
 import { runReplica } from '../../../src/features/lightning/use-cases/replica.ts';
 import { restoreDatabase } from '../../../src/features/lightning/use-cases/restore.ts';
 import { setUpPlugin } from '../../../src/features/lightning/use-cases/setup.ts';
@@ -119,5 +119,5 @@ test('a Lightning database that was uploaded to the vault can be exported for in
   const records = await exportDatabaseForInspection(ctx, { ...source, identity: 'identity.txt', to: 'records.db' });
   expect(records).toMatchObject({ file: join(cwd, 'records.db'), version: VERSION });
   expect(records.tables).toContain('old_channels');
-  assertMatchesSchema(json.RecordsJson, records);
+  assertMatchesSchema(RecordsJson, records);
 });

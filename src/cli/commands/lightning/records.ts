@@ -1,6 +1,9 @@
 import type { Command } from 'commander';
-import { RecordsJson } from '../../../features/lightning/use-cases/json.ts';
-import { exportDatabaseForInspection, type RecordsRequest } from '../../../features/lightning/use-cases/records.ts';
+import {
+  exportDatabaseForInspection,
+  RecordsJson,
+  type RecordsRequest,
+} from '../../../features/lightning/use-cases/records.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { IDENTITY_OPTION } from '../../options.ts';

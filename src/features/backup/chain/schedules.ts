@@ -9,22 +9,7 @@ import { initOrAssertVaultNetwork } from '../../../vault/format.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault, openWritableVault } from '../../shared/vaults.ts';
-
-/** A chain's current backup schedule. While it comes from the config, `version` is 0, and `at` and `by` are null. */
-export interface ChainSchedule extends ChainSettings {
-  readonly node: string;
-  readonly version: number;
-  /** When the schedule was last changed. */
-  readonly at: string | null;
-  /** Who last changed the schedule. */
-  readonly by: string | null;
-}
-
-export interface ChainSchedules {
-  /** The URL of the vault. */
-  readonly vault: string;
-  readonly nodes: readonly ChainSchedule[];
-}
+import type { ChainSchedule, ChainSchedules } from './schedules-json.ts';
 
 /** A setting that is omitted keeps its value. */
 export interface ChainScheduleRequest {

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { Sha256 } from '../../../core/names.ts';
 import type { Json } from '../../shared/json.ts';
 import { PluginSettings } from '../plugin/settings.ts';
+import { ReplicaStatus } from '../replica-status.ts';
 import { RESTORE_SOURCES } from '../restore/decide.ts';
 import type { StartCheck } from './check.ts';
 import type { DatabaseRestore } from './restore.ts';
@@ -49,39 +50,7 @@ export const SnapshotJson = z.object({ node: z.string(), version: z.int() });
 
 export const toSnapshotJson = ({ node, version }: UploadedSnapshot): Json<typeof SnapshotJson> => ({ node, version });
 
-/** `ReplicaStatus` describes the fields. */
-export const ReplicaHealthJson = z.object({
-  node: z.string(),
-  lease: z.int(),
-  version: z.int().nullable(),
-  committed: z.int().optional(),
-  nodeId: z.string().optional(),
-  newerVersion: z.int().optional(),
-  isStopped: z.boolean().optional(),
-  restoredVersion: z.int().optional(),
-  inVault: z.int().optional(),
-  maySpool: z.boolean().optional(),
-  spoolId: z.string().optional(),
-  machine: z.string().optional(),
-  waitsFor: z.string().optional(),
-  connected: z.boolean(),
-  changedAt: z.string().optional(),
-  perWrite: z.object({ p50: z.number(), p99: z.number() }).optional(),
-  logSize: z.int(),
-  snapshotSize: z.int(),
-  compactedAt: z.string().optional(),
-  verifiedAt: z.string().optional(),
-  failure: z.string().optional(),
-  vault: z
-    .object({
-      url: z.string(),
-      checkedAt: z.string(),
-      newest: z.int(),
-      next: z.int(),
-      damage: z.object({ entries: Lines, foundAt: z.string(), mendedAt: z.string().optional() }).optional(),
-    })
-    .optional(),
-});
+export const ReplicaHealthJson = ReplicaStatus.extend({ version: z.int().nullable() });
 
 export const toReplicaHealthJson = ({ replica }: ReplicaHealth): Json<typeof ReplicaHealthJson> => ({
   ...replica,
@@ -114,12 +83,3 @@ export const DatabaseRestoreJson = z.union([
 
 export const toDatabaseRestoreJson = ({ status: _, ...fields }: DatabaseRestore): Json<typeof DatabaseRestoreJson> =>
   fields;
-
-/** `ExportedRecords` is printed as it is. */
-export const RecordsJson = z.object({
-  node: z.string(),
-  file: z.string(),
-  version: z.int(),
-  at: z.string(),
-  tables: Lines,
-});

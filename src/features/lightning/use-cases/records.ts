@@ -1,8 +1,10 @@
 import { chmod, link, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import * as z from 'zod';
 import { getErrorCode } from '../../../core/errors.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
+import type { Json } from '../../shared/json.ts';
 import { FileExists, FileNotWritten } from '../../shared/new-file.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault, parseVaultLocation } from '../../shared/vaults.ts';
@@ -20,15 +22,16 @@ export interface RecordsRequest {
   readonly to: string;
 }
 
-export interface ExportedRecords {
-  readonly node: string;
-  readonly file: string;
-  readonly version: number;
+export const RecordsJson = z.object({
+  node: z.string(),
+  file: z.string(),
+  version: z.int(),
   /** When the exported database version was uploaded to the vault. */
-  readonly at: string;
+  at: z.string(),
   /** The new names of the tables that have rows. */
-  readonly tables: readonly string[];
-}
+  tables: z.array(z.string()),
+});
+export type ExportedRecords = Json<typeof RecordsJson>;
 
 /** Rebuilds a node's database from the vault for inspection. Renames its tables, so that lightningd cannot use it. */
 export async function exportDatabaseForInspection(
