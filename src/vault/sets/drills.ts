@@ -69,7 +69,7 @@ export async function findNewestPassedDrill(
   return undefined;
 }
 
-/** The newest drill. But a replica that has failed one is not cleared by later ones that could not reach it. */
+/** The newest drill. But one that has failed is not cleared by later ones that could not run, or could not reach the replica. */
 export async function readDecidingDrill(vault: Vault, node: string, trust: Trust): Promise<StoredDrill | undefined> {
   const last = await findNewestDrillNumber(vault, node);
   let newest: StoredDrill | undefined;
@@ -77,8 +77,10 @@ export async function readDecidingDrill(vault: Vault, node: string, trust: Trust
     const key = getDrillKey(node, n);
     const drill = { key, record: await readDrillIfTrusted(vault, key, trust) };
     newest ??= drill;
-    const outcome = drill.record?.steps.find(({ kind }) => kind === 'rebuild')?.outcome;
-    if (outcome !== 'unknown') return outcome === 'failed' ? drill : newest;
+    const rebuild = drill.record?.steps.find(({ kind }) => kind === 'rebuild')?.outcome;
+    if (rebuild === 'failed' || (drill.record?.outcome === 'failed' && newest.record?.outcome !== 'passed'))
+      return drill;
+    if (rebuild !== 'unknown' && drill.record?.outcome !== 'unknown') return newest;
   }
   return newest;
 }
