@@ -1,8 +1,15 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
+import type { Config } from '../../config/schema.ts';
 import { findSecretReferences, readSecret } from '../../config/secrets.ts';
-import { type CheckFinding, catchErrorAsFinding, toFailFinding, toOkFinding } from '../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  catchErrorAsFinding,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { Check } from './check.ts';
 
@@ -26,6 +33,7 @@ export const notificationsCheck: Check = {
       const remedy = 'Name a program that this user may run, by its path if it is not on PATH.';
       findings.push(toFailFinding(`notify.command: there is no program ${program}`, remedy));
     }
+    findings.push(...checkReceivers(notify));
     return findings.length > 0
       ? findings
       : [
@@ -35,6 +43,19 @@ export const notificationsCheck: Check = {
         ];
   },
 };
+
+/** A dead man's switch learns only of pages. */
+export function checkReceivers(notify: NonNullable<Config['notify']>): CheckFinding[] {
+  if (Object.keys(notify).join() !== 'deadMansSwitch') return [];
+  const text =
+    'only a dead man’s switch is configured, so an alarm that does not page, such as a failed backup, reaches nobody';
+  return [
+    toWarnFinding(
+      text,
+      'Add slack, teams, pagerDuty, webhook or command under `notify`, unless Prometheus alerts you.',
+    ),
+  ];
+}
 
 async function isExecutable(program: string, { path }: LoadedConfig, searchPath = ''): Promise<boolean> {
   const candidates = /[/\\]/.test(program)

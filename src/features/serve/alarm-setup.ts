@@ -7,6 +7,7 @@ import { pause } from '../../local/timers.ts';
 import { formatAlarmReason, getAlarmForRunError } from '../../vault/checks/node-checks.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { PROCESS_GONE, readNewestAttempts } from '../backup/node-status.ts';
+import { checkReceivers } from '../checks/notifications.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { Interrupted } from '../shared/interrupted.ts';
@@ -22,6 +23,7 @@ import type { ServePorts } from './scheduler/ports.ts';
 /** Creates the alarm board with the config's channels, and with the alarms that earlier processes left raised. */
 export async function openAlarmBoard(ctx: ServeContext, nodes: readonly ServedNode[]): Promise<AlarmBoard> {
   const warn = (message: string, brief?: string) => ctx.report({ type: 'warning', message, ...(brief && { brief }) });
+  for (const { text, remedy } of checkReceivers(ctx.config.notify ?? {})) logWarning(ctx, `${text}. ${remedy}`);
   const known = await loadPersistedAlarms(ctx);
   const alarms = createAlarmBoard({
     network: ctx.config.network,

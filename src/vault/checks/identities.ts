@@ -51,6 +51,11 @@ export const identitiesCheck: VaultCheck = {
     const earlier = await readLastWithIdentities(inspector, set.manifest);
     const isDamaged = earlier !== undefined && listDamage(await inspector.readEvidence(node), earlier).length > 0;
     if (!isDamaged && covers(earlier, set.manifest)) {
+      const { components, facts } = set.manifest;
+      if (!components.some(({ component }) => getSetKeyFingerprints(facts, component))) {
+        const unknown = `${lastIn} has the identities of ${node.name}, but no backup could read whether its keys have changed since`;
+        return [toWarnFinding(unknown, 'After each change of a key, allow the download once, and back up.')];
+      }
       const kept = `${lastIn} has the identities for the present keys of ${node.name}`;
       // The download of keys should be off. Any other error would show only after the next change of a key.
       return [error === 'KeysNotGivenOut' ? toOkFinding(kept) : toWarnFinding(`${kept}, but ${text}`, remedy)];

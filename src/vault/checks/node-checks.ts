@@ -9,6 +9,7 @@ import type { Finding } from '../../core/proof.ts';
 import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
 import { describeOpenRun } from '../../core/restore/open-step.ts';
 import { describeRollback } from '../../core/sets/rollback.ts';
+import { isLeaseValid } from '../../core/sets/slot.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isInFuture } from '../../core/time/future.ts';
@@ -22,7 +23,7 @@ import { identitiesCheck } from './identities.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 import { getLossSeconds, NOT_SEEN_FROM_AWS } from './inspect.ts';
 import { toCopyFindings } from './ledger-copies.ts';
-import type { CheckedNode, Rejection } from './ports.ts';
+import type { CheckedNode, ConfiguredSchedule, Rejection } from './ports.ts';
 import { findLastRecovery, isOpen } from './recoveries.ts';
 import { restoreNeedsCheck } from './restore-needs.ts';
 import type { CheckJob } from './run.ts';
@@ -48,9 +49,26 @@ function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection
 /** A backup that was ruled out for any other cause needs a person, whatever comes next. */
 const MENDED_BY_BACKUP: readonly Rejection['cause'][] = ['other-source', 'not-fitting', 'discarded', 'too-old'];
 
-/** When the wait for a node's first backup on AWS began: with its first run, or else with the deployment. */
-const findDeploymentTime = async ({ name }: CheckedNode, { vault, now, readDeploymentTime }: Inspector) =>
-  (await findFirstAttemptTime(vault, name, new Date(0), now)) ?? readDeploymentTime?.();
+/** The wait for a first backup counts from the first run, if there is one, so that no restart of `serve` begins it again. */
+async function findFirstBackupAlarm(
+  node: CheckedNode,
+  { since }: ConfiguredSchedule,
+  limitSeconds: number,
+  { vault, now, readAttempt, readDeploymentTime }: Inspector,
+): Promise<Partial<CheckFinding>> {
+  const isRecent = (at: Date) => !isInFuture(at, now) && getAgeSeconds(at, now) <= limitSeconds;
+  const began =
+    (await findFirstAttemptTime(vault, node.name, new Date(0), now)) ?? since ?? (await readDeploymentTime?.());
+  if (began !== undefined && isRecent(began)) return {};
+  // The attempts of long ago may have been part of the setup.
+  const { lease } = (await readAttempt(node)) ?? {};
+  const isRunning = lease?.state === 'held' && isLeaseValid(lease, now) && since !== undefined && isRecent(since);
+  const waits = isRunning && {
+    until: new Date(since.getTime() + limitSeconds * 1000).toISOString(),
+    for: 'the first backup',
+  };
+  return { alarm: 'RPO_EXCEEDED', endsWithBackup: true, ...(waits && { waits }) };
+}
 
 export const restorableCheck: VaultCheck = {
   id: 'restorable',
@@ -78,15 +96,10 @@ export const restorableCheck: VaultCheck = {
     });
     if (newest === undefined) {
       if (schedule?.enabled === false) return [];
-      const since = schedule?.isOnAws === true ? await findDeploymentTime(node, inspector) : undefined;
-      const isLate = schedule?.enabled === true && !isExpected && !isRecent(since ?? schedule.since);
       const advice = `${remedy} If it had backups, the vault was moved or deleted: put it back first.`;
-      return [
-        {
-          ...toWarnFinding(`${name} has no backup yet`, advice),
-          ...(isLate && { alarm: 'RPO_EXCEEDED', endsWithBackup: true }),
-        },
-      ];
+      const finding = toWarnFinding(`${name} has no backup yet`, advice);
+      if (schedule === undefined || isExpected) return [finding];
+      return [{ ...finding, ...(await findFirstBackupAlarm(node, schedule, limit, inspector)) }];
     }
     if (usable === undefined) {
       const text = `${name} cannot be restored: ${rejection?.text}`;

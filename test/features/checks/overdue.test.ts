@@ -206,6 +206,12 @@ describe('alarms that wait', () => {
     expect((await readLevels(6.01)).levels).toEqual({ RUN_FAILED: 'notify', RPO_EXCEEDED: 'page' });
   });
 
+  test('a first backup that keeps failing pages at the loss limit, however often `serve` restarts', async () => {
+    await failRun(-4, -4, 'WrongPassword');
+    expect((await readLevels(1)).levels).toEqual({ RUN_FAILED: 'notify' });
+    expect((await readLevels(2.1)).levels).toEqual({ RUN_FAILED: 'notify', RPO_EXCEEDED: 'page' });
+  });
+
   test('a wrong password notifies at once', async () => {
     await backUp(0);
     await failRun(4, 4, 'WrongPassword');

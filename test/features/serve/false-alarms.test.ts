@@ -4,6 +4,7 @@ import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { createNextSigningKey } from '../../../src/features/keys/rotate-signing-key.ts';
 import type { Notification } from '../../../src/features/serve/alarm-board.ts';
 import { createAlarmBoard } from '../../../src/features/serve/alarm-board.ts';
+import { openAlarmBoard } from '../../../src/features/serve/alarm-setup.ts';
 import { refreshAlarms } from '../../../src/features/serve/monitor.ts';
 import { serveOnce } from '../../../src/features/serve/serve.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
@@ -53,6 +54,16 @@ test('the alarms of a node or a second vault that has left the config are cleare
   await serveOnce(ctx);
   const log = events.map(({ message }) => message).join('\n');
   expect(log).toMatch(/renamed: RUN_FAILED cleared[^]*toy-1: SECOND_VAULT_BEHIND cleared/);
+});
+
+test('`serve` warns if only a dead man’s switch would hear of its alarms', async () => {
+  const events: ProgressEvent[] = [];
+  const ctx = await folder.load([SET_NODE], {
+    events,
+    more: "notify: { deadMansSwitch: { url: 'http://127.0.0.1:9/' } }",
+  });
+  await openAlarmBoard({ ...ctx, vault: folder.openVault() }, []);
+  expect(events).toMatchObject([{ type: 'warning', message: expect.stringMatching(/reaches nobody\. Add slack/) }]);
 });
 
 test('the health check reports an unknown signing key in the vault only once it has signed a backup', async () => {
