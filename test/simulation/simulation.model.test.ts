@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { IS_LONG_RUN, listSeeds } from '../support/seeds.ts';
 import type { BugName } from '../support/simulation/bugs.ts';
 import { formatFailure, type Simulator, startSimulator } from '../support/simulation/run.ts';
+import type { YearKind } from '../support/simulation/year.ts';
 
 /** The search for an injected bug ends at the first of these that shows it. */
 const BUG_SEEDS = Array.from({ length: 2000 }, (_, n) => n + 1);
@@ -32,8 +33,18 @@ test(
   TIMEOUT_MS,
 );
 
+test.each<YearKind>(['a validator under serve', 'a participant and its sequencer', 'a validator on AWS'])(
+  'in an ordinary year of %s, only real trouble calls a person, and each remedy ends its finding',
+  async (year) => {
+    const { scenarios, failures } = await simulator.run(listSeeds(1), { year, isVerbose: isSingleSeed });
+    expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
+    expect(scenarios).toBeGreaterThan(0);
+  },
+  TIMEOUT_MS,
+);
+
 /** The oracles that may be the first to catch each bug, and a seed to try first. An outdated seed only costs time. */
-const CAUGHT_BY: Record<BugName, [oracle: RegExp, seed: number]> = {
+const CAUGHT_BY: Record<BugName, [oracle: RegExp, seed: number, year?: YearKind]> = {
   'a date in the future counts as fresh': [/loses at most|is not green/, 23],
   'the loss is stated too low': [/loses at most/, 1],
   'a deleted snapshot is ignored': [/restore succeeds/, 7],
@@ -49,13 +60,16 @@ const CAUGHT_BY: Record<BugName, [oracle: RegExp, seed: number]> = {
   'a member that is ahead is not noticed': [/good copy|is not green/, 48],
   'backups stop after the clock steps back': [/go on by themselves/, 28],
   'a check waits for a frozen node for ever': [/no wait without a limit/, 8],
+  'the scheduler takes no extra backup': [/taken by itself/, 1, 'a validator on AWS'],
+  'an extra backup is not compared with the newest': [/reported in time/, 1, 'a validator on AWS'],
+  'no alarm waits': [/called for nothing/, 1, 'a validator on AWS'],
   'the dead man’s switch is pinged after every run': [/restore succeeds/, 5],
 };
 
 test.each(Object.entries(CAUGHT_BY))(
   'the randomized backup simulation catches an injected bug: %s',
-  async (bug, [oracle, seed]) => {
-    const { failures } = await simulator.run([seed, ...BUG_SEEDS], { bug: bug as BugName });
+  async (bug, [oracle, seed, year]) => {
+    const { failures } = await simulator.run([seed, ...BUG_SEEDS], { bug: bug as BugName, ...(year && { year }) });
     expect(failures[0]?.oracle).toMatch(oracle);
   },
 );

@@ -4,7 +4,6 @@ import { pause } from '../../local/timers.ts';
 import { type RestartReport, restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
 import { createAssessor } from '../checks/assess.ts';
 import { createCachedAssessor } from '../checks/cached-assessor.ts';
-import { changesCheck } from '../checks/changes.ts';
 import { hasLightningReplica } from '../checks/registry.ts';
 import { openOrInitializeMemberRegistry } from '../members/registry.ts';
 import { openSigner } from '../shared/config.ts';
@@ -84,10 +83,8 @@ function createServeAssessor(ctx: ServeContext, nodes: readonly ServedNode[], is
   const chains = new Map(listChainCompanionNodes(ctx.config).map(({ name, chain }) => [String(name), chain?.name]));
   return async () => {
     const assessment = await assess();
-    const findings = assessment.findings.map(({ alarm, ...each }) => ({
+    const findings = assessment.findings.map((each) => ({
       ...each,
-      // A change is backed up at once, and if that fails, the run raises its own alarm.
-      ...(alarm !== undefined && each.id !== changesCheck.id && { alarm }),
       subject: chains.get(each.subject) ?? each.subject,
     }));
     return { ...assessment, findings };

@@ -1,6 +1,7 @@
 import { addResults } from '../../../src/core/evidence/add-results.ts';
 import { judgeKey } from '../../../src/core/evidence/confirmations.ts';
 import { toRestoreResults } from '../../../src/core/evidence/drill-results.ts';
+import { chooseBackupNeed, isExtraBackup } from '../../../src/core/sets/extra-backup.ts';
 import { findStandstill } from '../../../src/core/sets/ledger-time.ts';
 import { isInFuture } from '../../../src/core/time/future.ts';
 import { hasBackupForDueSlot } from '../../../src/features/serve/due-slot.ts';
@@ -8,6 +9,7 @@ import { pingIfAllIsWell } from '../../../src/features/serve/monitor.ts';
 import { createSnapshotExistenceVerifier } from '../../../src/features/verify/snapshots.ts';
 import { withTimeLimit } from '../../../src/io/async/time-limit.ts';
 import { getLossSeconds } from '../../../src/vault/checks/inspect.ts';
+import { addWaits } from '../../../src/vault/checks/waits.ts';
 import { compareLog } from '../../../src/vault/members/compare-logs.ts';
 import { detectSignedManifestOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
 import { acceptOpenRollbacks, recordRollbacks } from '../../../src/vault/rollbacks.ts';
@@ -41,6 +43,9 @@ export const BUGS = {
     }),
   'a check waits for a frozen node for ever': () =>
     replaceFunction(withTimeLimit, () => (_seconds, _signal, work) => work(new AbortController().signal)),
+  'the scheduler takes no extra backup': () => replaceFunction(chooseBackupNeed, () => () => undefined),
+  'an extra backup is not compared with the newest': () => replaceFunction(isExtraBackup, () => () => false),
+  'no alarm waits': () => replaceFunction(addWaits, () => async (results) => [...results]),
   'the dead man’s switch is pinged after every run': () =>
     replaceFunction(
       pingIfAllIsWell,

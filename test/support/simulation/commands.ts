@@ -7,27 +7,31 @@ import { switchToProcess } from './ports.ts';
 import { KILLED, Process } from './process.ts';
 import type { Simulation } from './simulation.ts';
 
+export function createSimulatedContext(sim: Simulation, clock: Process<Simulation>, signal: AbortSignal): Context {
+  const loaded = sim.config ?? loadConfig(sim.setup, sim.configKey);
+  return createContext(
+    {
+      actor: 'operator',
+      clock,
+      signal,
+      childEnv: {},
+      report: ({ message }) => void (sim.isVerbose && sim.log(`    ${message}`)),
+      resolvePath: loaded.path,
+      formatCommand: (argv) => ['ledgerhold', ...argv].join(' '),
+    },
+    loaded,
+  );
+}
+
 /** Runs a use case as a new process. An error that it reports is a result; any other one is a bug, and rejects. */
 export async function runCommand<T>(
   sim: Simulation,
   useCase: (ctx: Context) => Promise<T>,
   killAfterChanges?: number,
 ): Promise<T | LedgerholdError | typeof KILLED> {
-  const process = new Process(sim, killAfterChanges);
+  const process = sim.machine ?? new Process(sim, killAfterChanges);
   switchToProcess(process);
-  const loaded = loadConfig(sim.setup, sim.configKey);
-  const ctx = createContext(
-    {
-      actor: 'operator',
-      clock: process,
-      signal: new AbortController().signal,
-      childEnv: {},
-      report: ({ message }) => void (sim.isVerbose && sim.logLines.push(`    ${message}`)),
-      resolvePath: loaded.path,
-      formatCommand: (argv) => ['ledgerhold', ...argv].join(' '),
-    },
-    loaded,
-  );
+  const ctx = createSimulatedContext(sim, process, new AbortController().signal);
   return process.drive(
     useCase(ctx).catch((error: unknown) => {
       if (error instanceof LedgerholdError) return error;

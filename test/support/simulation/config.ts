@@ -30,18 +30,18 @@ function buildNode(name: string, { hasSnapshots }: Setup): object {
 }
 
 export const loadConfig = (setup: Setup, recipient: string): LoadedConfig =>
-  parseOnce(
-    JSON.stringify({
-      network: NETWORK,
-      vault: { folder: 'vault' },
-      ...(setup.hasSecondVault && { secondVault: { folder: 'second' } }),
-      signing: { keyFile: 'signing.pem' },
-      encryption: setup.isEncrypted ? { recipients: [recipient] } : 'none',
-      ...(setup.hasRestoreTests && { restoreTests: { every: `${TEST_INTERVAL / HOUR}h` } }),
-      retention: { keepLast: setup.keepLast },
-      nodes: setup.nodes.map((name) => buildNode(name, setup)),
-    }),
-  );
+  parseSimulatedConfig({
+    network: NETWORK,
+    vault: { folder: 'vault' },
+    ...(setup.hasSecondVault && { secondVault: { folder: 'second' } }),
+    signing: { keyFile: 'signing.pem' },
+    encryption: setup.isEncrypted ? { recipients: [recipient] } : 'none',
+    ...(setup.hasRestoreTests && { restoreTests: { every: `${TEST_INTERVAL / HOUR}h` } }),
+    retention: { keepLast: setup.keepLast },
+    nodes: setup.nodes.map((name) => buildNode(name, setup)),
+  });
+
+export const parseSimulatedConfig = (document: object): LoadedConfig => parseOnce(JSON.stringify(document));
 
 const refuseSecret = () => Promise.reject(new Error('the simulation has no secrets'));
 

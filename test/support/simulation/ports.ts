@@ -46,12 +46,12 @@ import type { Process } from './process.ts';
 import { replaceFunction } from './replace-function.ts';
 import { installRestores, type ToyDump } from './restores.ts';
 import { installShortcuts } from './shortcuts.ts';
-import { CHAIN, type Member, SEQUENCER, VALIDATOR } from './simulation.ts';
+import { CHAIN, type Member, SEQUENCER, type Simulation, VALIDATOR } from './simulation.ts';
 import { openStoreAsVault } from './store.ts';
 
 /** The running command. A scenario's commands never overlap. */
-let running: Process;
-export function switchToProcess(process: Process): void {
+let running: Process<Simulation>;
+export function switchToProcess(process: Process<Simulation>): void {
   running = process;
 }
 
@@ -78,6 +78,8 @@ export async function installPorts(): Promise<void> {
 function installTimers(): void {
   Object.assign(globalThis, {
     setTimeout: (wake: () => void, ms?: number) => running.startTimer(wake, ms),
+    setInterval: (wake: () => void, ms: number) => running.startInterval(wake, ms),
+    clearInterval: (timer: unknown) => running.stopTimer(timer),
     clearTimeout: (timer: unknown) => running.stopTimer(timer),
   });
   performance.now = () => running.sim.trueTime;
@@ -118,12 +120,11 @@ function installMachine(): void {
       write: (value) => process.change(() => void stateFiles.set(name, value)),
     };
   });
-  // The config is as old as the scenario.
   replaceFunction(
     listConfiguredCheckedNodes,
-    (real) => (ctx, prepare) => real(ctx, prepare, new Date(running.sim.startedAt)),
+    (real) => (ctx, prepare, since) => real(ctx, prepare, since ?? new Date(running.sim.configChangedAt)),
   );
-  replaceFunction(createLeaseHolderId, () => () => `process-${running.sim.logLines.length}`);
+  replaceFunction(createLeaseHolderId, () => () => running.id);
   replaceFunction(isHolderProcessCertainlyDead, () => (holder) => holder !== createLeaseHolderId());
   replaceFunction(createDeadMansSwitchPorts, () => () => ({
     ping: async () => void Object.assign(running.sim, { hasPinged: true }),
@@ -144,10 +145,10 @@ function installNodes(): void {
   });
   replaceFunction(
     createComponentCaptureFactory,
-    () =>
-      (_, { node }, { encryption }) =>
-      () =>
-        createCapture(node.name, encryption, running),
+    (real) => (ctx, prepared, ports) => (component) =>
+      prepared.databases.has(component)
+        ? createCapture(prepared.node.name, ports.encryption, running)
+        : real(ctx, prepared, ports)(component),
   );
   replaceFunction(openVolumeJanitor, () => async (_ctx, _config, node) => {
     const process = running;
@@ -178,7 +179,7 @@ function readPosition(node: string): Reading {
   return { status: 'known', role: getComponent(node), identity: node, counters: [counter] };
 }
 
-function createCapture(node: string, encryption: Encryption, process: Process): LocalCapture {
+function createCapture(node: string, encryption: Encryption, process: Process<Simulation>): LocalCapture {
   const { sim } = process;
   return {
     source: { kind: 'postgres', at: `postgres://${node}.invalid:5432/ledger` },
@@ -218,7 +219,7 @@ function createCapture(node: string, encryption: Encryption, process: Process): 
   };
 }
 
-function openDestination(member: Member, process: Process): Destination {
+function openDestination(member: Member, process: Process<Simulation>): Destination {
   const { store } = member;
   const vault = openStoreAsVault(store, process);
   const assertPresent = () => {

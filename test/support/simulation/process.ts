@@ -1,9 +1,19 @@
-import type { Simulation } from './simulation.ts';
 import type { Access } from './store.ts';
 
 interface Timer {
-  readonly at: number;
+  at: number;
+  /** For an interval. */
+  readonly everyMs?: number;
   readonly wake: () => void;
+}
+
+/** The part of the simulation that a process uses. */
+interface World {
+  trueTime: number;
+  readonly clockTime: number;
+  readonly logLines: readonly string[];
+  recordPut: Access['onPut'];
+  fail(oracle: string, message: string): never;
 }
 
 export const KILLED = Symbol('killed');
@@ -13,13 +23,16 @@ const IDLE_ROUNDS = 3;
 const MAX_COMMAND_MS = 6 * 3_600_000;
 
 /** One command of the product. Its timers run in virtual time, and it can be killed between any two changes. */
-export class Process implements Access {
-  readonly sim: Simulation;
+export class Process<Sim extends World = World> implements Access {
+  readonly sim: Sim;
+  /** As the holder of a lease. */
+  readonly id: string;
   readonly #timers = new Set<Timer>();
   #changesLeft: number;
 
-  constructor(sim: Simulation, killAfterChanges = Number.POSITIVE_INFINITY) {
+  constructor(sim: Sim, killAfterChanges = Number.POSITIVE_INFINITY) {
     this.sim = sim;
+    this.id = `process-${sim.logLines.length}`;
     this.#changesLeft = killAfterChanges;
   }
 
@@ -37,12 +50,35 @@ export class Process implements Access {
     return timer;
   }
 
+  startInterval(wake: () => void, everyMs: number, firstMs = everyMs): Timer & { unref(): Timer } {
+    const timer = { at: this.sim.trueTime + firstMs, everyMs, wake, unref: (): Timer => timer };
+    this.#timers.add(timer);
+    return timer;
+  }
+
+  /** Lets time pass for whatever runs in the background. */
+  async pass(ms: number): Promise<void> {
+    await this.drive(new Promise<void>((resolve) => this.startTimer(resolve, ms)), ms);
+  }
+
+  /** Leaves out a quiet time. Other timers stand still meanwhile, and an interval that was due wakes once. */
+  skip(ms: number): void {
+    this.sim.trueTime += ms;
+    for (const timer of [...this.#timers]) {
+      if (timer.everyMs === undefined) timer.at += ms;
+      else if (timer.at <= this.sim.trueTime) {
+        timer.at += (Math.floor((this.sim.trueTime - timer.at) / timer.everyMs) + 1) * timer.everyMs;
+        timer.wake();
+      }
+    }
+  }
+
   stopTimer = (timer: unknown): void => void this.#timers.delete(timer as Timer);
 
   /** Lets time pass until the command has ended or is killed. */
-  async drive<T>(command: Promise<T>): Promise<T | typeof KILLED> {
+  async drive<T>(command: Promise<T>, maxMs = MAX_COMMAND_MS): Promise<T | typeof KILLED> {
     const { sim } = this;
-    const deadline = sim.trueTime + MAX_COMMAND_MS;
+    const deadline = sim.trueTime + maxMs;
     const state = { hasEnded: false };
     void Promise.allSettled([command]).then(() => Object.assign(state, { hasEnded: true }));
     for (;;) {
@@ -51,8 +87,9 @@ export class Process implements Access {
       if (state.hasEnded) return command;
       const [next] = [...this.#timers].sort((a, b) => a.at - b.at);
       if (next === undefined || next.at > deadline) return sim.fail('no wait without a limit', 'the command hangs');
-      this.#timers.delete(next);
       sim.trueTime = Math.max(sim.trueTime, next.at);
+      if (next.everyMs === undefined) this.#timers.delete(next);
+      else next.at += next.everyMs;
       next.wake();
     }
   }

@@ -38,10 +38,14 @@ export async function runScenario(
     sim.count('days', Math.round((sim.trueTime - sim.startedAt) / DAY));
     return undefined;
   } catch (error) {
-    const isBroken = error instanceof OracleViolation;
-    const end = isBroken ? error.message : String((error as Error).stack ?? error);
-    return { seed, oracle: isBroken ? error.oracle : 'no crash', logLines: [...sim.logLines, end] };
+    return toFailure(seed, sim, error);
   }
+}
+
+export function toFailure(seed: number, { logLines }: Simulation, error: unknown): Failure {
+  const isBroken = error instanceof OracleViolation;
+  const end = isBroken ? error.message : String((error as Error).stack ?? error);
+  return { seed, oracle: isBroken ? error.oracle : 'no crash', logLines: [...logLines, end] };
 }
 
 /** A catch-up is possible only while a copy is ahead, which is seldom. So it is drawn more often than the others. */
@@ -89,7 +93,8 @@ async function serve(sim: Simulation, killAfterChanges?: number): Promise<Proble
   for (const error of errors) if (!(error instanceof LedgerholdError)) throw error;
   const failures = errors as readonly LedgerholdError[];
   sim.logLines.push(`    ${[describeStatus(assessment), ...new Set(failures.map(({ name }) => name))].join(', ')}`);
-  if (sim.hasPinged && assessment.needsAttention) sim.fail(RESTORES, 'the switch is pinged without green');
+  if (sim.hasPinged && assessment.findings.some(({ level }) => level === 'page'))
+    sim.fail(RESTORES, 'the switch is pinged while an alarm pages');
   assertBackupsAreOnTime(sim);
   await assertStatusIsTrue(sim, assessment);
   return [...assessment.findings.filter(({ alarm }) => alarm !== undefined), ...failures];

@@ -1,6 +1,8 @@
 import type { ManagedVolumeSnapshot } from '../../../src/core/sets/volumes.ts';
+import type { LoadedConfig } from '../../../src/features/shared/config.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { createSeededRandom, type SeededRandom } from '../seeded-random.ts';
+import type { Process } from './process.ts';
 import { type Entry, Store } from './store.ts';
 
 export const MINUTE = 60_000;
@@ -94,6 +96,11 @@ export class Simulation {
   /** How far the backup machine's clock is ahead. The nodes' clocks are right. */
   clockOffset = 0;
   readonly startedAt: number;
+  /** In place of the config that `setup` gives. */
+  config: LoadedConfig | undefined;
+  configChangedAt: number;
+  /** If set, all commands run in this process, beside a scheduler. */
+  machine: Process<Simulation> | undefined;
   #latestClockTime = 0;
   /** The clock at the start of the last `serve` that ran to its end on this vault. */
   servedAt: number | undefined;
@@ -144,7 +151,7 @@ export class Simulation {
   written: { readonly store: Store; readonly key: string }[] = [];
   hasPinged = false;
 
-  constructor(seed: number, counts: Record<string, number>, isVerbose: boolean) {
+  constructor(seed: number, counts: Record<string, number>, isVerbose: boolean, setup?: Setup) {
     const random = createSeededRandom(seed);
     this.random = random;
     this.#counts = counts;
@@ -152,7 +159,7 @@ export class Simulation {
     const nodes = random.one([[VALIDATOR], [VALIDATOR], [VALIDATOR, SEQUENCER], [CHAIN], [CHAIN]]);
     const hasSnapshots = nodes.includes(VALIDATOR) && random.chance(0.35);
     const hasDumps = nodes.includes(VALIDATOR) && !hasSnapshots;
-    this.setup = {
+    this.setup = setup ?? {
       nodes,
       hasSecondVault: random.chance(0.5),
       hasSnapshots,
@@ -160,7 +167,10 @@ export class Simulation {
       hasRestoreTests: hasDumps && random.chance(0.5),
       keepLast: 1 + random.below(2),
     };
-    this.trueTime = this.startedAt = Date.parse('2027-01-01T00:00:00Z') + random.below(365 * 24 * 60) * MINUTE;
+    this.trueTime =
+      this.startedAt =
+      this.configChangedAt =
+        Date.parse('2027-01-01T00:00:00Z') + random.below(365 * 24 * 60) * MINUTE;
     for (const node of [VALIDATOR, SEQUENCER]) this.databases.set(node, [this.trueTime - MINUTE]);
   }
 
@@ -225,7 +235,7 @@ export class Simulation {
       ...(this.backups.get(previous ?? '')?.files ?? []),
       ...records.map((each) => each.key.replace('/records/', '/').replace(/\.json$/, '')),
     ];
-    const capture = this.captures.get(files[0] ?? '');
+    const capture = this.captures.get(files.find((file) => this.captures.has(file)) ?? '');
     const { trueTime, clockTime } = capture ?? this;
     const digest = sha256(bytes);
     const backup = { id: `${node}/${seq}`, node, seq, key, digest, previous, files, trueTime, clockTime };

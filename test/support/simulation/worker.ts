@@ -3,10 +3,14 @@ import { BUGS, type BugName } from './bugs.ts';
 import { EVENTS } from './events.ts';
 import { installPorts } from './ports.ts';
 import { type Failure, runScenario } from './scenario.ts';
+import type { YearKind } from './year.ts';
+import { runYear } from './year-scenario.ts';
 
 export interface Job {
   readonly seeds: readonly number[];
   readonly bug?: BugName;
+  /** Plays an ordinary year instead of random faults. */
+  readonly year?: YearKind;
   /** Adds the product's own progress messages to each scenario's log. */
   readonly isVerbose?: boolean;
 }
@@ -18,7 +22,7 @@ export interface Outcome {
   readonly counts: Record<string, number>;
 }
 
-async function runJob({ seeds, bug, isVerbose = false }: Job): Promise<Outcome> {
+async function runJob({ seeds, bug, year, isVerbose = false }: Job): Promise<Outcome> {
   const outcome: Outcome = { scenarios: 0, failures: [], counts: {} };
   // Starts at 0, so that the counts show an event that never happens.
   for (const name of Object.keys(EVENTS)) outcome.counts[`event: ${name}`] = 0;
@@ -26,7 +30,8 @@ async function runJob({ seeds, bug, isVerbose = false }: Job): Promise<Outcome> 
   Error.stackTraceLimit = isVerbose ? 20 : 0;
   const removeBug = bug && BUGS[bug]();
   for (const seed of seeds) {
-    const failure = await runScenario(seed, outcome.counts, isVerbose);
+    const scenario = [seed, outcome.counts, isVerbose] as const;
+    const failure = await (year === undefined ? runScenario(...scenario) : runYear(year, ...scenario));
     outcome.scenarios += 1;
     if (failure !== undefined) outcome.failures.push(failure);
     if (failure !== undefined && bug !== undefined) break;

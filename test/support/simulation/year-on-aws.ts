@@ -1,0 +1,146 @@
+import { ScheduledNode } from '../../../lambdas/start-missing-backups/contract.ts';
+import { run as startMissingBackups } from '../../../lambdas/start-missing-backups/run.ts';
+import { run as runWatchdog } from '../../../lambdas/watchdog/run.ts';
+import { ALARMS, awsAlarms, getCloudWatchAlarmRule, RPO_FACTOR } from '../../../src/core/alarms/alarms.ts';
+import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
+import { LedgerholdError } from '../../../src/core/errors.ts';
+import type { HealthFinding } from '../../../src/core/findings.ts';
+import { NetworkName } from '../../../src/core/names.ts';
+import type { Journal } from '../../../src/core/ports.ts';
+import { Run } from '../../../src/core/sets/run.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
+import { createLocalCaptures } from '../../../src/features/backup/capture/captures.ts';
+import { createComponentCaptureFactory } from '../../../src/features/backup/node-captures.ts';
+import { readWorkflowDefinition } from '../../../src/features/backup/run-backup.ts';
+import { createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
+import { openEncryption, openSigner, requireNamedOrOnlyNode } from '../../../src/features/shared/config.ts';
+import { buildBackupRunInput, prepareSetNode } from '../../../src/features/shared/nodes.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { createSimulatedContext } from './commands.ts';
+import { INTERVAL, NETWORK } from './config.ts';
+import { MINUTE, VALIDATOR } from './simulation.ts';
+import { IDENTITIES_URL, type Scheduler, type Year } from './year.ts';
+
+/** A stack: its schedules call the real steps and the real watchdog, and its alarms follow their rules. */
+export function createStack(year: Year): Scheduler {
+  let deployed: Awaited<ReturnType<typeof deploy>> | undefined;
+  const evaluate = createAlarmEvaluator(year);
+  let problems: HealthFinding[] = [];
+  const call = (work: () => Promise<unknown> | undefined) => () =>
+    void work()?.catch((error: unknown) => year.setAlarm('a Lambda has crashed', 'page', String(error)));
+  const watch = async () => {
+    const seen = await deployed?.watch();
+    problems = seen?.problems ?? [];
+    evaluate(seen?.gauges ?? new Map(), problems, deployed?.takeFailures() ?? []);
+  };
+  return {
+    catchUpMs: 15 * MINUTE,
+    start: async () => {
+      const isNew = deployed === undefined;
+      deployed = await deploy(year);
+      if (!isNew) return;
+      const { machine } = year;
+      machine.startInterval(
+        call(() => deployed?.backUp()),
+        INTERVAL,
+        INTERVAL - (year.trueTime % INTERVAL),
+      );
+      machine.startInterval(call(watch), 5 * MINUTE, year.random.below(MINUTE));
+      machine.startInterval(
+        call(() => deployed?.startMissing()),
+        4 * MINUTE,
+        year.random.below(MINUTE),
+      );
+    },
+    stop: async () => {},
+    listProblems: async () => problems,
+  };
+}
+
+async function deploy(year: Year) {
+  const ctx = createSimulatedContext(year, year.machine, new AbortController().signal);
+  const { clock, signal } = ctx;
+  const prepared = await prepareSetNode(ctx, requireNamedOrOnlyNode(ctx.config, VALIDATOR));
+  const [vault, signer, encryption] = await Promise.all([ctx.openVault(), openSigner(ctx), openEncryption(ctx)]);
+  const readKeys = async () => [await signer.publicKeyPem()];
+  const common = { vault, clock, isHolderGone: () => false, lookupProtocol: getProtocol, readKeys };
+  const getScheduledRun = () => buildBackupRunInput(ctx, prepared, toSlot(clock.now()), 'schedule');
+  const failures: string[] = [];
+  const execute = async (run: Run) => {
+    const factory = createComponentCaptureFactory(ctx, prepared, { vault, encryption, clock, env: {} });
+    const ports = { ...common, signer, captures: createLocalCaptures(factory, () => {}) };
+    await createBackupRuntime(await readWorkflowDefinition('backup'), ports)
+      .backup(run, { executionId: `execution-${year.trueTime}`, signal })
+      .catch((error: unknown) => {
+        if (!(error instanceof LedgerholdError)) throw error;
+        failures.push(error.name);
+      });
+  };
+  const { slot: _, reason: __, ...request } = getScheduledRun();
+  const dumps = year.components.map((name) => [name, { dump: { at: year.getAddress(name), database: {} } }]);
+  const captures = { ...Object.fromEntries(dumps), identities: { identities: { url: IDENTITIES_URL } } };
+  const scheduled = { run: ScheduledNode.shape.run.parse(request), captures };
+  const components = request.components.map(({ component }) => component);
+  const schedule = { everySeconds: INTERVAL / 1000, timeZone: 'UTC' };
+  const watched = WatchedNode.parse({ node: VALIDATOR, components, credentials: [], identities: 'id', ...schedule });
+  const unused = () => Promise.reject(new Error('this stack has no RDS'));
+  return {
+    takeFailures: () => failures.splice(0),
+    backUp: () => execute(getScheduledRun()),
+    startMissing: () =>
+      startMissingBackups(
+        { nodes: [scheduled], isRetained: false },
+        {
+          ...common,
+          journal: { note: () => {}, failure: () => {} },
+          machine: { start: (name, input) => execute(Run.parse(Object(input).run)).then(() => name) },
+          answers: async () => year.identitiesError?.name !== 'HostUnreachable',
+          fetchDeployedAt: unused,
+          inspectSource: unused,
+          fetchQuotaPercent: unused,
+        },
+      ),
+    watch: async () => {
+      const gauges = new Map<string, number>();
+      const problems: HealthFinding[] = [];
+      const note: Journal['note'] = (event, { alarm, text, ...fields } = {}) =>
+        void (event === 'found' && alarm && problems.push({ ...fields, alarm, message: text } as HealthFinding));
+      await runWatchdog(
+        { network: NetworkName.parse(NETWORK), snapshots: false, ofNetwork: true, keys: [], nodes: [watched] },
+        {
+          ...common,
+          journal: { note, failure: () => {} },
+          gauges: { set: (name, value) => void gauges.set(name, Math.max(value, gauges.get(name) ?? value)) },
+          publicKeyPem: signer.publicKeyPem,
+          keys: [],
+          vaultKeys: [],
+          findKeyProblem: async () => undefined,
+          inspectKey: unused,
+          listRetainedSets: async () => ({ all: [], byKey: new Map() }),
+          secretState: async () => ({}),
+          fetchSnapshotInventory: unused,
+          snapshotQuotaUsed: unused,
+        },
+      );
+      return { gauges, problems };
+    },
+  };
+}
+
+/** Follows the rules of the alarms whose metrics this stack has. A period without a value changes nothing. */
+function createAlarmEvaluator(year: Year) {
+  const breaches = new Map<string, number>();
+  return (gauges: ReadonlyMap<string, number>, problems: readonly HealthFinding[], failures: readonly string[]) => {
+    year.setAlarm('RUN_FAILED', failures.length > 0 ? ALARMS.RUN_FAILED.level : undefined, failures.join());
+    for (const alarm of awsAlarms) {
+      const { metric, threshold, breaches: side, periods } = getCloudWatchAlarmRule(alarm);
+      const value = 'name' in metric ? gauges.get(metric.name) : undefined;
+      if (value === undefined || threshold === 'drills') continue;
+      const limit = threshold === 'rpo' ? (INTERVAL / 1000) * RPO_FACTOR : threshold;
+      const count = (side === 'above' ? value > limit : value < limit) ? (breaches.get(alarm) ?? 0) + 1 : 0;
+      breaches.set(alarm, count);
+      const what = problems.map(({ message }) => message).join(' | ');
+      year.setAlarm(alarm, count >= periods ? ALARMS[alarm].level : undefined, what);
+    }
+  };
+}

@@ -1,0 +1,126 @@
+import { Readable } from 'node:stream';
+import type { Encryption } from '../../../src/core/ports.ts';
+import { buildInventoryNotes } from '../../../src/core/rotation/inventory.ts';
+import { buildEncryptionNote } from '../../../src/core/rotation/node-keys.ts';
+import type { Counter, Reading } from '../../../src/core/sets/positions.ts';
+import { Captured } from '../../../src/core/sets/receipts.ts';
+import type { LocalCapture } from '../../../src/features/backup/capture/captures.ts';
+import { createComponentCaptureFactory } from '../../../src/features/backup/node-captures.ts';
+import { queryLiveInventories } from '../../../src/features/restore/plan/inventories.ts';
+import { readCurrentPosition } from '../../../src/features/restore/plan/parts.ts';
+import { createReceivers } from '../../../src/features/serve/notifications/receivers.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { computeKeyFingerprint } from '../../../src/io/signatures.ts';
+import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
+import { fetchIdentities } from '../../../src/protocols/splice/identities.ts';
+import { storeArtifact } from '../../../src/vault/artifact.ts';
+import { generateKeys } from '../sets/toy-sets.ts';
+import { replaceFunction } from './replace-function.ts';
+import type { ToyDump } from './restores.ts';
+import { SEQUENCER, VALIDATOR } from './simulation.ts';
+import { openStoreAsVault } from './store.ts';
+import { PARTICIPANT_ID, type Year } from './year.ts';
+
+export const SPARE_KEY = 'spare.pem';
+
+const spare = generateKeys();
+
+/** Gives the year its nodes, its pager and a spare machine's key. Returns the function that undoes this. */
+export function installYearPorts(year: Year): () => void {
+  const undo = [
+    replaceFunction(
+      readCurrentPosition,
+      () =>
+        async ({ component }) =>
+          readPosition(year, component),
+    ),
+    replaceFunction(queryLiveInventories, () => async (_, { facts }) => ({
+      inventories: new Map(
+        'participant.packages' in facts && !year.databaseError ? [['participant', { packages: year.packages }]] : [],
+      ),
+      unread: new Map(),
+      strangers: new Map(),
+    })),
+    replaceFunction(fetchIdentities, () => async () => {
+      if (year.identitiesError !== undefined) throw year.identitiesError;
+      const body = Buffer.from('{}');
+      const facts = { class: 'plaintext', keys: 1, kmsKeys: [], version: undefined } as const;
+      return { id: PARTICIPANT_ID, fingerprint: sha256(body), body, ...facts };
+    }),
+    replaceFunction(createComponentCaptureFactory, (usual) => (ctx, prepared, ports) => (component) => {
+      const { url } = prepared.databases.get(component) ?? {};
+      return url === undefined
+        ? usual(ctx, prepared, ports)(component)
+        : createDump(year, component, url, ports.encryption);
+    }),
+    // Compression runs in another thread, and virtual time would not wait for it.
+    replaceFunction(
+      storeArtifact,
+      (real) => (vault, key, source, form) => real(vault, key, source, { ...form, compress: 'none' }),
+    ),
+    replaceFunction(createReceivers, () => () => [
+      [
+        'webhook',
+        {
+          name: 'the pager',
+          send: async ({ node, alarm, state, level, what }) =>
+            year.setAlarm(`${node} ${alarm}`, state === 'raised' ? level : undefined, what),
+        },
+      ],
+    ]),
+    replaceFunction(createKeyFileSigner, (usual) => async (path) => {
+      if (!path.endsWith(SPARE_KEY)) return usual(path);
+      const sign = async (bytes: Uint8Array) => Buffer.from(computeKeyFingerprint(spare.publicKey) + sha256(bytes));
+      return { ...spare.signer, sign };
+    }),
+  ];
+  return () => {
+    for (const each of undo) each();
+  };
+}
+
+function readPosition(year: Year, component: string): Reading {
+  if (component !== SEQUENCER && year.databaseError !== undefined) throw year.databaseError;
+  const events = year.getEvents(component === SEQUENCER ? SEQUENCER : VALIDATOR);
+  const eventTime = String((events.at(-1) ?? 0) * 1000);
+  const time = { scope: 'global', value: eventTime, unit: 'microseconds', source: 'simulation' } as const;
+  const toOffset = (name: string): Counter => ({
+    name,
+    value: `${events.length}`,
+    unit: 'offset',
+    source: 'simulation',
+  });
+  const known = { status: 'known', role: component } as const;
+  if (component === SEQUENCER) return { ...known, identity: SEQUENCER, counters: [{ name: 'position', ...time }] };
+  if (component !== 'participant')
+    return {
+      ...known,
+      role: year.apps.includes(component) ? 'app' : component,
+      identity: null,
+      counters: [toOffset('ingested-offset')],
+    };
+  const counters = [toOffset('ledger-end'), ...(year.isSplice ? [] : [{ name: 'sequenced-ts', ...time }])];
+  return { ...known, identity: PARTICIPANT_ID, counters, ...(year.isSplice && { eventTime }) };
+}
+
+function createDump(year: Year, component: string, url: string, encryption: Encryption): LocalCapture {
+  return {
+    source: { kind: 'postgres', at: url.replace('u@', '') },
+    take: async ({ prefix, node }) => {
+      const { trueTime, clockTime, machine } = year;
+      if (node === VALIDATOR) year.dumpTimes.push(trueTime);
+      const reading = readPosition(year, component);
+      const error = component === 'participant' ? year.dumpErrors.shift() : undefined;
+      if (error !== undefined) throw error;
+      const key = `${prefix}${component}.dump`;
+      const dump = Buffer.from(JSON.stringify({ reading, loads: true, takenAt: trueTime } satisfies ToyDump));
+      const form = { content: 'pg_dump-custom', compress: 'none', encryption, context: {} } as const;
+      const artifact = await storeArtifact(openStoreAsVault(year.vault, machine), key, Readable.from([dump]), form);
+      year.captures.set(key, { trueTime, clockTime, events: year.getEvents(node) });
+      const at = machine.now().toISOString();
+      const inventory = component === 'participant' ? buildInventoryNotes(year) : {};
+      const notes = { ...buildEncryptionNote(encryption), ...inventory };
+      return Captured.parse({ startedAt: at, endedAt: at, artifacts: [artifact], reading, versions: {}, notes });
+    },
+  };
+}
