@@ -21,6 +21,12 @@ export const NodeNotContinued = defineError('NodeNotContinued', 'refused', (node
   `If it has lost data, run \`ledgerhold restore run --node ${node}\`. If the config names the wrong database, correct it. Afterwards, or if this state is intended, run \`ledgerhold backup --node ${node}\`.`,
 ]);
 
+/** The database may be empty, or merely changed by an upgrade. */
+export const IdentityUnread = defineError('IdentityUnread', 'refused', (node: string, component: string) => [
+  `no extra backup was stored, because the identity of ${node}/${component} can no longer be read`,
+  `Find the cause with \`ledgerhold doctor --node ${node}\`. If the database has its data, run \`ledgerhold backup --node ${node}\`.`,
+]);
+
 /** Something that the next backup ends. For `missed`, that is the scheduled backup itself, taken late. */
 export interface BackupNeed {
   readonly cause: ExtraCause | 'missed';
@@ -92,6 +98,7 @@ const NEW_TIMES: Partial<Record<BackupNeed['cause'], number>> = { changes: 6, ma
 /** Another attempt would meet the same guard. */
 const FINAL_ERRORS: readonly unknown[] = [
   NodeNotContinued.name,
+  IdentityUnread.name,
   'IdentityChanged',
   'SetShrunk',
   'QuotaReached',

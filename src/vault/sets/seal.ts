@@ -4,7 +4,7 @@ import { buildRecipientsChangeFact } from '../../core/evidence/recipients.ts';
 import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
 import { verifyCaptureOrder } from '../../core/proof.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
-import { EXTRA_FACT, isExtraBackup, NodeNotContinued } from '../../core/sets/extra-backup.ts';
+import { EXTRA_FACT, IdentityUnread, isExtraBackup, NodeNotContinued } from '../../core/sets/extra-backup.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import {
   evaluateInvariants,
@@ -128,8 +128,7 @@ async function assertNothingLost(
   const { node, components, facts } = backup;
   for (const { component } of components.filter(({ role }) => role !== 'identities')) {
     const fact = `${component}.identity`;
-    if (newest?.facts[fact] !== undefined && facts[fact] === undefined)
-      throw new NodeNotContinued(node, `${component} no longer has its identity`);
+    if (newest?.facts[fact] !== undefined && facts[fact] === undefined) throw new IdentityUnread(node, component);
   }
   const refuse: Vault['putOnce'] = async (key, bytes) => {
     const { drops } = parseCanonicalDocument(key, bytes, Rollback);

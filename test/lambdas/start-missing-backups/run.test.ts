@@ -179,6 +179,16 @@ test('an extra backup that finds the node behind its newest backup stores nothin
   expect([(await findNewestManifest(vault, node))?.seq, await readOpenRollbacks(vault, node)]).toEqual([1, []]);
 });
 
+test('an extra backup of a database whose identity can no longer be read stores nothing', async () => {
+  const { world, addDatabase, passUntil, fireSchedule } = deploy('04:00');
+  world.readings = { ...healthy, ledger: { ...healthy.ledger, identity: 'ledger' } as Reading };
+  await fireSchedule();
+  await passUntil('05:00');
+  world.readings = { ...healthy, ledger: { status: 'unknown', reason: 'it has no tables' } };
+  addDatabase();
+  expect(await passUntil('08:00')).toEqual(['05:00 sources IdentityUnread']);
+});
+
 test('during maintenance the schedule takes no backup, and its end takes one', async () => {
   const { announce, passUntil, fireSchedule } = await deployWithBackup();
   await announce('06:00');
