@@ -1,4 +1,4 @@
-import genesis from '../../lib/trial/genesis.json' with { type: 'json' };
+import { TOY_GENESIS as genesis } from '../../lib/trial/names.ts';
 import { createKeccak256, toHex } from '../../src/protocols/ethereum/blocks/keccak.ts';
 import { encodeRlp } from '../../src/protocols/ethereum/blocks/rlp-write.ts';
 import { toHexQuantity } from '../../src/protocols/ethereum/clients.ts';

@@ -10,3 +10,12 @@ export const COST_PARAMETER = 'AcceptCost';
 
 /** docs/demo.md has the sum. */
 export const TRIAL_COST = 'about 2 US dollars a day, mostly for two db.t4g.micro instances, alarms and keys';
+
+/** Block 0 of the toy chain, dated 2026-01-01. */
+export const TOY_GENESIS = {
+  config: { chainId: 31_337_002, homesteadBlock: 0, eip150Block: 0, eip155Block: 0, eip158Block: 0 },
+  timestamp: '0x6955b900',
+  difficulty: '0x1',
+  gasLimit: '0x1c9c380',
+  alloc: {},
+};

@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Annotations, type App, CfnOutput, CfnParameter, CfnResource, CfnRule, Duration, Fn, Stack } from 'aws-cdk-lib';
 import { CfnBucket } from 'aws-cdk-lib/aws-s3';
@@ -22,9 +23,11 @@ export class TrialStack extends Stack {
     super(app, names.TRIAL_STACK, { description: `Ledgerhold: a trial with the network ${names.TRIAL_NETWORK}` });
     this.#requireAcceptance(account);
     const toy = new ToyLedger(this, 'Toy');
+    const genesis = join(app.outdir, 'toy-genesis.json');
+    writeFileSync(genesis, JSON.stringify(names.TOY_GENESIS));
     const backup = new Ledgerhold(this, 'Backup', {
       network: names.TRIAL_NETWORK,
-      nodes: buildNodes(toy, isEmulated),
+      nodes: buildNodes(toy, genesis, isEmulated),
       members: [{ id: names.TRIAL_MEMBER, account }],
       retention: { keepLast: 3 },
       testRestoreEvery: Duration.days(30),
@@ -62,7 +65,11 @@ export class TrialStack extends Stack {
   }
 }
 
-const buildNodes = ({ app, participant, url, secret }: ToyLedger, isEmulated: boolean): LedgerholdProps['nodes'] => [
+const buildNodes = (
+  { app, participant, url, secret }: ToyLedger,
+  genesis: string,
+  isEmulated: boolean,
+): LedgerholdProps['nodes'] => [
   {
     name: names.TRIAL_VALIDATOR,
     protocol: 'splice',
@@ -76,6 +83,6 @@ const buildNodes = ({ app, participant, url, secret }: ToyLedger, isEmulated: bo
     client: 'geth',
     monitor: `${url}monitor`,
     validators: { 'bank-a': `${url}bank-a`, 'bank-b': `${url}bank-b` },
-    genesis: join(import.meta.dirname, 'genesis.json'),
+    genesis,
   },
 ];

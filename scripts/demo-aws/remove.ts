@@ -3,6 +3,8 @@ import * as rds from '@aws-sdk/client-rds';
 import * as s3 from '@aws-sdk/client-s3';
 import { paginateListExecutions, SFNClient, StopExecutionCommand } from '@aws-sdk/client-sfn';
 import { COST_PARAMETER, TRIAL_NETWORK, TRIAL_STACK } from '../../lib/trial/names.ts';
+import { toTagRecord } from '../../src/aws/snapshots/describe.ts';
+import { DRILL_TAG } from '../../src/core/drills/copies.ts';
 import { getErrorMessage } from '../../src/core/errors.ts';
 import type { Ministack } from '../emulator/ministack.ts';
 
@@ -80,7 +82,7 @@ async function removeStack(target: Account, { id, name, isDeleted }: TrialStackI
   await readResources();
   if (!isDeleted) {
     for (const arn of select('StepFunctions::StateMachine')) await stopRuns(target, arn);
-    await deleteRestoredInstances(target, select('RDS::DBSubnetGroup'), select('RDS::DBInstance'), attempt);
+    await deleteRestoredInstances(target, select('RDS::DBSubnetGroup'), attempt);
     await attempt(`the stack ${name}`, async () => {
       await client.send(new cfn.DeleteStackCommand({ StackName: id }));
       await cfn.waitUntilStackDeleteComplete({ client, ...WAITING }, { StackName: id });
@@ -101,13 +103,14 @@ async function stopRuns({ connection }: Account, stateMachineArn: string): Promi
 }
 
 /** An interrupted restore test leaves its instances in a subnet group of the stack, which then cannot be deleted. */
-async function deleteRestoredInstances({ connection }: Account, groups: string[], own: string[], attempt: Attempt) {
+async function deleteRestoredInstances({ connection }: Account, groups: string[], attempt: Attempt) {
   const client = new rds.RDSClient(connection);
   const pages = await Array.fromAsync(rds.paginateDescribeDBInstances({ client }, {}));
-  for (const { DBInstanceIdentifier = '', DBSubnetGroup, DBInstanceStatus } of pages.flatMap(
+  for (const { DBInstanceIdentifier = '', DBSubnetGroup, DBInstanceStatus, TagList } of pages.flatMap(
     (page) => page.DBInstances ?? [],
   )) {
-    if (own.includes(DBInstanceIdentifier) || !groups.includes(DBSubnetGroup?.DBSubnetGroupName ?? '')) continue;
+    const isRestored = toTagRecord(TagList)[DRILL_TAG.network] === TRIAL_NETWORK;
+    if (!isRestored || !groups.includes(DBSubnetGroup?.DBSubnetGroupName ?? '')) continue;
     await attempt(`the RDS instance ${DBInstanceIdentifier}`, async () => {
       if (DBInstanceStatus !== 'deleting')
         await client.send(new rds.DeleteDBInstanceCommand({ DBInstanceIdentifier, SkipFinalSnapshot: true }));

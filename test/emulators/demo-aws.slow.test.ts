@@ -36,6 +36,7 @@ import type { Deployment } from '../../scripts/demo-aws/pipeline.ts';
 import { createDatabase } from '../../scripts/emulator/rds.ts';
 import { listSchedules } from '../../scripts/emulator/scheduler.ts';
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
+import { DRILL_TAG } from '../../src/core/drills/copies.ts';
 import { watchStack } from '../support/alarms/watched-network.ts';
 import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/fixture.ts';
 import { findAccessibilityViolations, openConsolePage } from '../support/console/browser.ts';
@@ -333,6 +334,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
         await rds.send(
           new RestoreDBInstanceFromDBSnapshotCommand({
             DBInstanceIdentifier: 'restored',
+            Tags: [{ Key: DRILL_TAG.network, Value: TRIAL_NETWORK }],
             DBSnapshotIdentifier: snapshot?.DBSnapshotIdentifier,
             DBSubnetGroupName: toy?.DBSubnetGroup?.DBSubnetGroupName,
           }),

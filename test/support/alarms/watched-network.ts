@@ -40,7 +40,9 @@ export async function watchStack(ministack: Ministack, stack: string): Promise<O
   const aws = createAwsCli(ministack);
   const schedules = () => listSchedules(ministack);
   const alarms = await readDeployedAlarms(ministack, stack);
-  const watchdog = (await schedules()).find(({ ScheduleExpression }) => ScheduleExpression === 'rate(5 minutes)');
+  // Each group of nodes, and each chain, has its own schedule for the one watchdog.
+  const watches = (await schedules()).filter(({ ScheduleExpression }) => ScheduleExpression === 'rate(5 minutes)');
+  const [watchdog] = watches;
   if (watchdog === undefined) throw new Error('nothing is scheduled every five minutes');
   const { LoggingConfig, Environment } = await aws<FunctionConfiguration>(
     'lambda',
@@ -54,7 +56,7 @@ export async function watchStack(ministack: Ministack, stack: string): Promise<O
     watched: Environment.Variables,
     raised: async () => {
       const since = Date.now();
-      await invoke(ministack, watchdog.Target);
+      for (const { Target } of watches) await invoke(ministack, Target);
       return listRaisedAlarms(alarms, parseEmbeddedMetrics(await fetchLogLines(aws, LoggingConfig.LogGroup, since)));
     },
     outputOf: async (step) => {
