@@ -51,13 +51,15 @@ export function writeCdkTypes(): void {
   const used = new Set<string | undefined>();
   const files = new Set(['lib/cdk.ts']);
   for (const file of files) {
-    const unbranded = readText(emitted, toDeclarationFile(file)).replaceAll(/ & import\("zod"\)\.\$brand<"\w+">/g, '');
-    const text = unbranded.replaceAll(RELATIVE_IMPORT, (line, verb) => {
-      const imports = listImports(file, line);
-      const module = imports[0]?.module ?? '';
-      if (module.startsWith('lib/')) return line;
-      return imports.map((each) => declareStandIn(each, file, verb === 'export')).join('\n');
-    });
+    const text = simplifyInferredTypes(readText(emitted, toDeclarationFile(file))).replaceAll(
+      RELATIVE_IMPORT,
+      (line, verb) => {
+        const imports = listImports(file, line);
+        const module = imports[0]?.module ?? '';
+        if (module.startsWith('lib/')) return line;
+        return imports.map((each) => declareStandIn(each, file, verb === 'export')).join('\n');
+      },
+    );
     for (const [, id = ''] of text.matchAll(/plain\.js'\)\.(\w+)/g)) used.add(plain.get(id));
     for (const [, path = ''] of text.matchAll(/(?:from |import\()['"](\.[^'"]*\.ts)['"]/g))
       files.add(join(dirname(file), path));
@@ -70,10 +72,16 @@ export function writeCdkTypes(): void {
   for (const each of [emitted, join(out, 'plain.ts')]) rmSync(each, { recursive: true });
 }
 
+/** Drops zod's brands, and the details of our error classes, which need the types of Node.js and ES2022. */
+const simplifyInferredTypes = (text: string): string =>
+  text
+    .replaceAll(/ & import\("zod"\)\.\$brand<"\w+">/g, '')
+    .replaceAll(/^((?:export )?declare const \w+: )\{\n +new \(message: [^]*?^\};$/gm, '$1ErrorConstructor;');
+
 function declareStandIn(imported: Imported, file: string, isExported: boolean): string {
   const { alias, isType, module } = imported;
   if (!isType) return `declare const ${alias}: any;`;
-  if (isOpaque(module)) return `type ${alias}<T = any> = any;`;
+  if (isOpaque(module)) return `type ${alias}<T = any> = Record<string, any>;`;
   const plain = relative(dirname(file), 'plain.js');
   return `${isExported ? 'export ' : ''}type ${alias} = import('${plain}').${toId(imported)};`;
 }
