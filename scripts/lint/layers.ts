@@ -29,6 +29,24 @@ export const FEATURES = [
   'console',
 ] as const;
 
+/** A folder of `src/features/restore` may import those before it. */
+export const RESTORE_FOLDERS = [
+  'contracts',
+  'shared',
+  'survey',
+  'failover',
+  'deployment',
+  'records',
+  'loop',
+  'kinds',
+  'steps',
+  'ledgers',
+  'plan',
+  'apply',
+  'run',
+  'drill',
+] as const;
+
 const isSdk = (name: string): boolean => /^@(aws-sdk|smithy)\//.test(name);
 const isCdk = (name: string): boolean => /^(aws-cdk-lib|constructs|cdk-nag)(\/|$)/.test(name);
 const isPure = (name: string): boolean => name === 'zod' || name === 'canonicalize';
@@ -48,6 +66,11 @@ const KINDS = ['src/stores/{address,kind,kinds}.ts', 'src/stores/*/kind.ts'];
 const listFeatureImports = (feature: (typeof FEATURES)[number]): string[] => [
   ...BELOW_FEATURES,
   ...FEATURES.slice(0, FEATURES.indexOf(feature) + 1).map((name) => `src/features/${name}/**`),
+];
+
+const listRestoreImports = (folder: (typeof RESTORE_FOLDERS)[number]): string[] => [
+  ...listFeatureImports('restore').slice(0, -1),
+  ...RESTORE_FOLDERS.slice(0, RESTORE_FOLDERS.indexOf(folder) + 1).map((name) => `src/features/restore/${name}/**`),
 ];
 
 const LAYERS: readonly Layer[] = [
@@ -77,9 +100,18 @@ const LAYERS: readonly Layer[] = [
   // The second account reads a restored database as the Lambdas do: without the node's login.
   {
     files: 'src/features/restore/kinds/rds/test.ts',
-    imports: [...listFeatureImports('restore'), 'lambdas/drill-{check/evaluate,read/run}.ts'],
+    imports: [...listRestoreImports('kinds'), 'lambdas/drill-{check/evaluate,read/run}.ts'],
     allowsPackage: isOrdinary,
   },
+  ...RESTORE_FOLDERS.map((folder) => ({
+    files: `src/features/restore/${folder}/**`,
+    imports: listRestoreImports(folder),
+    // A contract names what its implementations take and return, such as each kind's options and result.
+    types: folder === 'contracts' ? ['src/features/restore/**'] : [],
+    allowsPackage: isOrdinary,
+  })),
+  // A new folder needs its place in that order.
+  { files: 'src/features/restore/**', imports: [], allowsPackage: () => false },
   // The plugin runs next to lightningd on small machines, so it loads little.
   {
     files: 'src/features/lightning/{log,plugin,replica,restore,vault}/**',

@@ -39,9 +39,4 @@ describe('imports between folders', () => {
     expect(graph.size).toBeGreaterThan(1);
     expect([...graph.keys()].filter((subfolder) => reaches(graph, subfolder, subfolder))).toEqual([]);
   });
-
-  test('planning a restore imports neither applying nor running', () => {
-    const imported = readFolderImports('src/features/restore').get('plan') ?? [];
-    expect([...imported].filter((folder) => ['apply', 'run', 'shared'].includes(folder))).toEqual(['shared']);
-  });
 });

@@ -22,6 +22,13 @@ const LAYERS: readonly (readonly [file: string, allowed: readonly string[], forb
     ['src/features/verify/a.ts', 'src/config/a.ts', 'src/aws/a.ts', 'src/local/a.ts'],
     ['src/features/restore/a.ts', 'src/cli/a.ts', 'lambdas/step/run.ts', 'lib/a.ts', 'commander', SDK, CDK],
   ],
+  ['src/features/restore/contracts/x.ts', ['src/features/backup/a.ts'], ['src/features/restore/shared/a.ts']],
+  [
+    'src/features/restore/kinds/x.ts',
+    ['src/features/restore/contracts/a.ts', 'src/features/restore/survey/a.ts'],
+    ['src/features/restore/steps/a.ts', 'src/features/restore/plan/a.ts', 'src/features/keys/a.ts'],
+  ],
+  ['src/features/restore/unlisted/x.ts', [], ['src/core/a.ts']],
   ['src/features/backup/runtime/backup.ts', ['lambdas/step/run.ts'], ['lambdas/step/handler.ts']],
   ['src/features/lightning/plugin/x.ts', ['src/vault/a.ts'], ['src/protocols/a.ts', 'src/features/shared/a.ts']],
   [
@@ -55,7 +62,7 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
     ['export const [first, second] = array;'],
     ['export const optional = { ...(a > b && { a }) };'],
   ],
-  'src/features/restore/steps/generic.ts': [
+  'src/features/restore/run/generic.ts': [
     ["import '../kinds/kinds.ts';"],
     ["import '../kinds/rds/steps.ts';", 'no-variant-names'],
     ["import '../../../core/kinds/dump.ts';", 'no-variant-names'],

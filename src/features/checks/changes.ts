@@ -9,8 +9,8 @@ import {
 import { getBackupSynchronizers, querySynchronizers } from '../../protocols/canton/synchronizers.ts';
 import { describeSynchronizerUpgradeSinceSet } from '../../protocols/canton/upgrades.ts';
 import { queryWithFallback } from '../backup/in-progress.ts';
-import { queryLiveInventories } from '../restore/plan/inventories.ts';
-import { withDatabaseSnapshot } from '../restore/plan/parts.ts';
+import { queryLiveInventories } from '../restore/survey/inventories.ts';
+import { withDatabaseSnapshot } from '../restore/survey/parts.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import type { Check, CheckContext } from './check.ts';
 

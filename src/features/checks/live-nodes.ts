@@ -15,7 +15,7 @@ import {
   listInvariants,
   readCurrentPosition,
   withDatabaseSnapshot,
-} from '../restore/plan/parts.ts';
+} from '../restore/survey/parts.ts';
 import type { Context } from '../shared/context.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';

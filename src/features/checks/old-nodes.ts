@@ -5,7 +5,7 @@ import { findOutcome, RESUME_STEP } from '../../core/restore/run-record.ts';
 import { buildBackupGuardFromRestoreLog } from '../../vault/sets/backup-guard.ts';
 import { findReplacedNodeAddressWarning } from '../backup/old-node.ts';
 import { readSecondVaultRecords } from '../backup/second-vault.ts';
-import { isOpenRun, readLastRun } from '../restore/run/journal.ts';
+import { isOpenRun, readLastRun } from '../restore/records/journal.ts';
 import type { Check, CheckContext } from './check.ts';
 
 /** Reports an open recovery, and warns if the config still names a node whose keys a restore has given to another one. */

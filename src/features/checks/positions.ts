@@ -6,7 +6,7 @@ import type { SetNode } from '../../protocols/node-schema.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { describeConflictWithAllSources } from '../../vault/checks/fit.ts';
 import type { LivePosition } from '../../vault/checks/ports.ts';
-import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/plan/parts.ts';
+import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/survey/parts.ts';
 import { formatComparison } from '../shared/format.ts';
 import type { Check } from './check.ts';
 

@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { getErrorMessage } from '../../core/errors.ts';
 import { Assessment } from '../../core/findings.ts';
+import type { RestorePlanRequest } from '../restore/contracts/request.ts';
 import { RestorePlanJson } from '../restore/plan/json.ts';
 import type { RestorePlanResult } from '../restore/plan/plan.ts';
 import { planRestore } from '../restore/plan/plan.ts';
-import type { RestorePlanRequest } from '../restore/plan/request.ts';
 import { assertNewestSignerKnown } from '../restore/shared/unknown-signer.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { assessNetwork } from './assess.ts';

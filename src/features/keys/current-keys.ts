@@ -10,7 +10,7 @@ import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,
   withDatabaseSnapshot,
-} from '../restore/plan/parts.ts';
+} from '../restore/survey/parts.ts';
 import type { Context } from '../shared/context.ts';
 import { prepareSetNode } from '../shared/nodes.ts';
 import { resolveRdsDatabaseOrReason } from '../shared/rds-database.ts';

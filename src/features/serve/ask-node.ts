@@ -6,7 +6,7 @@ import { findStandstill } from '../../core/sets/ledger-time.ts';
 import { succeeds } from '../../io/async/succeeds.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { listNonDatabaseComponents } from '../../protocols/registry.ts';
-import { readCurrentPosition, withDatabaseSnapshot } from '../restore/plan/parts.ts';
+import { readCurrentPosition, withDatabaseSnapshot } from '../restore/survey/parts.ts';
 import type { Context } from '../shared/context.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';

@@ -21,7 +21,7 @@ import {
 } from '../../vault/sets/extra-backup.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { listAllSourceAddresses } from '../backup/source-addresses.ts';
-import { queryLiveInventories } from '../restore/plan/inventories.ts';
+import { queryLiveInventories } from '../restore/survey/inventories.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
 import { findIdentitiesError, queryStandstills } from './ask-node.ts';
 import { logProgress, type ServeContext } from './context.ts';

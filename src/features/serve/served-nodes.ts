@@ -13,7 +13,7 @@ import { readStoredOrDefaultSettings } from '../../vault/chain/settings.ts';
 import { readMaintenanceIfAny } from '../../vault/sets/extra-backup.ts';
 import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
 import { assertLocalCaptureSupported } from '../backup/snapshot-sources.ts';
-import { listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/plan/parts.ts';
+import { listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/survey/parts.ts';
 import { type LoadedConfig } from '../shared/config.ts';
 import { prepareSetNode } from '../shared/nodes.ts';
 import { UsageError } from '../shared/usage-error.ts';

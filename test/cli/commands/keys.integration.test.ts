@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { chooseStoredSet } from '../../../src/features/restore/plan/choose-set.ts';
+import { chooseStoredSet } from '../../../src/features/restore/survey/choose-set.ts';
 import { loadConfig } from '../../../src/features/shared/config.ts';
 import { openVaultSigner, readConfigPublicKeys } from '../../../src/features/shared/signing-keys.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';

@@ -8,7 +8,7 @@ import { parseRestoreMark } from '../../../src/core/restore/state.ts';
 import { applyRestore } from '../../../src/features/restore/apply/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../src/features/restore/apply/json.ts';
 import { dropNamedLeftoverDatabases, RemoveJson } from '../../../src/features/restore/apply/remove.ts';
-import type { ApplyRequest } from '../../../src/features/restore/apply/targets/target.ts';
+import type { ApplyRequest } from '../../../src/features/restore/contracts/target.ts';
 import { querySwapNames } from '../../../src/features/restore/kinds/dump/current-names.ts';
 import { previewDatabaseRestores } from '../../../src/features/restore/kinds/dump/load/preview.ts';
 import {

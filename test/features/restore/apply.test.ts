@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { toInstant } from '../../../src/core/names.ts';
 import type { NetworkPlan } from '../../../src/core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import type { ApplyRequest } from '../../../src/features/restore/apply/targets/target.ts';
+import type { ApplyRequest } from '../../../src/features/restore/contracts/target.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { LoginRefused } from '../../../src/io/postgres/errors.ts';
 import { getTakeoverKey } from '../../../src/vault/layout.ts';
@@ -23,13 +23,13 @@ import {
 } from '../../support/restore/apply-lab.ts';
 
 const { applyRestore, assertChoiceMatchesPlan } = await import('../../../src/features/restore/apply/apply.ts');
-const { unblockBackupsIfRestoreComplete } = await import('../../../src/features/restore/apply/markers.ts');
+const { unblockBackupsIfRestoreComplete } = await import('../../../src/features/restore/records/markers.ts');
 const { dropNamedLeftoverDatabases } = await import('../../../src/features/restore/apply/remove.ts');
-const { prepareSetJob } = await import('../../../src/features/restore/apply/targets/set-job.ts');
+const { prepareSetJob } = await import('../../../src/features/restore/apply/set-job.ts');
 const { assertNoForeignDatabases } = await import('../../../src/features/restore/kinds/dump/load/other-node.ts');
 const { replaceClaims } = await import('../../../src/features/restore/kinds/volume/replace-claims.ts');
 const { restoreIntoNode } = await import('../../../src/features/restore/kinds/node/running-node.ts');
-const { appendSignedBackupGuardEntry } = await import('../../../src/features/restore/plan/guard/entries.ts');
+const { appendSignedBackupGuardEntry } = await import('../../../src/features/restore/records/entries.ts');
 const { verifyPlannedSet } = await import('../../../src/features/restore/shared/planned-set.ts');
 const { assertRestoredPositions } = await import('../../../src/features/restore/shared/reading.ts');
 const { recordTakeover } = await import('../../../src/vault/takeovers.ts');

@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { NodeName } from '../../../src/core/names.ts';
-import { listDeploymentObstacles } from '../../../src/features/restore/deployment/open.ts';
-import { describeRunningNodes } from '../../../src/features/restore/run/running.ts';
+import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
 import {
   assertDeploymentsUsable,
   checkDeploymentDown,
   checkDeploymentUp,
-} from '../../../src/features/restore/steps/control.ts';
+} from '../../../src/features/restore/deployment/control.ts';
+import { listDeploymentObstacles } from '../../../src/features/restore/deployment/open.ts';
+import { describeRunningNodes } from '../../../src/features/restore/run/running.ts';
 import { withDependentUnits } from '../../../src/features/restore/steps/dependents.ts';
-import type { Recovery } from '../../../src/features/restore/steps/recovery.ts';
 import { runDetached } from '../../../src/io/process/command.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { loadTestContext } from '../../support/context.ts';

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { expect, test } from '@jest/globals';
 import { runNodeSteps } from '../../../src/features/restore/drill/start-node.ts';
-import { createTimedStepRunner, type DrillStep } from '../../../src/features/restore/drill/steps.ts';
+import { createTimedStepRunner, type DrillStep } from '../../../src/features/restore/shared/drill-steps.ts';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 
 const login = {

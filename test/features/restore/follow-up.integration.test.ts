@@ -13,12 +13,12 @@ import {
   toRestoredUsersJson,
 } from '../../../src/features/restore/ledgers/canton/users.ts';
 import { ApprovalJson, approveRestore, readPlanToApprove } from '../../../src/features/restore/plan/approve.ts';
-import type { WaitState } from '../../../src/features/restore/plan/waits.ts';
 import {
   ResumedBackupsJson,
   toResumedBackupsJson,
   unblockBackupsAfterRestore,
 } from '../../../src/features/restore/run/resume.ts';
+import type { WaitState } from '../../../src/features/restore/survey/waits.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { addUser, createEmptyParticipant, type MockLedgerApi, startLedgerApi } from '../../fakes/canton/ledger-api.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { tryRecordRestore } from '../../../src/features/restore/plan/record.ts';
+import { tryRecordRestore } from '../../../src/features/restore/records/record.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { readRestoresNewestFirst } from '../../../src/vault/restores.ts';

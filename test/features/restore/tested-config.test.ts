@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { NetworkName, NodeName, Slot, toInstant } from '../../../src/core/names.ts';
-import { readTestedConfig } from '../../../src/features/restore/drill/stored-config.ts';
-import type { Run } from '../../../src/features/restore/steps/recovery.ts';
+import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
+import { readTestedConfig } from '../../../src/features/restore/loop/stored-config.ts';
 import { storeConfig } from '../../../src/vault/configs.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';

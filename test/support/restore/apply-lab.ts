@@ -7,7 +7,7 @@ import { NodeName, toInstant } from '../../../src/core/names.ts';
 import { buildRestorePlan, type PlannedTarget, type RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { RdsTarget } from '../../../src/core/restore/rds.ts';
 import { Run } from '../../../src/core/sets/run.ts';
-import type { ApplyRequest } from '../../../src/features/restore/apply/targets/target.ts';
+import type { ApplyRequest } from '../../../src/features/restore/contracts/target.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { FakeDatabaseServer } from '../../fakes/database-server.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -105,8 +105,8 @@ const claim = {
   replace: async () => void (lab.isClaimReplaced = true),
 };
 mockSource('features/restore/kinds/volume/claims', { prepareReplacements: async () => new Map([['data', claim]]) });
-await replaceExports('features/restore/plan/node/changes', { describeChangesSincePlan: close });
-await replaceExports('features/restore/plan/other-nodes', {
+await replaceExports('features/restore/survey/changes', { describeChangesSincePlan: close });
+await replaceExports('features/restore/survey/other-nodes', {
   findConflictsWithUnrestoredDatabases: async () => lab.conflicts,
 });
 const { applyRestore } = await import('../../../src/features/restore/apply/apply.ts');

@@ -1,4 +1,4 @@
-import type { Run } from '../../../src/features/restore/steps/recovery.ts';
+import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
 import { type PostgresSource, parseConnection } from '../../../src/io/postgres/connection.ts';
 import type { Address, CantonWorld } from './canton-world.ts';
 import type { FailoverWorld } from './failover-world.ts';
@@ -51,7 +51,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   await replace('local/key-file-signer', { createKeyFileSigner: async () => world().keys.signer });
   await replace('features/shared/state', { createStateStore: () => ({ read: close }) });
   await replace('features/shared/vaults', { openVault, openWritableVault: openVault, openPlanVault: openVault });
-  await replace('features/restore/steps/query-deployment', { findLedgerholdSystemdUnit: close });
+  await replace('features/restore/deployment/query-deployment', { findLedgerholdSystemdUnit: close });
   await replace('features/restore/deployment/systemd', { listDependentUnits: async () => [] });
   await replace('features/restore/deployment/open', {
     listDeploymentObstacles: async () => [],

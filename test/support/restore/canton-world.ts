@@ -7,7 +7,8 @@ import { buildRestorePlan, type PlannedTarget, type RestorePlan } from '../../..
 import { MARK_FORMAT } from '../../../src/core/restore/state.ts';
 import type { FactRow, Facts } from '../../../src/core/sets/facts.ts';
 import { Run as BackupRun } from '../../../src/core/sets/run.ts';
-import type { ApplyResult } from '../../../src/features/restore/apply/targets/results.ts';
+import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
+import type { ApplyResult } from '../../../src/features/restore/contracts/results.ts';
 import type { Service } from '../../../src/features/restore/deployment/deployment.ts';
 import { unblockBackupsAfterRestore } from '../../../src/features/restore/run/resume.ts';
 import {
@@ -16,7 +17,6 @@ import {
   type RunResult,
   runRecovery,
 } from '../../../src/features/restore/run/run.ts';
-import type { Run } from '../../../src/features/restore/steps/recovery.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';

@@ -1,9 +1,9 @@
 import { getErrorMessage, LedgerholdError } from '../../../src/core/errors.ts';
 import { toInstant } from '../../../src/core/names.ts';
 import type { RunRecord } from '../../../src/core/restore/run-record.ts';
-import { type LoopOptions, runSteps } from '../../../src/features/restore/run/loop.ts';
-import type { PendingStep } from '../../../src/features/restore/run/wait.ts';
-import type { Recovery, Run } from '../../../src/features/restore/steps/recovery.ts';
+import type { Recovery, Run } from '../../../src/features/restore/contracts/recovery.ts';
+import { type LoopOptions, runSteps } from '../../../src/features/restore/loop/loop.ts';
+import type { PendingStep } from '../../../src/features/restore/loop/wait.ts';
 
 /** The commands with which a person drives a recovery. */
 export interface RecoveryCommands {

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import type { StandbyState } from '../../../src/core/replication/failover.ts';
+import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
 import {
   type FailoverRequest,
   type FailoverResult,
   planFailover,
-} from '../../../src/features/restore/plan/failover/failover.ts';
-import type { Run } from '../../../src/features/restore/steps/recovery.ts';
+} from '../../../src/features/restore/failover/failover.ts';
 import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
 import { type Address, CantonWorld } from './canton-world.ts';
 

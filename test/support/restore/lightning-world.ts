@@ -11,7 +11,7 @@ import { SETTINGS_FILE } from '../../../src/features/lightning/plugin/settings.t
 import { listFolderArgs } from '../../../src/features/lightning/use-cases/local-node.ts';
 import { restoreDatabase } from '../../../src/features/lightning/use-cases/restore.ts';
 import { PLUGIN_LINE } from '../../../src/features/lightning/use-cases/setup.ts';
-import type { Recovery } from '../../../src/features/restore/steps/recovery.ts';
+import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, jest } from '@jest/globals';
-import type { Recovery } from '../../../src/features/restore/steps/recovery.ts';
+import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import type { Endpoint, JsonRpc } from '../../../src/io/json-rpc.ts';
 import { systemRetryTiming } from '../../../src/protocols/retry.ts';

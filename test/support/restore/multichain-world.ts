@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { ApplyResult } from '../../../src/features/restore/apply/targets/results.ts';
-import type { Recovery } from '../../../src/features/restore/steps/recovery.ts';
+import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
+import type { ApplyResult } from '../../../src/features/restore/contracts/results.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import { HostUnreachable } from '../../../src/io/http-errors.ts';
 import type { RpcCall, RpcOutcome } from '../../../src/io/json-rpc.ts';

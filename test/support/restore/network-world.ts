@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import type { NetworkPlan } from '../../../src/core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import type { Run } from '../../../src/features/restore/steps/recovery.ts';
+import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
 import { type Address, CantonWorld, type Database } from './canton-world.ts';
 
 /** The sequencer `sync` is lost, so it goes back together with the participant. */

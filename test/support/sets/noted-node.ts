@@ -3,7 +3,7 @@ import { NetworkName } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import type { Reason } from '../../../src/core/sets/manifest.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
-import { chooseStoredSet, type SetCriteria } from '../../../src/features/restore/plan/choose-set.ts';
+import { chooseStoredSet, type SetCriteria } from '../../../src/features/restore/survey/choose-set.ts';
 import { createInspector } from '../../../src/vault/checks/inspect.ts';
 import { createVaultCheckJobs } from '../../../src/vault/checks/node-checks.ts';
 import type { VaultCheckPorts } from '../../../src/vault/checks/ports.ts';

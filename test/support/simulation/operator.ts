@@ -5,7 +5,7 @@ import { addCheckedMember } from '../../../src/features/members/add.ts';
 import { runDelivery } from '../../../src/features/members/deliver.ts';
 import { type CatchUpRequest, catchUpVault } from '../../../src/features/restore/apply/catch-up.ts';
 import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
-import { acceptRollback } from '../../../src/features/restore/plan/guard/accept-rollback.ts';
+import { acceptRollback } from '../../../src/features/restore/records/accept-rollback.ts';
 import { pruneBackups } from '../../../src/features/serve/prune.ts';
 import { openSigner } from '../../../src/features/shared/config.ts';
 import type { Context } from '../../../src/features/shared/context.ts';

@@ -22,7 +22,7 @@ import { positionsCheck } from '../../../src/features/checks/positions.ts';
 import { CHECKS } from '../../../src/features/checks/registry.ts';
 import { assertSeparateFolder } from '../../../src/features/members/folders.ts';
 import { createDestinationOpener } from '../../../src/features/members/open-destination.ts';
-import { readCurrentPosition, withDatabaseSnapshot } from '../../../src/features/restore/plan/parts.ts';
+import { readCurrentPosition, withDatabaseSnapshot } from '../../../src/features/restore/survey/parts.ts';
 import { createDeadMansSwitchPorts } from '../../../src/features/serve/alarm-setup.ts';
 import { withOnceLock } from '../../../src/features/serve/once-lock.ts';
 import { openVolumeJanitor } from '../../../src/features/shared/node-snapshots.ts';

@@ -3,7 +3,7 @@ import { ConfigMissing } from '../../../config/missing.ts';
 import { CHAIN_HAZARDS, type ChainHazard } from '../../../core/restore/chain-plan.ts';
 import { applyRestore, assertChoiceMatchesPlan, readPlanToApply } from '../../../features/restore/apply/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../features/restore/apply/json.ts';
-import type { ApplyResult } from '../../../features/restore/apply/targets/results.ts';
+import type { ApplyResult } from '../../../features/restore/contracts/results.ts';
 import { isOwnPlan } from '../../../features/restore/ledgers/ledgers.ts';
 import { createVaultContext, type VaultAccess, type VaultContext } from '../../../features/shared/context.ts';
 import { createBaseContext } from '../../base-context.ts';

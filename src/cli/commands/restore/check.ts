@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { ChainCheckJson } from '../../../features/restore/ledgers/chain/check.ts';
 import { getOwnRestore, isOwnPlan, RESTORE_LEDGERS } from '../../../features/restore/ledgers/ledgers.ts';
-import { readCheckableOrChainPlan } from '../../../features/restore/plan/plan-file.ts';
-import { checkRestoredNetwork } from '../../../features/restore/run/check.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/run/check-json.ts';
 import { checkRecoverySteps } from '../../../features/restore/run/check-steps.ts';
+import { readCheckableOrChainPlan } from '../../../features/restore/shared/plan-file.ts';
+import { checkRestoredNetwork } from '../../../features/restore/steps/check-restore.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';

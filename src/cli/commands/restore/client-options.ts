@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import type { RestorePlanRequest } from '../../../features/restore/plan/request.ts';
+import type { RestorePlanRequest } from '../../../features/restore/contracts/request.ts';
 import { CLIENTS } from '../../../protocols/ethereum/clients.ts';
 
 export const CLIENT_OPTION = new Option('--client <client>', 'for a chain: the client to restore into').choices(

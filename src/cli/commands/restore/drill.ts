@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { ConfigMissing } from '../../../config/missing.ts';
+import type { DrillRequest } from '../../../features/restore/contracts/drill-request.ts';
 import { DrillJson, toDrillJson } from '../../../features/restore/drill/json.ts';
-import type { DrillRequest } from '../../../features/restore/drill/request.ts';
 import { type DrillReport, resolveDrillFolder, runDrill } from '../../../features/restore/drill/run-drill.ts';
-import type { DrillResult } from '../../../features/restore/drill/steps.ts';
-import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
+import type { DrillResult } from '../../../features/restore/shared/drill-steps.ts';
+import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { rehearseOnNewMachine } from '../../../features/shared/rehearsal.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { planFailover } from '../../../features/restore/plan/failover/failover.ts';
-import { FailoverJson, toFailoverJson } from '../../../features/restore/plan/failover/json.ts';
+import { planFailover } from '../../../features/restore/failover/failover.ts';
+import { FailoverJson, toFailoverJson } from '../../../features/restore/failover/json.ts';
 import { createFenceStatement } from '../../../features/restore/shared/fence-statement.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';

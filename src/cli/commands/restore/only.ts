@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { ExtractJson, extractComponent } from '../../../features/restore/kinds/file/extract.ts';
-import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
+import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';

@@ -1,9 +1,9 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ACCEPTABLE_HAZARDS } from '../../../core/restore/choose-set.ts';
 import { AssessedPlanJson, planAssessedRestore } from '../../../features/checks/restore-plan.ts';
-import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
+import type { RestorePlanRequest } from '../../../features/restore/contracts/request.ts';
 import { toRestorePlanJson } from '../../../features/restore/plan/json.ts';
-import type { RestorePlanRequest } from '../../../features/restore/plan/request.ts';
+import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';

@@ -5,7 +5,7 @@ import {
   restoreUsers,
   toRestoredUsersJson,
 } from '../../../features/restore/ledgers/canton/users.ts';
-import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
+import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
+import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { findChainBackupDetails } from '../../../features/status/sets/chain-details.ts';
 import { readSetDetails } from '../../../features/status/sets/details.ts';

@@ -1,6 +1,6 @@
 import { formatCount } from '../../../core/format-count.ts';
 import type { ChainRestorePlan, Survivor } from '../../../core/restore/chain-plan.ts';
-import type { ChainPreviewed, ChainRestored } from '../../../features/restore/apply/targets/results.ts';
+import type { ChainPreviewed, ChainRestored } from '../../../features/restore/contracts/results.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 

@@ -1,5 +1,5 @@
 import { type FenceEvidence, formatStatement } from '../../../core/restore/takeover.ts';
-import type { NodePreviewed, NodeRestored } from '../../../features/restore/apply/targets/results.ts';
+import type { NodePreviewed, NodeRestored } from '../../../features/restore/contracts/results.ts';
 import { formatTable, toKebabCase } from '../../../features/shared/format.ts';
 import { formatSetValidNothingChangedLine } from './apply-databases.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';

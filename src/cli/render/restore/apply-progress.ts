@@ -1,6 +1,6 @@
 import { formatCount } from '../../../core/format-count.ts';
 import { estimateSecondsLeft, type LoadProgress } from '../../../core/restore/progress.ts';
-import type { RestoreProgress } from '../../../features/restore/apply/targets/target.ts';
+import type { RestoreProgress } from '../../../features/restore/contracts/target.ts';
 import type { RestoreStep } from '../../../features/restore/kinds/dump/load/restore.ts';
 import type { CliContext } from '../../command.ts';
 import { computeRate, type ShownProgress } from '../progress.ts';

@@ -1,4 +1,4 @@
-import type { ApplyResult } from '../../../features/restore/apply/targets/results.ts';
+import type { ApplyResult } from '../../../features/restore/contracts/results.ts';
 import { describeVolumePositionMatch } from '../../../features/restore/kinds/volume/restore.ts';
 import { formatChainRestoreDryRun, renderRestoredChain } from './apply-chain.ts';
 import {

@@ -1,10 +1,7 @@
 import type { WaitProgress } from '../../../core/restore/waits.ts';
 import { formatIsoMicroseconds } from '../../../core/sets/positions.ts';
-import {
-  describeStepsForOutsideMembers,
-  OUTSIDE_MEMBERS_TITLE,
-} from '../../../features/restore/plan/runbooks/wording.ts';
-import type { RestoreCheckResult } from '../../../features/restore/run/check.ts';
+import { describeStepsForOutsideMembers, OUTSIDE_MEMBERS_TITLE } from '../../../features/restore/shared/wording.ts';
+import type { RestoreCheckResult } from '../../../features/restore/steps/check-restore.ts';
 import { AFTER_FAILOVER } from './failover.ts';
 import { formatBulletSectionIfAny } from './steps.ts';
 

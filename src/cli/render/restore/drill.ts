@@ -1,7 +1,7 @@
 import { describeCoverage, listUnopenedComponents, splitCoverage } from '../../../core/sets/drill.ts';
 import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { DrillReport } from '../../../features/restore/drill/run-drill.ts';
-import type { DrillResult } from '../../../features/restore/drill/steps.ts';
+import type { DrillResult } from '../../../features/restore/shared/drill-steps.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
 
 const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {

@@ -1,12 +1,12 @@
 import { describeNoWritesEvidence } from '../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { formatIsoMicroseconds, type Reading } from '../../../core/sets/positions.ts';
-import type { FailoverResult } from '../../../features/restore/plan/failover/failover.ts';
+import type { FailoverResult } from '../../../features/restore/failover/failover.ts';
 import {
   describeStepsForOutsideMembers,
   describeWait,
   OUTSIDE_MEMBERS_TITLE,
-} from '../../../features/restore/plan/runbooks/wording.ts';
+} from '../../../features/restore/shared/wording.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 

@@ -8,7 +8,7 @@ import {
   listSetCautions,
   OTHER_NODES_TITLE,
   SERVER_TROUBLESHOOTING,
-} from '../../../features/restore/plan/runbooks/wording.ts';
+} from '../../../features/restore/shared/wording.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import { formatBulletSectionIfAny, formatRecoverySteps } from './steps.ts';
 

@@ -1,7 +1,7 @@
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import { describeTarget, goesIntoRunningNode, listPlacedComponents } from '../../../core/restore/targets.ts';
 import type { NodePlanResult } from '../../../features/restore/plan/node/plan.ts';
-import { formatForkWarning, OTHER_NODES_TITLE } from '../../../features/restore/plan/runbooks/wording.ts';
+import { formatForkWarning, OTHER_NODES_TITLE } from '../../../features/restore/shared/wording.ts';
 import { formatMilliseconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import { formatBulletSectionIfAny, formatRecoverySteps } from './steps.ts';
 

@@ -2,10 +2,10 @@ import type { RunRecord } from '../../../core/restore/run-record.ts';
 import { isPausingBackups } from '../../../core/restore/run-record.ts';
 import type { CheckedStep } from '../../../core/restore/steps.ts';
 import { isByHand, toListedStep } from '../../../core/restore/steps.ts';
-import { formatStepTitle } from '../../../features/restore/plan/runbooks/wording.ts';
+import type { Recovery } from '../../../features/restore/contracts/recovery.ts';
+import type { StepEvent } from '../../../features/restore/loop/loop.ts';
 import type { toRecoveryRunJson } from '../../../features/restore/run/json.ts';
-import type { StepEvent } from '../../../features/restore/run/loop.ts';
-import type { Recovery } from '../../../features/restore/steps/recovery.ts';
+import { formatStepTitle } from '../../../features/restore/shared/wording.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
 import { formatBulletSectionIfAny, formatDirections } from './steps.ts';
 

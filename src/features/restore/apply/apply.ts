@@ -4,14 +4,15 @@ import { listPlacedComponents } from '../../../core/restore/targets.ts';
 import { type BaseContext, type Context, createContext, type VaultContext } from '../../shared/context.ts';
 import { withRecording } from '../../shared/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
+import type { ApplyResult } from '../contracts/results.ts';
+import type { SetJob } from '../contracts/set-job.ts';
+import type { ApplyRequest, Operation, RestoreTarget } from '../contracts/target.ts';
 import { listKindsOfPlan, RESTORE_KINDS } from '../kinds/kinds.ts';
 import { getOwnRestore, isOwnPlan } from '../ledgers/ledgers.ts';
-import { markRestored, markUndone } from '../plan/guard/adoption.ts';
-import { type AnyPlan, readPlan } from '../plan/plan-file.ts';
+import { markRestored, markUndone } from '../records/adoption.ts';
 import { ApprovalMissing, assertApproved } from '../shared/approval.ts';
-import type { ApplyResult } from './targets/results.ts';
-import { prepareSetJob, type SetJob } from './targets/set-job.ts';
-import type { ApplyRequest, Operation, RestoreTarget } from './targets/target.ts';
+import { type AnyPlan, readPlan } from '../shared/plan-file.ts';
+import { prepareSetJob } from './set-job.ts';
 
 /**
  * Applies a restore plan, previews it, or undoes it. After an interruption, the same request continues the restore.

@@ -6,7 +6,7 @@ import { Statement } from '../../../core/restore/takeover.ts';
 import { Reading } from '../../../core/sets/positions.ts';
 import { SnapshotKind } from '../../../core/snapshots/snapshots.ts';
 import type { Json } from '../../shared/json.ts';
-import type { ApplyResult } from './targets/results.ts';
+import type { ApplyResult } from '../contracts/results.ts';
 
 const Texts = z.array(z.string());
 

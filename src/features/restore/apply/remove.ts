@@ -5,11 +5,11 @@ import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';
 import { openVault } from '../../shared/vaults.ts';
-import { formatRemoveCommand } from '../plan/leftover-databases.ts';
-import { prepareNodeWithCapturedNameFallback } from '../plan/prepare-stopped.ts';
-import { resolveSourcesWithSuperuserLogin } from '../plan/sources.ts';
 import { NotLeftOver } from '../shared/errors.ts';
 import { dropLeftoverDatabases, type FoundDatabase } from '../shared/leftover-databases.ts';
+import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.ts';
+import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
+import { formatRemoveCommand } from '../survey/leftover-databases.ts';
 
 export interface RemoveRequest {
   readonly databases: readonly string[];

@@ -8,20 +8,20 @@ import { sha256 } from '../../../io/digest.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { loadCheckedSet } from '../../../vault/verify/verified-set.ts';
+import { TESTED } from '../contracts/recovery.ts';
+import type { DrillOptions, SetTest, TestPart } from '../contracts/set-test.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
+import { createTestContext, getTestRoot, type TemporaryTarget, testSteps } from '../loop/run-list.ts';
+import { readTestedConfig } from '../loop/stored-config.ts';
+import { buildRecovery } from '../plan/build-recovery.ts';
 import { readMembersOutsidePlan } from '../plan/node/outside-members.ts';
+import { createTimedStepRunner, type DrillResult, type DrillStep, type RunStep } from '../shared/drill-steps.ts';
 import type { RestorableSet } from '../shared/planned-set.ts';
 import { assertRestoredPositions, getAttestedPositions, type RestoredReading } from '../shared/reading.ts';
+import { getDataStepId } from '../shared/step-ids.ts';
 import { requireProtocolOfValidSet } from '../shared/valid-set.ts';
-import { buildRecovery } from '../steps/build.ts';
-import { getDataStepId } from '../steps/ids.ts';
-import { TESTED } from '../steps/recovery.ts';
-import { createTestContext, getTestRoot, type TemporaryTarget, testSteps } from './run-list.ts';
-import type { DrillOptions, SetTest, TestPart } from './set-test.ts';
 import { runNodeSteps, STAY_HEALTHY_STEP } from './start-node.ts';
-import { createTimedStepRunner, type DrillResult, type DrillStep, type RunStep } from './steps.ts';
-import { readTestedConfig } from './stored-config.ts';
 
 /**
  * Runs a set's recovery into temporary servers, and checks that it is what was captured. The times of the steps add up to the

@@ -14,19 +14,19 @@ import { openOwnTests } from '../../shared/own-tests.ts';
 import { withRecording } from '../../shared/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 import { findValidConfig } from '../../shared/vaults.ts';
+import type { CommonTestOptions, DrillRequest } from '../contracts/drill-request.ts';
+import type { DrillOptions } from '../contracts/set-test.ts';
 import { getRestoreKind } from '../kinds/kinds.ts';
 import { findOwnBackup } from '../ledgers/ledgers.ts';
-import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '../plan/choose-set.ts';
+import { estimateRestoredBytes, withDrillFolder } from '../shared/drill-folder.ts';
+import type { DrillResult } from '../shared/drill-steps.ts';
+import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '../survey/choose-set.ts';
 import { drillOnAwsIfConfigured } from './drill-on-aws.ts';
 import { drillSet } from './drill-set.ts';
-import { estimateRestoredBytes, withDrillFolder } from './folder.ts';
 import type { RecoveryGap } from './recovery-gaps.ts';
-import type { CommonTestOptions, DrillRequest } from './request.ts';
 import { findCopiedBackup, findOwnSecondAccount, readRecoveryConfig, reportRecoveryGaps } from './second-account.ts';
 import { startDrillServer } from './servers.ts';
-import type { DrillOptions } from './set-test.ts';
 import { resolveStartOptions } from './start-options.ts';
-import type { DrillResult } from './steps.ts';
 
 export interface DrillReport {
   readonly result: DrillResult;

@@ -7,7 +7,7 @@ import {
 } from '../../../io/postgres/servers/isolated.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import type { ServerSpec } from './set-test.ts';
+import type { ServerSpec } from '../contracts/set-test.ts';
 
 /** Starts a temporary server for a dump of `node`, with its data in `dir`. */
 export async function startDrillServer(

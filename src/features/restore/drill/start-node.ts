@@ -7,7 +7,7 @@ import { splitShellWords } from '../../../io/postgres/shell-words.ts';
 import { type ProgramGroup, startProgramGroup } from '../../../io/process/program-group.ts';
 import { pause } from '../../../local/timers.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
-import type { RunStep, StepOptions } from './steps.ts';
+import type { RunStep, StepOptions } from '../shared/drill-steps.ts';
 
 /** How a drill starts the node's software on the restored databases. */
 export interface StartOptions {

@@ -1,10 +1,10 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import type { BackupKind } from '../../../core/kinds/kind.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import type { LogSource } from '../plan/logs.ts';
+import type { PlanChoices, RestoreKind } from '../contracts/kind.ts';
+import type { LogSource } from '../contracts/logs.ts';
 import { dumpKind } from './dump/kind.ts';
 import { fileKind } from './file/kind.ts';
-import type { PlanChoices, RestoreKind } from './kind.ts';
 import { nodeKind } from './node/kind.ts';
 import { pgBackRestKind } from './pgbackrest/kind.ts';
 import { rdsKind } from './rds/kind.ts';

@@ -19,8 +19,8 @@ import { openVaultSigner } from '../../shared/signing-keys.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openJanitor, openVault } from '../../shared/vaults.ts';
 import { formatActorWithHostname } from '../shared/fence-statement.ts';
-import { openComponentArtifact } from '../shared/open-component.ts';
 import { assertPathFree, writeSecretFile } from '../shared/secret-files.ts';
+import { openComponentArtifact } from '../survey/open-component.ts';
 
 /** Creates the ports that a ledger's own commands use. Each resource is opened at its first use. */
 export function createLedgerCommandPorts(

@@ -1,10 +1,10 @@
-import type { RunnablePlan } from '../steps/recovery.ts';
+import type { OwnBackup, OwnPlan, OwnRestore, RestoreLedger } from '../contracts/ledger.ts';
+import type { RunnablePlan } from '../contracts/recovery.ts';
 import { buildWalletRecovery } from '../steps/wallet.ts';
 import { buildCatchUpSteps } from './canton/catch-up.ts';
 import { buildSpliceNeeds } from './canton/splice.ts';
 import { describeUsersAddedSinceSet } from './canton/users/added-users.ts';
 import { chainRestore } from './chain/ledger.ts';
-import type { OwnBackup, OwnPlan, OwnRestore, RestoreLedger } from './ledger.ts';
 import { buildLightningSteps } from './lightning/steps.ts';
 import { listUnreachedReplica } from './lightning/test-replica.ts';
 import { buildMultiChainSteps } from './multichain/steps.ts';

@@ -12,8 +12,8 @@ import type { BaseContext, Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
 import { createFenceStatement } from '../shared/fence-statement.ts';
+import { readPlan } from '../shared/plan-file.ts';
 import { assertNoNewerSet, verifyPlannedSet } from '../shared/planned-set.ts';
-import { readPlan } from './plan-file.ts';
 
 export interface ApprovalRequest {
   readonly plan: RestorePlan;

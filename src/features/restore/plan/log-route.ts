@@ -5,10 +5,10 @@ import { LogMissing } from '../../../core/restore/points.ts';
 import { explainDiscarded, readTimelines } from '../../../vault/sets/discarded.ts';
 import { readNodeBackupStatus } from '../../backup/node-status.ts';
 import type { Context } from '../../shared/context.ts';
+import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';
-import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from './parts.ts';
-import { getLogKey, type Points, resolveRestorePoints } from './points.ts';
-import type { RestorePlanRequest } from './request.ts';
+import { getLogKey, type Points, resolveRestorePoints } from '../kinds/points.ts';
+import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 
 /** A plan that a second person must approve stays as it is. */
 export const mayReviewPoints = ({ config }: Context): boolean => (config.restore?.people ?? 1) === 1;

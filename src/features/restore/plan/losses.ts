@@ -4,13 +4,13 @@ import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { getTargetForm } from '../../../core/restore/targets.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
-import type { Planning } from '../kinds/kind.ts';
+import type { Planning } from '../contracts/kind.ts';
 import {
   listConfiguredDatabasesWithInvariants,
   listInvariants,
   readCurrentPosition,
   withDatabaseSnapshot,
-} from './parts.ts';
+} from '../survey/parts.ts';
 
 /** `passedOver`: newest first. */
 export function describeNewerBackups(passedOver: readonly PassedOver[]): string[] {

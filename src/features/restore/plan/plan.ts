@@ -1,16 +1,16 @@
 import type { VaultContext } from '../../shared/context.ts';
 import { withRecording } from '../../shared/recording.ts';
+import type { RestorePlanRequest } from '../contracts/request.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import type { ChainPlanResult } from '../ledgers/chain/plan.ts';
 import { OWN_RESTORES } from '../ledgers/ledgers.ts';
-import { assertSetBelongsToNode } from './choose-set.ts';
-import { findConfiguredContext } from './configured-context.ts';
+import { findConfiguredContext } from '../shared/configured-context.ts';
+import { assertSetBelongsToNode } from '../survey/choose-set.ts';
 import { planWalRestoreIfArchived } from './network/logged-servers.ts';
 import { planNetworkRestore } from './network/plan.ts';
 import type { NetworkPlanResult } from './network/plan-folder.ts';
 import { planLostNodesWithoutConfig, type VaultPlansResult } from './network/without-config.ts';
 import { type NodePlanResult, planNodeRestore } from './node/plan.ts';
-import type { RestorePlanRequest } from './request.ts';
 
 export type RestorePlanResult = NodePlanResult | ChainPlanResult | NetworkPlanResult | VaultPlansResult;
 

@@ -12,14 +12,14 @@ import type { Backup } from '../../../vault/sets/catalogue.ts';
 import { toVerifiedSet, type VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context, VaultContext } from '../../shared/context.ts';
-import type { PlannedPart, Planning } from '../kinds/kind.ts';
+import type { PlannedPart, Planning } from '../contracts/kind.ts';
+import type { RestorePlanRequest } from '../contracts/request.ts';
 import { addNeeds, RESTORE_KINDS } from '../kinds/kinds.ts';
-import { buildRecovery, toDeploymentSteps } from '../steps/build.ts';
-import { type ApplyCommands, formatApplyCommands } from './commands.ts';
+import { type ApplyCommands, formatApplyCommands } from '../shared/commands.ts';
+import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.ts';
+import { findChangesSinceBackup } from '../survey/changes.ts';
+import { buildRecovery, toDeploymentSteps } from './build-recovery.ts';
 import { describeNewerBackups, describeSurvivors } from './losses.ts';
-import { findChangesSinceBackup } from './node/changes.ts';
-import { prepareNodeWithCapturedNameFallback } from './prepare-stopped.ts';
-import type { RestorePlanRequest } from './request.ts';
 import { getRestoreSettings, reportSetWarnings, reportWhatStatusHolds } from './set-warnings.ts';
 
 /** The parts of a request that affect the plan for a chosen set. */

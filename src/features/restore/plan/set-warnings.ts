@@ -12,9 +12,9 @@ import { compareWithConfig } from '../../../vault/sets/config-facts.ts';
 import { listAllSourceAddresses } from '../../backup/source-addresses.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import { describeUpgradeSinceSet } from '../../shared/network-upgrade.ts';
-import type { Planning } from '../kinds/kind.ts';
+import type { Planning } from '../contracts/kind.ts';
+import { findSetNode } from '../deployment/node.ts';
 import { RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
-import { findSetNode } from '../steps/node.ts';
 
 /**
  * Reports and returns the warnings about a planned set: earlier runs of its ledger's own commands, its age and network

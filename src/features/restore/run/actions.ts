@@ -3,20 +3,20 @@ import { getTargetForm } from '../../../core/restore/targets.ts';
 import { runDetached } from '../../../io/process/command.ts';
 import type { Context } from '../../shared/context.ts';
 import { applyRestore } from '../apply/apply.ts';
-import type { SetJob } from '../apply/targets/set-job.ts';
-import { prepareSetJob } from '../apply/targets/set-job.ts';
-import type { ApplyRequest } from '../apply/targets/target.ts';
+import { prepareSetJob } from '../apply/set-job.ts';
+import type { Run } from '../contracts/recovery.ts';
+import type { SetJob } from '../contracts/set-job.ts';
+import type { ApplyRequest } from '../contracts/target.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
-import { assertNoChangesSincePlan } from '../plan/node/changes.ts';
 import { assertNotTooOld } from '../shared/age.ts';
 import type { FenceConfirmation } from '../shared/fence-statement.ts';
 import { rememberSetAside } from '../shared/fresh-identity.ts';
 import { openArtifactStart } from '../shared/open-artifact.ts';
 import { assertNoNewerSet, verifyPlannedSet } from '../shared/planned-set.ts';
+import { StepFailed } from '../shared/run-errors.ts';
 import { assertSameDatabase } from '../shared/server-address.ts';
-import type { Run } from '../steps/recovery.ts';
+import { assertNoChangesSincePlan } from '../survey/changes.ts';
 import { takeClosingBackup } from './closing-backup.ts';
-import { StepFailed } from './errors.ts';
 
 export interface ActionOptions
   extends Pick<ApplyRequest, 'identity' | 'jobs' | 'classes' | 'openProgress' | 'maySetAside'> {

@@ -3,8 +3,8 @@ import { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { CheckedStep } from '../../../core/restore/steps.ts';
 import { OutsideMembers } from '../../../core/sets/outside-members.ts';
 import type { Json } from '../../shared/json.ts';
-import { isWaitPending } from '../plan/waits.ts';
-import type { RestoreCheckResult } from './check.ts';
+import type { RestoreCheckResult } from '../steps/check-restore.ts';
+import { isWaitPending } from '../survey/waits.ts';
 
 /** `reached` and `needed` are microseconds since 1970, in decimal. */
 const ProgressJson = z.strictObject({

@@ -2,11 +2,11 @@ import type { CheckedStep } from '../../../core/restore/steps.ts';
 import { cannotTell, DONE } from '../../../core/restore/steps.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { findConfiguredContext } from '../plan/configured-context.ts';
-import { buildRecovery } from '../steps/build.ts';
-import { listLastRuns } from './journal.ts';
+import { checkStep } from '../loop/wait.ts';
+import { buildRecovery } from '../plan/build-recovery.ts';
+import { listLastRuns } from '../records/journal.ts';
+import { findConfiguredContext } from '../shared/configured-context.ts';
 import { loadPlan, openVaultOfPlan } from './plans.ts';
-import { checkStep } from './wait.ts';
 
 /**
  * Runs the checks of a plan's steps, and changes nothing. Empty for a plan that `restore run` does not take.

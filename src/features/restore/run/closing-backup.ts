@@ -6,7 +6,7 @@ import { backUpNode } from '../../backup/back-up-node.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Context } from '../../shared/context.ts';
 import { createHttpCalls } from '../../shared/ledger-ports.ts';
-import { findSetNode } from '../steps/node.ts';
+import { findSetNode } from '../deployment/node.ts';
 
 export const BackupIncomplete = defineError('BackupIncomplete', 'external', (node: string, status: string) => [
   `${node} runs again, but its new backup has ended with ${status}`,

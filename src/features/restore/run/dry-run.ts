@@ -1,9 +1,9 @@
 import { findOutcome, type RunRecord } from '../../../core/restore/run-record.ts';
 import { type CheckedStep, DONE, type StepCheck } from '../../../core/restore/steps.ts';
-import type { Recovery, Run, RunCondition } from '../steps/recovery.ts';
-import { ConditionFailed } from './errors.ts';
-import { countPassedSteps } from './loop.ts';
-import { checkStep, readCheck } from './wait.ts';
+import type { Recovery, Run, RunCondition } from '../contracts/recovery.ts';
+import { countPassedSteps } from '../loop/loop.ts';
+import { checkStep, readCheck } from '../loop/wait.ts';
+import { ConditionFailed } from '../shared/run-errors.ts';
 
 /** Makes the checks that stand before the next change of a run, and rejects where the run would. Changes nothing. */
 export async function checkWithoutChange(

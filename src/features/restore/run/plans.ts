@@ -15,13 +15,13 @@ import type { BaseContext, Context } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
+import type { RunnablePlan } from '../contracts/recovery.ts';
 import { NETWORK_PLAN_FILE } from '../plan/network/plan-folder.ts';
-import { readCheckableOrChainPlan, readPlan, writePlan } from '../plan/plan-file.ts';
+import type { RunEntry } from '../records/journal.ts';
+import { findStoredFiles } from '../records/journal.ts';
 import { PlanOutdated } from '../shared/errors.ts';
-import type { RunnablePlan } from '../steps/recovery.ts';
-import { RecoveryConflict } from './errors.ts';
-import type { RunEntry } from './journal.ts';
-import { findStoredFiles } from './journal.ts';
+import { readCheckableOrChainPlan, readPlan, writePlan } from '../shared/plan-file.ts';
+import { RecoveryConflict } from '../shared/run-errors.ts';
 
 export interface LoadedPlan {
   readonly plan: RunnablePlan;

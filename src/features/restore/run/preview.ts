@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Context } from '../../shared/context.ts';
-import { buildRecovery } from '../steps/build.ts';
-import type { Recovery } from '../steps/recovery.ts';
+import type { Recovery } from '../contracts/recovery.ts';
+import { buildRecovery } from '../plan/build-recovery.ts';
 import { loadPlan } from './plans.ts';
 import { planBestRoute } from './route.ts';
 

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
 import { noteOpenStep } from '../../../core/restore/open-step.ts';
-import type { Journal } from './journal.ts';
-import { runSteps, type StepEvent } from './loop.ts';
+import { runSteps, type StepEvent } from '../loop/loop.ts';
+import type { Journal } from '../records/journal.ts';
 
 /** Far below the time after which the checks call a recovery stalled. */
 const HEARTBEAT_MS = 5 * 60_000;

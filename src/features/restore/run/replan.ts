@@ -5,11 +5,11 @@ import { basename, dirname, join } from 'node:path';
 import { PointChoice } from '../../../core/restore/point-choice.ts';
 import type { RecoveryOptions } from '../../../core/restore/run-record.ts';
 import type { Context } from '../../shared/context.ts';
+import type { RunnablePlan, Step } from '../contracts/recovery.ts';
+import type { RestorePlanRequest } from '../contracts/request.ts';
 import { mayReviewPoints } from '../plan/log-route.ts';
-import type { RestorePlanRequest } from '../plan/request.ts';
+import { type Journal, openJournal, type RunEntry } from '../records/journal.ts';
 import { listRestoredChoices, type PlanSuperseded } from '../steps/points.ts';
-import type { RunnablePlan, Step } from '../steps/recovery.ts';
-import { type Journal, openJournal, type RunEntry } from './journal.ts';
 import { loadPlan, packPlan } from './plans.ts';
 import { planBestRoute } from './route.ts';
 

@@ -13,9 +13,9 @@ import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';
 import { prepareSetNode } from '../../shared/nodes.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
-import { appendSignedBackupGuardEntry } from '../plan/guard/entries.ts';
+import { appendSignedBackupGuardEntry } from '../records/entries.ts';
+import { closeRecovery, findOpenRecovery } from '../records/open-recovery.ts';
 import { protectDeliveredCopy } from '../shared/read-only.ts';
-import { closeRecovery, findOpenRecovery } from './open-recovery.ts';
 import { settleInSecondVault } from './vaults.ts';
 
 export interface ResumeBackupsRequest {

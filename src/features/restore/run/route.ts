@@ -4,16 +4,16 @@ import { defineError } from '../../../core/errors.ts';
 import { isSameVault } from '../../../core/vault.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
+import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';
+import { mapPartIdsToWalArchiveServers } from '../kinds/points.ts';
 import { chooseRoute } from '../plan/log-route.ts';
 import { getDefaultPlanFolder, NETWORK_PLAN_FILE } from '../plan/network/plan-folder.ts';
-import type { ConfiguredPart } from '../plan/parts.ts';
-import { listConfiguredDatabasesWithInvariants } from '../plan/parts.ts';
 import type { RestorePlanResult } from '../plan/plan.ts';
 import { planRestore } from '../plan/plan.ts';
-import { mapPartIdsToWalArchiveServers } from '../plan/points.ts';
-import type { RestorePlanRequest } from '../plan/request.ts';
-import { formatPartId } from '../plan/runbooks/wording.ts';
+import { formatPartId } from '../shared/wording.ts';
+import type { ConfiguredPart } from '../survey/parts.ts';
+import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 
 /** Plans the route that loses least, and resolves to the plan's file: the archived log, unless a backup is named. */
 export async function planBestRoute(ctx: Context, choice: RestorePlanRequest): Promise<string> {

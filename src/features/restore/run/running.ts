@@ -1,7 +1,7 @@
 import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Context } from '../../shared/context.ts';
-import { checkDeploymentUp } from '../steps/control.ts';
-import type { Recovery } from '../steps/recovery.ts';
+import type { Recovery } from '../contracts/recovery.ts';
+import { checkDeploymentUp } from '../deployment/control.ts';
 
 /** A warning for each node that a new recovery would find running, as after a mistyped name or on the wrong machine. */
 export async function describeRunningNodes(ctx: Context, { nodes, steps }: Recovery): Promise<string[]> {

@@ -21,8 +21,8 @@ import { runAsTransfer } from '../../shared/outages.ts';
 import { createStateStore } from '../../shared/state.ts';
 import { formatVaultLocation, openVault } from '../../shared/vaults.ts';
 import { catchUpVault } from '../apply/catch-up.ts';
-import type { RestorePlanRequest } from '../plan/request.ts';
-import { isOpenRun, listLastRuns, type RunEntry } from './journal.ts';
+import type { RestorePlanRequest } from '../contracts/request.ts';
+import { isOpenRun, listLastRuns, type RunEntry } from '../records/journal.ts';
 import type { RunResult } from './run.ts';
 
 /** The vault from which a recovery reads, and which gets its records and its closing backup. */

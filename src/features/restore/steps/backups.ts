@@ -9,11 +9,11 @@ import { sha256 } from '../../../io/digest.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../shared/context.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
-import { findConfiguredContext } from '../plan/configured-context.ts';
-import { markRestored } from '../plan/guard/adoption.ts';
-import { appendSignedBackupGuardEntry, warnOnFailure } from '../plan/guard/entries.ts';
-import { findLedgerholdSystemdUnit } from './query-deployment.ts';
-import type { RunnablePlan, Step, StepSource } from './recovery.ts';
+import type { RunnablePlan, Step, StepSource } from '../contracts/recovery.ts';
+import { findLedgerholdSystemdUnit } from '../deployment/query-deployment.ts';
+import { markRestored } from '../records/adoption.ts';
+import { appendSignedBackupGuardEntry, warnOnFailure } from '../records/entries.ts';
+import { findConfiguredContext } from '../shared/configured-context.ts';
 
 const PAUSE_WHY = 'a newer backup would make this plan outdated';
 

@@ -13,16 +13,16 @@ import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { prepareSetNode } from '../../shared/nodes.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
+import type { PlannedSet, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
-import type { ApplyCommands } from '../plan/commands.ts';
-import { formatApplyCommands } from '../plan/commands.ts';
-import { toSqlDirection } from '../plan/foreseen.ts';
-import { APPROVAL_TITLE } from '../plan/runbooks/wording.ts';
-import { RecoveryConflict } from '../run/errors.ts';
 import { assertApproved } from '../shared/approval.ts';
-import { START_AGAIN } from './conditions.ts';
-import { getDataStepId, getSetName } from './ids.ts';
-import type { PlannedSet, RunCondition, RunState, Step, StepSource } from './recovery.ts';
+import type { ApplyCommands } from '../shared/commands.ts';
+import { formatApplyCommands } from '../shared/commands.ts';
+import { START_AGAIN } from '../shared/conditions.ts';
+import { toSqlDirection } from '../shared/foreseen.ts';
+import { RecoveryConflict } from '../shared/run-errors.ts';
+import { getDataStepId, getSetName } from '../shared/step-ids.ts';
+import { APPROVAL_TITLE } from '../shared/wording.ts';
 
 const formatCommands = ({ ctx, identity, testConfig }: StepSource, { plan, file }: PlannedSet): ApplyCommands =>
   formatApplyCommands(ctx, (testConfig ?? ctx.findConfig())?.config, plan, file, identity);

@@ -10,28 +10,28 @@ import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { DatabaseUnavailable } from '../../../io/postgres/errors.ts';
 import type { Context } from '../../shared/context.ts';
 import { formatTimeAgo } from '../../shared/format.ts';
-import type { KindSteps, Recovering } from '../kinds/kind.ts';
+import type { KindSteps, Recovering } from '../contracts/kind.ts';
+import type { RestoreLedger } from '../contracts/ledger.ts';
+import type { Recovery, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
+import { commandsOrPerson } from '../deployment/control.ts';
+import type { RecoveredNode } from '../deployment/node.ts';
+import { listClients, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
-import type { RestoreLedger } from '../ledgers/ledger.ts';
-import { findConfiguredContext } from '../plan/configured-context.ts';
-import { listConfiguredDatabasesWithInvariants, listIdsSourcesFirst } from '../plan/parts.ts';
+import { findConfiguredContext } from '../shared/configured-context.ts';
 import {
   describeAfterStart,
   describePlannedPart,
   formatPartId,
   listOtherNodeCautionTexts,
   listSetCautions,
-} from '../plan/runbooks/wording.ts';
+} from '../shared/wording.ts';
+import { listConfiguredDatabasesWithInvariants, listIdsSourcesFirst } from '../survey/parts.ts';
 import { buildBackupSteps } from './backups.ts';
-import { commandsOrPerson } from './control.ts';
 import { buildDataStep, buildPlanSteps, requireInPlace } from './data.ts';
 import { describeEffort } from './effort.ts';
 import { buildMovingSteps, describeUnseenMediators } from './moving.ts';
-import type { RecoveredNode } from './node.ts';
-import { listClients, readPlannedSet, resolveRecoveredNode } from './node.ts';
 import { buildPointSteps } from './points.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
-import type { Recovery, RunCondition, RunState, Step, StepSource } from './recovery.ts';
 import { buildStopStep, requireAlive, requireDown, requireRunning } from './running.ts';
 import { buildStartSteps } from './start.ts';
 

@@ -1,8 +1,8 @@
 import { formatUnitCommand } from '../../../core/restore/deployments.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
+import type { Recovery, Step, StepSource } from '../contracts/recovery.ts';
 import { listDependentUnits } from '../deployment/systemd.ts';
-import { findConfiguredContext } from '../plan/configured-context.ts';
-import type { Recovery, Step, StepSource } from './recovery.ts';
+import { findConfiguredContext } from '../shared/configured-context.ts';
 
 /** Adds the start of the units that systemd stops with a node, for the time when the node is back. */
 export async function withDependentUnits(source: StepSource, recovery: Recovery): Promise<Recovery> {

@@ -11,7 +11,7 @@ import { findNewestPassedDrill } from '../../../vault/sets/drills.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { resolveTrustedKeys } from '../../../vault/trust.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
-import type { StepSource } from './recovery.ts';
+import type { StepSource } from '../contracts/recovery.ts';
 
 /** A cautious rate for rows and indexes together, until a test has measured one. */
 const GUESSED_BYTES_PER_SECOND = 20e6;

@@ -2,11 +2,11 @@ import { formatIsoSeconds } from '../../../core/names.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import type { Context } from '../../shared/context.ts';
-import { withDatabaseSnapshot } from '../plan/parts.ts';
-import { checkDeploymentUp } from './control.ts';
-import type { RecoveredNode } from './node.ts';
-import { reachDatabases } from './node.ts';
-import type { RunState, Step } from './recovery.ts';
+import type { RunState, Step } from '../contracts/recovery.ts';
+import { checkDeploymentUp } from '../deployment/control.ts';
+import type { RecoveredNode } from '../deployment/node.ts';
+import { reachDatabases } from '../deployment/node.ts';
+import { withDatabaseSnapshot } from '../survey/parts.ts';
 
 export const hasPositions = ({ protocol }: RecoveredNode): boolean => protocol.laws.length > 0;
 

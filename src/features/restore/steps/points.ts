@@ -6,14 +6,14 @@ import type { PointChoice } from '../../../core/restore/point-choice.ts';
 import { byHand, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { findNewestEventTime } from '../../../core/restore/survivors.ts';
 import type { Context } from '../../shared/context.ts';
+import type { RunState, Step, StepSource } from '../contracts/recovery.ts';
+import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';
-import { findConfiguredContext } from '../plan/configured-context.ts';
-import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../plan/parts.ts';
-import { findSameRecovery, resolveRestorePoints } from '../plan/points.ts';
-import type { RestorePlanRequest } from '../plan/request.ts';
-import { formatPartId } from '../plan/runbooks/wording.ts';
-import { readLiveDatabase } from '../plan/survivors.ts';
-import type { RunState, Step, StepSource } from './recovery.ts';
+import { findSameRecovery, resolveRestorePoints } from '../kinds/points.ts';
+import { findConfiguredContext } from '../shared/configured-context.ts';
+import { formatPartId } from '../shared/wording.ts';
+import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
+import { readLiveDatabase } from '../survey/survivors.ts';
 
 /** No failure: it makes the run plan again with `request`, and keep `notes` once it has. */
 export class PlanSuperseded extends Error {

@@ -8,21 +8,21 @@ import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
-import { compareNetworkPositions } from '../plan/check/network.ts';
-import { pickAccessBeyondPlan } from '../plan/commands.ts';
-import { comparePositionsAfterFailover } from '../plan/failover/check.ts';
-import { findConflictsWithUnrestoredDatabases } from '../plan/other-nodes.ts';
-import { listConfiguredDatabasesWithInvariants } from '../plan/parts.ts';
-import type { CheckablePlan } from '../plan/plan-file.ts';
-import { describeStepsForOutsideMembers, formatPartId, OUTSIDE_MEMBERS_TITLE } from '../plan/runbooks/wording.ts';
-import { checkRestoredNetwork, omitManualComponents } from '../run/check.ts';
-import { ConditionFailed } from '../run/errors.ts';
-import { START_AGAIN } from './conditions.ts';
+import type { RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
+import type { RecoveredNode } from '../deployment/node.ts';
+import { findSetOf, reachDatabases } from '../deployment/node.ts';
+import { comparePositionsAfterFailover } from '../failover/check.ts';
+import { pickAccessBeyondPlan } from '../shared/commands.ts';
+import { START_AGAIN } from '../shared/conditions.ts';
+import type { CheckablePlan } from '../shared/plan-file.ts';
+import { ConditionFailed } from '../shared/run-errors.ts';
+import { describeStepsForOutsideMembers, formatPartId, OUTSIDE_MEMBERS_TITLE } from '../shared/wording.ts';
+import { compareNetworkPositions } from '../survey/compare-positions.ts';
+import { findConflictsWithUnrestoredDatabases } from '../survey/other-nodes.ts';
+import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
+import { checkRestoredNetwork, omitManualComponents } from './check-restore.ts';
 import { hasPositions, type Position, readPositions } from './moving.ts';
-import type { RecoveredNode } from './node.ts';
-import { findSetOf, reachDatabases } from './node.ts';
 import { listRestoredChoices } from './points.ts';
-import type { RunCondition, RunState, Step, StepSource } from './recovery.ts';
 
 export const RecoveryWouldFork = defineError('RecoveryWouldFork', 'violation', (forks: readonly string[]) => [
   `the network would fork: ${forks.join('; ')}`,

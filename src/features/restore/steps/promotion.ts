@@ -5,11 +5,11 @@ import { getReadingIfKnown, type Reading } from '../../../core/sets/positions.ts
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { isSuperuser, promoteStandby, queryPromotionTime } from '../../../io/postgres/replication/promotion.ts';
 import type { Context } from '../../shared/context.ts';
-import { assessStandbys } from '../plan/failover/failover.ts';
-import type { ConfiguredPart } from '../plan/parts.ts';
-import { ConditionFailed } from '../run/errors.ts';
+import type { RunCondition, Step } from '../contracts/recovery.ts';
+import { assessStandbys } from '../failover/failover.ts';
 import { createFenceStatement } from '../shared/fence-statement.ts';
-import type { RunCondition, Step } from './recovery.ts';
+import { ConditionFailed } from '../shared/run-errors.ts';
+import type { ConfiguredPart } from '../survey/parts.ts';
 
 /** A database that moves. All logins are from the config. */
 export interface Standby extends ConfiguredPart {

@@ -1,13 +1,13 @@
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
+import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
+import { isInUse, mayBeNode } from '../deployment/clients.ts';
+import { checkDeploymentDown, commandsOrPerson } from '../deployment/control.ts';
+import { listClients, type RecoveredNode, reachDatabases } from '../deployment/node.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
-import { assertNoChangesSincePlan } from '../plan/node/changes.ts';
-import { isInUse, mayBeNode } from './clients.ts';
-import { checkDeploymentDown, commandsOrPerson } from './control.ts';
+import { assertNoChangesSincePlan } from '../survey/changes.ts';
 import { checkDeployed, getStartTime, isCantonNode, noteRestart, readPositions } from './moving.ts';
-import { listClients, type RecoveredNode, reachDatabases } from './node.ts';
-import type { RunCondition, RunState, Step } from './recovery.ts';
 
 export function buildStopStep(node: RecoveredNode): Step {
   const { name, protocol, control } = node;

@@ -4,13 +4,13 @@ import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../core/res
 import type { Changes } from '../../../core/rotation/inventory.ts';
 import { describeChanges, findChanges, getBackupInventory, isKnown } from '../../../core/rotation/inventory.ts';
 import { queryInventory } from '../../../protocols/canton/inventory.ts';
-import { withDatabaseSnapshot } from '../plan/parts.ts';
-import { requireNoLeftover, requireNotBegun, requireStillDone } from './conditions.ts';
-import { commandsOrPerson } from './control.ts';
+import type { RunState, Step } from '../contracts/recovery.ts';
+import { commandsOrPerson } from '../deployment/control.ts';
+import type { RecoveredNode } from '../deployment/node.ts';
+import { findSetOf, listReadableParts, reachDatabases } from '../deployment/node.ts';
+import { requireNoLeftover, requireNotBegun, requireStillDone } from '../shared/conditions.ts';
+import { withDatabaseSnapshot } from '../survey/parts.ts';
 import { isCantonNode } from './moving.ts';
-import type { RecoveredNode } from './node.ts';
-import { findSetOf, listReadableParts, reachDatabases } from './node.ts';
-import type { RunState, Step } from './recovery.ts';
 import { checkStarted, isPartlyRunning, requireDown, requireNoOtherCopy, requireRunning } from './running.ts';
 
 const STAY_OFFLINE = byHand(

@@ -8,13 +8,13 @@ import { guardSteps } from '../../../core/restore/steps.ts';
 import { confinePath } from '../../../io/system/confine-path.ts';
 import { matchOwnerOfParent } from '../../../local/state-folder.ts';
 import { FileNotWritten } from '../../shared/new-file.ts';
-import { openComponentArtifact } from '../shared/open-component.ts';
+import type { PlannedSet, Recovery, Run, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
+import { type RecoveredNode, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
 import { writeSecretFile } from '../shared/secret-files.ts';
+import { openComponentArtifact } from '../survey/open-component.ts';
 import { buildBackupSteps } from './backups.ts';
 import { buildPlanSteps } from './data.ts';
 import { summarizeNode } from './databases.ts';
-import { type RecoveredNode, readPlannedSet, resolveRecoveredNode } from './node.ts';
-import type { PlannedSet, Recovery, Run, RunCondition, RunState, Step, StepSource } from './recovery.ts';
 
 /** A ledger's own steps, which come between the pause of the backups and the new backup. */
 export type WalletRecovery = (

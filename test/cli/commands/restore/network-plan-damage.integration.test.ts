@@ -8,8 +8,11 @@ import { CopyDrillRecord } from '../../../../src/core/sets/drill.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
 import { type Vault, VaultUnavailable } from '../../../../src/core/vault.ts';
 import { chooseVerifiedStates } from '../../../../src/features/restore/plan/network/verified-states.ts';
-import { listConfiguredDatabasesWithInvariants, listInvariants } from '../../../../src/features/restore/plan/parts.ts';
-import { surveyAffectedParts } from '../../../../src/features/restore/plan/survey-parts.ts';
+import {
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+} from '../../../../src/features/restore/survey/parts.ts';
+import { surveyAffectedParts } from '../../../../src/features/restore/survey/survey-parts.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';

@@ -9,7 +9,7 @@ import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { checkSecondAccount } from '../../../../src/features/checks/aws/second-account.ts';
 import type { CheckContext } from '../../../../src/features/checks/check.ts';
 import { restoreSnapshots } from '../../../../src/features/restore/kinds/rds/snapshots.ts';
-import { markRestored, markUndone } from '../../../../src/features/restore/plan/guard/adoption.ts';
+import { markRestored, markUndone } from '../../../../src/features/restore/records/adoption.ts';
 import { pauseBackups } from '../../../../src/features/setup/take-over.ts';
 import { loadConfig } from '../../../../src/features/shared/config.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';

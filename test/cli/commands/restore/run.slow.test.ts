@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { listLastRuns, openJournal } from '../../../../src/features/restore/run/journal.ts';
+import { listLastRuns, openJournal } from '../../../../src/features/restore/records/journal.ts';
 import type { toRecoveryRunJson } from '../../../../src/features/restore/run/json.ts';
 import { generateAgeIdentity } from '../../../../src/io/age.ts';
 import { splitShellWords } from '../../../../src/io/postgres/shell-words.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeEach, expect, test } from '@jest/globals';
 import type { ChainRestorePlan } from '../../../../src/core/restore/chain-plan.ts';
-import type { ChainRequest } from '../../../../src/features/restore/apply/targets/target.ts';
+import type { ChainRequest } from '../../../../src/features/restore/contracts/target.ts';
 import type { BlockImport } from '../../../../src/features/restore/ledgers/chain/client.ts';
 import { ClientFailed } from '../../../../src/features/restore/ledgers/chain/errors.ts';
 import { createLastBlockTracker } from '../../../../src/protocols/ethereum/blocks/last-block.ts';

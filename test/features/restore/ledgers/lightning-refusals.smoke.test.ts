@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
 import { TargetAway, WriteRefused } from '../../../../src/features/lightning/errors.ts';
 import { SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
-import type { LoopOptions } from '../../../../src/features/restore/run/loop.ts';
+import type { LoopOptions } from '../../../../src/features/restore/loop/loop.ts';
 import { getManifestKey } from '../../../../src/vault/layout.ts';
 import { readDecidingDrill } from '../../../../src/vault/sets/drills.ts';
 import { findNewestManifest } from '../../../../src/vault/sets/newest.ts';

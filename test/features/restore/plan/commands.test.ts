@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { Encoding } from '../../../../src/core/sets/receipts.ts';
-import { formatExtractComponentCommand } from '../../../../src/features/restore/plan/commands.ts';
+import { formatExtractComponentCommand } from '../../../../src/features/restore/shared/commands.ts';
 import type { VaultContext } from '../../../../src/features/shared/context.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import type { Planning } from '../../../../src/features/restore/kinds/kind.ts';
+import type { Planning } from '../../../../src/features/restore/contracts/kind.ts';
 import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
 import { replaceExports } from '../../../support/restore/replace-exports.ts';
 
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'];
-await replaceExports('features/restore/plan/parts', {
+await replaceExports('features/restore/survey/parts', {
   withDatabaseSnapshot: async ({ state }: { state: string }) => {
     if (state === 'away') throw new DatabaseUnavailable('it does not answer', 'Start it.');
     return { status: state === 'empty' ? 'unknown' : 'known' };

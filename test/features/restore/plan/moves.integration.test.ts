@@ -7,8 +7,8 @@ import { listRdsAddressChanges } from '../../../../src/features/restore/kinds/rd
 import {
   recordAddressesReplacedByFailover,
   recordAddressesReplacedByRestore,
-} from '../../../../src/features/restore/plan/guard/moves.ts';
-import { tryRecordRestore } from '../../../../src/features/restore/plan/record.ts';
+} from '../../../../src/features/restore/records/moves.ts';
+import { tryRecordRestore } from '../../../../src/features/restore/records/record.ts';
 import { requireNamedOrOnlyNode } from '../../../../src/features/shared/config.ts';
 import type { PreparedNode } from '../../../../src/features/shared/nodes.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';

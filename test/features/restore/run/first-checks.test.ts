@@ -59,7 +59,7 @@ await replaceExports('io/postgres/wal/data-folder', {
   writeConfigFiles: async () => {},
 });
 await replace('../backup/back-up-node', { backUpNode: async () => ({ status: 'SLOT_BUSY' }) });
-await replace('steps/query-deployment', { findLedgerholdSystemdUnit: async () => {} });
+await replace('deployment/query-deployment', { findLedgerholdSystemdUnit: async () => {} });
 await replace('deployment/open', { listDeploymentObstacles: async () => seen.obstacles });
 await replace('kinds/dump/load/destinations', {
   openDestinations: async (planned: object) => {
@@ -79,17 +79,17 @@ await replace('kinds/pgbackrest/needs', {
 });
 await replace('kinds/pgbackrest/plan/sound-archive', { readSoundArchive: async () => ({ to: 2000 }) });
 await replace('kinds/pgbackrest/server', { isPromoted: async () => false, readFolderState: async () => ({}) });
-await replace('plan/node/changes', { assertNoChangesSincePlan: failAs('PlanOutdated') });
-await replace('plan/check/network', { compareNetworkPositions: async () => ({ forks: [], open: [] }) });
-await replace('plan/other-nodes', { findConflictsWithUnrestoredDatabases: async () => seen.conflicts });
-await replace('plan/survivors', {
+await replace('survey/changes', { assertNoChangesSincePlan: failAs('PlanOutdated') });
+await replace('survey/compare-positions', { compareNetworkPositions: async () => ({ forks: [], open: [] }) });
+await replace('survey/other-nodes', { findConflictsWithUnrestoredDatabases: async () => seen.conflicts });
+await replace('survey/survivors', {
   readLiveDatabase: async () => ({ reading: { counters: [], eventTime: `${lastEvent}000` } }),
 });
-await replace('plan/points', { resolveRestorePoints: async () => chosen });
+await replace('kinds/points', { resolveRestorePoints: async () => chosen });
 await replace('plan/plan', { planRestore: async () => ({ kind: 'network', folder: null, plan: { parts: [] } }) });
 const { pruneBackups } = await import('../../../../src/features/serve/prune.ts');
 const { buildLogEndSteps } = await import('../../../../src/features/restore/kinds/pgbackrest/steps.ts');
-const { appendSignedBackupGuardEntry } = await import('../../../../src/features/restore/plan/guard/entries.ts');
+const { appendSignedBackupGuardEntry } = await import('../../../../src/features/restore/records/entries.ts');
 const { takeClosingBackup } = await import('../../../../src/features/restore/run/closing-backup.ts');
 const { catchUpVault } = await import('../../../../src/features/restore/apply/catch-up.ts');
 const { buildPointSteps } = await import('../../../../src/features/restore/steps/points.ts');

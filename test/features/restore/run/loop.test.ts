@@ -3,12 +3,12 @@ import { defineError } from '../../../../src/core/errors.ts';
 import { NetworkName } from '../../../../src/core/names.ts';
 import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../src/core/restore/steps.ts';
-import { createTestContext, type TestOptions, testSteps } from '../../../../src/features/restore/drill/run-list.ts';
-import { type DrillStep, getOverallOutcome } from '../../../../src/features/restore/drill/steps.ts';
+import type { Recovery, Run, RunCondition, Step } from '../../../../src/features/restore/contracts/recovery.ts';
+import { type LoopOptions, runSteps } from '../../../../src/features/restore/loop/loop.ts';
+import { createTestContext, type TestOptions, testSteps } from '../../../../src/features/restore/loop/run-list.ts';
 import { checkWithoutChange } from '../../../../src/features/restore/run/dry-run.ts';
-import { type LoopOptions, runSteps } from '../../../../src/features/restore/run/loop.ts';
-import { requireStillDone } from '../../../../src/features/restore/steps/conditions.ts';
-import type { Recovery, Run, RunCondition, Step } from '../../../../src/features/restore/steps/recovery.ts';
+import { requireStillDone } from '../../../../src/features/restore/shared/conditions.ts';
+import { type DrillStep, getOverallOutcome } from '../../../../src/features/restore/shared/drill-steps.ts';
 import { UsageError } from '../../../../src/features/shared/usage-error.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 

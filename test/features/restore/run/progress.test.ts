@@ -1,9 +1,9 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { describeOpenRun } from '../../../../src/core/restore/open-step.ts';
 import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
-import type { Journal } from '../../../../src/features/restore/run/journal.ts';
+import type { Run, Step } from '../../../../src/features/restore/contracts/recovery.ts';
+import type { Journal } from '../../../../src/features/restore/records/journal.ts';
 import { runRecordedSteps } from '../../../../src/features/restore/run/progress.ts';
-import type { Run, Step } from '../../../../src/features/restore/steps/recovery.ts';
 
 afterEach(() => void jest.useRealTimers());
 

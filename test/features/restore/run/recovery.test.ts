@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import type { StepEvent } from '../../../../src/features/restore/run/loop.ts';
-import type { RecoveredNode } from '../../../../src/features/restore/steps/node.ts';
+import type { RecoveredNode } from '../../../../src/features/restore/deployment/node.ts';
+import type { StepEvent } from '../../../../src/features/restore/loop/loop.ts';
 import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
 import type { CantonWorld } from '../../../support/restore/canton-world.ts';
 
 const World = await loadCantonWorld();
-const { listLastRuns, openJournal } = await import('../../../../src/features/restore/run/journal.ts');
-const { appendSignedBackupGuardEntry } = await import('../../../../src/features/restore/plan/guard/entries.ts');
+const { listLastRuns, openJournal } = await import('../../../../src/features/restore/records/journal.ts');
+const { appendSignedBackupGuardEntry } = await import('../../../../src/features/restore/records/entries.ts');
 const { buildMovingSteps } = await import('../../../../src/features/restore/steps/moving.ts');
 const { toRecoveryRunJson } = await import('../../../../src/features/restore/run/json.ts');
 const { formatRunResult } = await import('../../../../src/cli/render/restore/run.ts');

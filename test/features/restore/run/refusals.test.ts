@@ -8,8 +8,8 @@ import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { STACK_TAG } from '../../../../src/core/restore/rds.ts';
 import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
 import type { Manifest } from '../../../../src/core/sets/manifest.ts';
+import type { Step } from '../../../../src/features/restore/contracts/recovery.ts';
 import type { RunRequest } from '../../../../src/features/restore/run/run.ts';
-import type { Step } from '../../../../src/features/restore/steps/recovery.ts';
 import { getManifestKey } from '../../../../src/vault/layout.ts';
 import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
 import type { CantonSetup, CantonWorld } from '../../../support/restore/canton-world.ts';
@@ -26,8 +26,8 @@ const { NetworkWorld } = await import('../../../support/restore/network-world.ts
 const { VolumeWorld } = await import('../../../support/restore/volume-world.ts');
 const { generateKeys } = await import('../../../support/sets/toy-sets.ts');
 const { DeploymentUnreadable } = await import('../../../../src/features/restore/deployment/deployment.ts');
-const { findChangesSinceBackup } = await import('../../../../src/features/restore/plan/node/changes.ts');
-const { listLastRuns, openJournal } = await import('../../../../src/features/restore/run/journal.ts');
+const { findChangesSinceBackup } = await import('../../../../src/features/restore/survey/changes.ts');
+const { listLastRuns, openJournal } = await import('../../../../src/features/restore/records/journal.ts');
 
 const HOUR = 3_600_000;
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import type { StepEvent } from '../../../../src/features/restore/run/loop.ts';
-import type { RecoveredNode } from '../../../../src/features/restore/steps/node.ts';
+import type { RecoveredNode } from '../../../../src/features/restore/deployment/node.ts';
+import type { StepEvent } from '../../../../src/features/restore/loop/loop.ts';
 import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
 import type { CantonWorld } from '../../../support/restore/canton-world.ts';
 

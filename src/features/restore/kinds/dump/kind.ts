@@ -1,5 +1,5 @@
 import { DUMP } from '../../../../core/kinds/dump.ts';
-import type { RestoreKind } from '../kind.ts';
+import type { RestoreKind } from '../../contracts/kind.ts';
 import { assertNoForeignDatabases } from './load/other-node.ts';
 import { dumpPlanner } from './plan.ts';
 import { requireRoomAndRights } from './preconditions.ts';

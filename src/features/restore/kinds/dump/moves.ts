@@ -4,7 +4,7 @@ import {
   type Move,
 } from '../../../../core/restore/backup-guard.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import type { PreviousAddresses } from '../../plan/guard/moves.ts';
+import type { PreviousAddresses } from '../../records/moves.ts';
 
 /**
  * Lists the addresses that restored dumps replace. A dump is restored to the config's address, so only a deployed stack

@@ -12,7 +12,7 @@ import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { prepareSetNode } from '../../../shared/nodes.ts';
-import { resolveSourcesWithSuperuserLogin } from '../../plan/sources.ts';
+import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
 
 type PreflightItems = NonNullable<RestorePlan['foreseen']>;
 

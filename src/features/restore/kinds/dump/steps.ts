@@ -4,8 +4,8 @@ import { DONE, notDone } from '../../../../core/restore/steps.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { loadCheckedSet } from '../../../../vault/verify/verified-set.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
-import { toSqlDirection } from '../../plan/foreseen.ts';
-import type { PlannedSet, RunState, Step } from '../../steps/recovery.ts';
+import type { PlannedSet, RunState, Step } from '../../contracts/recovery.ts';
+import { toSqlDirection } from '../../shared/foreseen.ts';
 import { predictMissingObjects } from './preflight.ts';
 
 /** The servers, roles and permissions that the plan has found missing. */

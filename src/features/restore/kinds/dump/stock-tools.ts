@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { quoteShellArg } from '../../../../core/shell-quote.ts';
-import type { SetJob } from '../../apply/targets/set-job.ts';
-import { formatExtractComponentCommand } from '../../plan/commands.ts';
+import type { SetJob } from '../../contracts/set-job.ts';
+import { formatExtractComponentCommand } from '../../shared/commands.ts';
 
 /** The errors by which our loader gives up on a whole dump, and which `pg_restore` may get past. */
 const LOADER_REFUSALS = [

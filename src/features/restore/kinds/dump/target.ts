@@ -1,17 +1,12 @@
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
-import { unblockBackupsIfAllUndone } from '../../apply/markers.ts';
-import type {
-  DatabasesPreviewed,
-  DatabasesRestored,
-  DatabasesUndone,
-  UndoPreviewed,
-} from '../../apply/targets/results.ts';
-import type { SetJob } from '../../apply/targets/set-job.ts';
-import type { RestoreTarget } from '../../apply/targets/target.ts';
-import { recordAddressesReplacedByRestore } from '../../plan/guard/moves.ts';
-import { listForksAfterUndo } from '../../plan/other-nodes.ts';
-import { tryRecordRestore } from '../../plan/record.ts';
+import type { DatabasesPreviewed, DatabasesRestored, DatabasesUndone, UndoPreviewed } from '../../contracts/results.ts';
+import type { SetJob } from '../../contracts/set-job.ts';
+import type { RestoreTarget } from '../../contracts/target.ts';
+import { unblockBackupsIfAllUndone } from '../../records/markers.ts';
+import { recordAddressesReplacedByRestore } from '../../records/moves.ts';
+import { tryRecordRestore } from '../../records/record.ts';
+import { listForksAfterUndo } from '../../survey/other-nodes.ts';
 import {
   addFollowUpCommands,
   createWarningCallbacks,

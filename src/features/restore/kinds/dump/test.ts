@@ -1,7 +1,7 @@
 import { formatBytes } from '../../../../core/format-bytes.ts';
 import type { LoadProgress } from '../../../../core/restore/progress.ts';
 import type { IsolatedServer, LoadDump } from '../../../../io/postgres/servers/isolated.ts';
-import type { KindTest, SetTest, TestPart } from '../../drill/set-test.ts';
+import type { KindTest, SetTest, TestPart } from '../../contracts/set-test.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';
 import { parseReadingOrThrow } from '../../shared/reading.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';

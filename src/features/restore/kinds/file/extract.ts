@@ -3,10 +3,10 @@ import { getSetLedger } from '../../../../protocols/registry.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import type { Json } from '../../../shared/json.ts';
 import { withRecording } from '../../../shared/recording.ts';
-import { takeOverFromOldNode } from '../../plan/unpack-fence.ts';
 import { createFenceStatement, type FenceConfirmation } from '../../shared/fence-statement.ts';
-import { type ComponentSource, openComponentArtifact } from '../../shared/open-component.ts';
 import { assertFolderAbsentOrEmpty, unpackSecretFolder, writeSecretFile } from '../../shared/secret-files.ts';
+import { takeOverFromOldNode } from '../../shared/unpack-fence.ts';
+import { type ComponentSource, openComponentArtifact } from '../../survey/open-component.ts';
 
 export interface ExtractRequest extends ComponentSource {
   readonly component: string;

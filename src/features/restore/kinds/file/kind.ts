@@ -3,8 +3,8 @@ import { FILE } from '../../../../core/kinds/file.ts';
 import { getKindOfArtifact } from '../../../../core/kinds/kinds.ts';
 import type { Command, RestorePlan } from '../../../../core/restore/plan.ts';
 import { byHand } from '../../../../core/restore/steps.ts';
-import { formatExtractComponentCommand } from '../../plan/commands.ts';
-import type { RestoreKind } from '../kind.ts';
+import type { RestoreKind } from '../../contracts/kind.ts';
+import { formatExtractComponentCommand } from '../../shared/commands.ts';
 import { openFileTest } from './test.ts';
 
 /** Takes whatever no other kind restores, such as a dump without the config. */

@@ -1,6 +1,6 @@
 import { formatBytes } from '../../../../core/format-bytes.ts';
 import type { Reading } from '../../../../core/sets/positions.ts';
-import type { KindTest, SetTest, TestPart } from '../../drill/set-test.ts';
+import type { KindTest, SetTest, TestPart } from '../../contracts/set-test.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';
 import { openDumpTest } from '../dump/test.ts';
 

@@ -1,5 +1,5 @@
 import { listNonDatabaseComponents } from '../../../../protocols/registry.ts';
-import type { RestoreKind } from '../kind.ts';
+import type { RestoreKind } from '../../contracts/kind.ts';
 import { nodeTarget } from './target.ts';
 
 /** Files that go into a running node. */

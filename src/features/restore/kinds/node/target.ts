@@ -10,9 +10,9 @@ import { createHaltPorts, restartStoppedNodesOrWarn } from '../../../backup/halt
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import { createNodePorts } from '../../../shared/ledger-ports.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import type { NodePreviewed, NodeRestored } from '../../apply/targets/results.ts';
-import type { SetJob } from '../../apply/targets/set-job.ts';
-import type { RestoreTarget } from '../../apply/targets/target.ts';
+import type { NodePreviewed, NodeRestored } from '../../contracts/results.ts';
+import type { SetJob } from '../../contracts/set-job.ts';
+import type { RestoreTarget } from '../../contracts/target.ts';
 import {
   hasImportWithMissingItems,
   preflightComponentsIfDecryptable,

@@ -1,5 +1,5 @@
 import { PGBACKREST } from '../../../../core/kinds/pgbackrest.ts';
-import type { RestoreKind } from '../kind.ts';
+import type { RestoreKind } from '../../contracts/kind.ts';
 import { chooseServerTargets } from '../volume/kind.ts';
 import { volumesTarget } from '../volume/target.ts';
 import { addMissingStanza } from './needs.ts';

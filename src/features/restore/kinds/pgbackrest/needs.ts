@@ -12,8 +12,8 @@ import { loadCheckedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
 import { getDatabaseRepositories } from '../../../shared/pgbackrest.ts';
-import type { ConfiguredPart } from '../../plan/parts.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';
+import type { ConfiguredPart } from '../../survey/parts.ts';
 
 /** A database of a server. A restore test has no config of it. */
 export interface ServerPart extends Partial<Pick<ConfiguredPart, 'config'>> {

@@ -6,11 +6,11 @@ import {
 } from '../../../../core/restore/server-steps.ts';
 import { guardSteps } from '../../../../core/restore/steps.ts';
 import { getDatabaseRepositories } from '../../../shared/pgbackrest.ts';
-import { findConfiguredContext } from '../../plan/configured-context.ts';
-import { listConfiguredDatabasesWithInvariants } from '../../plan/parts.ts';
-import { requireStillDone } from '../../steps/conditions.ts';
-import type { RunCondition, Step } from '../../steps/recovery.ts';
-import type { KindSteps, Recovering } from '../kind.ts';
+import type { KindSteps, Recovering } from '../../contracts/kind.ts';
+import type { RunCondition, Step } from '../../contracts/recovery.ts';
+import { requireStillDone } from '../../shared/conditions.ts';
+import { findConfiguredContext } from '../../shared/configured-context.ts';
+import { listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
 import { listBackupServers } from './plan/backup-steps.ts';
 import { findPgBackRestConfig } from './plan/servers.ts';
 import { isPromoted, type Server } from './server.ts';

@@ -18,8 +18,8 @@ import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import { openServerShell, readServerFiles, ServerCommandFailed } from '../../../../io/postgres/wal/server-shell.ts';
 import { pause } from '../../../../local/timers.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
+import type { Run, RunState, TestCopy } from '../../contracts/recovery.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
-import type { Run, RunState, TestCopy } from '../../steps/recovery.ts';
 import { addMissingStanza, getServerOptions, readStoredNeeds, type ServerPart } from './needs.ts';
 import type { ArchivedServer } from './plan/servers.ts';
 

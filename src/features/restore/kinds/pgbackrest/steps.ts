@@ -5,7 +5,7 @@ import { parseConnection } from '../../../../io/postgres/connection.ts';
 import { openSession } from '../../../../io/postgres/sessions/session.ts';
 import { readArchiver } from '../../../../io/postgres/wal/archiver.ts';
 import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
-import type { Run, RunCondition, RunState, Step } from '../../steps/recovery.ts';
+import type { Run, RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { readSoundArchive } from './plan/sound-archive.ts';
 import {
   isPromoted,

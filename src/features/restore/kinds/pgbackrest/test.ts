@@ -14,10 +14,10 @@ import { openServerCopy } from '../../../../io/postgres/wal/server-copy.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import type { Recording } from '../../../shared/recording.ts';
 import { openRepositoryReader, readBudgetLeft } from '../../../shared/repository-reads.ts';
-import type { KindTest, SetTest, TestPart } from '../../drill/set-test.ts';
+import type { TestCopy } from '../../contracts/recovery.ts';
+import type { KindTest, SetTest, TestPart } from '../../contracts/set-test.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';
 import { parseReadingOrThrow } from '../../shared/reading.ts';
-import type { TestCopy } from '../../steps/recovery.ts';
 
 /** Gives the recovery's steps a temporary place for each server, and reads the positions of its databases. */
 export function openPgBackRestTest(test: SetTest): KindTest {

@@ -8,8 +8,8 @@ import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../../vaul
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import { listSnapshotSources, type SnapshotSource } from '../../../backup/snapshot-sources.ts';
 import type { Context } from '../../../shared/context.ts';
-import type { LogSource, TransactionLog } from '../../plan/logs.ts';
-import type { ConfiguredPart } from '../../plan/parts.ts';
+import type { LogSource, TransactionLog } from '../../contracts/logs.ts';
+import type { ConfiguredPart } from '../../survey/parts.ts';
 import { readRdsWindow } from './plan.ts';
 
 export function findRdsLog(node: SetNode, component: string): LogSource | undefined {

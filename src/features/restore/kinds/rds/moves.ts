@@ -6,7 +6,7 @@ import {
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
-import type { PreviousAddresses } from '../../plan/guard/moves.ts';
+import type { PreviousAddresses } from '../../records/moves.ts';
 
 /**
  * Lists the RDS instances that a restore replaces, the one in use first. The set may be older than that instance, so

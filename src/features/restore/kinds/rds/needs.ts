@@ -23,7 +23,7 @@ import type { Context } from '../../../shared/context.ts';
 import { readMasterLogin, resolveLoginOrReason, selectLogin } from '../../../shared/rds-database.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
-import { findSetNode } from '../../steps/node.ts';
+import { findSetNode } from '../../deployment/node.ts';
 import { listChoiceNames, listRdsComponents, parseRdsChoices, type RdsOptions } from './choices.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';
 

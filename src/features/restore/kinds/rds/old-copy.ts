@@ -3,9 +3,9 @@ import type { RdsTarget } from '../../../../core/restore/rds.ts';
 import { DONE, notDone } from '../../../../core/restore/steps.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { withEndpoint } from '../../../shared/rds-database.ts';
-import { isInUse } from '../../steps/clients.ts';
-import { type RecoveredNode, reachDatabases } from '../../steps/node.ts';
-import type { RunCondition, RunState } from '../../steps/recovery.ts';
+import type { RunCondition, RunState } from '../../contracts/recovery.ts';
+import { isInUse } from '../../deployment/clients.ts';
+import { type RecoveredNode, reachDatabases } from '../../deployment/node.ts';
 import { listRdsComponents } from './choices.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';
 

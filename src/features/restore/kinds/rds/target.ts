@@ -2,11 +2,11 @@ import { findComponentRestorePoint, type RestorePlan } from '../../../../core/re
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import type { BaseContext } from '../../../shared/context.ts';
-import type { RdsPreviewed, RdsRestored } from '../../apply/targets/results.ts';
-import type { SetJob } from '../../apply/targets/set-job.ts';
-import type { RestoreTarget } from '../../apply/targets/target.ts';
-import { recordAddressesReplacedByRestore } from '../../plan/guard/moves.ts';
-import { tryRecordRestore } from '../../plan/record.ts';
+import type { RdsPreviewed, RdsRestored } from '../../contracts/results.ts';
+import type { SetJob } from '../../contracts/set-job.ts';
+import type { RestoreTarget } from '../../contracts/target.ts';
+import { recordAddressesReplacedByRestore } from '../../records/moves.ts';
+import { tryRecordRestore } from '../../records/record.ts';
 import {
   addFollowUpCommands,
   createWarningCallbacks,

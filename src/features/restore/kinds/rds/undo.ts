@@ -6,9 +6,9 @@ import { appendRestoreEntryForPlan, computePlanDigest } from '../../../../vault/
 import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import { openSigner } from '../../../shared/config.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { unblockBackupsIfAllUndone } from '../../apply/markers.ts';
-import type { RdsUndone } from '../../apply/targets/results.ts';
-import type { SetJob } from '../../apply/targets/set-job.ts';
+import type { RdsUndone } from '../../contracts/results.ts';
+import type { SetJob } from '../../contracts/set-job.ts';
+import { unblockBackupsIfAllUndone } from '../../records/markers.ts';
 import { FenceMissing, PlanOutdated } from '../../shared/errors.ts';
 import { listDumpComponents, toUndoneRecords } from '../dump/dumps.ts';
 import { undoDatabaseRestores } from '../dump/load/undo.ts';

@@ -5,7 +5,7 @@ import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../../shared/context.ts';
-import { getDataStepId } from '../../steps/ids.ts';
+import { getDataStepId } from '../../shared/step-ids.ts';
 
 /**
  * A restore takes a database with its planned name for its own. That of an earlier recovery may have been used or lost

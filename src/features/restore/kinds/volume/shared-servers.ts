@@ -4,8 +4,8 @@ import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { byHand } from '../../../../core/restore/steps.ts';
 import type { Context } from '../../../shared/context.ts';
 import { resolvePostgresSource } from '../../../shared/nodes.ts';
+import type { Step } from '../../contracts/recovery.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
-import type { Step } from '../../steps/recovery.ts';
 
 export const listRestoredServers = ({ components }: RestorePlan): string[] => [
   ...new Set(components.flatMap(({ target }) => (target.kind === 'volume' ? target.server : []))),

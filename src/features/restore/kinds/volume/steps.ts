@@ -9,8 +9,8 @@ import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
 import { getDatabaseVolumes, listNodeVolumes } from '../../../shared/node-snapshots.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
-import { requireStillDone } from '../../steps/conditions.ts';
-import type { PlannedSet, Step } from '../../steps/recovery.ts';
+import type { PlannedSet, Step } from '../../contracts/recovery.ts';
+import { requireStillDone } from '../../shared/conditions.ts';
 import { prepareReplacements } from './claims.ts';
 import { buildEbsVolumeReplacementCommands } from './ebs-steps.ts';
 

@@ -1,9 +1,9 @@
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
-import type { ApplyResult } from '../../apply/targets/results.ts';
-import type { SetJob } from '../../apply/targets/set-job.ts';
-import type { RestoreTarget } from '../../apply/targets/target.ts';
-import { tryRecordRestore } from '../../plan/record.ts';
+import type { ApplyResult } from '../../contracts/results.ts';
+import type { SetJob } from '../../contracts/set-job.ts';
+import type { RestoreTarget } from '../../contracts/target.ts';
+import { tryRecordRestore } from '../../records/record.ts';
 import { databasesTarget } from '../dump/target.ts';
 import {
   acceptRestoredVolumes,

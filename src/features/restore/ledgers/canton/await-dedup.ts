@@ -10,7 +10,7 @@ import type { Context } from '../../../shared/context.ts';
 import type { Json } from '../../../shared/json.ts';
 import { createNodePorts } from '../../../shared/ledger-ports.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { judgeWait, pollWaits, type WaitState } from '../../plan/waits.ts';
+import { judgeWait, pollWaits, type WaitState } from '../../survey/waits.ts';
 import { requireCantonUsersNode } from './users/read.ts';
 
 export interface DeduplicationRequest {

@@ -2,12 +2,12 @@ import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { getCommandsState } from '../../../../core/restore/step-states.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
-import { listPostRollbackWaits } from '../../plan/failover/follow-ups.ts';
-import { listConfiguredDatabasesWithInvariants } from '../../plan/parts.ts';
-import { isWaitPending, queryWaitProgress, type WaitState } from '../../plan/waits.ts';
-import { checkAppsDown } from '../../steps/control.ts';
-import { type RecoveredNode, reachDatabases } from '../../steps/node.ts';
-import type { RunCondition, RunState, Step } from '../../steps/recovery.ts';
+import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
+import { checkAppsDown } from '../../deployment/control.ts';
+import { type RecoveredNode, reachDatabases } from '../../deployment/node.ts';
+import { listPostRollbackWaits } from '../../failover/follow-ups.ts';
+import { listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
+import { isWaitPending, queryWaitProgress, type WaitState } from '../../survey/waits.ts';
 
 /** Apps could submit duplicates until the participant has caught up. Splice's cannot wait, because it connects the participant. */
 export function buildCatchUpSteps(node: RecoveredNode, { createdAt }: Pick<RestorePlan, 'createdAt'>): Step[] {

@@ -6,12 +6,12 @@ import { withDatabaseServer } from '../../../../io/postgres/servers/database-ser
 import { readDocument } from '../../../../vault/documents.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
-import { warnOnFailure } from '../../plan/guard/entries.ts';
-import { resolveSourcesWithSuperuserLogin } from '../../plan/sources.ts';
-import type { RecoveredNode } from '../../steps/node.ts';
-import { readInstalledSplice } from '../../steps/query-deployment.ts';
-import type { Step, StepSource } from '../../steps/recovery.ts';
-import type { LedgerNeeds } from '../ledger.ts';
+import type { LedgerNeeds } from '../../contracts/ledger.ts';
+import type { Step, StepSource } from '../../contracts/recovery.ts';
+import type { RecoveredNode } from '../../deployment/node.ts';
+import { readInstalledSplice } from '../../deployment/query-deployment.ts';
+import { warnOnFailure } from '../../records/entries.ts';
+import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
 
 /** The pods of Splice's Helm charts wait until they can connect to this database, which stays empty. */
 const HELM_DATABASE = 'cantonnet';

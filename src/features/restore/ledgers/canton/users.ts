@@ -10,7 +10,7 @@ import type { Context } from '../../../shared/context.ts';
 import type { Json } from '../../../shared/json.ts';
 import { createNodePorts } from '../../../shared/ledger-ports.ts';
 import { withRecording } from '../../../shared/recording.ts';
-import { findNewestUsableSet } from '../../plan/choose-set.ts';
+import { findNewestUsableSet } from '../../survey/choose-set.ts';
 import { findCaptureBeforeRestore } from './users/captures.ts';
 import { readVerifiedUsers, requireCantonUsersNode } from './users/read.ts';
 

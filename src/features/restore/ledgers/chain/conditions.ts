@@ -1,6 +1,6 @@
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { checkDeploymentDown, checkDeploymentUp } from '../../steps/control.ts';
-import type { RunCondition, RunState } from '../../steps/recovery.ts';
+import type { RunCondition, RunState } from '../../contracts/recovery.ts';
+import { checkDeploymentDown, checkDeploymentUp } from '../../deployment/control.ts';
 import { checkIdentity, checkKeyKept, checkOnlyCopy } from './identity.ts';
 import type { Job } from './job.ts';
 import { checkBackedUpBlocks, checkOneBranch, checkSavedBlocks, checkSurvivingBlocks } from './late-blocks.ts';

@@ -20,16 +20,16 @@ import { openEncryption, openSigner } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { openJanitor, openVault } from '../../../shared/vaults.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
-import { createTestContext, NeedMissing, type TestOptions, testSteps } from '../../drill/run-list.ts';
+import { type Run, TESTED } from '../../contracts/recovery.ts';
+import { createTestContext, NeedMissing, type TestOptions, testSteps } from '../../loop/run-list.ts';
+import { readTestedConfig } from '../../loop/stored-config.ts';
 import {
   createTimedStepRunner,
   type DrillResult,
   type DrillStep,
   type RunStep,
   type StepResult,
-} from '../../drill/steps.ts';
-import { readTestedConfig } from '../../drill/stored-config.ts';
-import { type Run, TESTED } from '../../steps/recovery.ts';
+} from '../../shared/drill-steps.ts';
 import { checkChainPlan } from './apply.ts';
 import { verifyHeadWithClient } from './check-head.ts';
 import { isTesseraMissingAllPayloads } from './check-payloads.ts';

@@ -3,7 +3,7 @@ import type { BlockRef } from '../../../../core/chain/chain.ts';
 import { formatNodeId } from '../../../../core/chain/identity.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { fetchNodeId, fetchValidatorTest } from '../../../../protocols/ethereum/nodes/node-id.ts';
-import type { RunState } from '../../steps/recovery.ts';
+import type { RunState } from '../../contracts/recovery.ts';
 import type { Job } from './job.ts';
 import { readHeight, tryCall, tryOpen } from './network.ts';
 import { checkNodeFiles, readKeyFileId } from './node-files.ts';

@@ -1,7 +1,7 @@
 import { isChainNode } from '../../../../config/order.ts';
 import { resolveChainManifestSelector } from '../../../../vault/chain/chain-set.ts';
 import { listVaultSubfolderNames } from '../../../../vault/manifests.ts';
-import type { OwnRestore } from '../ledger.ts';
+import type { OwnRestore } from '../../contracts/ledger.ts';
 import { checkRestoredChain } from './check.ts';
 import { planChainRestore } from './plan.ts';
 import { findNamedOrOnlyChain } from './settings.ts';

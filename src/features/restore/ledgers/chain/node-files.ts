@@ -16,8 +16,8 @@ import type { LoadedConfig } from '../../../shared/config.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
 import { FileNotWritten } from '../../../shared/new-file.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
+import type { RunState } from '../../contracts/recovery.ts';
 import { writeSecretFile } from '../../shared/secret-files.ts';
-import type { RunState } from '../../steps/recovery.ts';
 import { claimDatadir } from './datadir.ts';
 
 /** Who the recovered node must be, and where its files belong on this machine. */

@@ -7,8 +7,8 @@ import {
   isQuorumWithoutConsensusEngine,
 } from '../../../../protocols/ethereum/restore/import-method.ts';
 import { formatShellLine } from '../../../../protocols/ethereum/restore/restore.ts';
-import { commandsOrPerson } from '../../steps/control.ts';
-import type { Step } from '../../steps/recovery.ts';
+import type { Step } from '../../contracts/recovery.ts';
+import { commandsOrPerson } from '../../deployment/control.ts';
 import { formatCheckCommand, type Job, locateSavedBlocks } from './job.ts';
 import { checkAllHaveLastBlock, checkNewBlock, checkOwnNode, isRunning, withLastBlock } from './network.ts';
 

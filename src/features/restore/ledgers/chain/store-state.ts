@@ -23,7 +23,7 @@ import { putSigned } from '../../../../vault/documents.ts';
 import { storeSignerPublicKey } from '../../../../vault/trust.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
-import type { DrillStep } from '../../drill/steps.ts';
+import type { DrillStep } from '../../shared/drill-steps.ts';
 import type { RestoredHead } from './check-head.ts';
 import { mayHoldPrivateState } from './check-payloads.ts';
 import { readMark, updateMark } from './datadir.ts';

@@ -13,8 +13,8 @@ import { NODE_FILES, readIdentityRecords } from '../../../../vault/chain/identit
 import { isDeliveredCopy } from '../../../../vault/members/delivered-copy.ts';
 import { decryptNodeFile, readOwnNode } from '../../../backup/chain/own-node.ts';
 import { openWithOriginal } from '../../../backup/chain/store-files.ts';
-import { getTestRoot, type TestOptions } from '../../drill/run-list.ts';
-import type { RunCondition } from '../../steps/recovery.ts';
+import type { RunCondition } from '../../contracts/recovery.ts';
+import { getTestRoot, type TestOptions } from '../../loop/run-list.ts';
 import { locateNodeFiles, type NodeIdentity } from './node-files.ts';
 
 /**

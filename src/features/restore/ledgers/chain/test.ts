@@ -1,9 +1,9 @@
 import { readChainState } from '../../../../vault/chain/state.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { refuseOptions, warnOfIgnoredOptions } from '../../../shared/usage-error.ts';
-import { withDrillFolder } from '../../drill/folder.ts';
-import type { CommonTestOptions, DrillRequest } from '../../drill/request.ts';
-import type { DrillResult } from '../../drill/steps.ts';
+import type { CommonTestOptions, DrillRequest } from '../../contracts/drill-request.ts';
+import { withDrillFolder } from '../../shared/drill-folder.ts';
+import type { DrillResult } from '../../shared/drill-steps.ts';
 import { drillChain, openStateOptions } from './drill.ts';
 import { resolveClientSettings } from './settings.ts';
 

@@ -4,7 +4,7 @@ import { readOptions } from '../../../../protocols/lightning/options.ts';
 import { isNodeRunning } from '../../../lightning/node-running.ts';
 import { getDatabasePath } from '../../../lightning/plugin/lightningd-config.ts';
 import { findProcessUsing } from '../../../lightning/start/local-database.ts';
-import type { RunCondition, Step } from '../../steps/recovery.ts';
+import type { RunCondition, Step } from '../../contracts/recovery.ts';
 import { hasPluginLine, LOST_AGAIN_REMEDY, requireAlive, requireDown, requireFiles } from './conditions.ts';
 import { checkReplicaLost, checkReplicaSilence, forgetReplica, prepareClosing } from './files.ts';
 import { hasDatabase, isDatabaseExternal, type LightningTarget, openRpc, readConfig } from './target.ts';

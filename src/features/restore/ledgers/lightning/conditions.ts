@@ -10,8 +10,8 @@ import { findProcessUsing } from '../../../lightning/start/local-database.ts';
 import { loadConfiguredNode } from '../../../lightning/use-cases/local-node.ts';
 import { readStatusOnce } from '../../../lightning/use-cases/replica-copy.ts';
 import { compareHsmSecretWithNodeId } from '../../../lightning/use-cases/secret.ts';
-import { checkDeploymentDown } from '../../steps/control.ts';
-import type { RunCondition, RunState } from '../../steps/recovery.ts';
+import type { RunCondition, RunState } from '../../contracts/recovery.ts';
+import { checkDeploymentDown } from '../../deployment/control.ts';
 import { checkReplica, RESTORED_ELSEWHERE_REMEDY } from './files.ts';
 import { getArgs, getNodeId, hasDatabase, type LightningTarget, openRpc, readConfig } from './target.ts';
 

@@ -19,7 +19,7 @@ import { listFolderArgs, loadConfiguredNode } from '../../../lightning/use-cases
 import { readStatusOnce } from '../../../lightning/use-cases/replica-copy.ts';
 import { restoreDatabase } from '../../../lightning/use-cases/restore.ts';
 import { FileExists } from '../../../shared/new-file.ts';
-import type { Run, RunState } from '../../steps/recovery.ts';
+import type { Run, RunState } from '../../contracts/recovery.ts';
 import { hasPart, readPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';
 import { confirmFreshFiles } from './fresh-identity.ts';
 import { getArgs, hasDatabase, type LightningTarget, readConfig } from './target.ts';

@@ -7,8 +7,8 @@ import { deriveNodeId } from '../../../../protocols/lightning/secret.ts';
 import { tryReadDatabaseVars } from '../../../lightning/database-vars.ts';
 import { getDatabasePath } from '../../../lightning/plugin/lightningd-config.ts';
 import { FileExists } from '../../../shared/new-file.ts';
+import type { Run } from '../../contracts/recovery.ts';
 import { assertMaySetAside } from '../../shared/fresh-identity.ts';
-import type { Run } from '../../steps/recovery.ts';
 import { readPart } from '../../steps/wallet.ts';
 import { getNodeId, type LightningTarget, readConfig } from './target.ts';
 

@@ -8,8 +8,8 @@ import { getSetLedger } from '../../../../protocols/registry.ts';
 import { formatLightningdArgsSuffix, listFolderArgs } from '../../../lightning/use-cases/local-node.ts';
 import { WAIT_FOR_PEERS_STEP } from '../../../lightning/use-cases/restore-steps.ts';
 import { refuseOptions } from '../../../shared/usage-error.ts';
-import { commandsOrPerson } from '../../steps/control.ts';
-import type { Run, Step } from '../../steps/recovery.ts';
+import type { Run, Step } from '../../contracts/recovery.ts';
+import { commandsOrPerson } from '../../deployment/control.ts';
 import { type WalletRecovery, withFolderOwner } from '../../steps/wallet.ts';
 import { buildClosingSteps, listClosingConditions, requireNoOldChannels } from './closing.ts';
 import {

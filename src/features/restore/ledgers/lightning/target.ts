@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { createLightningRpc, type LightningRpc } from '../../../../protocols/lightning/rpc.ts';
 import { getDatabasePath, type LightningdConfig } from '../../../lightning/plugin/lightningd-config.ts';
 import { listFolderArgs, loadLightningdConfig } from '../../../lightning/use-cases/local-node.ts';
-import type { PlannedSet, RunState } from '../../steps/recovery.ts';
+import type { PlannedSet, RunState } from '../../contracts/recovery.ts';
 
 /** A backup, and the network folder that it is restored into. */
 export interface LightningTarget extends PlannedSet {

@@ -2,8 +2,8 @@ import type { Manifest } from '../../../../core/sets/manifest.ts';
 import { TargetAway } from '../../../lightning/errors.ts';
 import { readSettingsIfPresent } from '../../../lightning/plugin/settings.ts';
 import { testReplica } from '../../../lightning/use-cases/replica-copy.ts';
-import type { DrillStep } from '../../drill/steps.ts';
-import type { RunState, Step } from '../../steps/recovery.ts';
+import type { RunState, Step } from '../../contracts/recovery.ts';
+import type { DrillStep } from '../../shared/drill-steps.ts';
 import { getNodeId, type LightningTarget } from './target.ts';
 
 /** A failure of this kind fails the test, but not the backup, which is then the only way to the funds. */

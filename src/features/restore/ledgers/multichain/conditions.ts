@@ -10,10 +10,10 @@ import { findOwnAddressUsedByOtherActiveNode } from '../../../../protocols/multi
 import { listWalletAddresses } from '../../../../protocols/multichain/wallet.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { loadCheckedSet, type VerifiedSet } from '../../../../vault/verify/verified-set.ts';
+import type { RunCondition, RunState } from '../../contracts/recovery.ts';
+import { checkDeploymentDown } from '../../deployment/control.ts';
 import { inspectOldNode } from '../../kinds/node/running-node.ts';
 import { OldNodeActive } from '../../shared/errors.ts';
-import { checkDeploymentDown } from '../../steps/control.ts';
-import type { RunCondition, RunState } from '../../steps/recovery.ts';
 import { checkFolderPrepared, NEW_WALLET_NOTE } from './folder.ts';
 import type { NewNode } from './node.ts';
 

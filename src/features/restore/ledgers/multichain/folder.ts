@@ -18,8 +18,8 @@ import {
 import type { KeysDocument } from '../../../../protocols/multichain/document.ts';
 import type { MultiChainNode } from '../../../../protocols/multichain/schema.ts';
 import { type NodeFiles, readNodeFiles } from '../../../../protocols/node-files.ts';
+import type { PlannedSet, RunState, Step } from '../../contracts/recovery.ts';
 import { unpackSecretFolder } from '../../shared/secret-files.ts';
-import type { PlannedSet, RunState, Step } from '../../steps/recovery.ts';
 import { hasPart, openPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';
 
 /** Set until the import. A new wallet may have the only key already, but not the subscriptions. */

@@ -9,7 +9,7 @@ import { createWalletRpc, isNodeReachable } from '../../../../protocols/multicha
 import { type MultiChainNode } from '../../../../protocols/multichain/schema.ts';
 import { requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import { createNodePorts } from '../../../shared/ledger-ports.ts';
-import type { PlannedSet, RunState } from '../../steps/recovery.ts';
+import type { PlannedSet, RunState } from '../../contracts/recovery.ts';
 import { readPart } from '../../steps/wallet.ts';
 import { describeFreshFolder } from './folder.ts';
 

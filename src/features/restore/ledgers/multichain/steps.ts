@@ -4,11 +4,11 @@ import { byHand, DONE, notDone } from '../../../../core/restore/steps.ts';
 import { quoteShellArg } from '../../../../core/shell-quote.ts';
 import { readTip } from '../../../../protocols/multichain/chain.ts';
 import { getDataFolder, type MultiChainNode } from '../../../../protocols/multichain/schema.ts';
+import type { PlannedSet, Run, Step } from '../../contracts/recovery.ts';
+import { commandsOrPerson } from '../../deployment/control.ts';
+import type { RecoveredNode } from '../../deployment/node.ts';
 import { assertMaySetAside } from '../../shared/fresh-identity.ts';
-import { commandsOrPerson } from '../../steps/control.ts';
 import { buildDataStep } from '../../steps/data.ts';
-import type { RecoveredNode } from '../../steps/node.ts';
-import type { PlannedSet, Run, Step } from '../../steps/recovery.ts';
 import { hasPart, setAside, type WalletRecovery, withFolderOwner } from '../../steps/wallet.ts';
 import {
   requireAlive,

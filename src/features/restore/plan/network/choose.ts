@@ -4,16 +4,16 @@ import { addTransitiveReaders } from '../../../../core/restore/network-plan.ts';
 import { addPointInTimeStates } from '../../../../core/restore/points.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { Context } from '../../../shared/context.ts';
+import type { RestorePlanRequest } from '../../contracts/request.ts';
+import { mapPartIdsToWalArchiveServers, type Points, resolveRestorePoints } from '../../kinds/points.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,
   listInvariants,
   resolvePartIds,
-} from '../parts.ts';
-import { mapPartIdsToWalArchiveServers, type Points, resolveRestorePoints } from '../points.ts';
-import type { RestorePlanRequest } from '../request.ts';
-import { type PartSurvey, surveyAffectedParts } from '../survey-parts.ts';
-import type { SurveyOptions } from './stored-sets.ts';
+} from '../../survey/parts.ts';
+import type { SurveyOptions } from '../../survey/stored-sets.ts';
+import { type PartSurvey, surveyAffectedParts } from '../../survey/survey-parts.ts';
 import { chooseVerifiedStates } from './verified-states.ts';
 
 /** The state that each database of the config is restored to. */

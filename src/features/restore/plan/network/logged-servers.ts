@@ -14,16 +14,16 @@ import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import { readNodeBackupStatus } from '../../../backup/node-status.ts';
 import type { Context } from '../../../shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '../../../shared/usage-error.ts';
-import { findConflictsWithUnrestoredDatabases } from '../other-nodes.ts';
+import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
+import { mapPartIdsToWalArchiveServers, type Points, resolveRestorePoints } from '../../kinds/points.ts';
+import { readOutsideMembers } from '../../survey/members.ts';
+import { findConflictsWithUnrestoredDatabases } from '../../survey/other-nodes.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,
   listInvariants,
   resolvePartIds,
-} from '../parts.ts';
-import { mapPartIdsToWalArchiveServers, type Points, resolveRestorePoints } from '../points.ts';
-import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
-import { readOutsideMembers } from './members.ts';
+} from '../../survey/parts.ts';
 import { planNetworkRestore } from './plan.ts';
 import { buildNetworkPlan, getDefaultPlanFolder, type NetworkPlanResult, writePlanFolder } from './plan-folder.ts';
 import { listOtherNodeCautions } from './vault-nodes.ts';

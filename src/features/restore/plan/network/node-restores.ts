@@ -3,13 +3,13 @@ import { findEarliestRestorePoint } from '../../../../core/restore/points.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { NoSuchSet } from '../../../../vault/manifests.ts';
 import type { Context } from '../../../shared/context.ts';
-import { listIdsSourcesFirst } from '../parts.ts';
-import { mapPointsByComponent } from '../points.ts';
-import type { RestorePlanRequest } from '../request.ts';
+import type { RestorePlanRequest } from '../../contracts/request.ts';
+import { mapPointsByComponent } from '../../kinds/points.ts';
+import { listIdsSourcesFirst } from '../../survey/parts.ts';
+import type { SurveyOptions } from '../../survey/stored-sets.ts';
 import { type ChosenSet, planSet } from '../set-plan.ts';
 import type { NetworkChoice } from './choose.ts';
 import { NETWORK_PLAN_FILE, type NodeRestore } from './plan-folder.ts';
-import type { SurveyOptions } from './stored-sets.ts';
 
 /** Builds one plan for each set of each node, and one for its points in time. Sources come first. */
 export function planNodeRestores(

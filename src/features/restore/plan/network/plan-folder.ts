@@ -14,11 +14,11 @@ import { getWriteRemedy } from '../../../../io/file-errors.ts';
 import type { CommandOptions, Context } from '../../../shared/context.ts';
 import { writeNewFile } from '../../../shared/new-file.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { buildRecovery } from '../../steps/build.ts';
-import { listPostRollbackWaits } from '../failover/follow-ups.ts';
-import { mergePreflightItems } from '../foreseen.ts';
-import type { ConfiguredPart } from '../parts.ts';
-import { writePlan } from '../plan-file.ts';
+import { listPostRollbackWaits } from '../../failover/follow-ups.ts';
+import { mergePreflightItems } from '../../shared/foreseen.ts';
+import { writePlan } from '../../shared/plan-file.ts';
+import type { ConfiguredPart } from '../../survey/parts.ts';
+import { buildRecovery } from '../build-recovery.ts';
 import { joinRunbookLines } from '../runbooks/markdown.ts';
 import { formatNetworkRunbook } from '../runbooks/network.ts';
 

@@ -4,12 +4,12 @@ import type { PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { groupPointsByServer } from '../../../../core/restore/points.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { Context } from '../../../shared/context.ts';
-import { resolveSurveyOptions } from '../choose-set.ts';
-import { listIdsSourcesFirst, listInvariants } from '../parts.ts';
-import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
+import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
+import { resolveSurveyOptions } from '../../survey/choose-set.ts';
+import { readOutsideMembers } from '../../survey/members.ts';
+import { listIdsSourcesFirst, listInvariants } from '../../survey/parts.ts';
 import { listCautions } from './cautions.ts';
 import { chooseNetworkStates, type NetworkChoice } from './choose.ts';
-import { readOutsideMembers } from './members.ts';
 import { planNodeRestores } from './node-restores.ts';
 import {
   assertFolderAbsent,

@@ -20,16 +20,16 @@ import { readRestoredOrTrustedEntries } from '../../../../vault/restores.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { formatVaultAddress } from '../../../shared/vaults.ts';
-import { formatPlanCommand } from '../commands.ts';
-import { getSetAgeLimit, listConfiguredDatabasesWithInvariants } from '../parts.ts';
-import { type PlannedPart, tryReadNewestEndReceipt } from './members.ts';
+import { formatPlanCommand } from '../../shared/commands.ts';
+import { type PlannedPart, tryReadNewestEndReceipt } from '../../survey/members.ts';
+import { getSetAgeLimit, listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
 import {
   type AssessedParts,
   addCandidateStatesFromSets,
   type PartWithoutSetStates,
   readStoredSets,
   type SurveyOptions,
-} from './stored-sets.ts';
+} from '../../survey/stored-sets.ts';
 
 /** A database that the newest manifest of a node has. */
 export interface VaultPart extends PartWithoutSetStates {

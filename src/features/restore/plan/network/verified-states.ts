@@ -11,7 +11,7 @@ import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { getManifestKey } from '../../../../vault/layout.ts';
 import { toVerifiedSet, type VerifySetOptions, verifyComponentBytes } from '../../../../vault/verify/verified-set.ts';
 import type { BaseContext } from '../../../shared/context.ts';
-import { type PartSurvey, PositionUnread } from '../survey-parts.ts';
+import { type PartSurvey, PositionUnread } from '../../survey/survey-parts.ts';
 
 export interface VerifiedStatesOptions {
   readonly verify: VerifySetOptions;

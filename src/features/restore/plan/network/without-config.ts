@@ -2,9 +2,9 @@ import { listNodesSourcesFirst } from '../../../../core/restore/fitting-sets.ts'
 import { listVaultSubfolderNames } from '../../../../vault/manifests.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
+import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import type { ChainPlanResult } from '../../ledgers/chain/plan.ts';
 import { type NodePlanResult, planNodeRestore } from '../node/plan.ts';
-import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
 import { listVaultInvariants, readDatabasesFromNewestManifests } from './vault-nodes.ts';
 
 export interface VaultPlansResult {

@@ -3,8 +3,8 @@ import type { OutsideMembers } from '../../../../core/sets/outside-members.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
-import { type PlannedPart, readOutsideMembers } from '../network/members.ts';
-import { listConfiguredDatabasesWithInvariants } from '../parts.ts';
+import { type PlannedPart, readOutsideMembers } from '../../survey/members.ts';
+import { listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
 
 /** Reads the members that a single-node plan does not cover. Their own operators must check them. */
 export function readMembersOutsidePlan(

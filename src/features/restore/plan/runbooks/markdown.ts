@@ -1,7 +1,7 @@
 import { escapeInvisible } from '../../../../core/printable.ts';
 import type { Command } from '../../../../core/restore/plan.ts';
 import type { ListedStep } from '../../../../core/restore/steps.ts';
-import { formatStepTitle } from './wording.ts';
+import { formatStepTitle } from '../../shared/wording.ts';
 
 export const formatSection = (title: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : ['', `## ${title}`, '', ...lines];

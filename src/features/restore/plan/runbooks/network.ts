@@ -1,6 +1,5 @@
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { ListedStep } from '../../../../core/restore/steps.ts';
-import { formatBullets, formatCodeBlock, formatSection, formatStepSections, formatTableRow } from './markdown.ts';
 import {
   describeAfterStart,
   describePlannedPart,
@@ -9,7 +8,8 @@ import {
   listSetCautions,
   OTHER_NODES_TITLE,
   SERVER_TROUBLESHOOTING,
-} from './wording.ts';
+} from '../../shared/wording.ts';
+import { formatBullets, formatCodeBlock, formatSection, formatStepSections, formatTableRow } from './markdown.ts';
 
 /** Formats a network plan as a Markdown runbook. */
 export function formatNetworkRunbook(plan: NetworkPlan, steps: readonly ListedStep[], run: string): string[] {

@@ -5,6 +5,7 @@ import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import { formatMilliseconds } from '../../../shared/format.ts';
 import { writeNewFile } from '../../../shared/new-file.ts';
+import { formatForkWarning, OTHER_NODES_TITLE } from '../../shared/wording.ts';
 import type { PlannedNode } from '../node/planned.ts';
 import {
   formatBullets,
@@ -14,7 +15,6 @@ import {
   formatTableRow,
   joinRunbookLines,
 } from './markdown.ts';
-import { formatForkWarning, OTHER_NODES_TITLE } from './wording.ts';
 
 export interface NodeRunbookInput {
   readonly planned: PlannedNode;

@@ -7,7 +7,7 @@ import { ArchiveLost } from '../../../../../io/postgres/wal/backrest.ts';
 import { readRestoreLog } from '../../../../../vault/sets/backup-guard.ts';
 import { queryWithFallback } from '../../../../backup/in-progress.ts';
 import type { Context } from '../../../../shared/context.ts';
-import type { ConfiguredPart } from '../../../plan/parts.ts';
+import type { ConfiguredPart } from '../../../survey/parts.ts';
 
 export const TimelinesDiverged = defineError(
   'TimelinesDiverged',

@@ -1,0 +1,76 @@
+import { createProtocolLookupWithNodeAgeLimit } from '../../../config/restore-policy.ts';
+import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
+import { formatStatement } from '../../../core/restore/takeover.ts';
+import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { requireNamedOrOnlyNode } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
+import { openDecryption } from '../../shared/decryption.ts';
+import { prepareSetNode } from '../../shared/nodes.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { openPlanVault } from '../../shared/vaults.ts';
+import type { SetJob } from '../contracts/set-job.ts';
+import type { ApplyRequest } from '../contracts/target.ts';
+import type { ApplyOptions } from '../kinds/dump/load/restore.ts';
+import { blockBackupsForNetworkRestore } from '../records/markers.ts';
+import { createFenceStatement } from '../shared/fence-statement.ts';
+import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
+import { describeChangesSincePlan } from '../survey/changes.ts';
+import { findConflictsWithUnrestoredDatabases, NetworkWouldFork } from '../survey/other-nodes.ts';
+
+export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: ApplyRequest): Promise<SetJob> {
+  if (ctx.config.network !== plan.network) {
+    const remedy = 'Name the config of that network with --config.';
+    throw new UsageError(`the plan is for network ${plan.network}, the config for ${ctx.config.network}`, remedy);
+  }
+  // The node is stopped and cannot be asked for its databases' names, so they come from the plan.
+  const prepared = await prepareSetNode(
+    ctx,
+    requireNamedOrOnlyNode(ctx.config, plan.node),
+    getDatabaseNamesByComponent(plan),
+  );
+  const sources = await resolveSourcesWithSuperuserLogin(ctx, prepared);
+  const decrypt = await openDecryption(ctx, request.identity);
+  const vault = await openPlanVault(ctx, plan);
+  const publicKeys = await ctx.readTrustedKeys();
+  const guard = { ctx, vault };
+  const statement = request.fenced && createFenceStatement(ctx, request.fenced);
+  const options: ApplyOptions = {
+    vault,
+    publicKeys,
+    lookupProtocol: createProtocolLookupWithNodeAgeLimit(prepared.node),
+    source: (component) => requireSource(component, sources),
+    environment: ctx.childEnv,
+    clock: ctx.clock,
+    jobs: request.jobs,
+    maySetAside: request.maySetAside,
+    signal: ctx.signal,
+    assertNoFork: () => assertNoFork(ctx, plan, { vault, publicKeys }),
+    onBegin: async () => {
+      const added = await describeChangesSincePlan(ctx, plan, prepared);
+      if (added !== undefined) ctx.report({ type: 'warning', message: `${added}. Add that again before it connects` });
+      await blockBackupsForNetworkRestore(guard, plan, request.planFile);
+    },
+    ...(decrypt !== undefined && { decrypt }),
+    ...(statement !== undefined && { fencedBy: formatStatement(statement) }),
+  };
+  return { ctx, plan, request, prepared, options, guard, statement };
+}
+
+async function assertNoFork(
+  ctx: Context,
+  plan: RestorePlan,
+  trust: Pick<ApplyOptions, 'vault' | 'publicKeys'>,
+): Promise<void> {
+  // The nodes of a network's plan are compared by `restore check`, once all of them are restored.
+  if (plan.partOf !== undefined) return;
+  const conflicts = await findConflictsWithUnrestoredDatabases(ctx, listPlannedChoices(plan), trust);
+  const certain = conflicts.filter(({ isCertain }) => isCertain).map(({ text }) => text);
+  if (certain.length > 0) throw new NetworkWouldFork(plan.node, plan.set, certain);
+}
+
+function requireSource(component: string, sources: ReadonlyMap<string, PostgresSource>): PostgresSource {
+  const source = sources.get(component);
+  if (source !== undefined) return source;
+  throw new UsageError(`the plan restores ${component}, which is not in the config`, 'Make a new plan.');
+}

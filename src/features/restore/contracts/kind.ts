@@ -1,0 +1,135 @@
+import type { SetNode } from '../../../config/nodes.ts';
+import type { Config } from '../../../config/schema.ts';
+import type { BackupKind } from '../../../core/kinds/kind.ts';
+import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import type { Command, PlannedTarget, RestorePlan, Target } from '../../../core/restore/plan.ts';
+import type { StepCheck } from '../../../core/restore/steps.ts';
+import type { CurrentNames } from '../../../core/restore/targets.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
+import type { SourceSettings } from '../../../core/snapshots/snapshots.ts';
+import type { Vault } from '../../../core/vault.ts';
+import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
+import type { Context, VaultContext } from '../../shared/context.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+import type { Recording } from '../../shared/recording.ts';
+import type { RecoveredNode } from '../deployment/node.ts';
+import type { RdsOptions } from '../kinds/rds/choices.ts';
+import type { LogSource } from './logs.ts';
+import type { PlannedSet, RunCondition, RunState, Step, StepSource } from './recovery.ts';
+import type { ApplyResult } from './results.ts';
+import type { SetJob } from './set-job.ts';
+import type { KindTest, SetTest } from './set-test.ts';
+import type { RestoreTarget } from './target.ts';
+
+/** What a plan for one backup is made from. */
+export interface Planning {
+  readonly ctx: VaultContext;
+  readonly vault: Vault;
+  readonly set: VerifiedSet;
+  /** Both are undefined without a config that has the node. */
+  readonly configured: Context | undefined;
+  readonly node: PreparedNode | undefined;
+  readonly identity: string | undefined;
+  /** Whether the user has asked for the transaction logs. */
+  readonly usesLogs: boolean;
+}
+
+/** Where a component goes, and what a person must know about that. */
+export interface PlannedPart {
+  readonly component: string;
+  readonly target: PlannedTarget;
+  readonly notes?: string[] | undefined;
+}
+
+export interface PlanChoices {
+  readonly ctx: Context | undefined;
+  readonly set: VerifiedSet;
+  readonly options: RdsOptions;
+}
+
+/** What a kind builds its share of a recovery from. */
+export interface Recovering {
+  readonly source: StepSource;
+  readonly plan: RestorePlan | NetworkPlan;
+  readonly sets: readonly PlannedSet[];
+  readonly nodes: readonly RecoveredNode[];
+  /** For each step that replaces data: the nodes are down. */
+  readonly down: readonly RunCondition[];
+  /** The steps that choose the points in time again. `isBegun`: whether a server is restored already. */
+  readonly reviewPoints: (isBegun: (run: RunState) => Promise<boolean>) => Record<'stopped' | 'restored', Step[]>;
+}
+
+/** A kind's share of a recovery, in the order of the run. */
+export interface KindSteps {
+  readonly summary?: readonly string[];
+  readonly preconditions?: readonly RunCondition[];
+  readonly check?: readonly Step[];
+  /** Before the nodes stop. */
+  readonly stop?: readonly Step[];
+  /** Bring whole servers back. */
+  readonly restore?: readonly Step[];
+  /** While the PostgreSQL of this node is stopped. */
+  readonly buildStorage?: (node: RecoveredNode) => Step[];
+  /** Just before the data steps. */
+  readonly prepare?: readonly Step[];
+  /** Holds from the data steps on. */
+  readonly restored?: readonly RunCondition[];
+  /** When the positions have been compared. */
+  readonly archive?: readonly Step[];
+  /** Lead the nodes to the restored data. */
+  readonly switch?: readonly Step[];
+  /** Holds from the start on. */
+  readonly ready?: readonly RunCondition[];
+  /** When the ledger moves again. */
+  readonly backup?: readonly Step[];
+  readonly after?: readonly string[];
+}
+
+/** How one kind of backup comes back. Each operation picks the kind's own components, and may find none. */
+export interface RestoreKind {
+  /** The form of its targets in a plan. */
+  readonly target: Target['kind'];
+  /** None of these changes anything. */
+  readonly plan: {
+    /** Refuses a wrong choice, also for a plan that would not read it. */
+    readonly assertOptions?: (options: RdsOptions, config: Config | undefined) => void;
+    readonly chooseTargets: (planning: Planning) => PlannedPart[] | Promise<PlannedPart[]>;
+    /** An earlier plan of the same backup that has put all in place but `only`. */
+    readonly findUnfinished?: (
+      whole: RestorePlan,
+      only: string,
+      planning: Planning,
+    ) => Promise<RestorePlan | undefined>;
+    readonly listLosses?: (plan: RestorePlan, planning: Planning) => string[];
+    readonly queryNames?: (
+      plan: RestorePlan,
+      planning: Planning,
+    ) => Promise<ReadonlyMap<string, CurrentNames> | undefined>;
+    /** Adds what the restore needs at its destination. Rejects if that is unusable. */
+    readonly addNeeds?: (plan: RestorePlan, choices: PlanChoices) => Promise<RestorePlan>;
+  };
+  /** Its components that a second account has copies of, with the settings that a restore there must replace. */
+  readonly listCopied?: (
+    vault: Vault,
+    set: Pick<Manifest, 'components'>,
+  ) => Promise<{ component: string; settings: SourceSettings }[]>;
+  /** The transaction log that it has of a component. */
+  readonly findLog?: (node: SetNode, component: string) => LogSource | undefined;
+  /** Rejects before the node is stopped if the restore would be refused. */
+  readonly assertReady?: (job: SetJob, set: VerifiedSet) => Promise<void>;
+  readonly buildSteps?: (recovering: Recovering) => KindSteps | Promise<KindSteps>;
+  /** Looks for signs of a running node in databases that have no `postgres` in the config. */
+  readonly checkUnused?: (ctx: Context, node: RecoveredNode) => Promise<StepCheck>;
+  /** Puts other storage under a stopped server, before `data`. `waits`: until a person has started the server again. */
+  readonly replaceStorage?: (job: SetJob, waits: boolean) => Promise<void>;
+  /** Checks readiness (`preview`), restores and undoes. Absent if a person fetches the data. */
+  readonly data?: RestoreTarget<SetJob>;
+  /** Tells a run what its data step has left out, or what later steps need. */
+  readonly reportResult?: (result: ApplyResult, run: RunState) => void;
+  /** For a plan that puts nothing back: how a person does it. */
+  readonly listDirections?: (plan: RestorePlan) => Command[];
+  /** Absent for a second way to restore what another kind tests. */
+  readonly test?: { readonly of: BackupKind; readonly open: (test: SetTest) => KindTest };
+  /** After a test has failed: reads the node's other backups back, if they may share the damage. */
+  readonly readBack?: (recording: Recording<VaultContext>, node: string) => Promise<void>;
+}

@@ -1,0 +1,62 @@
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
+import type { Vault } from '../../../core/vault.ts';
+import type { Context, VaultContext } from '../../shared/context.ts';
+import type { RecoveredNode } from '../deployment/node.ts';
+import type { ChainCheck, ChainCheckRequest } from '../ledgers/chain/check.ts';
+import type { ChainPlanResult } from '../ledgers/chain/plan.ts';
+import type { DrillResult, DrillStep } from '../shared/drill-steps.ts';
+import type { AnyPlan } from '../shared/plan-file.ts';
+import type { CommonTestOptions, DrillRequest } from './drill-request.ts';
+import type { Recovery, Step, StepSource } from './recovery.ts';
+import type { RestorePlanRequest } from './request.ts';
+import type { ApplyRequest, RestoreTarget } from './target.ts';
+
+/** What a node needs besides its data. */
+export interface LedgerNeeds {
+  readonly facts: readonly string[];
+  /** Before the first change. */
+  readonly version: readonly Step[];
+  /** After the data steps. */
+  readonly databases: readonly Step[];
+}
+
+/** A plan that has no components, so that no kind restores it. */
+export type OwnPlan = Exclude<AnyPlan, RestorePlan>;
+
+export interface OwnBackup {
+  readonly plan: (ctx: VaultContext, request: RestorePlanRequest) => Promise<ChainPlanResult>;
+  readonly test: (ctx: VaultContext, request: DrillRequest, options: CommonTestOptions) => Promise<DrillResult>;
+}
+
+/** The operations of a ledger with its own storage and plans. They need no config, and replace nothing. */
+export interface OwnRestore {
+  readonly format: OwnPlan['format'];
+  readonly listNodes: (ctx: VaultContext) => Promise<string[]>;
+  /** Undefined if the choice means none of this ledger's backups. */
+  readonly findBackup: (vault: Vault, choice: Pick<DrillRequest, 'node' | 'set'>) => Promise<OwnBackup | undefined>;
+  readonly buildRecovery: (source: StepSource, plan: OwnPlan, file: string) => Promise<Recovery>;
+  /** Refuses wrong options before anything is opened. */
+  readonly assertRequest: (request: ApplyRequest) => void;
+  readonly data: RestoreTarget<{ ctx: VaultContext; plan: OwnPlan; request: ApplyRequest }>;
+  readonly check: (ctx: VaultContext, request: ChainCheckRequest) => Promise<ChainCheck>;
+}
+
+/** What a ledger adds to the recovery of databases, or has in its place. */
+export interface RestoreLedger {
+  readonly own?: OwnRestore;
+  /** The whole list, for a node that is not recovered as databases. */
+  readonly buildRecovery?: (source: StepSource, plan: RestorePlan, file: string) => Promise<Recovery>;
+  readonly buildNeeds?: (source: StepSource, node: RecoveredNode) => Promise<LedgerNeeds>;
+  /** Between the start of the node and that of its apps. */
+  readonly buildCatchUp?: (node: RecoveredNode, plan: Pick<RestorePlan, 'createdAt'>) => Step[];
+  /** What its own backups show to be missing after the restore of any node. */
+  readonly describeMissing?: (
+    ctx: Context,
+    plan: RestorePlan,
+    vault: Vault,
+    identity: string | undefined,
+  ) => Promise<string[]>;
+  /** What the record of a restore test must name although the test has not come to it. */
+  readonly listUnreached?: (set: Manifest, steps: readonly DrillStep[]) => DrillStep[];
+}

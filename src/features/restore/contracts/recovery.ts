@@ -1,0 +1,96 @@
+import type { NodeName } from '../../../core/names.ts';
+import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
+import type { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
+import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
+import type { RecoveryOptions } from '../../../core/restore/run-record.ts';
+import type { Condition, RecoveryStep } from '../../../core/restore/steps.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
+import type { Vault } from '../../../core/vault.ts';
+import type { ServerCopy } from '../../../io/postgres/wal/server-copy.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import type { Context, VaultContext } from '../../shared/context.ts';
+import type { FenceConfirmation } from '../shared/fence-statement.ts';
+import type { AskSetAside } from '../shared/fresh-identity.ts';
+import type { AnyPlan } from '../shared/plan-file.ts';
+import type { ApplyResult } from './results.ts';
+import type { ChainRequest } from './target.ts';
+
+export type RunnablePlan = RestorePlan | NetworkPlan | ChainRestorePlan | FailoverPlan;
+
+/** What a list of steps is built from, besides its plan. Building changes nothing, and works without a config. */
+export interface StepSource {
+  readonly ctx: VaultContext;
+  /** The plan's vault. */
+  readonly vault: Vault;
+  readonly identity?: string | undefined;
+  readonly options?: RecoveryOptions;
+  /** The steps are only checked, so what only their actions need may be missing. */
+  readonly checksOnly?: boolean;
+  /** For a restore test: what stands for the node's own folder. */
+  readonly testFolder?: string;
+  /** For a restore test, whose `ctx` has no config: the one that decides which steps there are. It has no secrets. */
+  readonly testConfig?: LoadedConfig | undefined;
+  /** For a restore test: what stands for each component's server, if the steps restore all of it. */
+  readonly testCopies?: ReadonlyMap<string, TestCopy>;
+}
+
+export interface TestCopy extends ServerCopy {
+  /** Adds the time and the outcome of `work` to the test's record. */
+  record(name: string, work: () => Promise<unknown>): Promise<void>;
+}
+
+/** A node's plan, with its file and the manifest of its backup. */
+export interface PlannedSet {
+  readonly plan: RestorePlan;
+  readonly file: string;
+  readonly manifest: Manifest;
+}
+
+/** What a check gets. */
+export interface RunState {
+  readonly ctx: Context;
+  readonly identity: string | undefined;
+  /** Steps leave facts here for later steps. They are stored unencrypted whenever a step ends. */
+  readonly notes: Record<string, string>;
+  /** In a restore test: the folder that stands for `/`, since stored files can have the live node's paths. */
+  readonly root?: string;
+  /** Not even a step's preparations may write. */
+  readonly isDryRun?: boolean;
+  /** The ids that a person has given with `--done`. */
+  readonly done?: readonly string[] | undefined;
+}
+
+/** A test keeps its results in its own record. */
+export const TESTED = { kind: 'tested', status: 'restored' } as const;
+
+/** What an action gets. Only that of `restore run` can touch a node: a test's leads to its temporary target. */
+export interface Run extends RunState {
+  readonly fenced: FenceConfirmation;
+  readonly maySetAside?: AskSetAside;
+  /** Rejects if a node's plan cannot be applied: it was edited, is outdated, would fork, or the key is wrong. */
+  verify(plan: RestorePlan, file: string): Promise<void>;
+  apply(plan: AnyPlan, file: string, chain?: ChainRequest): Promise<ApplyResult | typeof TESTED>;
+  replaceClaims(plan: RestorePlan, file: string): Promise<void>;
+  /** Runs commands from the config in a shell, in order. Rejects with `StepFailed`. `step`: the id by which a person can stand in. */
+  execute(commands: readonly Command[], step?: string): Promise<void>;
+  /** Reads the config again, since a step may have changed it, and takes a backup. */
+  backUp(node: string): Promise<void>;
+}
+
+export type Step = RecoveryStep<RunState, Run>;
+export type RunCondition = Condition<RunState>;
+
+export interface Recovery {
+  readonly nodes: readonly NodeName[];
+  /** What comes back, and by which route. A person reads it before the first change. */
+  readonly summary: readonly string[];
+  /** What the restore needs, such as a version. Plans print it too. */
+  readonly facts: readonly string[];
+  readonly loses: readonly string[];
+  /** What must hold before the first change. A run that continues reads them until it has done a step with conditions. */
+  readonly preconditions?: readonly RunCondition[];
+  readonly steps: readonly Step[];
+  /** What is left to know when the ledger moves again. */
+  readonly after: readonly string[];
+}

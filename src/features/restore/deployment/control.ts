@@ -1,0 +1,69 @@
+import { defineError } from '../../../core/errors.ts';
+import { isAppService } from '../../../core/restore/deployments.ts';
+import type { Command } from '../../../core/restore/plan.ts';
+import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
+import type { Context } from '../../shared/context.ts';
+import type { Recovery, Step } from '../contracts/recovery.ts';
+import { DeploymentUnreadable } from './deployment.ts';
+import { listDeploymentObstacles, openDeployment } from './open.ts';
+
+export { resolveDeployment } from './open.ts';
+
+export const DeploymentUnusable = defineError('DeploymentUnusable', 'refused');
+
+/** The action of a step: the deployment's commands, or else a person's work. */
+export const commandsOrPerson = (
+  commands: readonly Command[] | undefined,
+  ...otherwise: Command[]
+): Required<Pick<Step, 'action' | 'directions'>> =>
+  commands === undefined ? { action: 'person', directions: otherwise } : { action: 'commands', directions: commands };
+
+/**
+ * Rejects if the recovery could not stop or start a node. Changes nothing. `done`: the steps that a person has confirmed.
+ * Whoever stands in for a command of the deployment is only warned.
+ */
+export async function assertDeploymentsUsable(
+  ctx: Context,
+  { nodes, steps }: Pick<Recovery, 'nodes' | 'steps'>,
+  done: readonly string[] = [],
+): Promise<void> {
+  const commands = steps.filter(({ action }) => action === 'commands');
+  const isByHand = commands.length === 0 || commands.some(({ id }) => done.includes(id));
+  for (const node of nodes) {
+    for (const { level, text, remedy = '' } of await listDeploymentObstacles(ctx, node)) {
+      if (level === 'fail' && !isByHand)
+        throw new DeploymentUnusable(`${node} cannot be stopped and started: ${text}`, remedy);
+      ctx.report({ type: 'warning', message: `${node}: ${text}. ${remedy}` });
+    }
+  }
+}
+
+/** Whether nothing of the node runs or is about to. Undefined if its deployment does not know its services. */
+export const checkDeploymentDown = (ctx: Context, node: string): Promise<StepCheck | undefined> =>
+  checkServices(ctx, node, 'down');
+
+/** Whether all of the node runs, its apps too. Undefined if its deployment does not know its services. */
+export const checkDeploymentUp = (ctx: Context, node: string): Promise<StepCheck | undefined> =>
+  checkServices(ctx, node, 'up');
+
+export const checkAppsDown = (ctx: Context, node: string): Promise<StepCheck | undefined> =>
+  checkServices(ctx, node, 'down', isAppService);
+
+const STATES = { up: 'runs', changing: 'is starting or stopping', down: 'does not run' };
+
+async function checkServices(
+  ctx: Context,
+  node: string,
+  wanted: 'up' | 'down',
+  counts: (service: string) => boolean = () => true,
+): Promise<StepCheck | undefined> {
+  try {
+    const services = (await openDeployment(ctx, node)?.listServices()) ?? [];
+    if (services.length === 0) return undefined;
+    const others = services.filter(({ name, state }) => counts(name) && state !== wanted);
+    return others.length === 0 ? DONE : notDone(others.map(({ name, state }) => `${name} ${STATES[state]}`).join(', '));
+  } catch (error) {
+    if (error instanceof DeploymentUnreadable) return cannotTell(error.message);
+    throw error;
+  }
+}

@@ -1,0 +1,132 @@
+import { isChainNode } from '../../../config/order.ts';
+import { getChainCompanionNode } from '../../../config/payloads.ts';
+import type { ComponentName, NodeName } from '../../../core/names.ts';
+import type { Deployment, NodeControl } from '../../../core/restore/deployments.ts';
+import { buildNodeControl } from '../../../core/restore/deployments.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { getDatabaseNamesByComponent } from '../../../core/restore/plan.ts';
+import type { Vault } from '../../../core/vault.ts';
+import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { parseConnection } from '../../../io/postgres/connection.ts';
+import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
+import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import type { SetNode } from '../../../protocols/node-schema.ts';
+import type { Protocol } from '../../../protocols/protocol.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import { readManifest } from '../../../vault/manifests.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+import { prepareSetNode } from '../../shared/nodes.ts';
+import { resolveRdsDatabaseOrReason } from '../../shared/rds-database.ts';
+import type { PlannedSet, StepSource } from '../contracts/recovery.ts';
+import { findConfiguredContext } from '../shared/configured-context.ts';
+import { PlanOutdated } from '../shared/errors.ts';
+import { listConfiguredDatabasesWithInvariants, prepareNodeWithNewestSetFallback } from '../survey/parts.ts';
+import { resolveDeployment } from './control.ts';
+import { readComposeSettings } from './query-deployment.ts';
+
+/** A node that a recovery stops, restores and starts. */
+export interface RecoveredNode {
+  readonly name: NodeName;
+  readonly protocol: Protocol;
+  /** The databases and files that go back. */
+  readonly parts: readonly { readonly component: string; readonly role: string }[];
+  /** Empty if all of it is restored from archived WAL. */
+  readonly sets: readonly PlannedSet[];
+  readonly config?: SetNode | undefined;
+  /** Undefined without a config, and in a restore test. */
+  readonly prepared: PreparedNode | undefined;
+  readonly deployment: Deployment;
+  /** Undefined without a `deployment`. */
+  readonly control: NodeControl | undefined;
+}
+
+export const findSetNode = (ctx: LoadedConfig | undefined, network: string, name: string): SetNode | undefined => {
+  const nodes = ctx?.config.network === network ? ctx.config.nodes : [];
+  return nodes
+    .flatMap((node) => (isChainNode(node) ? (getChainCompanionNode(node) ?? []) : node))
+    .find((node) => node.name === name);
+};
+
+export async function readPlannedSet(vault: Vault, plan: RestorePlan, file: string): Promise<PlannedSet> {
+  const manifest = await readManifest(vault, plan.node, plan.seq);
+  if (manifest?.sha256 !== plan.manifest) throw new PlanOutdated(`${plan.set} has changed`);
+  return { plan, file, manifest: manifest.value };
+}
+
+/** Looks the node up in the config. It may be stopped. */
+export async function resolveRecoveredNode(
+  source: StepSource,
+  network: string,
+  node: Pick<RecoveredNode, 'name' | 'parts' | 'sets'>,
+): Promise<RecoveredNode> {
+  const ctx = findConfiguredContext(source.ctx);
+  const loaded = ctx ?? source.testConfig;
+  const config = findSetNode(loaded, network, node.name);
+  const deployment = loaded === undefined ? {} : resolveDeployment(loaded, config?.deployment);
+  if (ctx === undefined || config === undefined) {
+    const protocol = getProtocol(node.sets[0]?.plan.protocol ?? 'canton');
+    return { ...node, protocol, config, prepared: undefined, deployment, control: buildNodeControl(deployment) };
+  }
+  const names = new Map(node.sets.flatMap(({ plan }) => [...getDatabaseNamesByComponent(plan)]));
+  const prepared = Object.keys(config.components).every((each) => names.has(each))
+    ? await prepareSetNode(ctx, config, names)
+    : await prepareNodeWithNewestSetFallback(ctx, config, source.vault);
+  const control = buildNodeControl(deployment, await readComposeEnvironment(ctx, prepared, deployment));
+  return { ...node, protocol: prepared.protocol, config, prepared, deployment, control };
+}
+
+async function readComposeEnvironment(
+  ctx: Context,
+  { protocol, components, databases }: PreparedNode,
+  { compose }: Deployment,
+) {
+  if (compose === undefined || databases.size === 0) return undefined;
+  const byRole = components.flatMap(({ component, role }) => {
+    const source = databases.get(component);
+    return source === undefined ? [] : [[role, parseConnection(source).database] as const];
+  });
+  return (
+    protocol.restore.composeEnvironment?.({
+      ...(await readComposeSettings(compose.dir, ctx.childEnv)),
+      databases: new Map(byRole),
+    }) ?? {}
+  );
+}
+
+export interface ReachedDatabase {
+  readonly component: string;
+  readonly role: string;
+  readonly source: PostgresSource;
+}
+
+/** The parts that the config has a login for. */
+export const listReadableParts = ({ parts, prepared }: RecoveredNode): RecoveredNode['parts'] =>
+  parts.filter(({ component }) => {
+    const config = prepared?.node.components[component as ComponentName];
+    return (config?.postgres ?? config?.positions) !== undefined;
+  });
+
+/** The restored databases that can be read. For RDS, those are in the new instances. */
+export async function reachDatabases(ctx: Context, node: RecoveredNode): Promise<ReachedDatabase[]> {
+  const found: ReachedDatabase[] = [];
+  for (const { component, role } of listReadableParts(node)) {
+    const source = node.prepared?.databases.get(component);
+    const part = listConfiguredDatabasesWithInvariants(ctx).find(({ id }) => id === `${node.name}/${component}`);
+    const reached =
+      source === undefined
+        ? part && (await resolveRdsDatabaseOrReason(ctx, part, findSetOf(node, component)?.plan))
+        : { source };
+    if (typeof reached === 'object') found.push({ component, role, source: reached.source });
+  }
+  return found;
+}
+
+export const findSetOf = ({ sets }: RecoveredNode, name: string): PlannedSet | undefined =>
+  sets.find(({ plan }) => plan.components.some(({ component }) => component === name));
+
+export const listClients = ({ childEnv }: Context, source: PostgresSource): Promise<DatabaseClient[]> =>
+  withDatabaseServer(source, { environment: childEnv }, (server) =>
+    server.listClients(parseConnection(source).database),
+  );

@@ -1,0 +1,155 @@
+import { LedgerholdError } from '../../../core/errors.ts';
+import { maskAddress } from '../../../core/mask-command.ts';
+import { assessFailover, type PostFailoverComponent } from '../../../core/replication/failover.ts';
+import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
+import {
+  addTransitiveReaders,
+  listAffectedPartsReadersFirst,
+  listReaderSourcePairs,
+} from '../../../core/restore/network-plan.ts';
+import {
+  formatSourceWithoutCredentials,
+  type PostgresSource,
+  parseDatabaseNameFromAddress,
+} from '../../../io/postgres/connection.ts';
+import { queryPromotionTime } from '../../../io/postgres/replication/promotion.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
+import { resolvePostgresSource } from '../../shared/nodes.ts';
+import { type NetworkComparison, withEarlierPlannedCutoff } from '../survey/compare-positions.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+  readCurrentPosition,
+  withDatabaseSnapshot,
+} from '../survey/parts.ts';
+import { queryWaitProgress } from '../survey/waits.ts';
+import { findMembersOutsideFailover, listPostRollbackWaits } from './follow-ups.ts';
+import { getComponentConfig, tryReadSurvivorPosition } from './successors.ts';
+
+type Move = FailoverPlan['moves'][number];
+
+/** A standby that has taken over. */
+export interface Promoted extends Pick<ConfiguredPart, 'node' | 'component'>, Pick<Move, 'has'> {
+  /** When the standby was promoted, in milliseconds since 1970. */
+  readonly at: number;
+}
+
+export interface CheckedFailover extends NetworkComparison {
+  readonly promoted: readonly Promoted[];
+}
+
+interface WaitOptions {
+  /** Default: the protocol's tolerance. */
+  readonly toleranceSeconds?: number | undefined;
+  /**
+   * Upper bound for the promotion time, in milliseconds since 1970. A server that hides its promotion time reports a
+   * later one at each check.
+   */
+  readonly promotedBy?: number;
+}
+
+/** Reads the databases again after a failover, and compares their positions. */
+export async function comparePositionsAfterFailover(
+  ctx: Context,
+  plan: FailoverPlan,
+  options: WaitOptions = {},
+): Promise<CheckedFailover> {
+  const parts = listConfiguredDatabasesWithInvariants(ctx);
+  const invariants = listInvariants(parts);
+  const moves = new Map(plan.moves.map((move) => [move.id, move]));
+  // Components that are ahead, and their readers, are restored from a set by a separate plan.
+  const restored = addTransitiveReaders(parts, invariants, new Set(plan.ahead));
+  const promoted: Promoted[] = [];
+  const successors: PostFailoverComponent[] = [];
+  const waits: NetworkComparison['waits'][number][] = [];
+  const open = plan.moves
+    .filter(({ id }) => !parts.some((part) => part.id === id))
+    .map(({ id }) => describePartMissingFromConfig(id));
+  // Read readers before their sources, because surviving components may still advance.
+  for (const id of listAffectedPartsReadersFirst(parts, invariants, new Set(moves.keys()))) {
+    const part = parts.find((each) => each.id === id);
+    const move = moves.get(id);
+    if (part === undefined || restored.has(id)) continue;
+    if (move === undefined) {
+      successors.push(await tryReadSurvivorPosition(ctx, part));
+      continue;
+    }
+    const found = await inspectPromotedPart(ctx, part, move, options);
+    if (typeof found === 'string') {
+      open.push(found);
+      continue;
+    }
+    promoted.push({ node: part.node, component: part.component, at: found.since, ...(move.has && { has: move.has }) });
+    successors.push(found.successor);
+    waits.push(...found.waits);
+  }
+  const assessment = assessFailover(successors, invariants);
+  return {
+    forks: assessment.forks.map(({ text }) => text),
+    open: [...open, ...assessment.open.map((each) => `${each.id}: ${each.text}`)],
+    compared: assessment.compared,
+    outside: findMembersOutsideFailover(successors, [...moves.keys()], invariants).map((now) =>
+      withEarlierPlannedCutoff(
+        now,
+        plan.outside?.find(({ source }) => source === now.source),
+      ),
+    ),
+    readers: listReaderSourcePairs(successors, invariants).flatMap(([reader, source]) =>
+      moves.has(source) ? [reader] : [],
+    ),
+    waits,
+    promoted,
+  };
+}
+
+const describePartMissingFromConfig = (id: string): string => `${id} is in the plan, but not in the config`;
+
+/** Reads a promoted database's position and waits, or returns why it cannot be compared yet. */
+async function inspectPromotedPart(
+  ctx: Context,
+  part: ConfiguredPart,
+  { to }: Move,
+  { toleranceSeconds, promotedBy = Number.POSITIVE_INFINITY }: WaitOptions,
+): Promise<
+  | { readonly since: number; readonly successor: PostFailoverComponent; readonly waits: NetworkComparison['waits'] }
+  | string
+> {
+  const { id, node, role, reads, config } = part;
+  const environment = ctx.childEnv;
+  try {
+    const source = await findSourceByAddress(ctx, part, to);
+    if (source === undefined) return `${id}: the config does not have its new address, ${to}`;
+    const since = await queryPromotionTime(source, { environment });
+    if (since === undefined) return `${id}: ${to} is not promoted yet`;
+    const ledger = { node: config, protocol: getProtocol(config.protocol) };
+    const reading = await withDatabaseSnapshot(source, environment, (query) =>
+      readCurrentPosition(part, ledger, query),
+    );
+    const waits = await queryWaitProgress({ waits: listPostRollbackWaits([part]), toleranceSeconds }, part, {
+      source,
+      environment,
+      since: Math.min(since, promotedBy),
+    });
+    return { since, waits, successor: { id, node, role, reads, at: ctx.clock.now().getTime(), reading } };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return `${id}: ${error.message}`;
+  }
+}
+
+/** Finds the config's database at `address`: the standby, or the primary if the config was already updated. */
+export async function findSourceByAddress(
+  ctx: LoadedConfig,
+  part: ConfiguredPart,
+  address: string,
+): Promise<PostgresSource | undefined> {
+  const { postgres, replication } = getComponentConfig(part) ?? {};
+  for (const each of [replication?.standby, postgres]) {
+    const source = each && (await resolvePostgresSource(ctx, each, parseDatabaseNameFromAddress(address)));
+    if (source !== undefined && formatSourceWithoutCredentials(source) === maskAddress(address)) return source;
+  }
+  return undefined;
+}

@@ -1,0 +1,184 @@
+import { toInstant } from '../../../core/names.ts';
+import { assessFailover, type FailoverAssessment, sortSourcesFirst } from '../../../core/replication/failover.ts';
+import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
+import { listAffectedPartsReadersFirst } from '../../../core/restore/network-plan.ts';
+import type { Command } from '../../../core/restore/plan.ts';
+import type { Statement } from '../../../core/restore/takeover.ts';
+import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
+import { parseConnection } from '../../../io/postgres/connection.ts';
+import type { Context } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { writePlan } from '../shared/plan-file.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+  resolvePartIds,
+} from '../survey/parts.ts';
+import { findMembersOutsideFailover, listManualStepsForLostCommits, listPostRollbackWaits } from './follow-ups.ts';
+import {
+  hasStandby,
+  planStandbyMoves,
+  type StandbyMove,
+  type SurvivingComponent,
+  tryReadSurvivorPosition,
+} from './successors.ts';
+
+export interface FailoverRequest {
+  /** Nodes, or databases as `node/component`. Default: all that have a standby. */
+  readonly lost?: readonly string[] | undefined;
+  /** The new file for the plan. */
+  readonly out?: string | undefined;
+  /** The operator's confirmation that unreachable old servers are off. */
+  readonly statement?: Statement | undefined;
+}
+
+export interface FailoverResult {
+  /** Only `planned` allows all standbys to be promoted. */
+  readonly status: 'planned' | 'would-fork' | 'not-compared';
+  readonly plan: FailoverPlan;
+  readonly assessment: FailoverAssessment;
+  /** The plan's file. Null if the failover must not happen, or not yet. */
+  readonly file: string | null;
+  /**
+   * If some components have read more than their source would have after the failover: the file of a plan that
+   * promotes only the other standbys. Else null.
+   */
+  readonly partial: string | null;
+  /** The command to run after the promotions. */
+  readonly check: string | undefined;
+  /** The command that plans a restore of the components that would be ahead of their source after the failover. */
+  readonly repair: string | undefined;
+}
+
+/** Plans the move of lost databases to their standbys. Promotes nothing. */
+export async function planFailover(ctx: Context, request: FailoverRequest): Promise<FailoverResult> {
+  const parts = listConfiguredDatabasesWithInvariants(ctx);
+  const lost = selectLostParts(parts, request.lost);
+  const invariants = listInvariants(parts);
+  const { moved, survivors, assessment } = await assessStandbys(ctx, lost, request.statement);
+  const readers = [...new Set(assessment.forks.map(({ reader }) => reader))];
+  const ordered = sortSourcesFirst(moved, invariants);
+  const fitting = ordered.filter(({ id }) => !readers.includes(id));
+  const promoted = lost.filter(({ id }) => !readers.includes(id));
+  const plan: FailoverPlan = {
+    format: 'ledgerhold/failover-plan/1',
+    createdAt: toInstant(ctx.clock.now()),
+    network: ctx.config.network,
+    moves: ordered.map(toPlannedMove),
+    promote: buildPromotionCommands(fitting),
+    start: fitting.map(({ id, to }) => ({ run: `# start ${id}`, why: `its database is now ${to}` })),
+    outside: findMembersOutsideFailover(
+      [...moved, ...survivors],
+      promoted.map(({ id }) => id),
+      invariants,
+    ),
+    waits: listPostRollbackWaits(promoted),
+    after: promoted.flatMap((part) =>
+      moved.filter(({ id }) => id === part.id).flatMap((each) => listManualStepsForLostCommits(part, each)),
+    ),
+  };
+  const repair = readers.length === 0 ? undefined : ctx.formatCommand(['restore', 'plan', '--lost', ...readers]);
+  const status = classifyAssessment(assessment);
+  const file = status === 'planned' ? await writeFailoverPlan(ctx, request, plan) : null;
+  // Even if some components are ahead of their source, the other standbys can be promoted. They get a plan of their
+  // own, so that the events lost by their promotion are recorded.
+  const moves = plan.moves.filter(({ id }) => !readers.includes(id));
+  const isPartial = assessment.open.length === 0 && readers.length > 0 && moves.length > 0;
+  const partial = isPartial ? await writeFailoverPlan(ctx, request, { ...plan, moves, ahead: readers }) : null;
+  const toCheck = file ?? partial;
+  const check = toCheck === null ? undefined : ctx.formatCommand(['restore', 'check', quoteShellPath(toCheck)]);
+  return { status, plan, assessment, file, partial, check, repair };
+}
+
+/** Compares the standbys of `lost` with each other and with the survivors. Rejects with `OldServerActive`. */
+export async function assessStandbys(
+  ctx: Context,
+  lost: readonly ConfiguredPart[],
+  statement: Statement | undefined,
+): Promise<{ moved: StandbyMove[]; survivors: SurvivingComponent[]; assessment: FailoverAssessment }> {
+  const parts = listConfiguredDatabasesWithInvariants(ctx);
+  const invariants = listInvariants(parts);
+  const moved = await planStandbyMoves(ctx, lost, statement);
+  // Read readers before their sources, because surviving components may still advance.
+  const others = listAffectedPartsReadersFirst(parts, invariants, new Set(lost.map(({ id }) => id))).flatMap((id) => {
+    return parts.find((part) => part.id === id && !lost.some((each) => each.id === id)) ?? [];
+  });
+  const survivors: SurvivingComponent[] = [];
+  for (const part of others) survivors.push(await tryReadSurvivorPosition(ctx, part));
+  const { open, ...compared } = assessFailover([...moved, ...survivors], invariants);
+  const remedies = new Map(survivors.map(({ id, remedy }) => [id, remedy]));
+  const assessment = {
+    ...compared,
+    open: open.map((each) => ({ ...each, remedy: remedies.get(each.id) ?? each.remedy })),
+  };
+  return { moved, survivors, assessment };
+}
+
+function toPlannedMove({ id, from, to, gone, reading, standby }: StandbyMove): FailoverPlan['moves'][number] {
+  const { hasUntil, isPrimary } = standby;
+  if (hasUntil === undefined) return { id, from, to, gone, reading };
+  // Record the position only before the promotion: a promoted standby may have accepted new writes since.
+  const position = reading.status === 'known' && !isPrimary ? reading.counters : undefined;
+  const has = { to: toInstant(new Date(hasUntil)), ...(position && { position }) };
+  return { id, from, to, gone, reading, has };
+}
+
+function classifyAssessment({ forks, open }: FailoverAssessment): FailoverResult['status'] {
+  if (forks.length > 0) return 'would-fork';
+  return open.length > 0 ? 'not-compared' : 'planned';
+}
+
+async function writeFailoverPlan(ctx: Context, { out }: FailoverRequest, plan: FailoverPlan): Promise<string> {
+  const file = out ?? `failover-${plan.network}-${plan.createdAt.replaceAll(/[-:]|\.\d+/g, '')}.json`;
+  await writePlan(ctx.resolvePath(file), plan);
+  return file;
+}
+
+function selectLostParts(parts: readonly ConfiguredPart[], names: readonly string[] | undefined): ConfiguredPart[] {
+  const named = names && resolvePartIds(parts, names);
+  const lost = parts.filter((part) => named?.has(part.id) ?? hasStandby(part));
+  if (lost.length > 0) return lost;
+  throw new UsageError(
+    'the config names no standby',
+    'Write its address into the component: replication: { standby: { url: … } }. RDS and Aurora fail over by themselves.',
+  );
+}
+
+/** Lists one promotion for each server, and the settings that must change afterwards. */
+function buildPromotionCommands(moved: readonly StandbyMove[]): Command[] {
+  const servers = [...Map.groupBy(moved, ({ standby }) => standby.server).values()];
+  return servers.flatMap((databases): Command[] => {
+    const [first] = databases;
+    if (first === undefined || first.standby.isPrimary) return [];
+    const ids = databases.map(({ id }) => id).join(', ');
+    const promote = {
+      run: formatPsqlCommand(first, 'SELECT pg_promote()'),
+      why: `promote the standby of ${ids}, as a superuser`,
+    };
+    if (first.standby.waitsFor === '') return [promote];
+    const alone = formatPsqlCommand(
+      first,
+      `ALTER SYSTEM SET synchronous_standby_names = ''`,
+      'SELECT pg_reload_conf()',
+    );
+    return [promote, { run: alone, why: `until it has a standby of its own, or every commit of ${ids} waits` }];
+  });
+}
+
+/** Formats a `psql` command without the password, which `psql` prompts for. */
+function formatPsqlCommand({ source, superuser }: StandbyMove, ...commands: readonly string[]): string {
+  const { host, port, database, via } = parseConnection(source);
+  const argv = [
+    ...via,
+    'psql',
+    ...(host === '' ? [] : ['-h', host]),
+    '-p',
+    String(port),
+    '-U',
+    superuser,
+    '-d',
+    database,
+  ];
+  return [...argv, ...commands.flatMap((command) => ['-c', command])].map(quoteShellArg).join(' ');
+}

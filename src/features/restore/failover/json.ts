@@ -1,0 +1,28 @@
+import * as z from 'zod';
+import { FailoverPlan } from '../../../core/replication/failover-plan.ts';
+import type { Json } from '../../shared/json.ts';
+import type { FailoverResult } from './failover.ts';
+
+export const FailoverJson = z.strictObject({
+  file: z.string().nullable(),
+  partial: z.string().nullable(),
+  plan: FailoverPlan,
+  forks: z.array(z.strictObject({ reader: z.string(), text: z.string() })),
+  compared: z.number(),
+  open: z.array(z.strictObject({ id: z.string(), text: z.string(), remedy: z.string() })),
+  check: z.string().optional(),
+});
+
+export const toFailoverJson = ({
+  file,
+  partial,
+  plan,
+  assessment,
+  check,
+}: FailoverResult): Json<typeof FailoverJson> => ({
+  file,
+  partial,
+  plan,
+  ...assessment,
+  ...(check !== undefined && { check }),
+});

@@ -1,0 +1,161 @@
+import type { ComponentConfig } from '../../../config/nodes.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
+import type { NoWritesEvidence, PostFailoverComponent, StandbyState } from '../../../core/replication/failover.ts';
+import type { Statement } from '../../../core/restore/takeover.ts';
+import {
+  formatSourceWithoutCredentials,
+  type PostgresSource,
+  parseConnection,
+} from '../../../io/postgres/connection.ts';
+import { withStandbySnapshot } from '../../../io/postgres/replication/standby.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
+import { prepareSetNode, resolvePostgresSource } from '../../shared/nodes.ts';
+import { resolveRdsDatabaseOrReason } from '../../shared/rds-database.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { type ConfiguredPart, readCurrentPosition, withDatabaseSnapshot } from '../survey/parts.ts';
+import { checkOldPrimaryCannotWrite, OldServerActive } from './old-server.ts';
+
+/** A database that moves to its standby. */
+export interface StandbyMove extends PostFailoverComponent {
+  readonly standby: StandbyState;
+  readonly source: PostgresSource;
+  /** The role that promotes the standby. */
+  readonly superuser: string;
+  /** The old and new address, for display. */
+  readonly from: string;
+  readonly to: string;
+  readonly gone: NoWritesEvidence;
+}
+
+export const getComponentConfig = ({ config, component }: ConfiguredPart): ComponentConfig | undefined =>
+  new Map(Object.entries(config.components)).get(component);
+
+export const hasStandby = (part: ConfiguredPart): boolean =>
+  getComponentConfig(part)?.replication?.standby !== undefined;
+
+/** Checks that no old server can still write, then reads the standbys. Rejects with `OldServerActive`. */
+export async function planStandbyMoves(
+  ctx: Context,
+  lost: readonly ConfiguredPart[],
+  statement: Statement | undefined,
+): Promise<StandbyMove[]> {
+  const options = { environment: ctx.childEnv };
+  const inspected = await Promise.all(
+    lost.map(async (part) => {
+      const { old, source } = await resolveFailoverPair(ctx, part);
+      return { part, old, source, found: await checkOldPrimaryCannotWrite(old, statement, options) };
+    }),
+  );
+  const active = inspected.flatMap(({ found }) => ('why' in found ? [found.why] : []));
+  if (active.length > 0) throw new OldServerActive(active);
+  const moved: StandbyMove[] = [];
+  for (const { part, old, source, found } of inspected) {
+    if ('why' in found) continue;
+    const { id, node, role, reads, config } = part;
+    const ledger = { node: config, protocol: getProtocol(config.protocol) };
+    const { state, result: reading } = await withStandbySnapshot(source, found.idle?.end, options, (query) =>
+      readCurrentPosition(part, ledger, query),
+    );
+    const from = formatSourceWithoutCredentials(old);
+    const to = formatSourceWithoutCredentials(source);
+    const mistaken = found.idle && describeWrongStandby(found.idle.server, state.server);
+    if (mistaken !== undefined) {
+      throw new UsageError(`the standby of ${id}, ${to}, is ${mistaken} ${from}`, 'Correct `replication.standby`.');
+    }
+    if (state.isReceiving && found.gone.kind !== 'idle') {
+      throw new OldServerActive([
+        `${to} still receives from ${from}, or has not noticed its end, which takes a minute`,
+      ]);
+    }
+    const at = ctx.clock.now().getTime();
+    const superuser = (await readConfiguredSuperuserName(ctx, part, source)) ?? state.superuser ?? 'postgres';
+    moved.push({
+      id,
+      node,
+      role,
+      reads,
+      at,
+      reading: reading,
+      standby: state,
+      source,
+      superuser,
+      from,
+      to,
+      gone: found.gone,
+    });
+  }
+  return moved;
+}
+
+/** The superuser in the config. A standby has the same roles as its primary. */
+async function readConfiguredSuperuserName(
+  ctx: LoadedConfig,
+  part: ConfiguredPart,
+  standby: PostgresSource,
+): Promise<string | undefined> {
+  const url = getComponentConfig(part)?.postgres?.superuser;
+  return url === undefined
+    ? undefined
+    : parseConnection(await resolvePostgresSource(ctx, { url }, parseConnection(standby).database)).user;
+}
+
+/** Says why the configured standby is not a standby of the old primary. Undefined if it is or was one. */
+function describeWrongStandby(oldPrimaryIdentity: string, standbyIdentity: string): string | undefined {
+  if (oldPrimaryIdentity === standbyIdentity) return 'the old server itself:';
+  return oldPrimaryIdentity.split(' ')[0] === standbyIdentity.split(' ')[0] ? undefined : 'no copy of the old server';
+}
+
+async function resolveFailoverPair(
+  ctx: LoadedConfig,
+  part: ConfiguredPart,
+): Promise<{ readonly old: PostgresSource; readonly source: PostgresSource }> {
+  const { postgres, replication: { standby } = {} } = getComponentConfig(part) ?? {};
+  if (standby === undefined || postgres === undefined) {
+    throw new UsageError(
+      `the config has no standby for ${part.id}`,
+      'Write its address into the component: replication: { standby: { url: … } }. RDS and Aurora fail over by themselves.',
+    );
+  }
+  const source = await resolvePostgresSource(ctx, standby);
+  // Take the old database's name from the standby, which has the same databases: a lost node cannot be asked.
+  return { source, old: await resolvePostgresSource(ctx, postgres, parseConnection(source).database) };
+}
+
+/** A component that is not lost, with its position now. */
+export interface SurvivingComponent extends PostFailoverComponent {
+  /** What the operator must do to make the position readable. */
+  readonly remedy?: string;
+}
+
+export async function tryReadSurvivorPosition(ctx: Context, part: ConfiguredPart): Promise<SurvivingComponent> {
+  const { id, node, role, reads, config, component } = part;
+  const known = { id, node, role, reads, at: ctx.clock.now().getTime() };
+  const toUnreadableSurvivor = (reason: string, remedy: string): SurvivingComponent => ({
+    ...known,
+    reading: { status: 'unknown', reason },
+    remedy,
+  });
+  try {
+    const prepared = await prepareSetNode(ctx, config);
+    const direct = prepared.databases.get(component);
+    if (direct === undefined && getComponentConfig(part)?.positions === undefined) {
+      return toUnreadableSurvivor('it is in RDS, and the config does not say how to read it', POSITIONS_MISSING);
+    }
+    const reached = direct === undefined ? await resolveRdsDatabaseOrReason(ctx, part, undefined) : { source: direct };
+    if (typeof reached === 'string')
+      return toUnreadableSurvivor(reached, 'Run this again when RDS shows it as available.');
+    const environment = ctx.childEnv;
+    const reading = await withDatabaseSnapshot(reached.source, environment, (query) =>
+      readCurrentPosition(part, prepared, query),
+    );
+    return { ...known, reading };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return toUnreadableSurvivor(error.message, error.remedy);
+  }
+}
+
+const POSITIONS_MISSING =
+  'Write positions: { url: { env: NAME } } into this component, with a user who may read its tables, and run this again.';

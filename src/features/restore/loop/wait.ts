@@ -1,0 +1,69 @@
+import { LedgerholdError } from '../../../core/errors.ts';
+import type { ListedStep, StepCheck } from '../../../core/restore/steps.ts';
+import { cannotTell, notDone, toListedStep } from '../../../core/restore/steps.ts';
+import { pause } from '../../../local/timers.ts';
+import type { RunState, Step } from '../contracts/recovery.ts';
+
+export interface WaitOptions {
+  /** The ids of steps that a person says are done. That counts only where no check says otherwise. */
+  readonly done?: readonly string[] | undefined;
+  /** How long to wait for one step that is not a person's. */
+  readonly timeoutSeconds: number;
+  /** Asks whether a step is done. Absent without a terminal: then the run stops at a person's step. */
+  readonly askDone?: (() => Promise<boolean>) | undefined;
+}
+
+export interface Waiter extends WaitOptions {
+  readonly run: RunState;
+  readonly onWait: (step: ListedStep, detail: string | undefined, isFirst: boolean) => void;
+}
+
+/** The step at which a run has stopped. */
+export interface PendingStep extends StepCheck {
+  readonly step: Step;
+}
+
+/** `isOutage`: what the check asks has not answered. */
+export async function readCheck(check: Step['check'], run: RunState): Promise<[StepCheck, isOutage: boolean]> {
+  try {
+    return [(await check?.(run)) ?? cannotTell(), false];
+  } catch (error) {
+    if (!(error instanceof LedgerholdError) || !['external', 'unknown'].includes(error.kind)) throw error;
+    return error.kind === 'external' ? [notDone(error.message), true] : [cannotTell(error.message), false];
+  }
+}
+
+export const checkStep = async ({ check }: Step, run: RunState): Promise<StepCheck> => (await readCheck(check, run))[0];
+
+/** Polls start quickly, for a node that is up at once, and slow down to this. */
+const MAX_POLL_SECONDS = 2;
+
+/** Waits until the step is done. `findObstacle` is asked between the polls, and ends the wait if it finds one. */
+export async function waitForStep<Obstacle = never>(
+  step: Step,
+  first: StepCheck,
+  { run, done, askDone, onWait, timeoutSeconds }: Waiter,
+  findObstacle?: () => Promise<Obstacle | undefined>,
+): Promise<'seen' | 'confirmed' | PendingStep | Obstacle> {
+  const personSeconds = askDone === undefined ? 0 : Number.POSITIVE_INFINITY;
+  const limit = 1000 * (step.action === 'person' ? personSeconds : timeoutSeconds);
+  let deadline = performance.now() + limit;
+  let { progress } = first;
+  let shown: StepCheck | undefined;
+  for (let seen = first, seconds = 0.1; seen.state !== 'done'; seen = await checkStep(step, run)) {
+    const obstacle = shown && (await findObstacle?.());
+    if (obstacle !== undefined) return obstacle;
+    if (seen.progress !== undefined && seen.progress !== progress) deadline = performance.now() + limit;
+    progress = seen.progress ?? progress;
+    const isUnknown = seen.state === 'unknown';
+    if (isUnknown && done?.some((id) => id === step.id || id === step.impliedBy) === true) return 'confirmed';
+    if (isUnknown ? askDone === undefined : performance.now() >= deadline) return { ...seen, step };
+    if (shown === undefined || shown.detail !== seen.detail)
+      onWait(toListedStep(step), seen.detail, shown === undefined);
+    shown = seen;
+    if (isUnknown) return (await askDone?.()) === true ? ((await findObstacle?.()) ?? 'confirmed') : { ...seen, step };
+    await pause(seconds, run.ctx.signal);
+    seconds = Math.min(seconds * 2, MAX_POLL_SECONDS);
+  }
+  return 'seen';
+}

@@ -1,0 +1,39 @@
+import type { DeploymentSteps, RestorePlan } from '../../../core/restore/plan.ts';
+import { listDirections } from '../../../core/restore/steps.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import type { Recovery, RunnablePlan, Step, StepSource } from '../contracts/recovery.ts';
+import { findSetNode } from '../deployment/node.ts';
+import { getOwnRestore, isOwnPlan, RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
+import { buildDatabaseRecovery } from '../steps/databases.ts';
+import { withDependentUnits } from '../steps/dependents.ts';
+import { buildFailoverRecovery } from '../steps/failover.ts';
+
+/** The steps of a plan in `file`. `nodePlans`: those of a network's plan, in its order. */
+export const buildRecovery: typeof buildLedgerRecovery = async (source, ...rest) =>
+  withDependentUnits(source, await buildLedgerRecovery(source, ...rest));
+
+function buildLedgerRecovery(
+  source: StepSource,
+  plan: RunnablePlan,
+  file: string,
+  nodePlans: readonly RestorePlan[] = [],
+): Promise<Recovery> {
+  if (isOwnPlan(plan)) return getOwnRestore(plan).buildRecovery(source, plan, file);
+  if (plan.format === 'ledgerhold/failover-plan/1') return buildFailoverRecovery(source, plan, file, RESTORE_LEDGERS);
+  if (plan.format === 'ledgerhold/restore-plan/1') {
+    const build = RESTORE_LEDGERS[plan.protocol]?.buildRecovery;
+    if (build !== undefined) return build(source, plan, file);
+  }
+  return buildDatabaseRecovery(source, plan, file, nodePlans, RESTORE_LEDGERS);
+}
+
+/** The directions before and after the data step, as a node's plan file has them. */
+export function toDeploymentSteps(
+  ctx: LoadedConfig | undefined,
+  plan: RestorePlan,
+  steps: readonly Step[],
+): DeploymentSteps {
+  const { compose, kubernetes } = findSetNode(ctx, plan.network, plan.node)?.deployment ?? {};
+  const kind = (compose && 'compose') ?? (kubernetes && 'kubernetes') ?? 'other';
+  return { kind, stop: listDirections(steps, 'stop'), start: listDirections(steps, 'start') };
+}

@@ -1,0 +1,112 @@
+import { isChainNode } from '../../../config/order.ts';
+import { getChainCompanionNode } from '../../../config/payloads.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
+import { NetworkName, toInstant } from '../../../core/names.ts';
+import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
+import type { RunRecord } from '../../../core/restore/run-record.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { createLeaseHolderId } from '../../../local/holder.ts';
+import { appendRestoreEntry, readRestoredOrTrustedEntries } from '../../../vault/restores.ts';
+import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
+import { openSigner } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
+import { createStateStore } from '../../shared/state.ts';
+import { formatActorWithHostname } from '../shared/fence-statement.ts';
+import { RecoveryConflict, RecoveryRunning } from '../shared/run-errors.ts';
+
+export type RunEntry = Pick<RestoreEntry, 'node' | 'plan' | 'at' | 'by'> & { readonly run: RunRecord };
+
+export const isOpenRun = ({ run }: RunEntry): boolean => run.state === 'running' || run.state === 'stopped';
+
+/** Has the record while the vault takes none: the signing key or the permission to write may be lost too. */
+const openLocalStore = (ctx: Context, node: string) => createStateStore<RunEntry>(ctx, `recovery-${node}.json`);
+
+/** The records that count, oldest first. */
+async function readRunEntries(vault: Vault, node: string): Promise<(RestoreEntry & RunEntry)[]> {
+  const entries: (RestoreEntry & RunEntry)[] = [];
+  for (const { run, ...entry } of await readRestoreLog(vault, node))
+    if (run !== undefined && run.turn > (entries.at(-1)?.run.turn ?? 0)) entries.push({ ...entry, run });
+  return entries;
+}
+
+/** The newest record in a node's log. A run of several nodes is in the log of the first. */
+export async function readLastRun(ctx: Context, node: string): Promise<RunEntry | undefined> {
+  const stored = (await readRunEntries(await ctx.openVault(), node)).at(-1);
+  const local = await openLocalStore(ctx, node).read();
+  return local !== undefined && local.run.turn > (stored?.run.turn ?? 0) ? local : stored;
+}
+
+export async function listLastRuns(ctx: Context): Promise<RunEntry[]> {
+  const names = ctx.config.nodes.flatMap((node) => [
+    node.name,
+    ...(isChainNode(node) ? [getChainCompanionNode(node)?.name ?? []].flat() : []),
+  ]);
+  return (await mapConcurrent(names, (name) => readLastRun(ctx, name))).filter((entry) => entry !== undefined);
+}
+
+/** The plan's files, as the run has stored them. They are only as trusted as the digest that they match. */
+export const findStoredFiles = async (ctx: Context, { node, plan }: RunEntry): Promise<RunRecord['files']> =>
+  (await readRunEntries(await ctx.openVault(), node)).findLast((entry) => entry.plan === plan && entry.run.files)?.run
+    .files;
+
+/** A forged record could skip the steps that prevent a fork. */
+export async function assertRunTrusted(ctx: Context, entry: RunEntry | (RestoreEntry & RunEntry)): Promise<void> {
+  if (!('signer' in entry)) return;
+  const trusted = await readRestoredOrTrustedEntries(await ctx.openVault(), entry.node, await ctx.readTrustedKeys());
+  if (trusted.some(({ n, act }) => n === entry.n && act === 'run')) return;
+  throw new RecoveryConflict(
+    `${entry.by} has begun to recover ${entry.node}, with a signing key that this config does not trust`,
+    `ask them whether it is ${entry.signer}, and add that to \`signing.earlier\``,
+  );
+}
+
+export interface Journal {
+  readonly record: RunRecord;
+  /** Rejects with `RecoveryRunning` if another process has taken the run. */
+  assertOwn(): Promise<void>;
+  save(change?: Partial<RunRecord>): Promise<void>;
+}
+
+/** Records a run for this process. `record.turn` is that of the last record that the caller has seen, or 0. */
+export function openJournal(ctx: Context, { node, plan, run }: Pick<RunEntry, 'node' | 'plan' | 'run'>): Journal {
+  const { files: _, ...fields } = run;
+  const record: RunRecord = {
+    ...fields,
+    steps: [...run.steps],
+    notes: { ...run.notes },
+    holder: createLeaseHolderId(),
+  };
+  const local = openLocalStore(ctx, node);
+  let hasWarned = false;
+  const assertNoOtherFrom = async (turn: number) => {
+    const { answer: last } = await queryWithFallback(() => readLastRun(ctx, node), undefined);
+    if (last !== undefined && last.run.turn >= turn && last.run.holder !== record.holder)
+      throw new RecoveryRunning(node, last.by, last.at);
+  };
+  const assertOwn = () => assertNoOtherFrom(run.turn + 1);
+  const save = async ({ files, ...change }: Partial<RunRecord> = {}) => {
+    await assertOwn();
+    Object.assign(record, change, { turn: record.turn + 1 });
+    const entry = {
+      node,
+      plan,
+      at: toInstant(ctx.clock.now()),
+      by: formatActorWithHostname(ctx),
+      run: { ...record, ...(files && { files }) },
+    };
+    try {
+      const about = { network: NetworkName.parse(ctx.config.network), act: 'run', user: ctx.actor } as const;
+      await appendRestoreEntry(await ctx.openVault(), await openSigner(ctx), { ...entry, ...about });
+    } catch (error) {
+      if (!(error instanceof LedgerholdError)) throw error;
+      if (!hasWarned)
+        ctx.report({ type: 'warning', message: `only this machine has a record of the recovery: ${error.message}` });
+      hasWarned = true;
+      await local.write(entry);
+    }
+    await assertOwn();
+  };
+  return { record, assertOwn, save };
+}

@@ -1,0 +1,151 @@
+import { dirname, join } from 'node:path';
+import { toCanonicalBytes } from '../../../core/canonical.ts';
+import { listAffectedPartsReadersFirst, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { listComponentRestores } from '../../../core/restore/restore-log.ts';
+import { isPausingBackups } from '../../../core/restore/run-record.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { sha256 } from '../../../io/digest.ts';
+import { computePlanDigest } from '../../../vault/restores.ts';
+import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../vault/sets/backup-guard.ts';
+import type { BaseContext, Context } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { openPlanVault } from '../../shared/vaults.ts';
+import { PlanUnreadable, readCheckablePlan } from '../shared/plan-file.ts';
+import { listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
+import { appendSignedBackupGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
+import { findOpenRecovery } from './open-recovery.ts';
+
+type PlannedPart = NetworkPlan['parts'][number];
+
+const listRolledBackParts = ({ parts }: NetworkPlan): PlannedPart[] =>
+  parts.filter(({ choice }) => choice.kind === 'set' || choice.kind === 'time');
+
+/**
+ * Blocks the backups of all nodes that the network plan rolls back. Does nothing for a standalone plan, or one that is
+ * already applied.
+ */
+export async function blockBackupsForNetworkRestore(
+  context: GuardContext,
+  plan: RestorePlan,
+  nodePlanFile: string,
+): Promise<void> {
+  const { ctx, vault } = context;
+  if (plan.partOf === undefined) return;
+  await warnOnFailure(ctx, 'backups of the nodes to restore are not blocked, so keep them stopped', async () => {
+    const digest = computePlanDigest(plan);
+    const last = (await readRestoreLog(vault, plan.node)).findLast(
+      (entry) => entry.plan === digest && (entry.act === 'restored' || entry.act === 'undone'),
+    );
+    if (last?.act === 'restored') return;
+    const network = await readAdjacentNetworkPlan(ctx, plan, nodePlanFile);
+    if (network === undefined) {
+      ctx.report({
+        type: 'warning',
+        message: `its ${plan.partOf} is not next to ${nodePlanFile}, so only the backups of ${plan.node} are refused from now on`,
+      });
+    }
+    const nodes = network === undefined ? [plan.node] : listRolledBackParts(network).map(({ node }) => node);
+    const about = network === undefined ? digest : sha256(toCanonicalBytes(network));
+    for (const node of new Set(nodes)) {
+      if ((await buildBackupGuardFromRestoreLog(vault, node)).unfinished?.planned === plan.createdAt) continue;
+      await appendSignedBackupGuardEntry(context, { node, act: 'begun', plan: about, planned: plan.createdAt });
+      ctx.report({
+        type: 'progress',
+        message: `${node}: its backups are refused until \`restore check\` ends this restore`,
+      });
+    }
+  });
+}
+
+/**
+ * Unblocks backups if the network is consistent. Without `positions` nothing can be compared: then it is enough that
+ * every part is restored, since the plan chose consistent states.
+ */
+export async function unblockBackupsIfRestoreComplete(
+  ctx: Context,
+  plan: NetworkPlan,
+  { forks, open }: { readonly forks: readonly string[]; readonly open: readonly string[] },
+): Promise<void> {
+  if (forks.length > 0) return;
+  await warnOnFailure(ctx, 'backups of the restored nodes may still be refused', async () => {
+    const vault = await openPlanVault(ctx, plan);
+    const goingBack = listRolledBackParts(plan);
+    if (open.length > 0 && (await countPartsRestoredByPlan(vault, plan)) < goingBack.length) return;
+    // Include unchanged parts that were compared: an earlier plan, which this one supersedes, may have restored them.
+    const configured = listConfiguredDatabasesWithInvariants(ctx);
+    const moved = new Set(goingBack.map(({ node, component }) => `${node}/${component}`));
+    const compared = new Set([
+      ...moved,
+      ...listAffectedPartsReadersFirst(configured, listInvariants(configured), moved),
+    ]);
+    const nodes = plan.parts.filter(({ node, component }) => compared.has(`${node}/${component}`));
+    const isPlannedNoLaterThanThisPlan = (planCreatedAt: string) =>
+      Date.parse(planCreatedAt) <= Date.parse(plan.createdAt);
+    await recordRestoreEndedForNodes({ ctx, vault }, nodes, isPlannedNoLaterThanThisPlan);
+  });
+}
+
+/** Unblocks backups once every restore of the network plan is undone. */
+export async function unblockBackupsIfAllUndone(
+  context: GuardContext,
+  plan: RestorePlan,
+  nodePlanFile: string,
+): Promise<void> {
+  const { ctx, vault } = context;
+  if (plan.partOf === undefined) return;
+  await warnOnFailure(ctx, 'backups of the nodes in this restore may still be refused', async () => {
+    const network = await readAdjacentNetworkPlan(ctx, plan, nodePlanFile);
+    // Keep backups blocked if the plan restores whole servers: no record shows whether the operator has undone that.
+    if (network === undefined || network.servers !== undefined || (await countPartsRestoredByPlan(vault, network)) > 0)
+      return;
+    await recordRestoreEndedForNodes(context, listRolledBackParts(network), (planned) => planned === plan.createdAt);
+  });
+}
+
+async function recordRestoreEndedForNodes(
+  context: GuardContext,
+  parts: readonly PlannedPart[],
+  shouldEndRestore: (planCreatedAt: string) => boolean,
+): Promise<void> {
+  const { ctx, vault } = context;
+  for (const node of new Set(parts.map((part) => part.node))) {
+    const { unfinished, awaitsRestore } = await buildBackupGuardFromRestoreLog(vault, node);
+    if (awaitsRestore === true) continue;
+    if (unfinished === undefined || !shouldEndRestore(unfinished.planned ?? unfinished.at)) continue;
+    // An open recovery ends its pause itself, when the node is up.
+    const open = await findOpenRecovery(ctx, node);
+    if (open !== undefined && isPausingBackups(open.run)) continue;
+    await appendSignedBackupGuardEntry(context, { node, act: 'ended', plan: unfinished.plan });
+    ctx.report({ type: 'progress', message: `${node}: the restore of the network’s data has ended` });
+  }
+}
+
+/** How many parts the log shows as restored from the plan's sets since it was made, and not undone. */
+async function countPartsRestoredByPlan(vault: Vault, plan: NetworkPlan): Promise<number> {
+  let count = 0;
+  for (const { node, component, choice } of listRolledBackParts(plan)) {
+    const last = listComponentRestores(component, await readRestoreLog(vault, node)).findLast(
+      ({ undone }) => undone === undefined,
+    );
+    const isPlanned = 'set' in choice && last?.set === choice.set;
+    if (isPlanned && last !== undefined && last.at >= Date.parse(plan.createdAt)) count += 1;
+  }
+  return count;
+}
+
+/** Reads the network plan next to a node's plan. Undefined if the node's plan was copied without it. */
+export async function readAdjacentNetworkPlan(
+  ctx: BaseContext,
+  plan: RestorePlan,
+  nodePlanFile: string,
+): Promise<NetworkPlan | undefined> {
+  try {
+    const found = await readCheckablePlan(ctx, join(dirname(nodePlanFile), plan.partOf ?? ''));
+    const isOwn = found.format === 'ledgerhold/network-restore-plan/1' && found.createdAt === plan.createdAt;
+    return isOwn ? found : undefined;
+  } catch (error) {
+    if (error instanceof UsageError || error instanceof PlanUnreadable) return undefined;
+    throw error;
+  }
+}

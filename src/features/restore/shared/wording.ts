@@ -1,0 +1,59 @@
+import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { ListedStep } from '../../../core/restore/steps.ts';
+import { describeActionsForOutsideMembers } from '../../../core/sets/outside-members.ts';
+
+// The sentences that the runbooks share with the printed plans.
+
+export const APPROVAL_TITLE = 'Another person runs this first, under their own user name';
+
+export const OTHER_NODES_TITLE =
+  'Compared with the backups of other nodes in the vault, not with what these nodes have now:';
+
+export const formatForkWarning = ({ node }: RestorePlan): string =>
+  `Do not apply this plan alone: the network would fork. Make one with \`ledgerhold restore plan --lost ${node}\`.`;
+
+type PlannedPart = NetworkPlan['parts'][number];
+
+export const OUTSIDE_MEMBERS_TITLE = 'Check the members that are not in the config';
+
+export const describeStepsForOutsideMembers = ({
+  outside = [],
+}: {
+  readonly outside?: Readonly<NetworkPlan['outside']>;
+}): string[] => outside.flatMap(describeActionsForOutsideMembers);
+
+export const listOtherNodeCautionTexts = ({ cautions }: NetworkPlan): string[] =>
+  cautions.filter(({ kind }) => kind === 'node').map(({ text }) => text);
+
+/** Troubleshooting for a server that is restored from archived WAL. */
+export const SERVER_TROUBLESHOOTING = [
+  'PostgreSQL exits with “recovery ended before configured recovery target was reached”: its archive lacks a later commit. Plan again with an earlier --at.',
+  'To go back, stop the nodes and PostgreSQL, and start it with the old data folder.',
+];
+
+export const formatPartId = ({ node, component }: Pick<PlannedPart, 'node' | 'component'>): string =>
+  `${node}/${component}`;
+
+export function describePlannedPart({ lost, choice }: PlannedPart): string {
+  if (choice.kind === 'stay') return 'stays as it is';
+  if (choice.kind === 'repair') return 'needs a repair';
+  if (choice.kind === 'time') return `${lost ? 'comes back' : 'survives, but goes back'} to ${choice.at}, by its log`;
+  return lost ? `comes back from ${choice.set}` : `survives, but goes back to ${choice.set}`;
+}
+
+export const describeCaution = ({ about, text }: NetworkPlan['cautions'][number]): string =>
+  text.startsWith(about) ? text : `${about}: ${text}`;
+
+export const listSetCautions = ({ cautions }: NetworkPlan): string[] =>
+  cautions.filter(({ kind }) => kind === 'set' || kind === 'upgrade').map(describeCaution);
+
+export const describeWait = (wait: NetworkPlan['waits'][number]): string => `${formatPartId(wait)}: ${wait.text}`;
+
+/** What the operator must check and wait for after the nodes have started. */
+export const describeAfterStart = ({ cautions, waits }: NetworkPlan): string[] => [
+  ...cautions.filter(({ kind }) => kind === 'reader').map(describeCaution),
+  ...waits.map(describeWait),
+];
+
+export const formatStepTitle = ({ title, by }: ListedStep): string => (by === 'person' ? `${title} (you)` : title);

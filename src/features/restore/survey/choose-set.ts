@@ -1,0 +1,185 @@
+import { parseSetSeq } from '../../../core/names.ts';
+import {
+  type AcceptableHazard,
+  type Candidate,
+  type ChooseSetOptions,
+  chooseSetToRestore,
+  listObjections,
+  NoSafeSet,
+  type PassedOver,
+  type SetChoice,
+} from '../../../core/restore/choose-set.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import {
+  findNewestSetSeq,
+  listManifestSeqsNewestFirst,
+  listVaultSubfolderNames,
+  NoSuchSet,
+} from '../../../vault/manifests.ts';
+import type { Backup } from '../../../vault/sets/catalogue.ts';
+import { describeNestedVaults } from '../../../vault/uncited.ts';
+import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+import type { VaultContext } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { createSnapshotExistenceVerifier } from '../../verify/snapshots.ts';
+import type { RestorePlanRequest } from '../contracts/request.ts';
+import { assertKnownSigner } from '../shared/errors.ts';
+import { type CandidateOptions, openCandidates, readEveryByte } from './candidates.ts';
+import type { SurveyOptions } from './stored-sets.ts';
+
+export interface SetCriteria {
+  /** The set's id. Default: the newest usable set. */
+  readonly set?: string;
+  /** Only consider sets that were sealed by this time. */
+  readonly to?: Date;
+  readonly accept: readonly AcceptableHazard[];
+}
+
+export interface ChooseOptions extends Omit<CandidateOptions, 'now'> {
+  /** Reads every byte of the chosen set, and skips damaged ones. */
+  readonly full: boolean;
+  readonly note: (line: string) => void;
+  /** The result of comparing each set with other nodes, by set id. */
+  readonly compared?: ReadonlyMap<string, Pick<Candidate, 'conflicts' | 'isAgeless'>>;
+}
+
+export type Chosen = Extract<SetChoice<Backup>, { ok: true }> & { readonly backups: ReadonlyMap<string, Backup> };
+
+/**
+ * Chooses a node's set to restore, and says why newer ones were skipped. Rejects with `NoSafeSet`, or with
+ * `SignerUnknown` if only a public key is missing.
+ */
+export async function chooseStoredSet(
+  node: string,
+  criteria: SetCriteria,
+  now: Date,
+  options: ChooseOptions,
+): Promise<Chosen> {
+  const rereads = (id: string) => options.full || id === criteria.set;
+  const candidates = openCandidates(node, { ...options, now, rereads, to: criteria.to });
+  const named = criteria.set === undefined ? [] : [parseSetSeq(criteria.set)];
+  const stored = await candidates.read({ named, others: 'kept' });
+  const backups = new Map(stored.map((each) => [each.id, { ...each, ...options.compared?.get(each.id) }]));
+  const policy = getAgePolicy(stored, options);
+  const completed = new Set<string>();
+  // Each iteration reads the costly facts of the best remaining set, until one passes or none is left.
+  for (;;) {
+    const choice = chooseSetToRestore([...backups.values()], { ...criteria, now, policy });
+    if (!choice.ok) {
+      const requested = stored.filter(({ id }) => criteria.set === undefined || id === criteria.set);
+      for (const { id, findings } of requested.toReversed()) assertKnownSigner(`backup ${id}`, findings);
+      throw new NoSafeSet(choice);
+    }
+    const { id, status } = choice.chosen;
+    if (completed.has(id)) return { ...choice, backups };
+    completed.add(id);
+    const backup = await candidates.lookOutside(choice.chosen);
+    const readsBytes = options.full && status.archived.length === 0;
+    if (readsBytes) options.note(`reading every byte of ${id}`);
+    backups.set(id, readsBytes ? await readEveryByte(backup, options) : backup);
+  }
+}
+
+/** The age policy if no set can be read. */
+const NO_LIMIT: ChooseSetOptions['policy'] = { maxAgeDays: Number.POSITIVE_INFINITY, maxAgeReason: '' };
+
+/** The policy of the protocol in the newest set without violations. */
+function getAgePolicy(backups: readonly Backup[], { lookupProtocol }: VerifySetOptions): ChooseSetOptions['policy'] {
+  const valid = backups.filter(({ findings }) => findings.every(({ level }) => level !== 'violation'));
+  const manifest = valid.flatMap(({ status }) => status.manifest ?? []).at(-1);
+  return manifest === undefined ? NO_LIMIT : lookupProtocol(manifest.protocol).restore;
+}
+
+/**
+ * Finds the newest set without violations, and says why newer ones were skipped. Accepts unverified and old sets.
+ * `upTo`: the highest set number to consider. Rejects like `chooseStoredSet`.
+ */
+export async function findNewestUsableSet(
+  requestedNodeName: string | undefined,
+  now: Date,
+  { upTo = Number.POSITIVE_INFINITY, ...options }: VerifySetOptions & { readonly upTo?: number | undefined },
+): Promise<{ node: string; seq: number; passedOver: readonly PassedOver[] }> {
+  const node = await resolveBackedUpNode(options.vault, requestedNodeName);
+  const passedOver: PassedOver[] = [];
+  const rejected: Backup[] = [];
+  const candidates = openCandidates(node, { ...options, now });
+  for await (const seq of listManifestSeqsNewestFirst(options.vault, node)) {
+    if (seq > upTo) continue;
+    const [backup] = await candidates.read({ named: [seq], others: 'none' });
+    if (backup === undefined) return { node, seq, passedOver };
+    const objections = listObjections(backup, { now, policy: NO_LIMIT });
+    const why = objections.filter(({ hazard }) => hazard !== 'unproven').map((objection) => objection.why);
+    if (seq !== upTo && backup.discarded !== undefined) why.push(backup.discarded);
+    if (why.length === 0) return { node, seq, passedOver };
+    passedOver.push({ id: backup.id, why });
+    rejected.push(backup);
+  }
+  for (const { id, findings } of rejected) assertKnownSigner(`backup ${id}`, findings);
+  const hazards = [{ hazard: 'absent' as const, why: 'every backup has violations' }];
+  throw new NoSafeSet({ ok: false, hazards, passedOver });
+}
+
+/** How every plan reads the vault. Rejects with `UsageError` if it has no key to verify a backup with. */
+export async function resolveSurveyOptions(
+  ctx: VaultContext,
+  { accept = [], at }: RestorePlanRequest,
+  { vault, now }: Pick<CandidateOptions, 'vault' | 'now'>,
+): Promise<SurveyOptions> {
+  const publicKeys = await ctx.readTrustedKeys();
+  if (publicKeys.length === 0 && !accept.includes('unproven'))
+    throw new UsageError(
+      'no backup can be verified without a public key',
+      'Give it with --public-key FILE, or accept an unverified backup: --set N --accept unproven.',
+    );
+  // A restore by transaction logs uses no snapshot.
+  const verifySnapshots = at === undefined ? createSnapshotExistenceVerifier(ctx) : async () => [];
+  return { vault, now, publicKeys, accept, verifySnapshots, lookupProtocol: getProtocol, signal: ctx.signal };
+}
+
+/** The named node, or the only one with sets. Reads no manifest. Rejects with `NoSuchSet` or `UsageError`. */
+export async function resolveBackedUpNode(vault: Vault, requestedNodeName: string | undefined): Promise<string> {
+  const nodes: string[] = [];
+  for (const node of requestedNodeName === undefined ? await listVaultSubfolderNames(vault) : [requestedNodeName]) {
+    if ((await findNewestSetSeq(vault, node)) > 0) nodes.push(node);
+  }
+  const [only, another] = nodes;
+  if (only === undefined)
+    throw new NoSuchSet(
+      `${requestedNodeName === undefined ? 'at all' : `of ${requestedNodeName}`}: ${vault.url}${await describeNestedVaults(vault)}`,
+      [],
+    );
+  if (another === undefined) return only;
+  throw new UsageError('the vault has backups of several nodes', `Name one with --node: ${nodes.join(', ')}.`);
+}
+
+/** Nodes that may be restored: those with sets and, unless a set is named, chains. */
+export const listRestorableNodes = async (vault: Vault, set: string | undefined): Promise<string[]> => [
+  ...(await listVaultSubfolderNames(vault)),
+  ...(set === undefined ? await listVaultSubfolderNames(vault, 'chain') : []),
+];
+
+/** Throws `UsageError` if `set` is a `NODE/NUMBER` of another node than `node`. */
+export function assertSetBelongsToNode(node: string | undefined, set: string | undefined): void {
+  const [owner, number] = set?.split('/') ?? [];
+  if (node === undefined || number === undefined || owner === node) return;
+  throw new UsageError(
+    `${set} is a backup of ${owner}, not of ${node}`,
+    `Leave out --node, or name a backup of ${node}.`,
+  );
+}
+
+/**
+ * Defaults `node` to the config's only node if `storedNodes` lists it: the vault may also have nodes of other configs.
+ * Changes nothing if the caller named the vault.
+ */
+export async function applyDefaultNode<Request extends { readonly node?: string | undefined }>(
+  ctx: VaultContext,
+  request: Request,
+  storedNodes: readonly string[],
+): Promise<Request> {
+  if (request.node !== undefined || ctx.access.vault !== undefined) return request;
+  const [only, another] = ctx.findConfig()?.config.nodes ?? [];
+  const isDefault = only !== undefined && another === undefined && storedNodes.includes(only.name);
+  return isDefault ? { ...request, node: only.name } : request;
+}

@@ -1,0 +1,236 @@
+import { LedgerholdError } from '../../../core/errors.ts';
+import {
+  buildReaderSourceLinks,
+  describeStateConflict,
+  type Part,
+  type StateConflict,
+} from '../../../core/restore/fit.ts';
+import { listAffectedPartsReadersFirst, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
+import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '../../../core/sets/outside-members.ts';
+import { getReadingIfKnown, type Reading } from '../../../core/sets/positions.ts';
+import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
+import type { Context } from '../../shared/context.ts';
+import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
+import { resolveRdsDatabaseOrReason } from '../../shared/rds-database.ts';
+import { listCompletedRestores, readUnmarkedRestoreTime } from '../shared/marks.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+  readCurrentPosition,
+  withDatabaseSnapshot,
+} from './parts.ts';
+import { type PlannedWaits, queryWaitProgress, type WaitState } from './waits.ts';
+
+/** The state of a network during its restore. */
+export interface NetworkComparison {
+  /** One sentence for each pair of databases whose positions conflict, so that starting them would fork the ledger. */
+  readonly forks: readonly string[];
+  /** Components that could not be read, or are not restored yet. One sentence each. */
+  readonly open: readonly string[];
+  readonly compared: number;
+  /** Synchronizer members outside the plan, whose positions are not compared. */
+  readonly outside: readonly OutsideMembers[];
+  /** The ids of the components that read from a rolled-back database and were compared with it. */
+  readonly readers: readonly string[];
+  readonly waits: readonly (NetworkPlan['waits'][number] & WaitState)[];
+}
+
+/** The fields of a network plan that the comparison needs. */
+interface ComparedPlan extends PlannedWaits, Pick<NetworkPlan, 'outside'> {
+  readonly parts: readonly Pick<NetworkPlan['parts'][number], 'node' | 'component' | 'role' | 'choice'>[];
+  /** A time after the old node's stop, for databases that were restored by hand. Milliseconds since 1970. */
+  readonly stoppedBy?: number;
+}
+
+/** Reads all databases of a network plan again, and compares their positions. */
+export async function compareNetworkPositions(
+  ctx: Context,
+  plan: ComparedPlan,
+  restores: readonly RestorePlan[],
+): Promise<NetworkComparison> {
+  const planned = plan.parts.map((part) => ({ ...part, id: `${part.node}/${part.component}` }));
+  const moved = new Set(
+    planned.flatMap(({ id, choice }) => (choice.kind === 'set' || choice.kind === 'time' ? [id] : [])),
+  );
+  const configured = listConfiguredDatabasesWithInvariants(ctx);
+  const invariants = listInvariants(configured);
+  const nodes = new Map<string, PreparedNode>();
+  const inspected: InspectedPart[] = [];
+  // Read readers before their sources, because a running network advances between the reads.
+  for (const id of listAffectedPartsReadersFirst(configured, invariants, moved)) {
+    const part = configured.find((each) => each.id === id);
+    if (part === undefined || isPlannedForRepair(plan, part)) continue;
+    const restore = restores.find(({ node, components }) => {
+      return node === part.node && components.some(({ component }) => component === part.component);
+    });
+    // A stopped node cannot report its database names, so take them from the plan.
+    const names = restore === undefined ? undefined : getDatabaseNamesByComponent(restore);
+    const prepared = nodes.get(part.node) ?? (await prepareSetNode(ctx, part.config, names));
+    nodes.set(part.node, prepared);
+    inspected.push(await inspectRestoredPart(ctx, part, { plan, restore, prepared }));
+  }
+  const parts = inspected.flatMap(({ part }) => part ?? []);
+  const links = buildReaderSourceLinks(parts, invariants);
+  const outside = findUncomparedMembersOfRestoredSources(
+    parts.map(({ id, role, states }) => ({
+      id,
+      role,
+      readings: [states[0]?.reading],
+      backTo: moved.has(id) ? states[0] : undefined,
+    })),
+    invariants,
+  ).map((now) =>
+    withEarlierPlannedCutoff(
+      now,
+      plan.outside?.find(({ source }) => source === now.source),
+    ),
+  );
+  const forks = links.flatMap(({ lower, upper, findConflict }) => {
+    const source = inspected.find(({ part }) => part === parts[upper]);
+    const upTo = outside.find((each) => each.source === source?.part?.id)?.upTo;
+    const found = findConflict(0, 0) ?? findUndoneEventConflict(parts[lower], source, upTo);
+    return found === undefined
+      ? []
+      : [`${parts[lower]?.id}: ${describeStateConflict(found, 'lower', parts[upper]?.id ?? '')}`];
+  });
+  const known = new Set(configured.map(({ id }) => id));
+  const unknown = listAffectedPartsReadersFirst(
+    planned.filter(({ choice }) => choice.kind !== 'repair'),
+    invariants,
+    moved,
+  ).filter((id) => !known.has(id));
+  const open = [
+    ...unknown.map((id) => `${id} is in the plan, but not in the config`),
+    ...inspected.flatMap((each) => each.open),
+  ];
+  const readers = links.flatMap(({ lower, upper }) =>
+    moved.has(parts[upper]?.id ?? '') ? (parts[lower]?.id ?? []) : [],
+  );
+  return { forks, open, compared: links.length, outside, readers, waits: inspected.flatMap((each) => each.waits) };
+}
+
+/** Keeps the planned `upTo` if it is earlier: a restarted source has newer events than it was restored with. */
+export const withEarlierPlannedCutoff = (
+  currentMembers: OutsideMembers,
+  plannedMembers: OutsideMembers | undefined,
+): OutsideMembers =>
+  plannedMembers !== undefined && Date.parse(plannedMembers.upTo) < Date.parse(currentMembers.upTo)
+    ? { ...currentMembers, upTo: plannedMembers.upTo }
+    : currentMembers;
+
+/**
+ * Detects a reader whose newest event was undone by its source's restore. A source that was started too early has
+ * already passed that reader, so comparing positions would miss it.
+ */
+function findUndoneEventConflict(
+  reader: Part | undefined,
+  source: InspectedPart | undefined,
+  sourceRestoredUpToTime: string | undefined,
+): StateConflict | undefined {
+  const { part, since } = source ?? {};
+  if (since === undefined || sourceRestoredUpToTime === undefined) return undefined;
+  const listTimeCounters = (databasePart: Part | undefined) =>
+    (getReadingIfKnown(databasePart?.states[0]?.reading)?.counters ?? []).filter(({ unit }) => unit === 'microseconds');
+  const passed = listTimeCounters(part).filter(({ value }) => Number(value) / 1000 > since);
+  const hasUndone = listTimeCounters(reader).some(({ scope, value }) => {
+    const at = Math.floor(Number(value) / 1000);
+    return passed.some((each) => each.scope === scope) && at > Date.parse(sourceRestoredUpToTime) && at < since;
+  });
+  return hasUndone ? { kind: 'undone' } : undefined;
+}
+
+/** The result of inspecting one database. */
+interface InspectedPart extends Pick<NetworkComparison, 'open' | 'waits'> {
+  readonly part?: Part;
+  /** When the database was restored, in milliseconds since 1970. Undefined if it is not restored. */
+  readonly since?: number | undefined;
+}
+
+interface PartContext {
+  readonly plan: ComparedPlan;
+  /** The plan that restores this database. Undefined if the database is left unchanged. */
+  readonly restore: RestorePlan | undefined;
+  readonly prepared: PreparedNode;
+}
+
+async function inspectRestoredPart(
+  ctx: Context,
+  configured: ConfiguredPart,
+  { plan, restore, prepared }: PartContext,
+): Promise<InspectedPart> {
+  const { id, component } = configured;
+  const environment = ctx.childEnv;
+  const direct = prepared.databases.get(component);
+  try {
+    const reached =
+      direct === undefined ? await resolveRdsDatabaseOrReason(ctx, configured, restore) : { source: direct };
+    if (typeof reached === 'string') return { open: [reached], waits: [] };
+    const { source } = reached;
+    const to = restore === undefined ? findServerRestoreTime(plan, configured) : undefined;
+    const server = to === undefined ? undefined : await readRecoveryStatus(source, to, environment);
+    const since =
+      server?.since ??
+      (restore &&
+        ('createdAt' in reached
+          ? reached.createdAt?.getTime()
+          : await readRestoreTime(restore, configured, source, environment)));
+    const reading = await withDatabaseSnapshot(source, environment, (query) =>
+      readCurrentPosition(configured, prepared, query),
+    );
+    const stoppedBy = restore === undefined ? (since ?? plan.stoppedBy) : since;
+    return {
+      part: toCurrentPart(configured, reading, ctx.clock.now()),
+      since,
+      open: [
+        ...(restore !== undefined && since === undefined ? [`${id} is not restored from ${restore.set} yet`] : []),
+        ...(server?.why === undefined ? [] : [`${id} ${server.why}`]),
+        ...(reading.status === 'unknown' ? [`${id}: ${reading.reason}`] : []),
+      ],
+      waits:
+        stoppedBy === undefined
+          ? []
+          : await queryWaitProgress(plan, configured, { source, environment, since: stoppedBy }),
+    };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return { open: [`${id}: ${error.message}`], waits: [] };
+  }
+}
+
+/** The target time of a component whose whole server is restored from archived WAL, else undefined. */
+function findServerRestoreTime({ parts }: ComparedPlan, { node, component }: ConfiguredPart): string | undefined {
+  const choice = parts.find((part) => part.node === node && part.component === component)?.choice;
+  return choice?.kind === 'time' && choice.set === undefined ? choice.at : undefined;
+}
+
+const isPlannedForRepair = ({ parts }: ComparedPlan, part: ConfiguredPart): boolean =>
+  parts.some(({ node, component, choice }) => {
+    return node === part.node && component === part.component && choice.kind === 'repair';
+  });
+
+const toCurrentPart = ({ id, node, role, reads }: ConfiguredPart, reading: Reading, now: Date): Part => ({
+  id,
+  node,
+  role,
+  reads,
+  states: [{ choice: { kind: 'stay' }, at: now.getTime(), reading }],
+});
+
+async function readRestoreTime(
+  plan: RestorePlan,
+  { component }: ConfiguredPart,
+  source: PostgresSource,
+  environment: Context['childEnv'],
+): Promise<number | undefined> {
+  const { set, createdAt, components } = plan;
+  const part = components.find((each) => each.component === component);
+  const artifact = part?.artifact.sha256;
+  const done = (await listCompletedRestores(source, { environment })).filter((each) => {
+    return each.set === set && each.artifact === artifact && Date.parse(each.at) >= Date.parse(createdAt);
+  });
+  if (done.length > 0) return Math.max(...done.map(({ at }) => Date.parse(at)));
+  return part === undefined || 'keptAs' in part.target ? undefined : readUnmarkedRestoreTime(plan, source, environment);
+}

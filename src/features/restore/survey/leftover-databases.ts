@@ -1,0 +1,56 @@
+import { wereReplacedBySameRestore } from '../../../core/restore/leftover-databases.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { getHoldsPrefix } from '../../../vault/layout.ts';
+import { hasObjects } from '../../../vault/listing.ts';
+import type { StoredManifest } from '../../../vault/manifests.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
+import { requireNamedOrOnlyNode } from '../../shared/config.ts';
+import type { BaseContext, Context } from '../../shared/context.ts';
+import { type FoundDatabase, listLeftoverDatabases } from '../shared/leftover-databases.ts';
+import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.ts';
+import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
+
+/** A leftover database, with the command that removes it. */
+export type RemovableDatabase = FoundDatabase & { readonly remove: string };
+
+/**
+ * Databases that restores have left on a node's servers. Queries the servers only if the vault shows an earlier restore or
+ * drill. `unasked`: why the servers could not be queried.
+ */
+export async function queryLeftoverDatabases(
+  ctx: Context,
+  vault: Vault,
+  newestManifest: StoredManifest | undefined,
+): Promise<{ readonly answer: readonly RemovableDatabase[]; readonly unasked?: string }> {
+  if (newestManifest === undefined || !(await hasObjects(vault, getHoldsPrefix(newestManifest.value.node))))
+    return { answer: [] };
+  return queryWithFallback(async () => {
+    const { node } = await prepareNodeWithCapturedNameFallback(
+      ctx,
+      requireNamedOrOnlyNode(ctx.config, newestManifest.value.node),
+      vault,
+      newestManifest,
+    );
+    const sources = [...(await resolveSourcesWithSuperuserLogin(ctx, node)).values()];
+    const found = await listLeftoverDatabases(newestManifest.value.node, sources, { environment: ctx.childEnv, vault });
+    return found.map((each) => {
+      const names = found.filter((other) => other === each || wereReplacedBySameRestore(other, each));
+      return {
+        ...each,
+        remove: formatRemoveCommand(
+          ctx,
+          names.map(({ database }) => database),
+        ),
+      };
+    });
+  }, []);
+}
+
+/** The `restore remove` command for these databases. Adds `--` if a name looks like an option. */
+export const formatRemoveCommand = (ctx: BaseContext, databases: readonly string[]): string =>
+  [
+    ctx.formatCommand(['restore', 'remove']),
+    ...(databases.some((name) => name.startsWith('-')) ? ['--'] : []),
+    ...databases.map(quoteShellArg),
+  ].join(' ');

@@ -1,0 +1,47 @@
+import { LedgerholdError } from '../../../core/errors.ts';
+import {
+  findUncomparedMembersOfRestoredSources,
+  type OutsideMembers,
+  type ReadPart,
+} from '../../../core/sets/outside-members.ts';
+import type { Invariant } from '../../../core/sets/positions.ts';
+import { EndReceipt } from '../../../core/sets/receipts.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { readDocument } from '../../../vault/documents.ts';
+import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
+
+/** A component that the plan compares. */
+export interface PlannedPart extends Pick<ReadPart, 'id' | 'role' | 'backTo'> {
+  readonly node: string;
+}
+
+/** Reads the synchronizer members that are not among these parts, according to each part's newest set. */
+export async function readOutsideMembers(
+  vault: Vault,
+  parts: readonly PlannedPart[],
+  invariants: readonly Invariant[],
+): Promise<OutsideMembers[]> {
+  const unread = parts.map((part) => ({ ...part, readings: [] }));
+  if (findUncomparedMembersOfRestoredSources(unread, invariants).length === 0) return [];
+  const read = await mapConcurrent(parts, async (part) => ({
+    ...part,
+    readings: [(await tryReadNewestEndReceipt(vault, part))?.reading],
+  }));
+  return findUncomparedMembersOfRestoredSources(read, invariants);
+}
+
+/** Undefined if the newest set cannot be read. The receipt only supplies names, so that must not stop a plan. */
+export async function tryReadNewestEndReceipt(
+  vault: Vault,
+  { id, node }: PlannedPart,
+): Promise<EndReceipt | undefined> {
+  try {
+    const manifest = await readManifest(vault, node, await findNewestSetSeq(vault, node));
+    const end = manifest?.value.components.find(({ component }) => `${node}/${component}` === id)?.end;
+    return end && (await readDocument(vault, end.key, EndReceipt))?.value;
+  } catch (error) {
+    if (error instanceof LedgerholdError) return undefined;
+    throw error;
+  }
+}

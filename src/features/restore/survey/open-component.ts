@@ -1,0 +1,94 @@
+import { formatSuggestion } from '../../../core/nearest.ts';
+import {
+  describeAbsentIdentities,
+  findIdentitiesAbsence,
+  isAbsentIdentitiesArtifact,
+} from '../../../core/sets/absent-identities.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import { openDecodedArtifactStream } from '../../../vault/artifact.ts';
+import { listVaultSubfolderNames, requireSetBySelector } from '../../../vault/manifests.ts';
+import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+import type { BaseContext, VaultContext } from '../../shared/context.ts';
+import { openDecryption } from '../../shared/decryption.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { assertValidSet, listFindingTexts } from '../shared/valid-set.ts';
+import { applyDefaultNode, findNewestUsableSet } from './choose-set.ts';
+
+/** The set to read a component from, and the key that decrypts it. */
+export interface ComponentSource {
+  /** `node/number`, a number, a slot, or `latest`; default: the newest usable set. */
+  readonly set?: string;
+  readonly node?: string;
+  /** An age identity file, or `kms`. */
+  readonly identity?: string;
+}
+
+/** Opens a component of the named set, else of the newest usable one that has it. Warns if the set is not verified. */
+export async function openComponentArtifact(ctx: VaultContext, source: ComponentSource, component: string) {
+  const vault = await ctx.openVault();
+  const selection = await applyDefaultNode(ctx, source, await listVaultSubfolderNames(vault));
+  const options = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
+  const selected = await loadNamedOrNewestUsableSet(ctx, selection, options);
+  const set = await fallBackToSetWithComponent(
+    ctx,
+    selected,
+    { component, isNamed: source.set !== undefined },
+    options,
+  );
+  const artifact = requireValidArtifact(set, component);
+  const { set: id, status } = set.report;
+  if (status !== 'proven') {
+    ctx.report({
+      type: 'warning',
+      message: `${id} is not verified here: ${listFindingTexts(set, 'unknown').join('; ')}`,
+    });
+  }
+  const bytes = openDecodedArtifactStream(vault, artifact, await openDecryption(ctx, source.identity));
+  return { set, artifact, bytes };
+}
+
+/** The named set, else the newest usable one. Warns of skipped sets. */
+async function loadNamedOrNewestUsableSet(
+  ctx: BaseContext,
+  { set, node }: ComponentSource,
+  options: VerifySetOptions,
+): Promise<VerifiedSet> {
+  if (set !== undefined) {
+    const { value } = (await requireSetBySelector(options.vault, set, node)).manifest;
+    return loadCheckedSet(value.node, value.seq, options);
+  }
+  const newest = await findNewestUsableSet(node, ctx.clock.now(), options);
+  for (const { id, why } of newest.passedOver) {
+    ctx.report({ type: 'warning', message: `${id} is skipped: ${why.join('; ')}` });
+  }
+  return loadCheckedSet(newest.node, newest.seq, options);
+}
+
+/** If the newest set has no identities and the user named no set, falls back to the last set that has them. */
+async function fallBackToSetWithComponent(
+  ctx: BaseContext,
+  set: VerifiedSet,
+  { component, isNamed }: { readonly component: string; readonly isNamed: boolean },
+  options: VerifySetOptions,
+): Promise<VerifiedSet> {
+  const stored = set.proof.artifacts.find((each) => each.component === component);
+  if (stored === undefined || !isAbsentIdentitiesArtifact(stored.artifact)) return set;
+  const absence = findIdentitiesAbsence(set.manifest.value);
+  const { lastIn } = absence ?? {};
+  const why = `${set.report.set} has no ${component}: ${absence === undefined ? 'none' : describeAbsentIdentities(absence)}`;
+  if (isNamed || lastIn === undefined) {
+    throw new UsageError(why, lastIn === undefined ? 'No earlier backup has them.' : `Take them from --set ${lastIn}.`);
+  }
+  ctx.report({ type: 'warning', message: `${why}; ${lastIn} has them` });
+  const { value } = (await requireSetBySelector(options.vault, lastIn)).manifest;
+  return loadCheckedSet(value.node, value.seq, options);
+}
+
+function requireValidArtifact(set: VerifiedSet, component: string) {
+  const { report, proof } = set;
+  assertValidSet(set);
+  const artifact = proof.artifacts.find((each) => each.component === component)?.artifact;
+  if (artifact !== undefined) return artifact;
+  const names = proof.artifacts.map((each) => each.component);
+  throw new UsageError(`backup ${report.set} has no ${component}`, formatSuggestion(component, names));
+}

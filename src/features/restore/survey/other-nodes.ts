@@ -1,0 +1,117 @@
+import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import {
+  buildReaderSourceLinks,
+  describeStateConflict,
+  type Part,
+  type StateConflict,
+} from '../../../core/restore/fit.ts';
+import {
+  findPlannedSetOrTime,
+  type PlannedChoices,
+  prependPlannedPointInTimeState,
+} from '../../../core/restore/fitting-sets.ts';
+import { listAffectedPartsReadersFirst } from '../../../core/restore/network-plan.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+import type { Context } from '../../shared/context.ts';
+import { compareNetworkPositions } from './compare-positions.ts';
+import { listConfiguredDatabasesWithInvariants, listInvariants } from './parts.ts';
+import { PositionUnread, surveyAffectedParts } from './survey-parts.ts';
+
+/** What the plan restores does not fit with nodes that stay as they are. */
+export const NetworkWouldFork = defineError(
+  'NetworkWouldFork',
+  'refused',
+  (node: string, set: string, conflicts: readonly string[]) => [
+    `the network would fork with ${node} from ${set}: ${conflicts.join('; ')}`,
+    `Make a plan for all nodes with \`ledgerhold restore plan --lost ${node}\`. Nothing was changed.`,
+  ],
+);
+
+/** A restored component that does not fit with one that stays. */
+export interface NodeConflict {
+  readonly text: string;
+  /** False if only times could be compared, or only a set of the other component. */
+  readonly isCertain: boolean;
+  /** The restored component is the one that reads. */
+  readonly isReader: boolean;
+}
+
+/**
+ * Compares what a plan restores with the databases that it leaves as they are. Warns about those that do not answer, and
+ * compares their newest usable sets instead. `compared`: the survivors that are known to fit.
+ */
+export async function findConflictsWithUnrestoredDatabases(
+  ctx: Context,
+  planned: PlannedChoices,
+  verify: Pick<VerifySetOptions, 'vault' | 'publicKeys'>,
+  compared: ReadonlySet<string> = new Set(),
+): Promise<NodeConflict[]> {
+  const configured = listConfiguredDatabasesWithInvariants(ctx);
+  const invariants = listInvariants(configured);
+  const moved = new Set(configured.flatMap(({ id }) => (planned.has(id) ? [id] : [])));
+  const affected = listAffectedPartsReadersFirst(configured, invariants, moved);
+  if (affected.every((id) => moved.has(id) || compared.has(id))) return [];
+  const options = { ...verify, lookupProtocol: getProtocol, signal: ctx.signal, accept: [], now: ctx.clock.now() };
+  const { parts, unread } = await surveyAffectedParts(ctx, configured, moved, options);
+  for (const [id, why] of unread) {
+    ctx.report({
+      type: 'warning',
+      message: `not compared with the restored databases: ${new PositionUnread(id, why).message}`,
+    });
+  }
+  const all = parts.map((part) => prependPlannedPointInTimeState(part, planned));
+  const findStateIndex = ({ id, states }: Part): number =>
+    states.findIndex(({ choice, against }) =>
+      moved.has(id) ? 'set' in choice && choice.set === findPlannedSetOrTime(id, planned) : against === undefined,
+    );
+  return buildReaderSourceLinks(all, invariants).flatMap(({ lower, upper, findConflict }): NodeConflict[] => {
+    const reader = all[lower];
+    const source = all[upper];
+    if (reader === undefined || source === undefined || moved.has(reader.id) === moved.has(source.id)) return [];
+    if (compared.has(reader.id)) return [];
+    const below = findStateIndex(reader);
+    const above = findStateIndex(source);
+    const found = below < 0 || above < 0 ? undefined : findConflict(below, above);
+    if (found === undefined) return [];
+    const [side, restored, other] = moved.has(reader.id)
+      ? (['lower', reader, source] as const)
+      : (['upper', source, reader] as const);
+    const choice = other.states[findStateIndex(other)]?.choice;
+    const name = choice?.kind === 'set' ? `${other.id} of ${choice.set}` : other.id;
+    return [
+      {
+        text: `${restored.id}: ${describeStateConflict(found, side, name)}`,
+        isCertain: !unread.has(other.id) && isCertainConflict(found, side),
+        isReader: side === 'lower',
+      },
+    ];
+  });
+}
+
+/**
+ * Whether a conflict is certain. Having read an event that a restore undid is certain only if the reading component
+ * (the `lower` side) is the restored one: a reader that is not restored may have been rolled back too.
+ */
+const isCertainConflict = ({ kind }: StateConflict, restoredSideOfInvariant: 'lower' | 'upper'): boolean =>
+  ['ahead', 'absent', 'pruned', 'foreign'].includes(kind) || (kind === 'undone' && restoredSideOfInvariant === 'lower');
+
+/**
+ * Lists the pairs that would fork after a restore is undone. Only warns if they cannot be compared, because the
+ * databases are already renamed.
+ */
+export async function listForksAfterUndo(ctx: Context, plan: RestorePlan): Promise<readonly string[]> {
+  const { node, set, components } = plan;
+  const choice = { kind: 'set', set } as const;
+  const parts = components.map(({ component, role }) => {
+    return { node, component, role, lost: false, choice, rejected: [] };
+  });
+  try {
+    return (await compareNetworkPositions(ctx, { parts, waits: [] }, [plan])).forks;
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    ctx.report({ type: 'warning', message: `not compared with other nodes: ${error.message}` });
+    return [];
+  }
+}

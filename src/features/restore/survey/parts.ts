@@ -1,0 +1,110 @@
+import type { SetNode } from '../../../config/nodes.ts';
+import { isChainNode } from '../../../config/order.ts';
+import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
+import { ComponentName, type NodeName } from '../../../core/names.ts';
+import type { QueryFacts } from '../../../core/ports.ts';
+import { listAffectedPartsReadersFirst, type PartRef } from '../../../core/restore/network-plan.ts';
+import type { Invariant, Reading } from '../../../core/sets/positions.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import { openSnapshotWithoutNotes } from '../../../io/postgres/sessions/snapshot.ts';
+import { getProtocol, getSetLedger } from '../../../protocols/registry.ts';
+import { NotADocument, UnknownFormat } from '../../../vault/documents.ts';
+import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
+import { createValidatingPositionReader } from '../../backup/capture/positions.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.ts';
+import { type AgeLimit } from './stored-sets.ts';
+
+/** A database of a node in the config. */
+export interface ConfiguredPart extends PartRef {
+  readonly node: NodeName;
+  readonly component: ComponentName;
+  readonly config: SetNode;
+}
+
+/** The databases of all nodes whose ledger compares positions. */
+export const listConfiguredDatabasesWithInvariants = ({ config }: LoadedConfig): ConfiguredPart[] =>
+  config.nodes.flatMap((node) => {
+    if (isChainNode(node) || getProtocol(node.protocol).laws.length === 0) return [];
+    return Object.entries(node.components).map(([component, { role = component, reads }]) => {
+      const name = ComponentName.parse(component);
+      return {
+        id: `${node.name}/${component}`,
+        node: node.name,
+        component: name,
+        role,
+        config: node,
+        ...(reads !== undefined && { reads: `${node.name}/${reads}` }),
+      };
+    });
+  });
+
+export const listInvariants = (parts: readonly ConfiguredPart[]): Invariant[] => [
+  ...new Set(parts.flatMap(({ config }) => getProtocol(config.protocol).laws)),
+];
+
+/** Lists the ids of all parts, sources before their readers. */
+export const listIdsSourcesFirst = (parts: readonly ConfiguredPart[]): string[] =>
+  listAffectedPartsReadersFirst(parts, listInvariants(parts), new Set(parts.map(({ id }) => id))).toReversed();
+
+/** Resolves names of the form `NODE` or `NODE/COMPONENT` to part ids. Throws `UsageError`. */
+export function resolvePartIds(parts: readonly ConfiguredPart[], names: readonly string[]): ReadonlySet<string> {
+  return new Set(
+    names.flatMap((name) => {
+      const matching = parts.filter(({ id, node }) => name === id || name === node);
+      if (matching.length > 0) return matching.map(({ id }) => id);
+      const known =
+        parts.length === 0
+          ? 'The config has none that could be compared.'
+          : `Name a node or one of ${parts.map(({ id }) => id).join(', ')}.`;
+      throw new UsageError(`the config has no database ${name}`, known);
+    }),
+  );
+}
+
+/** Returns a node's limit for the age of sets. A limit from the config is never waived. */
+export const getSetAgeLimit = (node: SetNode): AgeLimit => ({
+  policy: getRestoreAgeLimit(node),
+  isOwnLimit: 'maxSetAge' in node && node.maxSetAge !== undefined,
+});
+
+/** Resolves a node's databases, even if it is stopped: names then come from its newest manifest. */
+export async function prepareNodeWithNewestSetFallback(
+  ctx: LoadedConfig,
+  node: SetNode,
+  vault: Vault,
+): Promise<PreparedNode> {
+  const newest = await readManifest(vault, node.name, await findNewestSetSeq(vault, node.name)).catch(
+    (error: unknown) => {
+      if (error instanceof NotADocument || error instanceof UnknownFormat) return undefined;
+      throw error;
+    },
+  );
+  return (await prepareNodeWithCapturedNameFallback(ctx, node, vault, newest)).node;
+}
+
+/** Runs queries in one database snapshot. Rejects with a subclass of `CaptureFailed`. */
+export async function withDatabaseSnapshot<T>(
+  source: PostgresSource,
+  environment: Readonly<Record<string, string | undefined>>,
+  work: (query: QueryFacts) => Promise<T>,
+): Promise<T> {
+  const snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment });
+  try {
+    return await work(snapshot.queryFacts);
+  } finally {
+    await snapshot.close();
+  }
+}
+
+/** Reads a part's current position. Rejects if the database certainly belongs to something else. */
+export function readCurrentPosition(
+  part: Pick<ConfiguredPart, 'component' | 'role'>,
+  { protocol, node }: Pick<PreparedNode, 'protocol' | 'node'>,
+  query: QueryFacts,
+): Promise<Reading> {
+  return createValidatingPositionReader(protocol, part, getSetLedger(node.protocol).getIdentity?.(node))(query);
+}

@@ -1,0 +1,162 @@
+import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import type { Part } from '../../../core/restore/fit.ts';
+import { listAffectedPartsReadersFirst } from '../../../core/restore/network-plan.ts';
+import {
+  listComponentRestores,
+  listPassedConsistencyCheckTimes,
+  type RestoreEntry,
+} from '../../../core/restore/restore-log.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import {
+  PROMOTION_PRECISION_MS,
+  type Promotion,
+  queryPromotionTimes,
+} from '../../../io/postgres/replication/promotion.ts';
+import { readRestoredOrTrustedEntries } from '../../../vault/restores.ts';
+import type { Backup } from '../../../vault/sets/catalogue.ts';
+import type { Context } from '../../shared/context.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+import { listCompletedRestores } from '../shared/marks.ts';
+import {
+  type ConfiguredPart,
+  getSetAgeLimit,
+  listInvariants,
+  prepareNodeWithNewestSetFallback,
+  readCurrentPosition,
+  withDatabaseSnapshot,
+} from './parts.ts';
+import {
+  type AssessedParts,
+  addCandidateStatesFromSets,
+  findEndReceipt,
+  readStoredSets,
+  type SurveyOptions,
+} from './stored-sets.ts';
+
+/** A component that survives cannot be compared with what would be restored. */
+export const PositionUnread = defineError('PositionUnread', 'unknown', (part: string, why: string) => [
+  `${part} survives, but its position cannot be read: ${why}`,
+  `Make its database reachable, or name it with --lost if it is lost too.`,
+]);
+
+/** The input for choosing a state for each part. */
+export interface PartSurvey extends AssessedParts {
+  /** By id. */
+  readonly backups: ReadonlyMap<string, Backup>;
+  /** Parts that survive and whose position cannot be read, and why. They cannot be chosen as they are. */
+  readonly unread: ReadonlyMap<string, string>;
+}
+
+/** Reads the sets of all parts that the loss affects, and the current positions of those that survive. */
+export async function surveyAffectedParts(
+  ctx: Context,
+  configured: readonly ConfiguredPart[],
+  lost: ReadonlySet<string>,
+  options: SurveyOptions,
+): Promise<PartSurvey> {
+  const affected = listAffectedPartsReadersFirst(configured, listInvariants(configured), lost).flatMap((id) => {
+    return configured.find((part) => part.id === id) ?? [];
+  });
+  const stored = await readStoredSets(new Set(affected.map(({ node }) => node)), options, ctx.config.aws);
+  const nodes = new Map<string, PreparedNode>();
+  const logs = new Map<string, readonly RestoreEntry[]>();
+  for (const { node, config } of affected) {
+    if (nodes.has(node)) continue;
+    nodes.set(node, await prepareNodeWithNewestSetFallback(ctx, config, options.vault));
+    logs.set(node, await readRestoredOrTrustedEntries(options.vault, node, options.publicKeys));
+  }
+  const present = new Map<string, CurrentState>();
+  const surveyPart = async (part: ConfiguredPart): Promise<void> => {
+    const { id, node } = part;
+    const prepared = nodes.get(node);
+    if (prepared === undefined) return;
+    const known = { prepared, isLost: lost.has(id), sets: stored.get(node) ?? [] };
+    const { restored = [], ...now } = await readCurrentState(ctx, part, known);
+    // The vault remembers a restore also after its old databases were removed.
+    const recorded = listComponentRestores(part.component, logs.get(node) ?? []);
+    const { promotion } = now;
+    // A standby's promotion is in the vault only if `restore check` ran afterwards. Otherwise only the server knows it.
+    const isKnown = promotion === undefined || recorded.some(({ at }) => at >= promotion.at - PROMOTION_PRECISION_MS);
+    const promoted = isKnown ? [] : [{ ...promotion, set: '' }];
+    present.set(id, { ...now, restored: [...restored, ...recorded, ...promoted] });
+  };
+  // Query lost servers concurrently, because each may hang until the connection times out.
+  await mapConcurrent(
+    affected.filter(({ id }) => lost.has(id)),
+    surveyPart,
+  );
+  // Read readers before their sources, because the network advances between the reads.
+  for (const part of affected) if (!lost.has(part.id)) await surveyPart(part);
+  const bare = configured.map(({ id, node, component, role, reads, config }) => {
+    // Unaffected parts stay as they are, and nothing is compared with them.
+    const { states, restored } = present.get(id) ?? {
+      states: [{ choice: { kind: 'stay' }, at: options.now.getTime() }],
+    };
+    const fitted = listPassedConsistencyCheckTimes(component, logs.get(node) ?? []);
+    return {
+      id,
+      node,
+      component,
+      role,
+      reads,
+      states,
+      fitted,
+      ...(restored && { restored }),
+      ...getSetAgeLimit(config),
+    };
+  });
+  const assessed = addCandidateStatesFromSets(bare, stored, { ...options, laws: listInvariants(configured), lost });
+  const backups = [...stored.values()].flat().map((backup) => [backup.id, backup] as const);
+  const unread = [...present].flatMap(([id, { unread: why }]) => (why === undefined ? [] : [[id, why] as const]));
+  return { ...assessed, backups: new Map(backups), unread: new Map(unread) };
+}
+
+/** A part's current state, and its earlier restores. */
+interface CurrentState extends Pick<Part, 'states' | 'restored'> {
+  /** Why the position of a surviving part cannot be read. */
+  readonly unread?: string;
+  readonly promotion?: Promotion;
+}
+
+interface PartContext {
+  readonly prepared: PreparedNode;
+  readonly isLost: boolean;
+  readonly sets: readonly Backup[];
+}
+
+async function readCurrentState(
+  ctx: Context,
+  part: ConfiguredPart,
+  { prepared, isLost, sets }: PartContext,
+): Promise<CurrentState> {
+  const source = prepared.databases.get(part.component);
+  const environment = ctx.childEnv;
+  const stay = { choice: { kind: 'stay' }, at: ctx.clock.now().getTime() } as const;
+  const toUnreadableState = (why: string): CurrentState => ({
+    states: [{ ...stay, against: `its position cannot be read: ${why}` }],
+    unread: why,
+  });
+  // An RDS database is not queried: it is compared by time only.
+  if (source === undefined) return { states: isLost ? [] : [stay] };
+  try {
+    const marks = await listCompletedRestores(source, { environment });
+    const restored = marks.flatMap(({ set, artifact, at }) => {
+      const backup = sets.find(({ id }) => id === set);
+      const artifacts = backup && findEndReceipt(backup, part.component)?.artifacts;
+      return artifacts?.some(({ sha256 }) => sha256 === artifact) === true ? [{ at: Date.parse(at), set }] : [];
+    });
+    if (isLost) return { states: [], restored };
+    const reading = await withDatabaseSnapshot(source, environment, (query) =>
+      readCurrentPosition(part, prepared, query),
+    );
+    if (reading.status === 'unknown') return toUnreadableState(reading.reason);
+    const promotion = await queryPromotionTimes(source, { environment });
+    // What a promoted server has now is from after its promotion, whatever the two clocks say.
+    const at = Math.max(stay.at, promotion?.at ?? 0);
+    return { states: [{ ...stay, at, reading }], restored, ...(promotion && { promotion }) };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    // The server of a lost database may be gone too.
+    return isLost ? { states: [] } : toUnreadableState(error.message);
+  }
+}
