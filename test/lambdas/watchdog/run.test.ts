@@ -297,6 +297,17 @@ describe('one watchdog run', () => {
     const { values, turn } = fixture(vault);
     await turn(['toy-1']);
     expect([values.get('DrillAge toy-1'), values.get('DrillFailed toy-1')]).toEqual([3600, 1]);
+    // Neither a newer backup nor a test that could not run ends the page.
+    await seal(vault, 'toy-1', '2026-11-01T08:05:00Z');
+    for (const [outcome, failed] of [
+      ['unknown', 1],
+      ['passed', 0],
+      ['unknown', 0],
+    ] as const) {
+      await recordDrill(vault, keys.signer, { ...drill, outcome });
+      await turn(['toy-1']);
+      expect([outcome, values.get('DrillFailed toy-1')]).toEqual([outcome, failed]);
+    }
     await recordDrill(vault, generateKeys().signer, drill);
     values.clear();
     await turn(['toy-1']);
