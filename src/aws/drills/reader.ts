@@ -28,7 +28,7 @@ export type ReaderDeps = (ReaderLambda | LocalReader) & {
 
 /** Poll interval. RDS takes about a minute to apply a new password. */
 const PAUSE_MS = 10_000;
-const MAX_POLLS = 12;
+const MAX_PASSWORD_MS = 180_000;
 /** After this the caller waits, because a Lambda's time is limited. */
 const MAX_BUSY_MS = 60_000;
 
@@ -45,10 +45,10 @@ const MAX_WAKE_UP_CALLS = 24;
 export const createRestoredDatabaseReader = (deps: ReaderDeps): CopyReader => ({
   read: async (target, queries, only) => {
     const password = randomBytes(24).toString('base64url');
-    await setMasterPassword(target, password, deps);
+    const busyMs = await setMasterPassword(target, password, deps);
     const question = { password, queries: queries.map(cloneQueryWithMutableColumns), ...(only && { only: [...only] }) };
     let failure: Error | undefined;
-    for (let attempt = 0; attempt < MAX_POLLS; attempt += 1) {
+    for (let waited = busyMs; waited < MAX_PASSWORD_MS; waited += PAUSE_MS) {
       await (deps.pause ?? sleep)(PAUSE_MS);
       const { status, endpoint, masterUser: user } = await requireCopy(target, deps);
       if (!READY_STATUSES.includes(status) || endpoint === undefined || user === undefined) {
@@ -72,10 +72,14 @@ const cloneQueryWithMutableColumns = ({ columns, ...query }: Parameters<CopyRead
   columns: [...columns],
 });
 
-/** A new database is available for a moment, and then refuses changes while RDS backs it up or modifies it. */
-async function setMasterPassword(target: RdsTarget, password: string, deps: ReaderDeps): Promise<void> {
+/**
+ * A new database is available for a moment, and then refuses changes while RDS backs it up or modifies it. Resolves to
+ * the milliseconds waited.
+ */
+async function setMasterPassword(target: RdsTarget, password: string, deps: ReaderDeps): Promise<number> {
   const { modify } = createSnapshotRestorer(deps.rds);
-  for (let waited = 0; !(await modify(target.snapshot.kind, target.beside, { password })); waited += PAUSE_MS) {
+  for (let waited = 0; ; waited += PAUSE_MS) {
+    if (await modify(target.snapshot.kind, target.beside, { password })) return waited;
     const { status } = await requireCopy(target, deps);
     if (waited >= MAX_BUSY_MS) throw new CopyBusy(target.beside, status);
     await (deps.pause ?? sleep)(PAUSE_MS);
