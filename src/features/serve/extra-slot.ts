@@ -74,12 +74,14 @@ export function createExtraSlotFinder(ctx: ServeContext, node: SetNode, sources:
     if (newest === undefined || needs.length === 0) return undefined;
     waiting = { needs: about, since: startedAt, ms: LOOK_AGAIN_MS };
     const prepared = await prepareSetNode(ctx, node);
-    const { ready, isRefused } = await selectReadyNeeds(ctx, prepared, needs);
-    if (isRefused && needs.length === 1) waiting = { ...waiting, ms: ASK_AGAIN_MS };
-    if (ready.length === 0) return undefined;
     const ports = { vault, clock, isHolderGone: isHolderProcessCertainlyDead };
     const attempts = await readBackupAttempts(ports, node.name, toConfiguredSources(ctx, prepared), due);
-    const { cause } = chooseBackupNeed(ready, attempts, PACE_SECONDS, clock.now()) ?? {};
+    // The node is asked last, so that it is left alone during a recovery.
+    const allowed = needs.filter((need) => chooseBackupNeed([need], attempts, PACE_SECONDS, clock.now()));
+    if (allowed.length === 0) return undefined;
+    const { ready, isRefused } = await selectReadyNeeds(ctx, prepared, allowed);
+    if (isRefused && needs.length === 1) waiting = { ...waiting, ms: ASK_AGAIN_MS };
+    const cause = ready[0]?.cause;
     if (cause === undefined || cause === 'missed') return undefined;
     waiting = undefined;
     if (pending?.after !== newest.manifest.seq || pending.slot <= due) {
