@@ -5,6 +5,8 @@ export interface LedgerCopy {
   /** `missing`: it would be lost with the node. `failing`: the same, but another check raises the alarm. */
   readonly state: 'elsewhere' | 'unconfirmed' | 'missing' | 'failing';
   readonly text: string;
+  /** It has each change at this moment, so a restore loses nothing of the ledger. */
+  readonly isInStep?: boolean;
   /** When the copy was last read, or why it was not. */
   readonly read?: string;
   /** The id of a copy that does not answer. A backup with that id in its facts knows better where the copy is. */

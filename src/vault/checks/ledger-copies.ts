@@ -55,6 +55,8 @@ export function addLedgerCopies(recovery: Recovery, copies: readonly JudgedCopy[
   const reads = copies.flatMap(({ read }) => read ?? []);
   return {
     ...(isLost ? { ...rest, restorable: 'no' } : recovery),
+    ...(copies.length > 0 &&
+      copies.every(({ state, isInStep }) => state === 'elsewhere' && isInStep) && { isReplicated: true }),
     ...(reasons.length > 0 && { reason: reasons.join('; ') }),
     ...(recovery.read && { read: { ...recovery.read, text: [recovery.read.text, ...reads].join(' · ') } }),
   };

@@ -104,7 +104,11 @@ export async function checkReplica(run: RunState, target: LightningTarget): Prom
     if (facts['settings.copy.channels']?.startsWith('missing: its database') === true)
       return cannotTell('at the backup, the node ran without the plugin. Go on only if it has sent a snapshot since');
     // The connection of a machine that lost its power can stay open.
-    return connected ? cannotTell('the old node is still connected to the replica. Go on only if it is stopped') : DONE;
+    return connected
+      ? cannotTell(
+          'the replica still has a connection from the old node. After a power cut that ends within 20 s. Go on only if the node is stopped',
+        )
+      : DONE;
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     return notDone(`${error.message}. ${error.remedy}`);
