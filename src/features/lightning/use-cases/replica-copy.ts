@@ -13,6 +13,7 @@ import { connectReplica, type Replica, type ReplicaOptions } from '../connect.ts
 import { tryReadDatabaseVars } from '../database-vars.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { readSettingsIfPresent } from '../plugin/settings.ts';
+import { getSpoolFolder, readSpoolSize } from '../plugin/spool.ts';
 import type { ReplicaStatus } from '../ports.ts';
 import { OlderState } from '../restore/restore.ts';
 import { findMissingSpoolFault } from './faults.ts';
@@ -51,6 +52,7 @@ export async function readReplicaCopy(
   const age = verifiedAt && formatSeconds(Math.max(0, Math.round(getAgeSeconds(verifiedAt, now))));
   return {
     ...locateReplica(replica.host, status),
+    isInStep: status.connected && readSpoolSize(getSpoolFolder(folder, node)) === 0,
     read: age ? `replica rebuilt ${age} ago` : 'replica not rebuilt yet',
   };
 }
