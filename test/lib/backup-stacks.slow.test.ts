@@ -112,6 +112,10 @@ describe('a node’s backup schedule on AWS', () => {
         Statement: [
           Match.objectLike({ Action: 'states:StartExecution' }),
           Match.objectLike({ Action: 'sqs:SendMessage' }),
+          Match.objectLike({
+            Action: 'lambda:InvokeFunction',
+            Resource: { 'Fn::GetAtt': [Match.stringLikeRegexp('StartMissing'), 'Arn'] },
+          }),
         ],
       }),
       Roles: [{ Ref: Match.stringLikeRegexp('SchedulesRole') }],
