@@ -6,6 +6,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="RUN_FAILED"}) == 1
         labels:
           severity: warning
+          level: notify
           alarm: RUN_FAILED
         annotations:
           summary: RUN_FAILED for {{ $labels.subject }} ({{ $labels.network }})
@@ -15,6 +16,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="ORDER_VIOLATED"}) == 1
         labels:
           severity: critical
+          level: page
           alarm: ORDER_VIOLATED
         annotations:
           summary: ORDER_VIOLATED for {{ $labels.subject }} ({{ $labels.network }})
@@ -24,6 +26,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SET_UNPROVEN"}) == 1
         labels:
           severity: warning
+          level: notify
           alarm: SET_UNPROVEN
         annotations:
           summary: SET_UNPROVEN for {{ $labels.subject }} ({{ $labels.network }})
@@ -33,15 +36,17 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="IDENTITIES_MISSING"}) == 1
         labels:
           severity: warning
+          level: notify
           alarm: IDENTITIES_MISSING
         annotations:
           summary: IDENTITIES_MISSING for {{ $labels.subject }} ({{ $labels.network }})
-          description: "the newest backup has the databases but not the node’s identities, because the validator does not give them out. This is the default of Splice from 0.10 on: set enableKeyDownload: true (Helm, splice-participant), or start with compose-enable-key-download.yaml (compose). If the keys are in KMS, write identities: { keptElsewhere: … }"
+          description: "the newest backup has the databases but not the node’s identities: the login failed, or the validator did not give them out"
           runbook: docs/runbooks/identities-missing.md
       - alert: LedgerholdSetDamaged
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SET_DAMAGED"}) == 1
         labels:
           severity: critical
+          level: page
           alarm: SET_DAMAGED
         annotations:
           summary: SET_DAMAGED for {{ $labels.subject }} ({{ $labels.network }})
@@ -51,6 +56,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="RPO_EXCEEDED"}) == 1
         labels:
           severity: critical
+          level: page
           alarm: RPO_EXCEEDED
         annotations:
           summary: RPO_EXCEEDED for {{ $labels.subject }} ({{ $labels.network }})
@@ -60,6 +66,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="REPLICATION_UNSAFE"}) == 1
         labels:
           severity: warning
+          level: notify
           alarm: REPLICATION_UNSAFE
         annotations:
           summary: REPLICATION_UNSAFE for {{ $labels.subject }} ({{ $labels.network }})
@@ -69,6 +76,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="REPLICA_FAILING"}) == 1
         labels:
           severity: critical
+          level: page
           alarm: REPLICA_FAILING
         annotations:
           summary: REPLICA_FAILING for {{ $labels.subject }} ({{ $labels.network }})
@@ -77,7 +85,8 @@ groups:
       - alert: LedgerholdDiskTooFull
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="DISK_TOO_FULL"}) == 1
         labels:
-          severity: critical
+          severity: warning
+          level: notify
           alarm: DISK_TOO_FULL
         annotations:
           summary: DISK_TOO_FULL for {{ $labels.subject }} ({{ $labels.network }})
@@ -87,6 +96,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="RETENTION_FAILED"}) == 1
         labels:
           severity: warning
+          level: notify
           alarm: RETENTION_FAILED
         annotations:
           summary: RETENTION_FAILED for {{ $labels.subject }} ({{ $labels.network }})
@@ -96,6 +106,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SECOND_VAULT_BEHIND"}) == 1
         labels:
           severity: warning
+          level: notify
           alarm: SECOND_VAULT_BEHIND
         annotations:
           summary: SECOND_VAULT_BEHIND for {{ $labels.subject }} ({{ $labels.network }})
@@ -105,6 +116,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CONSENSUS_STALLED"}) == 1
         labels:
           severity: critical
+          level: page
           alarm: CONSENSUS_STALLED
         annotations:
           summary: CONSENSUS_STALLED for {{ $labels.subject }} ({{ $labels.network }})
@@ -114,6 +126,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="BLOCKS_REPLACED"}) == 1
         labels:
           severity: critical
+          level: page
           alarm: BLOCKS_REPLACED
         annotations:
           summary: BLOCKS_REPLACED for {{ $labels.subject }} ({{ $labels.network }})
@@ -122,7 +135,8 @@ groups:
       - alert: LedgerholdMemberSuspended
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="MEMBER_SUSPENDED"}) == 1
         labels:
-          severity: critical
+          severity: warning
+          level: notify
           alarm: MEMBER_SUSPENDED
         annotations:
           summary: MEMBER_SUSPENDED for {{ $labels.subject }} ({{ $labels.network }})
@@ -132,6 +146,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="MEMBER_LAGS"}) == 1
         labels:
           severity: warning
+          level: notify
           alarm: MEMBER_LAGS
         annotations:
           summary: MEMBER_LAGS for {{ $labels.subject }} ({{ $labels.network }})
@@ -141,6 +156,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="BACKFILL_STALLED"}) == 1
         labels:
           severity: warning
+          level: notify
           alarm: BACKFILL_STALLED
         annotations:
           summary: BACKFILL_STALLED for {{ $labels.subject }} ({{ $labels.network }})
@@ -150,6 +166,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="KEY_ENDANGERED"}) == 1
         labels:
           severity: critical
+          level: page
           alarm: KEY_ENDANGERED
         annotations:
           summary: KEY_ENDANGERED for {{ $labels.subject }} ({{ $labels.network }})
@@ -158,7 +175,8 @@ groups:
       - alert: LedgerholdKeyUnconfirmed
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="KEY_UNCONFIRMED"}) == 1
         labels:
-          severity: critical
+          severity: warning
+          level: notify
           alarm: KEY_UNCONFIRMED
         annotations:
           summary: KEY_UNCONFIRMED for {{ $labels.subject }} ({{ $labels.network }})
@@ -167,16 +185,18 @@ groups:
       - alert: LedgerholdDrillFailed
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="DRILL_FAILED"}) == 1
         labels:
-          severity: warning
+          severity: critical
+          level: page
           alarm: DRILL_FAILED
         annotations:
           summary: DRILL_FAILED for {{ $labels.subject }} ({{ $labels.network }})
-          description: "the last restore test of a node did not pass: its newest backup could perhaps not be restored"
+          description: "a restore test of a node has failed, and none has passed since: newer backups may have the same fault"
           runbook: docs/runbooks/drill-failed.md
       - alert: LedgerholdDrillOverdue
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="DRILL_OVERDUE"}) == 1
         labels:
           severity: warning
+          level: notify
           alarm: DRILL_OVERDUE
         annotations:
           summary: DRILL_OVERDUE for {{ $labels.subject }} ({{ $labels.network }})
@@ -186,6 +206,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CLOCK_WRONG"}) == 1
         labels:
           severity: critical
+          level: page
           alarm: CLOCK_WRONG
         annotations:
           summary: CLOCK_WRONG for {{ $labels.subject }} ({{ $labels.network }})
@@ -195,6 +216,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="NODE_WENT_BACK"}) == 1
         labels:
           severity: critical
+          level: page
           alarm: NODE_WENT_BACK
         annotations:
           summary: NODE_WENT_BACK for {{ $labels.subject }} ({{ $labels.network }})
@@ -204,6 +226,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="VAULT_BEHIND"}) == 1
         labels:
           severity: critical
+          level: page
           alarm: VAULT_BEHIND
         annotations:
           summary: VAULT_BEHIND for {{ $labels.subject }} ({{ $labels.network }})
@@ -213,6 +236,7 @@ groups:
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CHECK_FAILED"}) == 1
         labels:
           severity: critical
+          level: page
           alarm: CHECK_FAILED
         annotations:
           summary: CHECK_FAILED for {{ $labels.subject }} ({{ $labels.network }})
@@ -222,6 +246,7 @@ groups:
         expr: min by (namespace, network) (ledgerhold_assessment_stale{network!=""}) == 1
         labels:
           severity: critical
+          level: page
           alarm: WATCHDOG_SILENT
         annotations:
           summary: The checks of {{ $labels.network }} hang
@@ -232,6 +257,7 @@ groups:
         for: 15m
         labels:
           severity: critical
+          level: page
           alarm: SILENT
         annotations:
           summary: No checks from serve{{ with $labels.network }} of {{ . }}{{ end }}
