@@ -36,6 +36,8 @@ export interface LedgerDashboardProps {
 /** Limits of CloudWatch: alarms in a widget, and log groups in a query. */
 const MAX_ALARMS_PER_WIDGET = 100;
 const MAX_LOG_GROUPS_PER_QUERY = 50;
+/** Each takes about 100 bytes of a template that may have 1 MB. It is enough for over 100 nodes. */
+const MAX_ALARMS = 1_000;
 
 /** A network's CloudWatch dashboard: findings, alarms, age of the newest verified sets, runs, failures and quotas. */
 export class LedgerDashboard extends Construct {
@@ -111,11 +113,13 @@ const createFindingsWidget = ({ watchdogLog }: LedgerDashboardProps): IWidget =>
 
 function createAlarmWidgets(arns: readonly string[]): IWidget[] {
   // The widget reads only the ARN, which older and newer CDKs take from different fields.
-  const alarms = arns.map((alarmArn) => ({ alarmArn, alarmRef: { alarmArn } }) as unknown as IAlarm);
+  const alarms = arns
+    .slice(0, MAX_ALARMS)
+    .map((alarmArn) => ({ alarmArn, alarmRef: { alarmArn } }) as unknown as IAlarm);
   return Array.from({ length: Math.ceil(alarms.length / MAX_ALARMS_PER_WIDGET) }, (_, index) => {
     const some = alarms.slice(index * MAX_ALARMS_PER_WIDGET, (index + 1) * MAX_ALARMS_PER_WIDGET);
     return new AlarmStatusWidget({
-      title: 'Alarms',
+      title: alarms.length < arns.length ? `${alarms.length} of ${arns.length} alarms` : 'Alarms',
       width: 24,
       height: 6,
       alarms: some,

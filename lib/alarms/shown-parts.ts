@@ -3,6 +3,7 @@ import { CfnAlarm } from 'aws-cdk-lib/aws-cloudwatch';
 import { CfnStateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
 import { getNamePrefix } from '../../src/core/deployed-names.ts';
+import { getRegionPartition } from '../../src/core/partitions.ts';
 import { StepLambda } from '../step-lambda.ts';
 
 /** What a network's dashboard shows of the app. */
@@ -26,8 +27,10 @@ export function findShownParts(backup: Construct, network: string): ShownParts {
     const name: unknown = isInAccount && stack.resolve(token);
     return typeof name === 'string' && name.includes(prefix) ? name : undefined;
   };
+  // A reference in each ARN would double the size of the dashboard in the template.
+  const partition = Token.isUnresolved(own.region) ? own.partition : getRegionPartition(own.region);
   const formatArn = ({ stack: { region } }: CfnResource, service: string, resource: string, resourceName: string) =>
-    own.formatArn({ service, region, resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
+    own.formatArn({ partition, service, region, resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
   const alarmArns = all.flatMap((each) => {
     const name = each instanceof CfnAlarm && readOurName(each, each.alarmName);
     return name ? formatArn(each, 'cloudwatch', 'alarm', name) : [];
