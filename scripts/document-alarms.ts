@@ -48,7 +48,7 @@ lost event hides nothing.
 - A node has an alarm for each of its components, and ${countNodeAlarms({ components: [] })} more.
 - Restore tests have alarms only with [\`aws.drills\`](drills.md).
 
-The CloudWatch dashboard \`ledgerhold-NETWORK\` shows the age of the backups, raised alarms, runs and quotas, for up to 500 series
+The CloudWatch dashboard \`ledgerhold-NETWORK\` shows the present findings, the alarms and workflows, the age of the backups and quotas, for up to 500 series
 of one metric.
 
 Metrics, in the namespace \`${NAMESPACE}\`:

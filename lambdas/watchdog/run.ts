@@ -149,7 +149,10 @@ async function watchNode(
   const hasBackups = await tryMeasure('RpoAge', about, () => emitBackupAge(watched, node, inspector, held));
   const hasRuns = await tryMeasure('ScheduleSilence', about, () => emitRunTimes(node, inspector, held));
   await tryMeasure('DrillAge', about, () => emitDrillOutcome(node, inspector, gauges));
-  if (!hasBackups || !hasRuns) return void held.release([]);
+  if (!hasBackups || !hasRuns) {
+    held.release([]);
+    return undefined;
+  }
   const options = { clock, timeoutSeconds: CHECK_TIMEOUT_SECONDS };
   const found = await mapConcurrent(createVaultCheckJobs(node, inspector), (job) => runCheckJob(job, options), 1);
   const results = await addWaits(found, [node], waitPorts);

@@ -50,7 +50,11 @@ export async function runInAccount(place: AwsLocation, signal: AbortSignal): Pro
     exit = getExitCode(signal.aborted ? signal.reason : error);
     console.error(signal.aborted ? 'Interrupted.' : formatFailure(error, exit).join('\n'));
   }
-  await removeAndReport(target, place).finally(() => rm(cwd, { recursive: true, force: true }));
+  try {
+    await removeAndReport(target, place);
+  } finally {
+    await rm(cwd, { recursive: true, force: true });
+  }
   return exit;
 }
 

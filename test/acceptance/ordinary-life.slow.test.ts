@@ -93,7 +93,8 @@ notify:
     expect((await fixture.run(maintenance)).status).toBe(0);
     await network.halt();
     const database = await connectPostgres(network.participantUrl);
-    await database.query('CREATE TABLE added_by_the_upgrade (id int)').finally(() => database.end());
+    await database.query('CREATE TABLE added_by_the_upgrade (id int)');
+    await database.end();
     await network.resume();
     expect((await fixture.run(['nodes', 'end-maintenance'])).status).toBe(0);
     await expectBackup(3, { extra: 'maintenance' }, () => restartServe(atOldAddress));

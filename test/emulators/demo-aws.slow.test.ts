@@ -358,7 +358,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
 
       test('after Ctrl-C the demo goes on to remove the trial', async () => {
         const child = startAndAccept(...REAL_ACCOUNT);
-        child.stdout.on('data', (text: Buffer) => /is killed|Removing/.test(`${text}`) && child.kill('SIGINT'));
+        child.stdout.on('data', (text: Buffer) => /is killed|Removing/.test(text.toString()) && child.kill('SIGINT'));
         const stdout = expect.stringContaining('The trial is removed');
         expect(await waitForResult(child)).toMatchObject({ status: 130, stdout, stderr: 'Interrupted.\n' });
       });

@@ -57,7 +57,7 @@ test('records that are appended at once each get a number of their own', async (
   const vault = new MemoryVault();
   const append = (by: string) => appendRecord(vault, toLog('holds/one/'), (n) => ({ n, by }));
   await Promise.all(['a', 'b', 'c'].map(append));
-  expect([...vault.objects].map(([key, bytes]) => `${key} ${Buffer.from(bytes)}`)).toEqual([
+  expect([...vault.objects].map(([key, bytes]) => `${key} ${Buffer.from(bytes).toString()}`)).toEqual([
     'holds/one/00000001.json {"by":"a","n":1}',
     'holds/one/00000002.json {"by":"b","n":2}',
     'holds/one/00000003.json {"by":"c","n":3}',

@@ -47,7 +47,7 @@ export const createRestoredDatabaseReader = (deps: ReaderDeps): CopyReader => ({
     const password = randomBytes(24).toString('base64url');
     const busyMs = await setMasterPassword(target, password, deps);
     const question = { password, queries: queries.map(cloneQueryWithMutableColumns), ...(only && { only: [...only] }) };
-    let failure: Error | undefined;
+    let failure: Error = new CopyBusy(target.beside, 'changing its password');
     for (let waited = busyMs; waited < MAX_PASSWORD_MS; waited += PAUSE_MS) {
       await (deps.pause ?? sleep)(PAUSE_MS);
       const { status, endpoint, masterUser: user } = await requireCopy(target, deps);

@@ -22,10 +22,10 @@ export interface CheckInfo {
 }
 
 /** A finding as a check returns it. `toFindings` adds what all findings of the check have in common. */
-export interface CheckFinding {
+export interface CheckFinding<R extends Remedy = Remedy> {
   readonly level: Severity;
   readonly text: string;
-  readonly remedy?: Remedy;
+  readonly remedy?: R;
   /** What kind of problem this is. Default: `violation` for the level `fail`, `unknown` for the level `unknown`. */
   readonly kind?: ErrorKind;
   /** Overrides the check's alarm. A warning raises an alarm only if it names one. */
@@ -52,13 +52,25 @@ export interface CheckResult {
   readonly findings: readonly CheckFinding[];
 }
 
-export const toOkFinding = (text: string): CheckFinding => ({ level: 'ok', text });
-export const toWarnFinding = (text: string, remedy: Remedy): CheckFinding => ({ level: 'warn', text, remedy });
-export const toFailFinding = (text: string, remedy: Remedy): CheckFinding => ({ level: 'fail', text, remedy });
-export const toUnknownFinding = (text: string, remedy: Remedy): CheckFinding => ({ level: 'unknown', text, remedy });
+export const toOkFinding = (text: string): CheckFinding<never> => ({ level: 'ok', text });
+export const toWarnFinding = <R extends Remedy>(text: string, remedy: R): CheckFinding<R> => ({
+  level: 'warn',
+  text,
+  remedy,
+});
+export const toFailFinding = <R extends Remedy>(text: string, remedy: R): CheckFinding<R> => ({
+  level: 'fail',
+  text,
+  remedy,
+});
+export const toUnknownFinding = <R extends Remedy>(text: string, remedy: R): CheckFinding<R> => ({
+  level: 'unknown',
+  text,
+  remedy,
+});
 
 /** Listed as "not checked". `doctor` shows it as a warning. */
-export const toSkippedFinding = (text: string, remedy: Remedy): CheckFinding => ({
+export const toSkippedFinding = <R extends Remedy>(text: string, remedy: R): CheckFinding<R> => ({
   ...toWarnFinding(text, remedy),
   isSkipped: true,
 });

@@ -45,7 +45,7 @@ export const notificationsCheck: Check = {
 };
 
 /** A dead man's switch learns only of pages. */
-export function checkReceivers(notify: NonNullable<Config['notify']>): CheckFinding[] {
+export function checkReceivers(notify: NonNullable<Config['notify']>): CheckFinding<string>[] {
   if (Object.keys(notify).join() !== 'deadMansSwitch') return [];
   const text =
     'only a dead man’s switch is configured, so an alarm that does not page, such as a failed backup, reaches nobody';

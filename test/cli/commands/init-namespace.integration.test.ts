@@ -159,7 +159,7 @@ test('the recovery page leads to the stored config in a new cluster, and the pod
   expect(printed.stdout).toContain(command);
 
   await writeFile(at('second/identity.txt'), await read('identity.txt'));
-  const more = splitShellWords(`${page.match(/--namespace \w+/)} --image example.test:5000/lh:1`);
+  const more = splitShellWords(`${page.match(/--namespace \w+/)?.[0]} --image example.test:5000/lh:1`);
   const refused = await run(['init', '--vault', getVault(), ...more], { cwd: at('second') });
   expect(refused.stderr).toContain('has backups already');
   const { stdout } = await run([...splitShellWords(command), ...more], { cwd: at('second') });

@@ -47,7 +47,9 @@ describe('with a role path and a permissions boundary', () => {
 
   test('each role has the path, and each ARN of a role names one that is deployed', () => {
     const deployed = [stack, second].flatMap((each) =>
-      listProperties(each, 'IAM::Role').map(({ Path, RoleName }) => `${each.account}:role${Path}${RoleName}`),
+      listProperties(each, 'IAM::Role').map(
+        ({ Path, RoleName }) => `${each.account}:role${String(Path)}${String(RoleName)}`,
+      ),
     );
     const text = JSON.stringify([stack, second, member].map((each) => Template.fromStack(each).toJSON()));
     const named = new Set(text.match(/\d{12}:role[\w/]*\/ledgerhold-\w+/g));

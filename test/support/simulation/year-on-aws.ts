@@ -103,7 +103,7 @@ async function deploy(year: Year) {
     watch: async () => {
       const gauges = new Map<string, number>();
       const problems: HealthFinding[] = [];
-      const note: Journal['note'] = (event, { alarm, text, ...fields } = {}) =>
+      const note: Journal['note'] = (event, { alarm, text, ...fields }) =>
         void (event === 'found' && alarm && problems.push({ ...fields, alarm, message: text } as HealthFinding));
       await runWatchdog(
         { network: NetworkName.parse(NETWORK), snapshots: false, ofNetwork: true, keys: [], nodes: [watched] },

@@ -10,8 +10,7 @@ export interface Service {
   readonly state: 'up' | 'changing' | 'down';
 }
 
-export interface Obstacle extends CheckFinding {
-  readonly remedy?: string;
+export interface Obstacle extends CheckFinding<string> {
   /** Another user or machine may not have it, so `doctor` only warns. */
   readonly isLocal?: boolean;
 }

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { RetainedUnusable } from '../../../../src/aws/retained.ts';
 import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
+import { PLAIN_SETUP, renderRemedy } from '../../../../src/core/checks/remedy.ts';
 import { NetworkName } from '../../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../../src/core/vault.ts';
 import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
@@ -59,7 +60,9 @@ async function runCheck(
       isDeployed: async () => isDeployed,
     }).run(given),
   );
-  return findings.map(({ level, text, remedy }) => [level, text, remedy ?? ''].join(' '));
+  return findings.map(({ level, text, remedy }) =>
+    [level, text, renderRemedy(remedy ?? '', PLAIN_SETUP).remedy].join(' '),
+  );
 }
 
 test('doctor allows reusing the vault and keys of the same network’s deleted stack', async () => {

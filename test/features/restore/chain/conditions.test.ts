@@ -127,7 +127,13 @@ function withStoredKey(keyPath: string): NodeIdentity {
     isOwnedByRoot: false,
     data: btoa(JSON.stringify({ '': btoa('key') })),
   };
-  return { id: KEYS.own.id, isListed: true, keyPath, files: new Map([[keyPath, stored as never]]) };
+  return {
+    id: KEYS.own.id,
+    isListed: true,
+    keyPath,
+    files: new Map([[keyPath, stored as never]]),
+    locate: (path) => path,
+  };
 }
 
 // Only root can make a file of root's.

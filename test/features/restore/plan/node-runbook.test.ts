@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { Instant } from '../../../../src/core/names.ts';
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { DrillRecord } from '../../../../src/core/sets/drill.ts';
 import { formatNodeRunbook } from '../../../../src/features/restore/plan/runbooks/node.ts';
@@ -56,7 +57,7 @@ const planned = {
   passedOver: [],
   full: false,
   now: new Date(at),
-  until: at,
+  until: Instant.parse(at),
   drill: undefined,
   apply: 'ledgerhold restore apply plan.json --fenced',
   preview: 'ledgerhold restore apply plan.json --dry-run',

@@ -121,7 +121,7 @@ const SEED_TIMEOUT_MS = 3000;
 /** A new node tries only one peer. If that is down, it exits and deletes its folder. A restore test asks no peer. */
 async function writeSeed(run: RunState, folder: string, seeds: readonly string[], isLive: boolean): Promise<void> {
   const answers = await Promise.all(
-    seeds.map((seed) => {
+    seeds.map(async (seed) => {
       const [, host = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(seed) ?? [];
       return !isLive || isListening({ host, port: Number(port), timeout: SEED_TIMEOUT_MS }).catch(() => false);
     }),
