@@ -73,16 +73,18 @@ export async function findNewestPassedDrill(
 export async function readDecidingDrill(vault: Vault, node: string, trust: Trust): Promise<StoredDrill | undefined> {
   const last = await findNewestDrillNumber(vault, node);
   let newest: StoredDrill | undefined;
+  let newestWithResult: StoredDrill | undefined;
   for (let n = last; n > Math.max(0, last - MAX_DRILLS_SEARCHED); n -= 1) {
     const key = getDrillKey(node, n);
     const drill = { key, record: await readDrillIfTrusted(vault, key, trust) };
     newest ??= drill;
     const rebuild = drill.record?.steps.find(({ kind }) => kind === 'rebuild')?.outcome;
-    if (rebuild === 'failed' || (drill.record?.outcome === 'failed' && newest.record?.outcome !== 'passed'))
-      return drill;
-    if (rebuild !== 'unknown' && drill.record?.outcome !== 'unknown') return newest;
+    if (rebuild === 'failed') return drill;
+    if (drill.record?.outcome === 'unknown') continue;
+    newestWithResult ??= drill;
+    if (rebuild !== 'unknown') break;
   }
-  return newest;
+  return newestWithResult?.record?.outcome === 'failed' ? newestWithResult : newest;
 }
 
 async function readDrillIfTrusted(vault: Vault, key: string, trust: Trust): Promise<DrillRecord | undefined> {
