@@ -64,7 +64,7 @@ nodes:
     // As after a restart of the machine.
     await note(createLeaseHolderId().replace(/\/[^/]*/, '/earlier-boot'));
     const { stdout } = await cli('status');
-    expect(stdout).toMatch(/was killed before it had started it again\n +→ Run `ledgerhold doctor`/);
+    expect(stdout).toMatch(/was killed before it had started it again \[page\]\n +→ Run `ledgerhold doctor`/);
     expect(stdout).not.toContain('Wait for it');
   });
 
