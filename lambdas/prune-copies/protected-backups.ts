@@ -5,6 +5,7 @@ import { listData } from '../../src/core/kinds/kinds.ts';
 import { parseSetSeq } from '../../src/core/names.ts';
 import { listRecordedFaults } from '../../src/core/restore/faults.ts';
 import { getIdentitiesState } from '../../src/core/sets/absent-identities.ts';
+import { isExtraBackup } from '../../src/core/sets/extra-backup.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { listIdentities } from '../../src/core/sets/node-identities.ts';
 import { findPruningWindowHours, type PruningWindows } from '../../src/core/sets/pruning-windows.ts';
@@ -74,11 +75,17 @@ export async function listProtectedBackups(
         ({ seq, isWhole, isVerified }) => isWhole && isVerified && listRecordedFaults(evidence, { seq }).length === 0,
       )
       .sort((a, b) => b.seq - a.seq);
-    const expired = new Set(selectExpired(usable.flatMap(({ parts }) => parts)).map(({ seq }) => seq));
+    const selectKept = (some: typeof usable) => {
+      const expired = new Set(selectExpired(some.flatMap(({ parts }) => parts)).map(({ seq }) => seq));
+      return some.filter(({ seq }) => !expired.has(seq));
+    };
     const withIdentities = usable.find(({ hasIdentities }) => hasIdentities);
     const kept = [
       ...backups.filter(({ seq, isPinned }) => isPinned || holds.has(seq) || refusals.has(seq)),
-      ...usable.filter((backup) => backup === withIdentities || !expired.has(backup.seq)),
+      ...(withIdentities === undefined ? [] : [withIdentities]),
+      ...selectKept(usable),
+      // Extra backups take the place of no other.
+      ...selectKept(usable.filter(({ manifest }) => manifest !== undefined && !isExtraBackup(manifest))),
     ];
     for (const { seq } of kept) found.add(formatBackup({ node, seq }));
     markSetsThatCloseGaps(

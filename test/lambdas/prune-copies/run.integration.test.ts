@@ -157,6 +157,17 @@ describe('retention in the second account', () => {
     expect(await prune({ daily: 2 })).toMatchObject({ removed: 2 });
   });
 
+  test('in off-site retention, extra backups take the place of no other', async () => {
+    await liveDays('manual', 'manual', 'manual');
+    for (const extra of ['changes', 'maintenance'] as const) {
+      await seal(toSlot(fixture.now()), { ...fixture, kmsKey: KEY, extra });
+      await copyAll();
+      fixture.pass(DAY);
+    }
+    await prune({ keepLast: 2 });
+    expect(listCopiedBackups()).toEqual(['toy-1/2', 'toy-1/3', 'toy-1/4', 'toy-1/5']);
+  });
+
   test('off-site retention keeps an old backup that passed a restore test, but not one that only failed', async () => {
     await liveDays('manual', 'manual', 'manual', 'manual');
     const at = fixture.now().toISOString();

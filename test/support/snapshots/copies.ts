@@ -6,6 +6,7 @@ import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
 import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
 import { type Instant, NodeName } from '../../../src/core/names.ts';
 import type { LogFields } from '../../../src/core/ports.ts';
+import type { ExtraCause } from '../../../src/core/sets/extra-backup.ts';
 import type { Reason } from '../../../src/core/sets/manifest.ts';
 import { buildSnapshotCopyOrder, SnapshotCopy, type UncopiedSnapshot } from '../../../src/core/snapshots/copies.ts';
 import type { SnapshotReference } from '../../../src/core/snapshots/snapshots.ts';
@@ -85,9 +86,14 @@ export async function seal(
     now,
     kmsKey,
     reason = 'manual',
-  }: Pick<ReturnType<typeof createTwoAccounts>, 'here' | 'vault' | 'now'> & { kmsKey: string | null; reason?: Reason },
+    extra,
+  }: Pick<ReturnType<typeof createTwoAccounts>, 'here' | 'vault' | 'now'> & {
+    kmsKey: string | null;
+    reason?: Reason;
+    extra?: ExtraCause;
+  },
 ): Promise<void> {
-  const run = buildToyRun(slot, { reason });
+  const run = buildToyRun(slot, { reason, ...(extra && { extra }) });
   const steps = createToySteps({ vault, keys, now }, run);
   const ports = { ...steps.ports, captures: createSnapshotCaptures(vault, kinds, now, kmsKey) };
   const { fence } = await steps.claim();
