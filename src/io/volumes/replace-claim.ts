@@ -55,7 +55,10 @@ export async function prepareClaimReplacement(
     throw refuse(`this account may not ${right}`, 'Grant that right. In the chart, set `rbac.restore: true`.');
   }
   if (!isRetained && snapshot?.status?.readyToUse !== true)
-    throw refuse(`the volume snapshot ${spec.dataSource.name} is gone or not ready`, 'Make a plan for another backup.');
+    throw refuse(
+      `the volume snapshot ${spec.dataSource.name} is gone or not ready`,
+      `${snapshot === undefined ? 'Make' : 'Run this again when it is ready, or make'} a plan for another backup.`,
+    );
   return {
     async assertUnused() {
       const pod = (await listPods(name, kubectl)).find(({ hasClaim }) => hasClaim);

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { KubectlFailed } from './errors.ts';
 import type { Kubectl } from './kubectl.ts';
 import { type RestoringClaim, waitUntilSnapshotReady } from './snapshot.ts';
 
@@ -14,9 +15,13 @@ const Contents = z.object({
   ),
 });
 
-/** The storage's ids of the cluster's snapshots that outlive their namespace. */
+/** The storage's ids of the cluster's snapshots that outlive their namespace. None without the right to list them. */
 export async function listSnapshotHandles(kubectl: Kubectl): Promise<Set<string>> {
-  const { items } = await kubectl.runJson(['get', 'volumesnapshotcontents'], Contents);
+  const { items } = await kubectl.runJson(['get', 'volumesnapshotcontents'], Contents).catch((error: unknown) => {
+    // A role that was written for 0.4.0 may only get them.
+    if (error instanceof KubectlFailed && error.message.includes('is forbidden')) return { items: [] };
+    throw error;
+  });
   return new Set(
     items.flatMap(({ spec, status }) => (spec.deletionPolicy === 'Retain' ? (status?.snapshotHandle ?? []) : [])),
   );

@@ -23,7 +23,7 @@ export const ClaimMetadata = z.object({
 
 /** The custom resource that owns a claim, as CloudNativePG's Cluster does. A StatefulSet finds its claims by name. */
 export function findClaimOperator({ ownerReferences = [] }: z.infer<typeof ClaimMetadata> = {}): string | undefined {
-  const owner = ownerReferences.find(({ apiVersion }) => apiVersion.includes('.'));
+  const owner = ownerReferences.find(({ apiVersion, kind }) => apiVersion.includes('.') && kind !== 'StatefulSet');
   return owner && `${owner.kind} ${owner.name} (${owner.apiVersion})`;
 }
 

@@ -1,9 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { listWithRetained } from '../../../src/core/sets/volumes.ts';
+import { KubectlFailed } from '../../../src/io/volumes/errors.ts';
 import type { Kubectl } from '../../../src/io/volumes/kubectl.ts';
 import { assertClaimCanBeSnapshotted } from '../../../src/io/volumes/preflight.ts';
 import { prepareClaimReplacement } from '../../../src/io/volumes/replace-claim.ts';
-import type { RestoringClaim } from '../../../src/io/volumes/snapshot.ts';
+import { listSnapshotHandles } from '../../../src/io/volumes/retained.ts';
+import { findClaimOperator, type RestoringClaim } from '../../../src/io/volumes/snapshot.ts';
 
 const WANTED = {
   kind: 'PersistentVolumeClaim',
@@ -95,4 +97,17 @@ test('snapshots that would be deleted with their namespace get a warning', async
   expect(await listRisks(openWithOwner('apps/v1', 'Delete'))).toEqual([
     expect.stringContaining('deleting its namespace'),
   ]);
+});
+
+test('an account that may not list the contents finds none, but another failure is not hidden', async () => {
+  const list = (why: string) =>
+    listSnapshotHandles({ runJson: () => Promise.reject(new KubectlFailed('kubectl get', why)) } as never);
+  const denial = 'Error from server (Forbidden): volumesnapshotcontents.snapshot.storage.k8s.io is forbidden: User';
+  expect(await list(denial)).toEqual(new Set());
+  await expect(list('connection refused')).rejects.toThrow('connection refused');
+});
+
+test('a StatefulSet of another API group is no operator', () => {
+  const ownerReferences = [{ apiVersion: 'apps.kruise.io/v1beta1', kind: 'StatefulSet', name: 'pg' }];
+  expect(findClaimOperator({ ownerReferences })).toBeUndefined();
 });

@@ -1,8 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from '@jest/globals';
+import { afterAll, afterEach, expect, test } from '@jest/globals';
 import { getImportStepName } from '../../../../src/core/chain/recovery-time.ts';
+import { updateMark } from '../../../../src/features/restore/ledgers/chain/datadir.ts';
 import type { FoundState } from '../../../../src/features/restore/ledgers/chain/state-source.ts';
 import { createStateWriter } from '../../../../src/features/restore/ledgers/chain/store-state.ts';
 import { noEncryption } from '../../../../src/io/no-encryption.ts';
@@ -11,6 +12,7 @@ import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const datadir = mkdtempSync(join(tmpdir(), 'ledgerhold-budget-'));
 afterAll(() => rmSync(datadir, { recursive: true }));
+afterEach(() => updateMark(datadir, { holdsPrivateState: false }));
 
 const BLOCKS_A_DAY = 43_200;
 /** A day's blocks import in three minutes. */
@@ -47,4 +49,21 @@ test('over a month of a slow chain, the budget saves four fifths of the uploads,
   const budgeted = await playMonth();
   expect(budgeted.bytes).toBeLessThan(always.bytes / 5);
   expect(budgeted.longestImportMs).toBeLessThanOrEqual(33 * 60_000);
+});
+
+test('an encrypted state is replaced within the budget once the recipients have changed', async () => {
+  await updateMark(datadir, { holdsPrivateState: true });
+  const shared = { vault: new MemoryVault(), janitor: { remove: async () => {} }, signer: generateKeys().signer };
+  const play = (number: number, recipients: string[], base?: FoundState) => {
+    const store = { ...shared, encryption: { ...noEncryption, encoding: 'age', recipients } };
+    const test = { manifest: { network: 'acme', node: 'chain', seq: number }, steps: [], found: base ? [base] : [] };
+    const times = { clock: { now: () => new Date(0) }, elapsed: () => 0 };
+    const writer = createStateWriter(async () => store as never, { ...test, ...times } as never);
+    if (base !== undefined) writer.onTried(base, 'used');
+    const head = { number, hash: `0x${'a'.repeat(64)}`, stateRoot: '0x', client: 'besu/v26.2.0' };
+    return writer.store({ client: 'besu', places: { datadir, args: [] } } as never, head, false);
+  };
+  const first = await play(1, ['a', 'b']);
+  expect((await play(2, ['b', 'a'], first))?.state.head.number).toBe(1);
+  expect((await play(3, ['a', 'c'], first))?.state.head.number).toBe(3);
 });

@@ -13,6 +13,7 @@ import type { Clock, Encryption, Signer } from '../../../../core/ports.ts';
 import type { Artifact } from '../../../../core/sets/receipts.ts';
 import { isSameVault, type Vault, type VaultJanitor } from '../../../../core/vault.ts';
 import { streamFolderAsTar } from '../../../../io/compression/pack.ts';
+import { sha256 } from '../../../../io/digest.ts';
 import { noEncryption } from '../../../../io/no-encryption.ts';
 import { parseClientVersion } from '../../../../protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
@@ -64,9 +65,12 @@ export function createStateWriter(openStore: () => Promise<StateStore>, test: Te
     },
     store: async (job, head, isPartial) => {
       if (head.number === (base?.state.head.number ?? 0)) return base;
-      if (!isPartial && base !== undefined && isGoodEnough(base, head, test)) return base;
+      const kept = !isPartial && base !== undefined && isGoodEnough(base, head, test) ? base : undefined;
+      if (kept !== undefined && !isStateEncrypted(kept.state)) return kept;
       try {
         const store = await openStore();
+        // The test's own key may open a state that the operator's new key does not.
+        if (kept?.state.archive.key.endsWith(formatArchiveSuffix(store.encryption))) return kept;
         const earlier = await listStates(store.vault, test.manifest.node);
         const stored = await writeState(store, job, test, { head, isPartial, base: base?.state });
         const own = usable.filter(
@@ -166,6 +170,13 @@ async function noteUnannouncedPrivateState(job: ChainRestore): Promise<void> {
     await updateMark(datadir, { holdsPrivateState: true });
 }
 
+/** Tells for whom an archive is encrypted. The document cannot: earlier versions refuse a field that they do not know. */
+function formatArchiveSuffix({ encoding, recipients }: Encryption): string {
+  if (encoding === undefined) return '.tar.zst';
+  const tag = recipients && sha256(Buffer.from(recipients.toSorted().join(' '))).slice(0, 16);
+  return `${tag === undefined ? '' : `.${tag}`}.tar.zst.${encoding}`;
+}
+
 async function writeArchive(
   store: StateStore,
   { client, places: { datadir }, signal }: ChainRestore,
@@ -178,7 +189,7 @@ async function writeArchive(
     throw new UsageError('private state is only stored encrypted', 'Set `encryption` in the config.');
   const toError = (path: string, why: string) => new ClientFailed(`${path} cannot be read`, why);
   const tar = streamFolderAsTar({ folder: datadir, toError }, CLIENT_COMMANDS[client].ownFiles);
-  const key = `${stem}.tar.zst${encryption.encoding === undefined ? '' : `.${encryption.encoding}`}`;
+  const key = `${stem}${formatArchiveSuffix(encryption)}`;
   const options = {
     content: 'chain-state-tar',
     compress: 'zstd',
