@@ -61,8 +61,10 @@ export function addWaits(
     // Running nodes cannot fit their backups, or each other, while only some are restored.
     const isOfRecovery = isAbsence || (check.needs === 'node' && alarm === 'CHECK_FAILED');
     const recovery = isOfRecovery ? await readRecoveryWait(node) : undefined;
+    // A pause that outlasts a recovery has another cause, such as a take-over.
+    const endsAfterRecovery = isAbsence && code !== 'RestoreUnfinished';
     return [
-      recovery && (isAbsence || recovery.isOpen) ? recovery : undefined,
+      recovery && (recovery.isOpen || endsAfterRecovery) ? recovery : undefined,
       isAbsence ? await findMaintenanceWait(node, ports) : undefined,
       endsWithBackup ? await findBackupWait(node, check, found, ports.inspector) : undefined,
     ].filter((wait) => wait !== undefined);

@@ -264,6 +264,28 @@ describe('alarms that wait', () => {
     expect((await readLevels(7)).levels).toEqual({ RPO_EXCEEDED: 'page' });
   });
 
+  test('a recovery that has just finished does not excuse a pause of the backups', async () => {
+    await backUp(0);
+    const entry = { network, node, plan: sha256(Buffer.of()), at: toTime(1), user: 'ann', by: 'ann' };
+    const run = {
+      turn: 1,
+      holder: '',
+      nodes: [node],
+      startedAt: toTime(1),
+      file: '',
+      options: {},
+      steps: [],
+      notes: {},
+    };
+    await appendRestoreEntry(folder.openVault(), folder.keys.signer, {
+      ...entry,
+      act: 'run',
+      run: { ...run, state: 'finished' },
+    });
+    await appendRestoreEntry(folder.openVault(), folder.keys.signer, { ...entry, act: 'begun' });
+    expect((await readLevels(1.1)).levels).toEqual({ CHECK_FAILED: 'page' });
+  });
+
   test('damage pages during maintenance', async () => {
     await backUp(0);
     await announce(1, 8);
