@@ -62,7 +62,10 @@ export async function runInAccount(place: AwsLocation, signal: AbortSignal): Pro
 export async function removeFromAccount(place: AwsLocation, signal: AbortSignal): Promise<number> {
   await requireYes(`Type yes to delete the trial in ${place.account}, ${place.region}, with its backups: `, signal);
   const target = await openAccount(place);
-  const other = (await listTrialStacks(target)).find(({ isDeleted, isTrial }) => !isDeleted && !isTrial);
+  const stacks = await listTrialStacks(target);
+  if (stacks.length === 0)
+    throw new DemoUnavailable(`there is no trial in ${place.region}`, 'Name the Region that it was deployed to.');
+  const other = stacks.find(({ isDeleted, isTrial }) => !isDeleted && !isTrial);
   if (other !== undefined)
     throw new DemoUnavailable(`the stack ${other.name} is not the trial`, 'Nothing was changed.');
   await removeAndReport(target, place);

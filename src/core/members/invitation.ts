@@ -58,7 +58,7 @@ export function formatInvitationPage(page: InvitationPage): string[] {
     `     ledgerhold verify --all --remember seen.json --vault '${copy}' \\`,
     `       --public-key ${fingerprint}`,
     '',
-    "To leave, tell the operator, and remove the bucket's policy. You keep your files.",
+    `To leave, tell the operator, and delete ${kind === 'terraform' ? "the bucket's policy" : 'the stack'}. You keep your files.`,
     "The guide for members is docs/members.md in Ledgerhold's manual.",
   ].map((line) => `# ${line}`.trimEnd());
 }

@@ -4,9 +4,17 @@ import type { Config } from '../../config/schema.ts';
 import { isAwsBucketDestination, type MemberDestination } from '../../core/members/destination.ts';
 import { formatInvitationPage, type InvitationKind } from '../../core/members/invitation.ts';
 import { isAwaited, type Member, MemberActRefused, MemberId } from '../../core/members/members.ts';
-import { buildMemberCloudFormation, getMemberBucketName, parseKeyLocation } from '../../core/members/template.ts';
+import {
+  type AwsLocation,
+  buildMemberCloudFormation,
+  getAccountRegionalPrefix,
+  getMemberBucketName,
+  type MemberBucketSpec,
+  parseKeyLocation,
+} from '../../core/members/template.ts';
 import { formatTerraformModule } from '../../core/members/terraform.ts';
 import { getMemberPrefix } from '../../core/names.ts';
+import { sha256 } from '../../io/digest.ts';
 import { readMember, updateMember } from '../../vault/members/members.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
@@ -44,13 +52,18 @@ export async function inviteMember(ctx: Context, request: InviteRequest): Promis
   const { kmsKey = kept?.region === region ? kept.kmsKey : undefined } = request;
   if (kmsKey !== undefined && parseKeyLocation(kmsKey) === undefined)
     throw new UsageError('--kms-key is not the ARN of a key', 'Give the full ARN, arn:aws:kms:…:key/….');
-  const spec = buildBucketSpec(config, member, listed.bucket, { ...request, ...(kmsKey && { kms: kmsKey }) });
   const location = { account: listed.account, region };
+  const asked = buildBucketSpec(config, member, listed.bucket, { ...request, ...(kmsKey && { kms: kmsKey }) });
+  const spec = withDistinctName(asked, location, kept?.bucket);
   const bucket = getMemberBucketName(spec, location);
   const destination = resolveDestination(ctx, member, { ...location, bucket, ...(kmsKey && { kmsKey }) });
   assertSpecValid(spec, location, kind);
   const fingerprint = await (await openSigner(ctx)).fingerprint();
   await registerInvitation(registry, member, before, destination);
+  if (listed.bucket !== undefined) {
+    const message = `this file creates ${bucket}, which the config names. If it exists, use \`ledgerhold members policy --for json\` instead`;
+    ctx.report({ type: 'warning', message });
+  }
 
   const copy = `s3://${bucket}/${getMemberPrefix(config.network, member)}?region=${region}`;
   const keyStatement = buildExistingKeyStatement(spec, location, getOperatorPartition(config));
@@ -62,6 +75,17 @@ export async function inviteMember(ctx: Context, request: InviteRequest): Promis
         stringify(buildMemberCloudFormation(spec, location), { version: '1.1', lineWidth: 0 }).trimEnd();
   const invitation = [...page, '', template].join('\n');
   return { network: config.network, member, for: kind, ...location, bucket, copy, fingerprint, invitation };
+}
+
+/** The default name is cut if it is long, and may then be another member's or network's too. A digest sets it apart. */
+function withDistinctName(spec: MemberBucketSpec, location: AwsLocation, registered?: string): MemberBucketSpec {
+  const { network, member, operatorRegion } = spec;
+  const prefix = getAccountRegionalPrefix(spec) ?? '';
+  const whole = ['ledgerhold', operatorRegion ?? [], network, member].flat().join('-');
+  if (spec.bucket !== undefined || prefix === whole || getMemberBucketName(spec, location) === registered) return spec;
+  const digest = sha256(Buffer.from(whole)).slice(0, 6);
+  const start = prefix.slice(0, -digest.length - 1).replace(/-+$/, '');
+  return { ...spec, bucket: `${start}-${digest}-${location.account}-${location.region}-an` };
 }
 
 /** Throws `UsageError` unless the config lists the member's account on AWS: files go to no other. */
@@ -91,4 +115,7 @@ async function registerInvitation(
     throw new MemberActRefused(`${id} has already joined with another destination`, remedy);
   }
   await updateMember(registry, id, { what: 'register', destination, isInvitation: true });
+  if (before === undefined || !isAwaited(before)) return;
+  const message = `the earlier invitation of ${id} no longer works: it has another Region, bucket or key`;
+  registry.ctx.report({ type: 'warning', message });
 }

@@ -3,7 +3,7 @@ import type { MemberStatus } from '../../vault/members/status.ts';
 import type { Context } from '../shared/context.ts';
 import { isMemberDisabled } from './disabled.ts';
 import { readMembersOverview } from './overview.ts';
-import { openOrInitializeMemberRegistry } from './registry.ts';
+import { openRegistryVault } from './registry.ts';
 
 export interface MemberList {
   readonly status: 'MEMBERS' | 'NO_MEMBERS' | 'DAMAGED';
@@ -19,13 +19,13 @@ export interface MemberList {
 
 /** Lists every member with its delivery progress. */
 export async function listMembers(ctx: Context): Promise<MemberList> {
-  const registry = await openOrInitializeMemberRegistry(ctx);
-  const { statuses, unreadable, warnings } = await readMembersOverview(registry.vault);
+  const vault = await openRegistryVault(ctx);
+  const { statuses, unreadable, warnings } = await readMembersOverview(vault);
   const isDamaged = unreadable.length > 0 || warnings.length > 0;
   const known = new Set([...statuses.map(({ member }) => String(member.member)), ...unreadable.map(({ id }) => id)]);
   return {
     status: isDamaged ? 'DAMAGED' : statuses.length === 0 ? 'NO_MEMBERS' : 'MEMBERS',
-    vault: registry.vault.url,
+    vault: vault.url,
     members: statuses.map((status) => ({ status, isDisabled: isMemberDisabled(ctx.config, status.member) })),
     unreadable,
     warnings,

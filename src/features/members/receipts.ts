@@ -12,7 +12,7 @@ import {
 } from '../../vault/members/documents.ts';
 import type { Context } from '../shared/context.ts';
 import { FileExists, FileNotWritten, writeNewFile } from '../shared/new-file.ts';
-import { openOrInitializeMemberRegistry, requireMember } from './registry.ts';
+import { openRegistryVault, requireMember } from './registry.ts';
 
 export interface ReceiptsRequest {
   readonly member: string;
@@ -32,9 +32,8 @@ export interface MemberReceipts {
 
 /** Reads a member's signed delivery receipts and read-back proofs, oldest first. Rejects with `NotADocument`. */
 export async function fetchMemberReceipts(ctx: Context, request: ReceiptsRequest): Promise<MemberReceipts> {
-  const registry = await openOrInitializeMemberRegistry(ctx);
-  const { vault } = registry;
-  const { member } = await requireMember(registry, request.member);
+  const vault = await openRegistryVault(ctx);
+  const { member } = await requireMember({ vault, ctx }, request.member);
   const receipts = (await Array.fromAsync(readDeliveryReceiptsNewestFirst(vault, member))).reverse();
   const last = await findNewestDocumentSeq(vault, PROOFS, member);
   const proofs = await Array.fromAsync(readSignedDocuments(vault, PROOFS, member, { after: 0, last }));

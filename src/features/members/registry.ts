@@ -31,8 +31,12 @@ export async function openOrInitializeMemberRegistry(ctx: Context): Promise<Open
   };
 }
 
+/** The registry's vault for a command that only reads. It may be read-only, as in a rehearsal. */
+export const openRegistryVault = async (ctx: Context): Promise<Vault> =>
+  ctx.config.vault.readOnly === true ? ctx.openVault() : (await openOrInitializeMemberRegistry(ctx)).vault;
+
 /** Reads a registered member. Rejects with `UsageError` if there is none with this id. */
-export async function requireMember({ vault, ctx }: OpenRegistry, id: string): Promise<Member> {
+export async function requireMember({ vault, ctx }: Pick<OpenRegistry, 'vault' | 'ctx'>, id: string): Promise<Member> {
   const found = MemberId.safeParse(id).success ? await readMember(vault, id) : undefined;
   if (found !== undefined) return found.value;
   const isInConfig = ctx.config.members?.some((each) => each.id === id) === true;

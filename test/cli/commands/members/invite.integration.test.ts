@@ -98,6 +98,37 @@ test('a repeated invitation keeps its Region, and does not move a member that ha
   expect(await readVersions('bank-c')).toMatchObject([{ state: 'invited' }, { state: 'active' }]);
 });
 
+test('members whose long names begin alike are invited to different buckets', async () => {
+  const twin = `  - { id: bank-d, account: '${MEMBER}' }\n`;
+  await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG.replace('acme', 'trade-finance-network-prod') + twin);
+  const invite = async (id: string) => (await members('invite', id, '--json')).json();
+  const first = await invite('bank-c');
+  const again = await invite('bank-c');
+  const other = await invite('bank-d');
+  expect(again).toEqual(first);
+  expect(other['bucket']).not.toEqual(first['bucket']);
+  const { BucketNamePrefix } = parse(String(first['invitation'])).Resources.Bucket.Properties;
+  expect([`${BucketNamePrefix}-${MEMBER}-${REGION}-an`, BucketNamePrefix.length <= 32]).toEqual([
+    first['bucket'],
+    true,
+  ]);
+});
+
+test('an invitation warns if it voids an earlier one, or creates a bucket that the config names', async () => {
+  const named = `  - { id: bank-d, account: '${MEMBER}', bucket: already-mine, region: ${REGION} }\n`;
+  await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG + named);
+  expect((await members('invite', 'bank-d')).stderr).toContain('this file creates already-mine');
+  expect((await members('invite', 'bank-c')).stderr).not.toContain('no longer works');
+  expect((await members('invite', 'bank-c', '--region', 'eu-west-1')).stderr).toContain('no longer works');
+});
+
+test('members and their receipts can be listed in a rehearsal', async () => {
+  await members('invite', 'bank-c');
+  await writeFile(join(cwd, 'ledgerhold.yaml'), `rehearsal: true\n${CONFIG}`);
+  expect(await members('list')).toMatchObject({ exit: 0, stdout: expect.stringContaining('bank-c is invited') });
+  expect(await members('receipts', 'bank-c')).toMatchObject({ exit: 0 });
+});
+
 test.each([
   [['stranger'], 'does not list'],
   [['local'], 'no bucket on AWS'],
