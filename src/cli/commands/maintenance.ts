@@ -11,13 +11,19 @@ import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { formatAnnouncedMaintenance, formatEndedMaintenance } from '../render/maintenance.ts';
 
-type Flags = Omit<MaintenanceRequest, 'nodes'>;
+interface NodeFlags {
+  readonly node?: readonly string[];
+}
+type Flags = NodeFlags & Omit<MaintenanceRequest, 'nodes'>;
+
+const NODE_OPTION = ['--node <name...>', 'the same as the argument'] as const;
 
 export function defineMaintenance(command: Command, act: HandlerFactory): void {
   command
     .command('maintenance')
     .description('announce planned work: scheduled backups and alarms about missing ones wait until it ends')
     .argument('[node...]', 'default: all nodes')
+    .option(...NODE_OPTION)
     .requiredOption('--reason <text>', 'what is done; `status` and the report show it')
     .addOption(
       new Option('--for <time>', `how long it lasts, such as 2h; at most ${MAX_MAINTENANCE_SECONDS / 3600} hours`)
@@ -30,7 +36,8 @@ export function defineMaintenance(command: Command, act: HandlerFactory): void {
     .command('end-maintenance')
     .description('end maintenance early; the scheduler then takes a backup')
     .argument('[node...]', 'default: all nodes')
-    .action(act(runEnd));
+    .option(...NODE_OPTION)
+    .action(act<NodeFlags>(runEnd));
 }
 
 function parseDuration(text: string): number {
@@ -39,15 +46,20 @@ function parseDuration(text: string): number {
   return seconds;
 }
 
-async function runAnnounce(cli: CliContext, flags: Flags, nodes: readonly string[]): Promise<CommandResult> {
+async function runAnnounce(cli: CliContext, flags: Flags, args: readonly string[]): Promise<CommandResult> {
+  const nodes = [...args, ...(flags.node ?? [])];
   const ctx = await loadContext(cli);
   const maintenance = await announceMaintenance(ctx, { ...flags, nodes });
-  const text = formatAnnouncedMaintenance(maintenance, ctx.formatCommand(['nodes', 'end-maintenance', ...nodes]));
+  const text = formatAnnouncedMaintenance(
+    maintenance,
+    ctx.config.timeZone,
+    ctx.formatCommand(['nodes', 'end-maintenance', ...nodes]),
+  );
   return { exit: 0, code: 'ANNOUNCED', data: { maintenance }, schema: MaintenanceJson, text };
 }
 
-async function runEnd(cli: CliContext, _: object, nodes: readonly string[]): Promise<CommandResult> {
-  const maintenance = await endMaintenance(await loadContext(cli), nodes);
+async function runEnd(cli: CliContext, { node = [] }: NodeFlags, args: readonly string[]): Promise<CommandResult> {
+  const maintenance = await endMaintenance(await loadContext(cli), [...args, ...node]);
   const code = maintenance.length === 0 ? 'NO_MAINTENANCE' : 'ENDED';
   return { exit: 0, code, data: { maintenance }, schema: MaintenanceJson, text: formatEndedMaintenance(maintenance) };
 }

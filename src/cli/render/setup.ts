@@ -64,6 +64,7 @@ export function formatRecoveredConfig(
         : [`A real recovery would also need these, which this machine lacks: ${[...missing, ...omitted].join(', ')}.`]),
       'Restore the newest backup into a temporary server:',
       formatRestore('test'),
+      ...(nodes.length > 1 ? [`NAME is one of: ${nodes.join(', ')}.`] : []),
     ];
   return [
     wrote,

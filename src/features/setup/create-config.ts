@@ -85,11 +85,11 @@ export async function writeProjectFiles(
   };
 }
 
-const createExistsError = (file: string) =>
-  new FileExists(`${file} exists; it was left as it is`, 'Edit it, or name another with --config FILE.');
+const createExistsError = (file: string, remedy = 'Edit it, or name another with --config FILE.') =>
+  new FileExists(`${file} exists; it was left as it is`, remedy);
 
-export async function assertConfigAbsent(file: string): Promise<void> {
-  if (await lstat(file).then(Boolean, () => false)) throw createExistsError(file);
+export async function assertConfigAbsent(file: string, remedy?: string): Promise<void> {
+  if (await lstat(file).then(Boolean, () => false)) throw createExistsError(file, remedy);
 }
 
 export async function writeNewConfig(file: string, text: string): Promise<void> {

@@ -79,7 +79,7 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
   }
   const file = ctx.resolvePath(configFile);
   const path = (each: string) => resolveUserPath(dirname(file), each);
-  await assertConfigAbsent(file);
+  await assertConfigAbsent(file, 'Run this in an empty folder, also after a rehearsal.');
   const publicKeys = await readPublicKeys(publicKey, ctx.resolvePath);
   const recipients =
     identity === undefined || identity === 'kms' ? [] : await readRecipients(ctx.resolvePath(identity));

@@ -71,6 +71,9 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     `   ${init} --rehearsal`,
     '2. Restore the newest backup into a temporary server:',
     `     ledgerhold restore test${options}`,
+    ...(source.config.aws?.drills
+      ? ['   For databases in RDS, this starts the deployment’s own test, which records its result.']
+      : []),
     '',
   ].join('\n');
 }

@@ -44,7 +44,7 @@ afterEach(() => rm(cwd, { recursive: true, force: true }));
 test('maintenance of all nodes can be ended for one, and ends by itself for the others', async () => {
   expect(await announce(1, '--for', '24h')).toMatchObject({ code: 'ANNOUNCED' });
   expect(await listOpen(1)).toEqual(['toy-1', 'toy-2']);
-  expect(await run(2, 'nodes', 'end-maintenance', 'toy-1')).toMatchObject({
+  expect(await run(2, 'nodes', 'end-maintenance', '--node', 'toy-1')).toMatchObject({
     code: 'ENDED',
     maintenance: [{ node: 'toy-1', until: hour(2).toISOString() }],
   });
@@ -54,7 +54,7 @@ test('maintenance of all nodes can be ended for one, and ends by itself for the 
 
 test('a second announcement moves the end, and the report names the maintenance once', async () => {
   await announce(1, 'toy-1', '--for', '2h');
-  expect(await announce(2, 'toy-1', '--until', '2026-11-01T05:00')).toMatchObject({
+  expect(await announce(2, '--node', 'toy-1', '--until', '2026-11-01T05:00')).toMatchObject({
     maintenance: [{ node: 'toy-1', from: hour(1).toISOString(), until: hour(5).toISOString() }],
   });
   const report = JSON.stringify(await run(8, 'report'));
