@@ -9,9 +9,10 @@ export const RunbookJson = z.object({ markdown: z.string() });
 
 const FOLDER = join(MANUAL_FOLDER, 'runbooks');
 
-/** Reads a runbook of this package, so that it is at hand without a network. `name` may be its alarm, or its path. */
+/** Reads a runbook of this package, so that it is at hand without a network. `name` may be its alarm, that alarm's name in CloudWatch, or its path. */
 export async function readRunbook({ name }: { readonly name: string }): Promise<z.infer<typeof RunbookJson>> {
-  const wanted = name
+  const [, alarm = name] = /^ledgerhold-.*?_([A-Z]{2,}(?:_[A-Z]{2,})*)(?:_[A-Z][a-z]\w*)?$/.exec(name) ?? [];
+  const wanted = alarm
     .replace(/^.*\/|\.md$/g, '')
     .toLowerCase()
     .replaceAll('_', '-');

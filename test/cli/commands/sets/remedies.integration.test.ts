@@ -57,6 +57,11 @@ test('`status --runbook` prints the runbook of any alarm in an empty folder', as
     const { exit, stdout } = await runCli(['status', '--runbook', alarm], { cwd: tmpdir() });
     expect([exit, stdout.split('\n')[0]]).toEqual([0, `# ${alarm}`]);
   }
+  for (const name of [
+    'ledgerhold-acme_bank_participant_RUN_FAILED',
+    'ledgerhold-acme_Group2_RUN_FAILED_ExecutionsAborted',
+  ])
+    expect((await runCli(['status', '--runbook', name], { cwd: tmpdir() })).stdout).toMatch(/^# RUN_FAILED\n/);
   expect(await runCli(['status', '--runbook', '../rpo-exceded'], { cwd: tmpdir() })).toMatchObject({
     exit: 2,
     stderr: expect.stringContaining('Did you mean "rpo-exceeded"?'),
