@@ -82,7 +82,7 @@ function checkAcrossNodes(
     return [{ id, node, role, reads, states: [{ choice: { kind: 'stay' }, at: at.getTime(), reading }] }];
   });
   const links = buildReaderSourceLinks(parts, listInvariants(configured));
-  return selected.flatMap(({ name }) => {
+  return selected.flatMap(({ name }): CheckFinding[] => {
     const own = links.filter(({ lower, upper }) => parts[lower]?.node === name && parts[upper]?.node !== name);
     if (own.length === 0) return [];
     const conflict = describeConflictWithAllSources(parts, own, 0, () => true);

@@ -152,7 +152,7 @@ async function inspectBucketWithoutVault(bucket: Vault, network: string): Promis
 async function checkMemberAccountsMatchConfig(vault: Vault, { members = [] }: Config): Promise<CheckFinding[]> {
   const accounts = new Map(members.map((member) => [member.id as string, 'account' in member ? member.account : '']));
   const { members: registered } = await readMembers(vault);
-  return registered.flatMap(({ value: { member, state, destination } }) => {
+  return registered.flatMap(({ value: { member, state, destination } }): CheckFinding[] => {
     if (state === 'left' || destination?.kind !== 'bucket' || destination.endpoint !== undefined) return [];
     const account = accounts.get(member);
     if (account === destination.account) return [];
