@@ -53,7 +53,9 @@ async function expectProtected(cwd: string, args: string[], env = {}): Promise<s
   expect(findings.filter(({ level, check }: Record<string, string>) => level !== 'ok' && check !== 'machine')).toEqual(
     [],
   );
-  expect(findings.filter(({ level }: Record<string, string>) => level !== 'ok').length).toBeLessThanOrEqual(1);
+  const warnings = findings.filter(({ level }: Record<string, string>) => level !== 'ok');
+  for (const { text } of warnings)
+    expect(text).toMatch(/is on the node’s own host|is stored next to the backups|auth: unsafe/);
   return init.stdout + init.stderr + (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8'));
 }
 

@@ -73,6 +73,7 @@ async function expectInServe(site: Site, row: Row): Promise<void> {
   const metrics = createServeMetrics(ctx.config.network, ctx.clock);
   const ports = metrics.observe([], { ...(await prepareServe(ctx)).ports, pause: async () => {} });
   const assessment = await refreshAlarms(ports, ctx.signal);
+  const pingsBefore = site.pings.length;
   await pingIfAllIsWell(assessment, ports, ctx.signal);
   if (row.isMendedByServe === true) {
     expect(assessment.findings).toContainEqual(expect.objectContaining({ id: row.id }));
@@ -87,7 +88,7 @@ async function expectInServe(site: Site, row: Row): Promise<void> {
   expect(rendered).toMatch(new RegExp(`^ledgerhold_${series}\\{.*check="${row.id}"`, 'm'));
   expect(rendered).toMatch(new RegExp(`^ledgerhold_needs_attention\\{.*\\} ${Number(needsPerson(row))}$`, 'm'));
   const pages = assessment.findings.some(({ level }) => level === 'page');
-  if (ctx.config.notify?.deadMansSwitch !== undefined) expect(site.pings).toHaveLength(pages ? 0 : 1);
+  if (ctx.config.notify?.deadMansSwitch !== undefined) expect(site.pings).toHaveLength(pingsBefore + (pages ? 0 : 1));
 }
 
 async function expectInWatchdog(site: Site, { id, gauge, alarm, isOnlyLogged }: Row): Promise<void> {
