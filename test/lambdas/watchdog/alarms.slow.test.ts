@@ -156,6 +156,23 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
+    'the recipients were replaced, and no key has opened a backup since',
+    ['KEY_UNCONFIRMED'],
+    async () => {
+      const now = () => new Date('2026-11-01T08:05:00Z');
+      for (const recipients of ['ann', 'bob']) {
+        const steps = createToySteps({ vault: fixture.vault, keys: fixture.keys, now }, buildToyRun(recipients));
+        const { finish } = steps.ports.captures;
+        Object.assign(steps.ports.captures, {
+          finish: async (handle: string) => ({ ...(await finish(handle)), notes: { recipients } }),
+        });
+        await steps.claim();
+        await steps.capture();
+        await steps.seal();
+      }
+    },
+  ],
+  [
     'a file of the newest backup is gone',
     ['toy-1_SET_DAMAGED'],
     () => {
