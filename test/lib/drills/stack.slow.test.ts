@@ -44,9 +44,13 @@ describe('restore tests on AWS', () => {
     expect(appOf({ every: '30 days' }, [rds('off', { enabled: false })]).own).toBeUndefined();
   });
 
-  test('turning on restore tests changes no resource of the main stack', () => {
-    const [before, after] = [appOf(undefined).stacks[0], stacks[0]].map((stack) => Template.fromStack(stack).toJSON());
-    expect(after?.['Resources']).toEqual(before?.['Resources']);
+  test('turning on restore tests changes only the dashboard in the main stack', () => {
+    const [before, after] = [appOf(undefined).stacks[0], stacks[0]].map((stack) => {
+      const template = Template.fromStack(stack);
+      const [dashboard = ''] = Object.keys(template.findResources('AWS::CloudWatch::Dashboard'));
+      return { ...template.toJSON()['Resources'], [dashboard]: 'the dashboard' };
+    });
+    expect(after).toEqual(before);
   });
 
   test('turning decryption in restore tests on or off does not change the CloudFormation exports', () => {
