@@ -134,6 +134,9 @@ async function findBackupWait(
   const { usable, newest } = await inspector.readBackups(node);
   const goodAt = lastGoodAt ?? (usable && getOldestTime(usable.capturedAt)) ?? newest?.sealedAt ?? new Date(0);
   if (goodAt > now) return undefined;
+  // A chain's run that has finished, but left old blocks behind, is not repeated before the next slot.
+  const isHeldBack = node.kind === 'chain' && newest?.sealedAt !== undefined && goodAt < newest.sealedAt;
+  if (isHeldBack && check.id === 'restorable') return undefined;
   const limitMs = getLossLimitSeconds(schedule.everySeconds, usable?.runSeconds) * 1000;
   const overdueAt = goodAt.getTime() + limitMs;
   const triedAt = (await findFirstAttemptTime(vault, node.name, goodAt, now))?.getTime();
