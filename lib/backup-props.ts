@@ -15,6 +15,7 @@ import { listChainNodes } from './chain/nodes.ts';
 import { loadEarlierKeyFingerprints } from './earlier-keys.ts';
 import type { GroupBackupProps } from './group-backup.ts';
 import { hasMembersWithAwsAccount } from './members/list.ts';
+import { PropsInvalid } from './props-invalid.ts';
 import { listUsableRecipients } from './recipients.ts';
 import { listMissingAwsSectionWarnings, listSnapshotQuotaRemarks, toRemark } from './remarks.ts';
 import { getSecondVaultLocation } from './second-vault-location.ts';
@@ -24,9 +25,12 @@ export type GroupProps = Omit<GroupBackupProps, 'storage' | 'watch'> & { readonl
 
 /**
  * Builds the props for each group of a config's nodes. Only the first group gets the network-wide props. If the config
- * has no `retention`, nodes with snapshots get a default one. Throws `NotOnAws`.
+ * has no `retention`, nodes with snapshots get a default one. Throws `NotOnAws` or `PropsInvalid`.
  */
 export function buildBackupProps(config: Config): readonly [GroupProps, ...GroupProps[]] {
+  // It names production's account and stacks.
+  if (config.rehearsal === true)
+    throw new PropsInvalid('this config is for a rehearsal', 'Deploy from the config or app of production.');
   for (const node of config.nodes) {
     const why = explainAwsUnsupported(node);
     if (why !== undefined) throw new NotOnAws(node.name, why);

@@ -140,3 +140,7 @@ test('`cdk synth` does not warn that vault, signing or encryption is unused if t
     /does not use .*(vault|signing|encryption)/,
   );
 });
+
+test('the config of a rehearsal cannot be deployed', () => {
+  expect(() => synthesize({ ...example, rehearsal: true })).toThrow('is for a rehearsal');
+});

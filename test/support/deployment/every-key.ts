@@ -61,6 +61,12 @@ const withPostgres = (keys: object) =>
 
 /** Small configs with the keys that examples/on-aws leaves out. Values differ, so that a template shows whose they are. */
 export const DEPLOYABLE: readonly object[] = [
+  // Without aspects, only the ARN of the delivery role shows the path.
+  withKeys({
+    aws: { ...aws, rolePath: '/company/' },
+    members: [{ id: 'bank-a', account: '333333333333' }],
+    rehearsal: false,
+  }),
   withKeys({
     aws: {
       ...aws,
