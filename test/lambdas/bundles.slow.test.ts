@@ -100,8 +100,10 @@ const LARGEST: Readonly<Record<string, number>> = {
   // These two have age.
   'start-capture': 800_000,
   'drill-open': 750_000,
-  // It has the checks of the vault, with the comparison of nodes, and a client for EC2.
-  watchdog: 725_000,
+  // It reads the stored config, for the names of the databases.
+  'drill-check': 625_000,
+  // It has the checks of the vault, with the comparison of nodes, maintenance and recoveries, and a client for EC2.
+  watchdog: 750_000,
   // It has the whole verifier and the page, and starts once a day at most.
   'write-report': 650_000,
 };
