@@ -1,11 +1,11 @@
-import type { HealthFinding } from '../../core/findings.ts';
-import type { ActionJson } from '../../features/console/contract.ts';
+import type { ActionJson, ViewData } from '../../features/console/contract.ts';
 
-type Group = readonly [HealthFinding, ...HealthFinding[]];
+export type Finding = ViewData<'overview'>['assessment']['findings'][number];
+type Group = readonly [Finding, ...Finding[]];
 
 /** Findings have one cause if one check gives the same advice for them, apart from their subjects and numbers. */
-export function groupByCause(findings: readonly HealthFinding[]): Group[] {
-  const getCause = ({ id, level, alarm, subject, message, remedy = message }: HealthFinding): string =>
+export function groupByCause(findings: readonly Finding[]): Group[] {
+  const getCause = ({ id, level, alarm, subject, message, remedy = message }: Finding): string =>
     [id, level, alarm, remedy.replaceAll(subject, '').replace(/\d+/g, '')].join(' ');
   return [...Map.groupBy(findings, getCause).values()].flatMap(([first, ...others]) =>
     first === undefined ? [] : [[first, ...others] as const],

@@ -1,5 +1,4 @@
-import type { HealthFinding } from '../../../core/findings.ts';
-import { groupByCause, toConsoleAction } from '../findings.ts';
+import { type Finding, groupByCause, toConsoleAction } from '../findings.ts';
 import { formatTime } from '../format.ts';
 import { linkTo, linkToNode } from '../route.ts';
 import { isAllowed, state, useView } from '../store.ts';
@@ -9,7 +8,7 @@ import { Badge, Sentence } from './text.tsx';
 
 const SEVERITY_LABELS = { fail: 'Failure', warn: 'Warning', unknown: 'Unknown', ok: 'OK' };
 
-export function Problems({ findings, command }: { findings: readonly HealthFinding[]; command: string | undefined }) {
+export function Problems({ findings, command }: { findings: readonly Finding[]; command: string | undefined }) {
   if (findings.length === 0) return null;
   return (
     <Panel title="Problems" command={command}>
@@ -22,7 +21,7 @@ export function Problems({ findings, command }: { findings: readonly HealthFindi
   );
 }
 
-function Cause({ first, others }: { first: HealthFinding; others: readonly HealthFinding[] }) {
+function Cause({ first, others }: { first: Finding; others: readonly Finding[] }) {
   const { severity, level, subject, alarm, waits, runbook } = first;
   const [, runbookName] = /([a-z-]+)\.md$/.exec(runbook ?? '') ?? [];
   return (
@@ -65,7 +64,7 @@ function Subject({ name }: { name: string }) {
 }
 
 /** Offers the remedy's first command: as a button if this console can run it, or else to copy. */
-function Problem({ finding: { subject, message, remedy = '', actions = [], waits } }: { finding: HealthFinding }) {
+function Problem({ finding: { subject, message, remedy = '', actions = [], waits } }: { finding: Finding }) {
   const command = actions.find((each) => each.type === 'command');
   const button = command && toConsoleAction(command.args);
   const hasButton = button !== undefined && isAllowed(button.action.kind);
