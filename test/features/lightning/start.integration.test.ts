@@ -181,7 +181,11 @@ describe('Lightning startup that is unsafe', () => {
 
   async function stopReplica(): Promise<void> {
     await server.close();
-    cleanups.push(serve);
+    cleanups.push(() => {
+      // Another test may have taken the old port meanwhile.
+      port = 0;
+      return serve();
+    });
   }
 
   test.each<[string, number, () => unknown, string]>([
