@@ -35,7 +35,7 @@ const fileState = createStateRefs<{
   readonly failure: Failure;
 }>();
 
-/** Outlasts the time for a restore, after which the step no longer throws, and records that the copy stayed busy. */
+/** Outlasts the time for a restore. After that time the step records that the copy stayed busy, and does not throw. */
 const BUSY_RETRY = {
   on: [CopyBusy],
   interval: Duration.minutes(3),
