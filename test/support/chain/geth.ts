@@ -56,7 +56,10 @@ export async function runGeth(binary: string, args: readonly string[]): Promise<
   return out;
 }
 
-/** Starts a node that seals a block for each transaction, on a datadir that may hold such a chain already. */
+/**
+ * Starts a node that seals a block for each transaction, on a datadir that may hold such a chain already.
+ * It may seal empty blocks too, so a test cannot know its height.
+ */
 export function startDevGeth(binary: string, datadir: string): Promise<GethNode> {
   return startGeth(binary, datadir, ['--dev', '--cache', '128', '--nodiscover', '--maxpeers', '0']);
 }

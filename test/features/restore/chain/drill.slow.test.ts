@@ -24,6 +24,7 @@ import { runCli } from '../../../support/cli/cli.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const keys = generateKeys();
+const BLOCKS_PER_FILE = 25;
 
 /** Even without peers geth listens for them, by default on port 30303, which another geth may have. */
 const WITHOUT_PEERS = ['--nodiscover', '--maxpeers', '0', '--port', '0', '--nat', 'none'];
@@ -69,7 +70,14 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     const vault = createFolderVault(join(folder.path, 'vault'));
     const node = await startDevGeth(binary, datadir());
     await sendTransactions(node, 70);
-    const settings = { vault, keys, node: 'consortium', slot: 'one', compression: 'none', blocksPerFile: 25 } as const;
+    const settings = {
+      vault,
+      keys,
+      node: 'consortium',
+      slot: 'one',
+      compression: 'none',
+      blocksPerFile: BLOCKS_PER_FILE,
+    } as const;
     const { sealChain } = await backUpChain([node], settings);
     const head = await headOf(node, sealChain?.head ?? -1);
     packed = createFolderVault(join(folder.path, 'packed'));
@@ -85,7 +93,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     const file = join(folder.path, 'theirs.rlp');
     await runGeth(binary, ['--datadir', datadir(), 'export', file, '0', String(chain.head.number)]);
     const ours = await Promise.all((await filesOf(chain.vault)).map((each) => readFile(each)));
-    expect(ours).toHaveLength(3);
+    expect(ours).toHaveLength(Math.ceil((chain.head.number + 1) / BLOCKS_PER_FILE));
     expect(Buffer.concat(ours).equals(await readFile(file))).toBe(true);
   });
 
@@ -93,7 +101,9 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     const result = await drillOf(chain, binary, [], folder.path);
     expect(result).toMatchObject({ outcome: 'passed', set: 'consortium/1', network: 'acme' });
     const { number, hash, stateRoot } = chain.head;
-    expect(number).toBe(64);
+    // A backup ends at the last final block, which on this chain is every 32nd.
+    expect(number).toBeGreaterThanOrEqual(64);
+    expect(number % 32).toBe(0);
     expect(result.steps.at(-1)).toMatchObject({ name: 'check the head', outcome: 'passed' });
     expect(result.steps.at(-1)?.text).toContain(`block ${number}, ${hash}, state root ${stateRoot}, by Geth/v1.17.8`);
     expect(result.rtoMilliseconds).toBe(result.steps.reduce((sum, { milliseconds }) => sum + milliseconds, 0));
