@@ -154,6 +154,9 @@ describe('stored state', () => {
       const janitor = createFolderJanitor(at('second'));
       await copyMissingVaultObjects(createFolderVault(at('vault')), createFolderVault(at('second')), { janitor });
     }
+    // As a lifecycle rule would. The next copy brings them back.
+    await rm(at('second/states'), { recursive: true });
+    await copyMissingVaultObjects(createFolderVault(at('vault')), createFolderVault(at('second')));
     await mkdir(at('member'));
     await cli(['members', 'add', 'bank-a', '--folder', at('member'), '--deliver']);
     expect(await cli(['deliver'])).toMatchObject({ exit: 0 });
