@@ -62,6 +62,9 @@ const createSequencedTimeInvariant = (role: string): Invariant => ({
 
 const HOLD_APPS =
   'Let no app submit commands until the node has caught up past its stop time plus the ledger-time tolerance (usually a minute): it could accept duplicates.';
+export const REDO_SETTINGS = 'Redo what you changed since the backup: users and synchronizer connections.';
+const RESTART_APPS =
+  'If an app outside the config reads the ledger, restart it from the restored offset, or by record time for each synchronizer: offsets may have changed.';
 const SEND_TEST =
   'Send a test transaction (health.ping in Canton’s console), and read what /health says: a forked node still answers HTTP 200 for some seconds before it crashes.';
 
@@ -113,11 +116,16 @@ export const canton: Protocol = {
     after: [
       'Never start the old node again: the network does not reliably refuse a second copy of a running node.',
       HOLD_APPS,
-      'Redo the settings that you changed since the backup: synchronizer connections and users.',
-      'Ledger offsets may have changed: restart your apps from the restored offsets, or by record time for each synchronizer.',
+      REDO_SETTINGS,
+      RESTART_APPS,
       SEND_TEST,
     ],
-    settledBy: { [HOLD_APPS]: 'catch-up', [SEND_TEST]: 'moving' },
+    scopes: {
+      [HOLD_APPS]: { role: 'participant', settledBy: 'catch-up' },
+      [REDO_SETTINGS]: { role: 'participant' },
+      [RESTART_APPS]: { role: 'participant' },
+      [SEND_TEST]: { settledBy: 'moving' },
+    },
   },
   everyHours: 4,
 };

@@ -1,6 +1,12 @@
 import { ABSENT_CONTENT } from '../../core/sets/absent-identities.ts';
 import { anyAppReader } from '../canton/apps.ts';
-import { canton, createIngestedOffsetInvariant, LEDGER_QUERIES, OUTSIDE_READER } from '../canton/canton.ts';
+import {
+  canton,
+  createIngestedOffsetInvariant,
+  LEDGER_QUERIES,
+  OUTSIDE_READER,
+  REDO_SETTINGS,
+} from '../canton/canton.ts';
 import { findHealthProblem } from '../canton/health.ts';
 import { createPositionReader } from '../canton/read.ts';
 import { RECORD_TIME_QUERY } from '../canton/relations.ts';
@@ -14,6 +20,8 @@ import { spliceOrdering } from './ordering.ts';
 
 const REPAIR = 'onboard the validator again from its identities: `ledgerhold splice recover`';
 
+const ONBOARD_USERS =
+  'Onboard the users again that were onboarded after the backup, and redo changes to synchronizer connections.';
 const AFTER_UPGRADE =
   'If there was a logical synchronizer upgrade since the backup, the old synchronizer must still be running. Otherwise onboard again from the identities, with `ledgerhold splice recover`.';
 
@@ -45,8 +53,8 @@ export const splice: Protocol = {
       'stated policy of Splice’s documentation: sequencers are pruned after 30 days, and a participant that is further ' +
       'behind cannot catch up (no API shows the real limit)',
     loses: ['users and wallets onboarded after the backup', ...canton.restore.loses],
-    after: ['Onboard the users again that were onboarded after the backup.', AFTER_UPGRADE, ...canton.restore.after],
-    settledBy: { ...canton.restore.settledBy, [AFTER_UPGRADE]: 'moving' },
+    after: [AFTER_UPGRADE, ...canton.restore.after.map((item) => (item === REDO_SETTINGS ? ONBOARD_USERS : item))],
+    scopes: { ...canton.restore.scopes, [AFTER_UPGRADE]: { settledBy: 'moving' } },
     findHealthProblem,
     waits: deduplicationWaits,
     outsideReader: OUTSIDE_READER,

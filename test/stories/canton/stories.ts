@@ -174,7 +174,9 @@ export function defineStories(openDriver: OpenDriver, { isReal = false } = {}): 
     await canton.useDar();
     await canton.ping();
     expect(listStartSteps((await planRestore()).plan)).toContain(`the DAR ${DAR}-`);
-    const { after } = await loseAndRestoreBank({ dars: () => canton.uploadDar({ vets: false }) });
+    // With this tolerance the wait outlasts the run, however slow that is.
+    const dars = () => canton.uploadDar({ vets: false });
+    const { after } = await loseAndRestoreBank({ dars }, '--tolerance', '1 hour');
     const [, wait = ''] = /`(ledgerhold restore check .*?)`/.exec(after.join('\n')) ?? [];
     expect(await underLoad(runOk(wait, '--tolerance', '1 second'))).toMatch(/done: .*done: /s);
   });

@@ -93,4 +93,6 @@ export interface Recovery {
   readonly steps: readonly Step[];
   /** What is left to know when the ledger moves again. */
   readonly after: readonly string[];
+  /** The items of `after` that the finished run shows to be needless. */
+  readonly listSettled?: (run: RunState) => Promise<readonly string[]>;
 }

@@ -191,7 +191,10 @@ async function carryOutPlan(
   await journal.save(
     pending === undefined ? { state: 'finished', ...findRecoveryTime(steps, record) } : { state: 'stopped' },
   );
-  return { status: pending === undefined ? 'RECOVERED' : 'WAITING', recovery, record, applied, pending };
+  if (pending !== undefined) return { status: 'WAITING', recovery, record, applied, pending };
+  const settled = (await recovery.listSettled?.(actions)) ?? [];
+  const after = recovery.after.filter((item) => !settled.includes(item));
+  return { status: 'RECOVERED', recovery: { ...recovery, after }, record, applied };
 }
 
 const listStepsDoneByOthers = (entry: RunEntry | undefined): string[] =>

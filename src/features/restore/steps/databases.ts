@@ -27,6 +27,7 @@ import {
 } from '../shared/wording.ts';
 import { listConfiguredDatabasesWithInvariants, listIdsSourcesFirst } from '../survey/parts.ts';
 import { buildBackupSteps } from './backups.ts';
+import { selectClosingItems } from './closing.ts';
 import { buildDataStep, buildPlanSteps, requireInPlace } from './data.ts';
 import { describeEffort } from './effort.ts';
 import { buildMovingSteps, describeUnseenMediators } from './moving.ts';
@@ -117,6 +118,7 @@ export async function buildDatabaseRecovery(
       [...kinds.flatMap((each) => each.backup ?? []), ...backups.resume],
     ),
   ];
+  const { after, listSettled } = selectClosingItems(plan.after, nodes, steps);
   return {
     nodes: names,
     summary: [
@@ -129,21 +131,14 @@ export async function buildDatabaseRecovery(
     preconditions: kinds.flatMap((each) => each.preconditions ?? []),
     steps,
     after: [
-      ...(isNetwork ? describeAfterStart(plan) : []),
-      ...plan.after.filter((item) => !isSettled(item, nodes, steps)),
+      // The items of a node's plan cover the waits. A plan that restores only servers has none.
+      ...(isNetwork ? describeAfterStart(plan.after.length === 0 ? plan : { ...plan, waits: [] }) : []),
+      ...after,
       ...kinds.flatMap((each) => each.after ?? []),
       ...describeUnseenMediators(nodes),
     ],
+    listSettled,
   };
-}
-
-/** Whether the run does, for each node that it concerns, what a plan leaves to a person. */
-function isSettled(item: string, nodes: readonly RecoveredNode[], steps: readonly Step[]): boolean {
-  const needed = nodes.flatMap(({ name, protocol }) => {
-    const step = item.includes('--wait`') ? 'catch-up' : protocol.restore.settledBy?.[item];
-    return step === undefined ? [] : `${step}-${name}`;
-  });
-  return needed.length > 0 && needed.every((id) => steps.some((step) => step.id === id));
 }
 
 /** Sources come before what reads from them. */

@@ -6,6 +6,8 @@ import type { CantonWorld } from '../../../support/restore/canton-world.ts';
 
 const World = await loadCantonWorld();
 const { buildStartSteps } = await import('../../../../src/features/restore/steps/start.ts');
+const { selectClosingItems } = await import('../../../../src/features/restore/steps/closing.ts');
+const { splice } = await import('../../../../src/protocols/splice/splice.ts');
 const { canton } = await import('../../../../src/protocols/canton/canton.ts');
 
 /** Each start has its gap before the first event. `onWait` is called when the run waits in it. */
@@ -76,5 +78,46 @@ test('a run does not end with advice that its own steps have followed', async ()
     return (await world.run({ dryRun: true })).recovery.after.join(' ');
   };
   expect(await listAfter(true)).not.toMatch(/Let no app|Send a test/);
-  expect(await listAfter(false)).toMatch(/Never start the old node.*Let no app/);
+  expect(await listAfter(false)).toMatch(/Let no app.*Never start the old node/);
+});
+
+test.each([
+  [0, true],
+  [80_000, false],
+])('with an event %i ms after its start, a run ends with the wait for duplicates: %s', async (later, hasWait) => {
+  await using world = await World.create();
+  const onStep = ({ type, step }: StepEvent) => {
+    if (type !== 'ended' || step.id !== 'moving-bank') return;
+    world.now += later;
+    world.doByHand('connect-bank');
+  };
+  const { status, recovery } = await world.run({ onStep });
+  expect([status, recovery.after.join().includes('Let no app')]).toEqual(['RECOVERED', hasWait]);
+});
+
+const WAIT = '`ledgerhold restore check plan.json --wait` exits when your apps may submit to the ledger again.';
+
+/** `nodes`: the role of each node, by its name. */
+function listClosingItems(protocol: typeof canton, nodes: Record<string, string>, steps: readonly string[]) {
+  const recovered = Object.entries(nodes).map(([name, role]) => ({ name, protocol, parts: [{ role }] }));
+  return selectClosingItems(
+    [...protocol.restore.after, WAIT],
+    recovered as unknown as RecoveredNode[],
+    steps.map((id) => ({ id, title: id, action: 'wait' })),
+  ).after;
+}
+
+test('a Splice recovery says once how to wait, and once what to redo', () => {
+  expect(listClosingItems(splice, { bank: 'participant' }, ['moving-bank'])).toEqual([
+    expect.stringMatching(/^Let no app.*restore check/),
+    expect.stringMatching(/^Never start/),
+    expect.stringMatching(/^Onboard the users.*connections/),
+    expect.stringMatching(/^If an app outside/),
+  ]);
+});
+
+test('advice for participants is left out for a sequencer, alone or beside a participant that has waited', () => {
+  expect(listClosingItems(canton, { sync: 'sequencer' }, ['moving-sync'])).toEqual([expect.stringMatching(/^Never/)]);
+  const steps = ['moving-sync', 'moving-bank', 'catch-up-bank'];
+  expect(listClosingItems(canton, { sync: 'sequencer', bank: 'participant' }, steps)).toHaveLength(3);
 });

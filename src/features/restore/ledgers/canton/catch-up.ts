@@ -4,10 +4,9 @@ import { byHand, cannotTell, DONE, notDone } from '../../../../core/restore/step
 import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { checkAppsDown } from '../../deployment/control.ts';
-import { type RecoveredNode, reachDatabases } from '../../deployment/node.ts';
-import { listPostRollbackWaits } from '../../failover/follow-ups.ts';
-import { listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
-import { isWaitPending, queryWaitProgress, type WaitState } from '../../survey/waits.ts';
+import type { RecoveredNode } from '../../deployment/node.ts';
+import { readWaits } from '../../steps/waits.ts';
+import { isWaitPending, type WaitState } from '../../survey/waits.ts';
 
 /** Apps could submit duplicates until the participant has caught up. Splice's cannot wait, because it connects the participant. */
 export function buildCatchUpSteps(node: RecoveredNode, { createdAt }: Pick<RestorePlan, 'createdAt'>): Step[] {
@@ -35,17 +34,6 @@ export function buildCatchUpSteps(node: RecoveredNode, { createdAt }: Pick<Resto
       isSkippable: true,
     },
   ];
-}
-
-async function readWaits({ ctx, notes }: RunState, node: RecoveredNode, since: number): Promise<WaitState[]> {
-  const parts = listConfiguredDatabasesWithInvariants(ctx).filter((part) => part.node === node.name);
-  const toleranceSeconds = 'tolerance' in notes ? Number(notes['tolerance']) : undefined;
-  const planned = { waits: listPostRollbackWaits(parts), toleranceSeconds };
-  const waits: WaitState[] = [];
-  for (const { component, source } of await reachDatabases(ctx, node))
-    for (const part of parts.filter((each) => each.component === component))
-      waits.push(...(await queryWaitProgress(planned, part, { source, environment: ctx.childEnv, since })));
-  return waits;
 }
 
 const formatProgress = (waits: readonly WaitState[]): string =>

@@ -1,0 +1,41 @@
+import { queryWithFallback } from '../../backup/in-progress.ts';
+import type { Recovery, RunState, Step } from '../contracts/recovery.ts';
+import type { RecoveredNode } from '../deployment/node.ts';
+import { isWaitPending } from '../survey/waits.ts';
+import { readWaits } from './waits.ts';
+
+/** A plan's command for the wait names the plan's file, so no ledger can list it. */
+const findScope = (item: string, { protocol }: RecoveredNode) =>
+  item.includes('--wait`') ? { role: 'participant', settledBy: 'catch-up' } : protocol.restore.scopes?.[item];
+
+/** Of what a plan leaves to a person, the items that concern a restored node, and that no step of the run does for it. */
+export function selectClosingItems(
+  items: readonly string[],
+  nodes: readonly RecoveredNode[],
+  steps: readonly Step[],
+): Required<Pick<Recovery, 'after' | 'listSettled'>> {
+  const listConcerned = (item: string) =>
+    nodes.filter((node) => {
+      const scope = findScope(item, node);
+      if (scope === undefined || !node.parts.some(({ role }) => role === (scope.role ?? role))) return false;
+      return !steps.some(({ id }) => id === `${scope.settledBy}-${node.name}`);
+    });
+  const listScopes = (item: string) => nodes.flatMap((node) => findScope(item, node) ?? []);
+  const open = items.filter((item) => listScopes(item).length === 0 || listConcerned(item).length > 0);
+  const waits = open.filter((item) => listScopes(item).some(({ settledBy }) => settledBy === 'catch-up'));
+  const wait = waits.length === 0 ? [] : [waits.join(' ')];
+  return {
+    after: [...wait, ...open.filter((item) => !waits.includes(item))],
+    listSettled: async (run) => {
+      for (const node of new Set(waits.flatMap(listConcerned))) if (!(await hasCaughtUp(run, node))) return [];
+      return wait;
+    },
+  };
+}
+
+async function hasCaughtUp(run: RunState, node: RecoveredNode): Promise<boolean> {
+  const since = run.notes['restoredAt'];
+  if (since === undefined) return false;
+  const { answer } = await queryWithFallback(() => readWaits(run, node, Date.parse(since)), []);
+  return answer.length > 0 && !answer.some(isWaitPending);
+}
