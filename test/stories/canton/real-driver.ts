@@ -1,13 +1,15 @@
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { cp, mkdir, realpath, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { quoteShellArg } from '../../../src/core/shell-quote.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
 import { DAR, type DATABASES, type Driver } from './driver.ts';
+import { createSupervisor, type Supervisor } from './supervisor.ts';
 
 type Name = (typeof DATABASES)[number];
 
@@ -16,114 +18,145 @@ const CONSOLE = fileURLToPath(new URL('console.canton', import.meta.url));
 /** A transaction times out while a cold JVM warms up, or until a topology change has reached the other node. */
 const ATTEMPTS = 5;
 
-/** Also controls the process of the nodes other than `bank`. */
-interface RealDriver extends Driver {
+/** Each node's reference configuration in Canton's `config` folder, and its place in that. */
+const NODES = {
+  sequencer: { file: 'sequencer.conf', path: 'sequencers.sequencer' },
+  mediator: { file: 'mediator.conf', path: 'mediators.mediator' },
+  bank: { file: 'participant.conf', path: 'participants.participant' },
+  shop: { file: 'shop.conf', path: 'participants.shop' },
+} as const;
+
+/** The reference has one participant. */
+const SHOP = `include required("remote/participant.conf")
+canton.participants.shop {
+  storage = \${_shared.storage}
+  ledger-api.port = 10011
+  admin-api.port = 10012
+  http-ledger-api.port = 10015
+}
+`;
+
+const SEQUENCER_URL = 'https://localhost:10038';
+const HEALTH_URL = 'http://localhost:10004/health';
+
+export interface RealDriver extends Driver {
+  /** Runs `bank`, with the settings of the last `startBank`. */
+  readonly supervisor: Supervisor;
+  waitForBank(): Promise<void>;
+  /** Of the process of the nodes other than `bank`. */
   killOthers(): Promise<void>;
   startOthers(): Promise<void>;
 }
 
-/** For Canton 3.5. `bank` has a process of its own, and the other nodes share one. Everything listens on 127.0.0.1. */
+/**
+ * `program`: the `bin/canton` of a release of Canton 3.5. The nodes run with its reference configurations, so with TLS,
+ * and on ports 10001 to 10044 of this machine. `bank` is a daemon under a supervisor. The other nodes share a process,
+ * whose console also administers `bank`.
+ */
 export async function openRealDriver(
   program: string,
   server: ThrowawayPostgres,
   folder: string,
   databasePorts: Partial<Record<Name, number | undefined>> = {},
 ): Promise<RealDriver> {
-  const [sequencerPort, healthPort, ...ports] = await reserveFreePorts(8);
-  const settings: Readonly<Record<Name, readonly [kind: string, ...lines: string[]]>> = {
-    sequencer: [
-      'sequencers',
-      'sequencer.type = BFT',
-      `public-api.port = ${sequencerPort}`,
-      `admin-api.port = ${ports[0]}`,
-    ],
-    mediator: ['mediators', `admin-api.port = ${ports[1]}`],
-    shop: [
-      'participants',
-      `admin-api.port = ${ports[2]}`,
-      `ledger-api.port = ${ports[3]}`,
-      'http-ledger-api.enabled = false',
-    ],
-    bank: [
-      'participants',
-      `admin-api.port = ${ports[4]}`,
-      `ledger-api.port = ${ports[5]}`,
-      'http-ledger-api.enabled = false',
-      `monitoring.http-health-server { address = "127.0.0.1", port = ${healthPort} }`,
-    ],
-  };
+  const config = join(folder, 'config');
+  await cp(join(dirname(await realpath(program)), '..', 'config'), config, { recursive: true });
+  await promisify(execFile)('bash', ['gen-test-certs.sh'], { cwd: join(config, 'tls') });
+  await writeFile(join(config, NODES.shop.file), SHOP);
+  // Each process writes `log/canton.log` in its own folder.
+  for (const name of ['bank', 'others']) await mkdir(join(folder, name));
+
   const formatLiveLogin = (name: Name) =>
     `portNumber = ${databasePorts[name] ?? server.port}, databaseName = ${name}, user = postgres, password = "${server.password}"`;
 
-  /** Writes a configuration, and returns the arguments that start it. */
+  /** Writes what an operator adds to the reference, and returns the arguments that start the nodes. */
   async function configure(file: string, names: readonly Name[], formatLogin = formatLiveLogin, more = '') {
-    const nodes = names.map((name) => {
-      const [kind, ...lines] = settings[name];
-      const storage = `storage { type = postgres, parameters.max-connections = 12, config {
-        dataSourceClass = "org.postgresql.ds.PGSimpleDataSource"
-        properties { serverName = "127.0.0.1", ${formatLogin(name)} } } }`;
-      return `canton.${kind}.${name} {\n${[storage, ...lines].join('\n')}\n}\n`;
-    });
-    await writeFile(join(folder, `${file}.conf`), `${nodes.join('')}${more}\n`);
-    return ['daemon', '-c', join(folder, `${file}.conf`), '--log-file-name', join(folder, `${file}.log`)];
+    const lines = [
+      `_TLS_CERT_LOCATION = "${join(config, 'tls')}"`,
+      'POSTGRES_USER = postgres, POSTGRES_PASSWORD = ""',
+      // The reference serves metrics on every interface, and on one port for all processes.
+      'canton.monitoring.metrics.reporters = []',
+      ...names.map((name) => `canton.${NODES[name].path}.storage.config.properties { ${formatLogin(name)} }`),
+      more,
+    ];
+    await writeFile(join(config, file), lines.join('\n'));
+    return [
+      'daemon',
+      ...[...names.map((name) => NODES[name].file), file].flatMap((each) => ['-c', join(config, each)]),
+    ];
   }
+  const configureBank = (more = '') => configure('bank.conf', ['bank'], formatLiveLogin, more);
 
+  const supervisor = createSupervisor(program, await configureBank(), join(folder, 'bank'));
   let others: Console | undefined;
-  let bank: Console | undefined;
   let bankId = '';
-  const ask = async (node: Console | undefined, command: string) => {
-    if (node === undefined) throw new Error(`no node runs to take "${command}"`);
-    return node.ask(command);
+  const ask = async (command: string) => {
+    if (others === undefined) throw new Error(`no console runs to take "${command}"`);
+    return others.ask(command);
   };
   const askAgainOnFailure = async (command: string) => {
+    const { crashes } = supervisor;
     for (let attempt = 1; attempt < ATTEMPTS; attempt += 1) {
-      if ((await ask(others, command).catch(() => undefined)) !== undefined) return;
-      // Rejects if it has crashed.
-      await ask(bank, 'id');
+      if ((await ask(command).catch(() => undefined)) !== undefined) return;
+      supervisor.assertNoCrashSince(crashes);
     }
-    await ask(others, command);
+    await ask(command);
   };
-  const startBank: Driver['startBank'] = async ({ connects }) => {
-    const offline = 'canton.participants.bank.parameters.connect-to-synchronizers-on-startup = false';
-    bank = startConsole(program, await configure('bank', ['bank'], formatLiveLogin, connects ? '' : offline), folder);
-    bankId = await bank.ask('id');
+  const waitForBank = async () => {
+    const { crashes } = supervisor;
+    const probe = () => {
+      supervisor.assertNoCrashSince(crashes);
+      return ask('bank ready').catch(() => undefined);
+    };
+    await pollUntilDefined(probe, 'the start of bank', 1000);
   };
   const startOthers = async (command: string) => {
-    others = startConsole(program, await configure('others', ['sequencer', 'mediator', 'shop']), folder);
+    const args = await configure('others.conf', ['sequencer', 'mediator', 'shop']);
+    others = startConsole(program, args, join(folder, 'others'));
     await others.ask(command);
   };
   return {
+    supervisor,
+    waitForBank,
     killOthers: async () => others?.kill(),
-    startOthers: () => startOthers('id'),
+    startOthers: () => startOthers('shop id'),
     async found() {
-      await Promise.all([startOthers('found'), startBank({ connects: true })]);
-      for (const node of [others, bank]) await ask(node, `join http://127.0.0.1:${sequencerPort}`);
+      await supervisor.start();
+      await startOthers('shop found');
+      await waitForBank();
+      bankId = await ask('bank id');
+      for (const node of ['shop', 'bank'])
+        await ask(`${node} join ${SEQUENCER_URL} ${join(config, 'tls/root-ca.crt')}`);
     },
-    ping: () => askAgainOnFailure(`ping ${bankId}`),
-    killBank: async () => bank?.kill(),
-    startBank,
-    connectBank: async () => void (await ask(bank, 'reconnect')),
-    generateKey: () => ask(bank, 'generate'),
-    addKey: async (key) => void (await ask(bank, `add ${key}`)),
-    removeKey: async (key) => void (await ask(bank, `remove ${key}`)),
-    listAnnouncedKeys: async () => (await ask(others, `announced ${bankId}`)).split(' '),
-    uploadDar: async ({ vets }) => void (await ask(bank, `upload ${DAR} ${vets}`)),
+    ping: () => askAgainOnFailure(`shop ping ${bankId}`),
+    killBank: () => supervisor.kill(),
+    async startBank({ connects }) {
+      await configureBank(
+        connects ? '' : `canton.${NODES.bank.path}.parameters.connect-to-synchronizers-on-startup = false`,
+      );
+      await supervisor.start();
+      await waitForBank();
+    },
+    connectBank: async () => void (await ask('bank reconnect')),
+    generateKey: () => ask('bank generate'),
+    addKey: async (key) => void (await ask(`bank add ${key}`)),
+    removeKey: async (key) => void (await ask(`bank remove ${key}`)),
+    listAnnouncedKeys: async () => (await ask(`shop announced ${bankId}`)).split(' '),
+    uploadDar: async ({ vets }) => void (await ask(`bank upload ${DAR} ${vets}`)),
     async useDar() {
-      await ask(others, `upload ${DAR} true`);
-      await askAgainOnFailure(`use ${bankId}`);
+      await ask(`shop upload ${DAR} true`);
+      await askAgainOnFailure(`shop use ${bankId}`);
     },
     async prepareRestoreTest({ hasSynchronizer }) {
       const formatLogin = (name: Name) =>
         Object.entries({ portNumber: 'PORT', databaseName: 'DATABASE', user: 'USER', password: 'PASSWORD' })
           .map(([key, part]) => `${key} = \${DRILL_${name === 'bank' ? 'PARTICIPANT' : name.toUpperCase()}_${part}}`)
           .join(', ');
-      const args = await configure('test', hasSynchronizer ? ['sequencer', 'mediator', 'bank'] : ['bank'], formatLogin);
-      return {
-        start: [program, ...args].map(quoteShellArg).join(' '),
-        healthy: `http://127.0.0.1:${healthPort}/health`,
-      };
+      const names = hasSynchronizer ? (['sequencer', 'mediator', 'bank'] as const) : (['bank'] as const);
+      const args = await configure('test.conf', names, formatLogin);
+      return { start: [program, ...args].map(quoteShellArg).join(' '), healthy: HEALTH_URL };
     },
-    stop: async () => void (await Promise.all([bank?.kill(), others?.kill()])),
+    stop: async () => void (await Promise.all([supervisor.kill(), others?.kill()])),
   };
 }
 

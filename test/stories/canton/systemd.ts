@@ -5,18 +5,23 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 
-type Unit = Partial<Record<'start' | 'stop', () => Promise<void>>>;
+interface Unit extends Partial<Record<'start' | 'stop', () => Promise<void>>> {
+  /** False between a crash and the restart. */
+  isRunning?(): boolean;
+}
 
 /** Writes a `systemctl` into `bin` whose units run in this process. All are stopped at first. */
 export async function startFakeSystemd(
   bin: string,
   units: Readonly<Record<string, Unit>>,
-): Promise<AsyncDisposable & { readonly changes: readonly string[] }> {
+): Promise<AsyncDisposable & { readonly changes: readonly string[]; run(command: string): Promise<string> }> {
   const active = new Set<string>();
   const changes: string[] = [];
+  const getState = (name: string | undefined) =>
+    name === undefined ? 'inactive' : units[name]?.isRunning?.() === false ? 'activating' : 'active';
   async function answer(command: string): Promise<string> {
     const [verb, ...names] = command.split(' ').filter((word) => !word.startsWith('--'));
-    if (verb === 'show') return `ActiveState=${names.some((name) => active.has(name)) ? 'active' : 'inactive'}\n`;
+    if (verb === 'show') return `ActiveState=${getState(names.find((name) => active.has(name)))}\n`;
     if (verb !== 'start' && verb !== 'stop') throw new Error(`no command ${command}`);
     for (const name of names.filter((each) => active.has(each) === (verb === 'stop'))) {
       await units[name]?.[verb]?.();
@@ -39,5 +44,5 @@ export async function startFakeSystemd(
   await mkdir(bin, { recursive: true });
   const script = `#!/bin/sh\nexec curl -sS --fail-with-body --noproxy '*' --data-raw "$*" ${url}\n`;
   await writeFile(join(bin, 'systemctl'), script, { mode: 0o755 });
-  return { changes, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };
+  return { changes, run: answer, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };
 }
