@@ -3,7 +3,7 @@ import { getRecipients } from '../../src/core/evidence/recipients.ts';
 import { type Evidence, NO_EVIDENCE, type RestoreTest } from '../../src/core/evidence/record.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
 import { parseSetSeq } from '../../src/core/names.ts';
-import { listRecordedFaults } from '../../src/core/restore/faults.ts';
+import { listFaults } from '../../src/core/restore/faults.ts';
 import { getIdentitiesState } from '../../src/core/sets/absent-identities.ts';
 import { isExtraBackup } from '../../src/core/sets/extra-backup.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
@@ -18,6 +18,7 @@ import { readCopyDrillsNewestFirst } from '../../src/vault/copies/copy-drills.ts
 import { readVaultFormat } from '../../src/vault/format.ts';
 import { readManifest } from '../../src/vault/manifests.ts';
 import { readGivenUpIdentities } from '../../src/vault/rollbacks.ts';
+import { describeManifest } from '../../src/vault/sets/catalogue.ts';
 import { readActiveHolds } from '../../src/vault/sets/holds.ts';
 
 type Copy = StoredCopy | CopiedFiles;
@@ -71,9 +72,8 @@ export async function listProtectedBackups(
     const holds = await readActiveHolds(vault, node, now);
     // Files that arrive without their snapshots, or backups of other nodes, must not age what can be restored.
     const usable = backups
-      .filter(
-        ({ seq, isWhole, isVerified }) => isWhole && isVerified && listRecordedFaults(evidence, { seq }).length === 0,
-      )
+      .filter(({ isWhole, isVerified }) => isWhole && isVerified)
+      .filter(({ seq, manifest }) => listFaults(describeManifest(seq, manifest, evidence)).length === 0)
       .sort((a, b) => b.seq - a.seq);
     const selectKept = (some: typeof usable) => {
       const expired = new Set(selectExpired(some.flatMap(({ parts }) => parts)).map(({ seq }) => seq));

@@ -2,7 +2,7 @@ import { LedgerholdError } from '../errors.ts';
 import { type AgeLimit, type BackupFacts, explainTooOld, type Fault, getIfChecked, listFaults } from './faults.ts';
 import { AGE_EXEMPTION_REASON } from './set-age.ts';
 
-/** What `chooseSetToRestore` needs to know about a set. */
+/** What a plan needs to know about a set. */
 export interface Candidate extends BackupFacts {
   /** `<node>/<seq>`. */
   readonly id: string;
@@ -15,7 +15,7 @@ export interface Candidate extends BackupFacts {
 }
 
 /** Reasons against restoring a set. The user can accept only the first two. */
-type Hazard = Fault['hazard'] | 'too-new' | 'absent';
+type Hazard = Fault['hazard'] | 'too-new';
 export const ACCEPTABLE_HAZARDS = ['unproven', 'old'] as const satisfies readonly Hazard[];
 export type AcceptableHazard = (typeof ACCEPTABLE_HAZARDS)[number];
 
@@ -27,30 +27,14 @@ interface Objection {
 
 export interface ChooseSetOptions extends AgeLimit {
   /** Consider only sets that were sealed at or before this time. */
-  readonly to?: Date;
+  readonly to?: Date | undefined;
   /** Only the set with this id. */
-  readonly set?: string;
-  /** Hazards that the user has accepted for `set`. Ignored without `set`. */
+  readonly set?: string | undefined;
+  /** Hazards that the user has accepted: for `set`, or else for all. */
   readonly accept?: readonly AcceptableHazard[];
 }
 
-export type SetChoice<C extends Candidate> =
-  | {
-      readonly ok: true;
-      readonly chosen: C;
-      /** Accepted hazards that this set has. */
-      readonly accepted: readonly Objection[];
-      readonly passedOver: readonly PassedOver[];
-    }
-  | {
-      readonly ok: false;
-      readonly hazards: readonly Objection[];
-      readonly passedOver: readonly PassedOver[];
-      /** The newest set whose hazards can all be accepted, and those hazards. */
-      readonly nearest?: Acceptance;
-    };
-
-/** The hazards that the user must accept to restore a set. */
+/** The hazards that the user must accept to restore a set. None if that is not needed, or would not be enough. */
 interface Acceptance {
   readonly id: string;
   readonly accept: readonly AcceptableHazard[];
@@ -62,70 +46,39 @@ export interface PassedOver {
   readonly why: readonly string[];
 }
 
-/**
- * Chooses the newest set without hazards, preferring one without conflicts. If a set is named, chooses that one unless
- * it has hazards that were not accepted.
- */
-export function chooseSetToRestore<C extends Candidate>(
-  candidates: readonly C[],
-  options: ChooseSetOptions,
-): SetChoice<C> {
-  const newestFirst = candidates.toSorted((a, b) => b.seq - a.seq);
-  if (options.set !== undefined) return chooseNamedSet(newestFirst, options.set, options);
-  const fitting = chooseNewestSetWithoutObjections(newestFirst, options, true);
-  return fitting.ok ? fitting : chooseNewestSetWithoutObjections(newestFirst, options, false);
+/** Whether a plan may use a set: only if `why` is empty. */
+export interface Verdict<C extends Candidate> extends PassedOver, Acceptance {
+  readonly backup: C;
+  /** Its hazards that the user has accepted, or that are waived. */
+  readonly accepted: readonly AcceptedHazard[];
 }
 
-function chooseNewestSetWithoutObjections<C extends Candidate>(
-  newestFirst: readonly C[],
-  options: ChooseSetOptions,
-  rejectConflicts: boolean,
-): SetChoice<C> {
-  const passedOver: PassedOver[] = [];
-  let nearest: Acceptance | undefined;
-  for (const candidate of newestFirst) {
-    const against = listObjections(candidate, options);
-    const conflicts = rejectConflicts ? (candidate.conflicts ?? []) : [];
-    if (against.length + conflicts.length === 0) {
-      return { ok: true, chosen: candidate, accepted: listWaivedAgeHazards(candidate, options), passedOver };
-    }
-    nearest ??= findHazardsUserMustAccept(candidate.id, against);
-    passedOver.push({ id: candidate.id, why: [...against.map(({ why }) => why), ...conflicts] });
-  }
-  const why = passedOver.length === 0 ? 'there is no backup' : 'every backup has a problem';
-  return { ok: false, hazards: [{ hazard: 'absent', why }], passedOver, ...(nearest && { nearest }) };
+export interface AcceptedHazard extends Objection {
+  readonly hazard: AcceptableHazard;
 }
 
-/** Returns what the user must accept to restore the set, or undefined if one of its hazards cannot be accepted. */
-function findHazardsUserMustAccept(setId: string, objections: readonly Objection[]): Acceptance | undefined {
-  const accept = ACCEPTABLE_HAZARDS.filter((each) => objections.some(({ hazard }) => hazard === each));
-  return accept.length > 0 && accept.length === objections.length ? { id: setId, accept } : undefined;
+/** Weighs the faults of a node's sets by the user's wishes. */
+export function weighSets<C extends Candidate>(sets: readonly C[], options: ChooseSetOptions): Verdict<C>[] {
+  const { set: named } = options;
+  const verdicts = sets.map((set) => weighObjections(set, options));
+  const hasChoice = verdicts.some(({ why, backup }) => why.length === 0 && (backup.conflicts ?? []).length === 0);
+  return verdicts.map((verdict) => {
+    if (verdict.id === named || (named === undefined && !hasChoice)) return verdict;
+    const why = [...verdict.why, ...(verdict.backup.conflicts ?? [])];
+    if (named !== undefined && why.length === 0) why.push(`it has no problem, but ${named} was named`);
+    return { ...verdict, why };
+  });
 }
 
-function chooseNamedSet<C extends Candidate>(
-  newestFirst: readonly C[],
-  requestedSetId: string,
-  options: ChooseSetOptions,
-): SetChoice<C> {
-  const chosen = newestFirst.find(({ id }) => id === requestedSetId);
-  if (chosen === undefined) {
-    return { ok: false, hazards: [{ hazard: 'absent', why: `there is no backup ${requestedSetId}` }], passedOver: [] };
-  }
-  const passedOver = newestFirst
-    .filter(({ seq }) => seq > chosen.seq)
-    .map((newer) => ({ id: newer.id, why: explainSkippedSet(newer, requestedSetId, options) }));
-  const against = listObjections(chosen, options);
-  const accept: readonly Hazard[] = options.accept ?? [];
-  const hazards = against.filter(({ hazard }) => !accept.includes(hazard));
-  if (hazards.length === 0)
-    return { ok: true, chosen, accepted: [...against, ...listWaivedAgeHazards(chosen, options)], passedOver };
-  const nearest = findHazardsUserMustAccept(requestedSetId, against);
-  return { ok: false, hazards, passedOver, ...(nearest && { nearest }) };
-}
-
-function explainSkippedSet(newerSet: Candidate, requestedSetId: string, options: ChooseSetOptions): readonly string[] {
-  const against = [...listObjections(newerSet, options).map(({ why }) => why), ...(newerSet.conflicts ?? [])];
-  return against.length === 0 ? [`it has no problem, but ${requestedSetId} was named`] : against;
+function weighObjections<C extends Candidate>(backup: C, options: ChooseSetOptions): Verdict<C> {
+  const { id } = backup;
+  const found = listObjections(backup, options);
+  const allowed: readonly Hazard[] = id === (options.set ?? id) ? (options.accept ?? []) : [];
+  const accepted = found.filter((each): each is AcceptedHazard => allowed.includes(each.hazard));
+  const why = found.filter(({ hazard }) => !allowed.includes(hazard)).map((each) => each.why);
+  const acceptable = ACCEPTABLE_HAZARDS.filter((each) => found.some(({ hazard }) => hazard === each));
+  const accept = why.length > 0 && acceptable.length === found.length ? acceptable : [];
+  return { id, backup, why, accept, accepted: [...accepted, ...listWaivedAgeHazards(backup, options)] };
 }
 
 const HOUR_MS = 3_600_000;
@@ -167,11 +120,8 @@ function summarizeFault({ cause, hazard, code, about, text }: Fault): string {
 }
 
 /** Returns the waived `old` hazard of a set that is exempt from the age limit. `apply` needs it in the plan. */
-export function listWaivedAgeHazards(
-  set: Candidate,
-  { now, policy }: ChooseSetOptions,
-): { hazard: 'old'; why: string }[] {
-  const isWaived = set.isAgeless === true && findTooOldObjection(set.takenAt, now, policy) !== undefined;
+function listWaivedAgeHazards(set: Candidate, { now, policy }: ChooseSetOptions): AcceptedHazard[] {
+  const isWaived = set.isAgeless === true && explainTooOld(set.takenAt, now, policy) !== undefined;
   return isWaived ? [{ hazard: 'old', why: AGE_EXEMPTION_REASON }] : [];
 }
 
@@ -181,16 +131,6 @@ export const getAgeLimitDeadline = (
   { maxAgeDays }: Pick<ChooseSetOptions['policy'], 'maxAgeDays'>,
 ): Date => new Date(Date.parse(takenAt) + maxAgeDays * 24 * HOUR_MS);
 
-/** The objection to a state from `takenAt` if it is too old. An unreadable date counts as too old. */
-export function findTooOldObjection(
-  takenAt: string,
-  now: Date,
-  policy: ChooseSetOptions['policy'],
-): Objection | undefined {
-  const why = explainTooOld(takenAt, now, policy);
-  return why === undefined ? undefined : { hazard: 'old', why };
-}
-
 /** No set could be chosen, or the named one has problems. */
 export class NoSafeSet extends LedgerholdError {
   override readonly name = 'NoSafeSet';
@@ -199,13 +139,23 @@ export class NoSafeSet extends LedgerholdError {
   get lines(): readonly string[] {
     return this.message.split(/\n(?= {2})/);
   }
-  constructor({ hazards, passedOver, nearest }: Extract<SetChoice<Candidate>, { ok: false }>) {
+  constructor(reason: string, passedOver: readonly PassedOver[], nearest?: Acceptance) {
     const details = passedOver.map(({ id, why }) => `${id}: ${why.join('; ')}`);
     super(
-      [hazards.map(({ why }) => why).join('; '), ...details].join('\n  '),
+      [reason, ...details].join('\n  '),
       nearest === undefined
         ? 'Name another backup; `ledgerhold list` lists them.'
         : `Name another backup, or accept the problems of this one: \`ledgerhold restore plan --set ${nearest.id} --accept ${nearest.accept.join(' ')}\`.`,
     );
   }
+}
+
+/** The error for a node of which no set can be chosen. `verdicts`: newest first. */
+export function explainNoSafeSet(verdicts: readonly Verdict<Candidate>[], named: string | undefined): NoSafeSet {
+  const wanted = verdicts.filter(({ id }) => id === (named ?? id));
+  const nearest = wanted.find(({ accept }) => accept.length > 0);
+  const [first] = wanted;
+  if (first === undefined) return new NoSafeSet(`there is no backup${named === undefined ? '' : ` ${named}`}`, []);
+  if (named === undefined) return new NoSafeSet('every backup has a problem', verdicts, nearest);
+  return new NoSafeSet(first.why.join('; '), verdicts.slice(0, verdicts.indexOf(first)), nearest);
 }

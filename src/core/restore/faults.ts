@@ -29,7 +29,7 @@ interface Subject {
   readonly role: VaultRole;
 }
 
-/** All that decides whether a backup can be restored. `openCatalogue` reads it. */
+/** All that decides whether a backup can be restored. Only the catalogue makes one. */
 export interface BackupFacts extends Subject {
   readonly seq: number;
   /** `unreadable`: the key of a newer record that cannot be used. */
@@ -47,7 +47,7 @@ export interface BackupFacts extends Subject {
   /** As `explainUnacceptedSource` returns it. */
   readonly replaced: Fact<string | undefined>;
   /** As `explainDiscarded` returns it. */
-  readonly discarded: string | undefined;
+  readonly discarded: Fact<string | undefined>;
   /** The config's databases that it does not have. */
   readonly lacking: Fact<readonly string[]>;
   /** A sentence for each component that was taken from another address than the config's. */
@@ -91,6 +91,7 @@ export interface Fault {
 /** Any other violation is `damaged`. */
 const HAZARDS: Readonly<Record<string, Fault['hazard']>> = {
   ARTIFACT_MISSING: 'incomplete',
+  ARTIFACT_UNREADABLE: 'incomplete',
   SNAPSHOT_MISSING: 'incomplete',
   ORDER_VIOLATED: 'violated',
   POSITIONS_VIOLATED: 'violated',
@@ -111,7 +112,7 @@ export function listFaults(facts: BackupFacts, age?: AgeLimit): Fault[] {
     ...toFaults('damaged', 'incomplete', uncopied === '' ? undefined : notCopied),
     ...listDoubts(findings),
     ...toFaults('replaced', 'unproven', getIfChecked(facts.replaced)),
-    ...toFaults('discarded', 'unproven', facts.discarded),
+    ...toFaults('discarded', 'unproven', getIfChecked(facts.discarded)),
     ...listRecordedFaults(facts.evidence, facts),
     ...list(facts.archived).map(toArchivedFault),
     ...toFaults('other-source', 'unproven', otherSources.length === 0 ? undefined : otherSources.join('; ')),

@@ -8,6 +8,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
 import { listDocumentNumbers } from '../numbered.ts';
+import { listObjects } from '../sets/open-log.ts';
 import type { Trust } from '../trust.ts';
 import { noteStrayChainObjects } from '../uncited.ts';
 import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
@@ -20,7 +21,7 @@ import {
   verifyManifestLink,
   verifyManifestOrigin,
 } from '../verify-log.ts';
-import { listObjectSizes, verifySize } from '../verify-size.ts';
+import { verifySize } from '../verify-size.ts';
 import { verifyGenesisVersions } from './genesis.ts';
 import { HISTORY } from './history.ts';
 import { buildManifestObjectList, fillObjectSizes } from './shared-objects.ts';
@@ -77,6 +78,8 @@ interface VerifiedHistory {
   readonly signers: readonly string[];
   /** The manifest `branchSeq`, and the records that were part of the chain then. Lacks what a checkpoint covers. */
   readonly branch: { readonly head: Document<ChainManifest> | undefined; readonly records: readonly ChainRecord[] };
+  /** The keys of its objects in an archive class. */
+  readonly archived: ReadonlySet<string>;
 }
 
 interface RecordWithManifestSeq {
@@ -149,7 +152,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
       ...countFiles(),
     });
   }
-  const sizes = await listObjectSizes(vault, getChainPrefix(node));
+  const { sizes, archived } = await listObjects(vault, [getChainPrefix(node)]);
   const genesis = await verifyGenesisVersions(context, sizes.keys());
   findings.push(...genesis.findings);
   const read = await verifyChainFiles(node, [...knownRecords.values()], sizes, options, findings, genesis.text);
@@ -165,7 +168,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
     ...read,
     findings,
   };
-  return { report, manifests, units: fillObjectSizes(units, sizes), signers: [...signers], branch };
+  return { report, manifests, units: fillObjectSizes(units, sizes), signers: [...signers], branch, archived };
 }
 
 interface ReadRecord {

@@ -43,17 +43,18 @@ export interface CataloguePorts {
 export interface Catalogue {
   /** A backup of which only the manifest was read. `known`: what the caller has found out itself. */
   describe(manifest: Manifest, known?: Partial<BackupFacts>): Promise<BackupFacts>;
-  describeVerified(status: SetStatus): Promise<Backup>;
+  describeVerified(status: SetStatus, known?: Partial<BackupFacts>): Promise<Backup>;
   /** The facts about a backup's data outside the vault. */
   lookOutside(manifest: Manifest | undefined): Promise<Pick<BackupFacts, 'gone' | 'uncopied'>>;
   readRestoreLog(): Promise<RestoreEntry[]>;
 }
 
-export const NO_CONFIG: NotChecked = {
+const NO_CONFIG: NotChecked = {
   notChecked: 'cannot check whether it has the databases that the node has now: no config names the node',
 };
 const UNVERIFIED: NotChecked = { notChecked: 'its documents and files were not verified' };
 const UNSEEN: NotChecked = { notChecked: 'its data outside the vault was not looked for' };
+export const NO_HISTORY: NotChecked = { notChecked: 'the node’s history was not read' };
 
 const UNREADABLE: Finding = {
   level: 'unknown',
@@ -61,6 +62,29 @@ const UNREADABLE: Finding = {
   about: '',
   text: 'its manifest cannot be read',
 };
+
+/** What a manifest and the evidence show, without any request. All else is not checked. */
+export function describeManifest(seq: number, manifest: Manifest | undefined, evidence: StoredEvidence): BackupFacts {
+  const data = manifest === undefined ? [] : listData(manifest);
+  const outside = data.some(({ kind }) => kind.outside) ? UNSEEN : [];
+  return {
+    seq,
+    role: 'first',
+    data,
+    files: manifest?.components.flatMap(({ artifacts }) => artifacts.map(({ key }) => key)) ?? [],
+    takenAt: manifest?.sealedAt ?? 'never',
+    evidence,
+    replaced: NO_HISTORY,
+    discarded: NO_HISTORY,
+    expired: UNVERIFIED,
+    findings: UNVERIFIED,
+    archived: UNVERIFIED,
+    gone: outside,
+    uncopied: outside,
+    lacking: NO_CONFIG,
+    moved: NO_CONFIG,
+  };
+}
 
 export function openCatalogue(node: string, ports: CataloguePorts): Catalogue {
   const { vault, now, verifySnapshots } = ports;
@@ -75,37 +99,21 @@ export function openCatalogue(node: string, ports: CataloguePorts): Catalogue {
     if (open !== undefined) return explainUnacceptedSource(manifest, open);
     return { notChecked: `cannot check whether its source was replaced: ${getRollbacksPrefix(node)} is damaged` };
   };
-  const describe = async (seq: number, manifest: Manifest | undefined, known: Partial<BackupFacts> = {}) => {
-    const data = manifest === undefined ? [] : listData(manifest);
-    const outside = data.some(({ kind }) => kind.outside) ? UNSEEN : [];
-    return {
-      seq,
-      role: 'first',
-      data,
-      files: manifest?.components.flatMap(({ artifacts }) => artifacts.map(({ key }) => key)) ?? [],
-      takenAt: manifest?.sealedAt ?? 'never',
-      evidence: known.evidence ?? (await readEvidence()),
-      replaced: known.replaced ?? (manifest && (await explainReplaced(manifest))),
-      discarded: manifest && explainDiscarded(await readHistory(), manifest.sealedAt, now),
-      expired: UNVERIFIED,
-      findings: UNVERIFIED,
-      archived: UNVERIFIED,
-      gone: outside,
-      uncopied: outside,
-      lacking: NO_CONFIG,
-      moved: NO_CONFIG,
-      ...known,
-    } satisfies BackupFacts;
-  };
+  const describe = async (seq: number, manifest: Manifest | undefined, known: Partial<BackupFacts> = {}) => ({
+    ...describeManifest(seq, manifest, known.evidence ?? (await readEvidence())),
+    replaced: known.replaced ?? (manifest && (await explainReplaced(manifest))),
+    discarded: known.discarded ?? (manifest && explainDiscarded(await readHistory(), manifest.sealedAt, now)),
+    ...known,
+  });
   return {
     readRestoreLog: readLog,
     describe: (manifest, known) => describe(manifest.seq, manifest, known),
-    async describeVerified(status) {
+    async describeVerified(status, known) {
       const { seq, manifest, documents, expired, files, archived } = status;
       const isUnexplained = manifest === undefined && status.findings.every(({ level }) => level === 'note');
       return {
         // What was found in files that are gone must not discredit the receipts, which show the node's history.
-        ...(await describe(seq, manifest, { files, archived, ...(expired && { evidence: NO_EVIDENCE }) })),
+        ...(await describe(seq, manifest, { ...known, files, archived, ...(expired && { evidence: NO_EVIDENCE }) })),
         ...(documents && { takenAt: getEarliestCaptureStart(documents) }),
         id: formatSetId(node, seq),
         sealedAt: manifest?.sealedAt ?? 'never',

@@ -8,7 +8,7 @@ import type { BackupKind } from '../../core/kinds/kind.ts';
 import { findBase, getKindOfId, isInRepository, listData } from '../../core/kinds/kinds.ts';
 import { formatSetId, toInstant } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
-import { type BackupFacts, listFaults, listRecordedFaults } from '../../core/restore/faults.ts';
+import { type BackupFacts, getIfChecked, listFaults, listRecordedFaults } from '../../core/restore/faults.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { isExtraBackup } from '../../core/sets/extra-backup.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
@@ -58,6 +58,7 @@ import {
   sweepLeftovers,
 } from './expire.ts';
 import { readActiveHolds } from './holds.ts';
+import { withListedTombstones } from './listed-tombstones.ts';
 import { listSetObjects, type SetObjects, verifyOpenLog } from './open-log.ts';
 import { areExpiredDocumentsUntouched, isSummaryDue, putRetentionSummary } from './put-summary.ts';
 import { DAY_MS, listSlotObjectsSince } from './slots.ts';
@@ -256,6 +257,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
   const catalogue = openCatalogue(node, { vault, now, readEvidence: async () => evidence });
   const known = new Map<number, BackupFacts>();
   const intact: LiveSet[] = [];
+  const faulty = new Set<number>();
   /** Damaged, and only in the second vault. Their other files may be whole, so they stay as long as they would have. */
   const lastCopies: LiveSet[] = [];
   const damaged: RetentionPlan['damaged'][number][] = [];
@@ -263,11 +265,13 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
     const files = inspected?.get(set.seq);
     const facts = await catalogue.describe(set.stored.manifest.value, { role, replaced: HELD_ANYWAY });
     known.set(set.seq, { ...facts, archived: facts.files.filter((key) => archived.has(key)) });
-    const faults = listRecordedFaults(evidence, { ...facts, files: [] }).flatMap(({ about }) => about ?? []);
+    const recordedFaults = listRecordedFaults(evidence, { ...facts, files: [] });
+    const faults = recordedFaults.flatMap(({ about }) => about ?? []);
     const changed = files === undefined ? faults.find((id) => !isInRepository(id)) : files.damaged[0]?.key;
     const inRepository = role === 'first' ? faults.find(isInRepository) : undefined;
     const key =
       (await findMissingKey(request, set, files === undefined ? trustedSizes : sizes)) ?? changed ?? inRepository;
+    if (key === undefined && recordedFaults.length > 0) faulty.add(set.seq);
     if (key === undefined) intact.push(set);
     else if (set.stored.tombstone === undefined)
       damaged.push({ set, key, ...(key === inRepository && { isRecorded: true }) });
@@ -279,10 +283,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
   }
   const live = [...intact, ...damaged.map(({ set }) => set), ...lastCopies];
   const inUse = await findReasonsBlockingSetDeletion(request, live, summary);
-  const faulty = intact.filter(
-    ({ seq, stored }) => listRecordedFaults(evidence, { seq, data: getData(stored), role })[0],
-  );
-  const guards = { inUse, faulty: new Set(faulty.map(({ seq }) => seq)), maxGapHours: getMaxGapHours(request, intact) };
+  const guards = { inUse, faulty, maxGapHours: getMaxGapHours(request, intact) };
   const decide = (sets: readonly LiveSet[]) =>
     decideRetention(sets, { ...keep, ...createCalendar(timeZone) }, now, guards);
   const wanted = [
@@ -310,7 +311,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
     isWhole: index < intact.length,
     isVerified: set.verdict === 'proven' && (isTakenOnTrust || findUnlistedBackup(set.stored, request) === undefined),
     data: getData(set.stored),
-    discarded: known.get(set.seq)?.discarded,
+    discarded: getIfChecked(known.get(set.seq)?.discarded),
     isChosen: set === chosen,
     identities: listIdentities(set.stored.manifest.value, givenUp),
     recipients: getRecipients(set.stored.manifest.value),
@@ -465,7 +466,8 @@ async function partitionSetsByTrust(
   trust: Trust,
   summary: RetentionSummary | undefined,
 ) {
-  const { entries, findings } = await verifyOpenLog({ vault, node, network, trust }, summary);
+  const listed = await withListedTombstones(vault, node, summary);
+  const { entries, findings } = await verifyOpenLog({ vault: listed, node, network, trust }, summary);
   const isUntrustedSignerFinding = ({ code }: Finding): boolean => code === SIGNER_UNTRUSTED;
   const [problem] = [...findings, ...entries.flatMap((entry) => entry.findings)].filter(
     (finding) => !isUntrustedSignerFinding(finding),

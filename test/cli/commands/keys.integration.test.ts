@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { chooseStoredSet } from '../../../src/features/restore/survey/choose-set.ts';
 import { loadConfig } from '../../../src/features/shared/config.ts';
 import { openVaultSigner, readConfigPublicKeys } from '../../../src/features/shared/signing-keys.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
@@ -12,6 +11,7 @@ import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
 import { getEndorsementKey, getPublicKeyObjectKey } from '../../../src/vault/layout.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { runCli } from '../../support/cli/cli.ts';
+import { chooseStoredSet } from '../../support/sets/choose-set.ts';
 import { generateKeys, type Keys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
 const FIRST = '2026-11-01T00:00:00Z';
@@ -144,14 +144,13 @@ describe('a signing key that was lost', () => {
   });
 
   test('backups signed by a lost key can be restored, given its public key', async () => {
-    const common = { vault: vault(), lookupProtocol: () => toyProtocol, full: false, note: () => {} };
-    const choose = (...publicKeys: string[]) =>
-      chooseStoredSet('toy-1', { accept: [] }, new Date(SECOND), { ...common, publicKeys });
+    const common = { vault: vault(), lookupProtocol: () => toyProtocol, now: new Date(SECOND) };
+    const choose = (...publicKeys: string[]) => chooseStoredSet('toy-1', { ...common, publicKeys });
     await expect(choose(next.publicKey)).rejects.toMatchObject({
       name: 'SignerUnknown',
       remedy: expect.stringContaining('--public-key EARLIER NEWER'),
     });
-    expect((await choose(next.publicKey, old.publicKey)).chosen.id).toBe('toy-1/1');
+    expect((await choose(next.publicKey, old.publicKey)).id).toBe('toy-1/1');
   });
 
   test('backups signed with a previous key verify if it is given as a file, as text or by fingerprint', async () => {

@@ -3,7 +3,6 @@ import { NetworkName } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import type { Reason } from '../../../src/core/sets/manifest.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
-import { chooseStoredSet, type SetCriteria } from '../../../src/features/restore/survey/choose-set.ts';
 import { createInspector } from '../../../src/vault/checks/inspect.ts';
 import { createVaultCheckJobs } from '../../../src/vault/checks/node-checks.ts';
 import type { VaultCheckPorts } from '../../../src/vault/checks/ports.ts';
@@ -12,6 +11,7 @@ import { planRetention, type RetentionRequest } from '../../../src/vault/sets/re
 import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createSnapshotCaptures } from '../snapshots/sets.ts';
+import { chooseStoredSet, type SetCriteria } from './choose-set.ts';
 import { buildToyRun, createToyCaptures, createToySteps, generateKeys, healthy, toyProtocol } from './toy-sets.ts';
 
 const keys = generateKeys();
@@ -79,9 +79,8 @@ export function createNotedNode({ isInRds = false, verifySnapshots = async () =>
       });
       return sets.flatMap(({ set, keep }) => (keep ? set.seq : [])).toReversed();
     },
-    choose: async (criteria: Partial<SetCriteria> = {}) =>
-      (await chooseStoredSet(node.name, { accept: [], ...criteria }, now(), { ...common, full: false, note: () => {} }))
-        .chosen.seq,
+    choose: async (criteria: SetCriteria = {}) =>
+      (await chooseStoredSet(node.name, { ...common, ...criteria, now: now() })).seq,
     readRecovery: () => inspect().readRecovery(node),
     listAlarms: async () => {
       const options = { clock: { now }, timeoutSeconds: 600 };

@@ -1,8 +1,9 @@
 import type { Assessment, Recovery } from '../../../src/core/findings.ts';
 import { readValidHistory } from '../../../src/features/restore/ledgers/chain/valid-history.ts';
-import { chooseNodeSet } from '../../../src/features/restore/plan/node/choose.ts';
+import { surveyNode } from '../../../src/features/restore/plan/node/survey.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import { getChainFileKey, getTombstoneKey } from '../../../src/vault/layout.ts';
+import { chooseOnlySet } from '../sets/choose-set.ts';
 import { describeFailure, hasSucceeded, runCommand } from './commands.ts';
 import { INTERVAL } from './config.ts';
 import { checkHiddenFaults } from './hidden-faults.ts';
@@ -104,9 +105,10 @@ const isForkKnowable = ({ frozen, restores, vault }: Simulation): boolean =>
 export async function chooseBackupToRestore(sim: Simulation, node: string, set?: string): Promise<Backup | string> {
   const choose = async (ctx: Context) => {
     const vault = await ctx.openVault();
-    if (node !== CHAIN)
-      return (await chooseNodeSet(ctx, { node, ...(set && { set }) }, { vault, now: ctx.clock.now(), earlier: [] })).set
-        .manifest.sha256;
+    if (node !== CHAIN) {
+      const survey = await surveyNode(ctx, { node, ...(set && { set }) }, { vault, now: ctx.clock.now(), earlier: [] });
+      return (await chooseOnlySet(survey)).backup.status.documents?.manifest.sha256 ?? '';
+    }
     const { head, records } = await readValidHistory(node, { vault, publicKeys: await ctx.readTrustedKeys() });
     const files = records.flatMap(({ file }) => sim.vault.get(getChainFileKey(node, file.name))?.bytes ?? []);
     const blocks = TOY_CHAIN.blocks.slice(0, (head.value.head?.number ?? -1) + 1);

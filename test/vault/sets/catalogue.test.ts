@@ -59,6 +59,14 @@ test('a recovery chooses the backup that `status` names, and retention keeps it'
   await fc.assert(property, { numRuns: 30, examples });
 });
 
+test('a restore uses a backup with a risk only if the user asks for it by name', async () => {
+  const node = createNotedNode();
+  await node.backUp({});
+  await MISHAPS['test failed']?.(node, await requireManifest(node, 1));
+  await expect(node.choose({ accept: ['unproven'] })).rejects.toThrow(NoSafeSet);
+  expect(await node.choose({ accept: ['unproven'], set: 'toy-1/1' })).toBe(1);
+});
+
 test('data outside the vault is not checked until it is looked for, or if its place does not answer', async () => {
   const node = createNotedNode({ isInRds: true });
   await node.backUp({});

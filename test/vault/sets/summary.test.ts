@@ -1,8 +1,7 @@
-import { beforeAll, describe, expect, test } from '@jest/globals';
+import { beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import type { RetentionSummary } from '../../../src/core/sets/summary.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
-import { chooseStoredSet } from '../../../src/features/restore/survey/choose-set.ts';
 import { readStoredSets } from '../../../src/features/restore/survey/stored-sets.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { putSigned } from '../../../src/vault/documents.ts';
@@ -21,6 +20,7 @@ import { isVaultKey } from '../../../src/vault/uncited.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { listTimesUpTo, runRetention, writeToyBackups } from '../../support/growth/long-histories.ts';
+import { chooseStoredSet } from '../../support/sets/choose-set.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const keys = generateKeys();
@@ -30,8 +30,7 @@ const KEPT = 3;
 const addHours = (hours: number) => new Date(NOW.getTime() + hours * 3_600_000);
 const retain = (vault: CountingVault, now = NOW) => runRetention({ vault, keys, node }, vault, KEPT, now);
 const trusted = { publicKeys: [keys.publicKey], lookupProtocol: getProtocol };
-const choose = (vault: CountingVault, set?: string) =>
-  chooseStoredSet(node, { accept: [], ...(set && { set }) }, NOW, { vault, ...trusted, full: false, note: () => {} });
+const choose = (vault: CountingVault, set?: string) => chooseStoredSet(node, { vault, ...trusted, set, now: NOW });
 
 /** The ledger end falls at backup 10, without a restore. */
 async function buildVault(count: number): Promise<CountingVault> {
@@ -93,7 +92,7 @@ describe('the retention cache is ignored', () => {
     const forged = { ...(await requireSummary(vault)), open: [], signer: await storeSignerPublicKey(vault, signer) };
     await putSigned(vault, signer, getSummaryKey(forged), forged);
     expect(await listKeptSeqs(vault, node)).toEqual([38, 39, 40]);
-    expect((await choose(vault)).chosen.id).toBe('node-1/40');
+    expect((await choose(vault)).id).toBe('node-1/40');
   });
 
   test.each([
@@ -133,6 +132,16 @@ describe('after retention has written its cache', () => {
       'node-1/41',
       'node-1/40',
     ]);
+  });
+
+  test('retention does not ask for the tombstone of each kept backup, and still sees one that is newer than its cache', async () => {
+    const vault = small.copy();
+    await writeToyBackups({ vault, keys, node }, [addHours(4)]);
+    await retain(vault, addHours(4));
+    const get = jest.spyOn(vault, 'get');
+    expect((await retain(vault, addHours(4))).damaged).toEqual([]);
+    const asked = get.mock.calls.flatMap(([key]) => /tombstones\/0*(\d+)\.json$/.exec(key)?.[1] ?? []);
+    expect(asked).toEqual(['38']);
   });
 
   test('a backup that is protected from deletion between two retention runs is kept until the protection ends', async () => {

@@ -21,6 +21,7 @@ export interface DrillOptions extends TestOptions, Pick<VerifySetOptions, 'looku
   readonly start?: StartOptions;
   /** How many statements run at once. Default: by the number of cores. */
   readonly jobs?: number | undefined;
+  readonly warn?: (message: string) => void;
   /** Called while a dump of `of` bytes is restored. */
   readonly onProgress?: (component: string, progress: LoadProgress, of: number) => void;
 }

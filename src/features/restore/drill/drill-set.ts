@@ -1,13 +1,16 @@
 import { isAbsolute, join, resolve } from 'node:path';
+import { NO_EVIDENCE } from '../../../core/evidence/record.ts';
 import { getKindOfArtifact } from '../../../core/kinds/kinds.ts';
-import { toInstant } from '../../../core/names.ts';
+import { formatSetId, toInstant } from '../../../core/names.ts';
+import { getIfChecked } from '../../../core/restore/faults.ts';
 import { buildRestorePlan, type PlannedTarget, type RestorePlan } from '../../../core/restore/plan.ts';
 import { isAbsentIdentitiesArtifact } from '../../../core/sets/absent-identities.ts';
 import { buildDrillRecord } from '../../../core/sets/drill.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
-import { loadCheckedSet } from '../../../vault/verify/verified-set.ts';
+import { NO_HISTORY } from '../../../vault/sets/catalogue.ts';
+import { toVerifiedSet, type VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { TESTED } from '../contracts/recovery.ts';
 import type { DrillOptions, SetTest, TestPart } from '../contracts/set-test.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
@@ -21,6 +24,7 @@ import type { RestorableSet } from '../shared/planned-set.ts';
 import { assertRestoredPositions, getAttestedPositions, type RestoredReading } from '../shared/reading.ts';
 import { getDataStepId } from '../shared/step-ids.ts';
 import { requireProtocolOfValidSet } from '../shared/valid-set.ts';
+import { openCandidates } from '../survey/candidates.ts';
 import { runNodeSteps, STAY_HEALTHY_STEP } from './start-node.ts';
 
 /**
@@ -31,7 +35,7 @@ import { runNodeSteps, STAY_HEALTHY_STEP } from './start-node.ts';
 export async function drillSet(node: string, seq: number, options: DrillOptions): Promise<DrillResult> {
   const startedAt = toInstant(options.clock.now());
   const began = options.elapsed();
-  const set = await loadCheckedSet(node, seq, options);
+  const set = await readTestedSet(node, seq, options);
   const steps: DrillStep[] = [];
   const runStep = createTimedStepRunner(steps, options);
   const runSetValidationStep = async () => ({
@@ -43,6 +47,18 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
   steps.push(...(RESTORE_LEDGERS[set.manifest.value.protocol]?.listUnreached?.(set.manifest.value, steps) ?? []));
   const timed = steps.filter(({ name }) => name !== STAY_HEALTHY_STEP);
   return buildDrillRecord(set.manifest, { startedAt, endedAt: toInstant(options.clock.now()), steps }, timed);
+}
+
+/** Reads a set as a plan does. Warns if it is of a replaced source: it may pass the test, but no plan chooses it. */
+async function readTestedSet(node: string, seq: number, options: DrillOptions): Promise<VerifiedSet> {
+  const id = formatSetId(node, seq);
+  // This test replaces earlier results. The restore log would cost a request for each step of every recovery.
+  const known = { evidence: NO_EVIDENCE, discarded: NO_HISTORY };
+  const candidates = openCandidates(node, { ...options, now: options.clock.now(), known });
+  const [backup] = await candidates.read({ named: [seq], others: 'none' });
+  const replaced = getIfChecked(backup?.replaced);
+  if (replaced !== undefined) options.warn?.(`a recovery would not choose ${id}: ${replaced}`);
+  return toVerifiedSet(id, backup?.status);
 }
 
 async function testRecovery(set: RestorableSet, recorded: DrillStep[], options: DrillOptions): Promise<void> {

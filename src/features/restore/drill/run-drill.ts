@@ -121,6 +121,7 @@ async function runSetDrill(
           ...(request.onProgress && { onProgress: request.onProgress }),
           ...(start && { start }),
           secondAccount,
+          warn: (message) => ctx.report({ type: 'warning', message }),
         }),
     );
   if (second !== undefined && listData(manifest.value, 'aws').length > 0) {

@@ -1,11 +1,10 @@
 import { randomUUID } from 'node:crypto';
-import { type Instant, toInstant } from '../../../core/names.ts';
-import { getAgeLimitDeadline, type PassedOver } from '../../../core/restore/choose-set.ts';
+import { type ComponentName, type Instant, toInstant } from '../../../core/names.ts';
+import { getAgeLimitDeadline, type Verdict } from '../../../core/restore/choose-set.ts';
 import { buildRestorePlan, PartialRestore, type PlanInput, type RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
 import { type ListedStep, toListedStep } from '../../../core/restore/steps.ts';
 import type { CurrentNames } from '../../../core/restore/targets.ts';
-import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
@@ -18,23 +17,34 @@ import { addNeeds, RESTORE_KINDS } from '../kinds/kinds.ts';
 import { type ApplyCommands, formatApplyCommands } from '../shared/commands.ts';
 import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.ts';
 import { findChangesSinceBackup } from '../survey/changes.ts';
+import type { RecoverySurvey } from '../survey/stored-sets.ts';
 import { buildRecovery, toDeploymentSteps } from './build-recovery.ts';
 import { describeNewerBackups, describeSurvivors } from './losses.ts';
 import { getRestoreSettings, reportSetWarnings, reportWhatStatusHolds } from './set-warnings.ts';
 
-/** The parts of a request that affect the plan for a chosen set. */
-/** What was chosen for one node, alone or in a network's plan. */
-export interface ChosenSet {
-  readonly backup: Backup;
-  readonly accepted: RestorePlan['accepted'];
-  /** The newer backups that are kept, newest first. */
-  readonly passedOver: readonly PassedOver[];
-  /** For a restore by transaction logs: the points in time, by component. The backup then gives only the settings. */
-  readonly points: ReadonlyMap<string, Point> | undefined;
-  /** In a network's plan: the components to restore, which fit with all other databases. */
-  readonly fitting?: readonly string[];
+/** What was chosen for one node. */
+export interface ChosenSet extends Pick<Verdict<Backup>, 'backup' | 'accepted'> {
+  /** The newer backups, newest first. */
+  readonly passedOver: readonly Verdict<Backup>[];
+  /** The backup gives only the settings of a restore by transaction logs. */
+  readonly byLog: boolean;
+  /** The components to restore, which fit with all other databases. Absent if the node goes back as a whole. */
+  readonly fitting?: readonly ComponentName[] | undefined;
+}
+
+/** What a plan is made from. */
+export interface PlanSurvey extends RecoverySurvey {
   /** Undefined if the node is planned without a config. */
   readonly configured: Context | undefined;
+  /** The points in time of a restore by transaction logs, by component. */
+  getPoints(chosen: ChosenSet): ReadonlyMap<string, Point> | undefined;
+}
+
+/** What differs between a node's plan of its own, and one within a network's. */
+export interface PlanFormat {
+  getFile(chosen: ChosenSet): string;
+  /** Adds the fields that only this format has. */
+  complete(plan: RestorePlan, about: { set: VerifiedSet; file: string; warnings: string[] }): Promise<RestorePlan>;
 }
 
 export interface SetPlan extends ApplyCommands {
@@ -50,37 +60,44 @@ export interface SetPlan extends ApplyCommands {
   readonly until: Instant;
 }
 
-/**
- * Turns a choice into a node's plan, and writes nothing. `complete` adds what only a plan of its own, or only one within
- * a network's, has. It gets the warnings about the set.
- */
+export interface PlannedSet {
+  readonly chosen: ChosenSet;
+  readonly planned: SetPlan;
+  readonly warnings: readonly string[];
+}
+
+/** Turns a choice into a node's plan, and writes nothing. */
 export async function planSet(
   ctx: VaultContext,
   request: RestorePlanRequest,
   chosen: ChosenSet,
-  { vault, now, file }: { readonly vault: Vault; readonly now: Date; readonly file: string },
-  complete: (plan: RestorePlan, warnings: readonly string[]) => Promise<RestorePlan>,
-): Promise<SetPlan> {
-  const { backup, points, configured } = chosen;
+  survey: PlanSurvey,
+  format: PlanFormat,
+): Promise<PlannedSet> {
+  const { configured } = survey;
   const { identity } = request;
-  const planning = await openPlanning(ctx, request, chosen, vault);
-  const { set } = planning;
-  const built = await buildSetPlan(planning, request, chosen, now);
+  const points = survey.getPoints(chosen);
+  const file = format.getFile(chosen);
+  const planning = await openPlanning(ctx, request, chosen, survey);
+  const { set, vault } = planning;
+  const built = await buildSetPlan(planning, request, { ...chosen, byLog: points !== undefined }, survey.options.now);
   const names = await Promise.all(RESTORE_KINDS.map(async (kind) => kind.plan.queryNames?.(built, planning)));
   const decided = points === undefined ? built : toPointInTimePlan(built, points, sha256);
   const needy = await addNeeds(decided, { ctx: configured, set, options: request });
-  const plan = await complete(needy, await reportSetWarnings(planning, needy));
+  const warnings = await reportSetWarnings(planning, needy);
+  const plan = await format.complete(needy, { set, file, warnings });
   const { steps, facts } = await buildRecovery({ ctx, vault, identity }, plan, file);
   const { restore: policy } = getRestoreSettings(configured, plan.node).lookupProtocol(plan.protocol);
-  return {
+  const planned = {
     plan: { ...plan, deployment: toDeploymentSteps(configured, plan, steps) },
     file,
     steps: steps.map(toListedStep),
     facts,
     names: new Map(names.flatMap((each) => [...(each ?? [])])),
-    until: toInstant(getAgeLimitDeadline(findEarliestRestorePoint(plan) ?? backup.takenAt, policy)),
+    until: toInstant(getAgeLimitDeadline(findEarliestRestorePoint(plan) ?? chosen.backup.takenAt, policy)),
     ...formatApplyCommands(ctx, configured?.config, plan, file, identity),
   };
+  return { chosen, planned, warnings };
 }
 
 interface NodePlanning extends Planning {
@@ -91,8 +108,8 @@ interface NodePlanning extends Planning {
 async function openPlanning(
   ctx: VaultContext,
   { identity, at }: RestorePlanRequest,
-  { backup, configured }: ChosenSet,
-  vault: Vault,
+  { backup }: ChosenSet,
+  { configured, options: { vault } }: PlanSurvey,
 ): Promise<NodePlanning> {
   const set = toVerifiedSet(backup.id, backup.status);
   const { network, node: name } = set.manifest.value;
@@ -106,11 +123,11 @@ async function openPlanning(
 async function buildSetPlan(
   planning: NodePlanning,
   { only }: RestorePlanRequest,
-  { backup, accepted, passedOver, points, fitting }: ChosenSet,
+  { backup, accepted, passedOver, byLog, fitting }: ChosenSet,
   now: Date,
 ): Promise<RestorePlan> {
   const { ctx, vault, set } = planning;
-  const wanted = fitting ?? (only === undefined ? undefined : [only]);
+  const wanted: readonly string[] | undefined = fitting ?? (only === undefined ? undefined : [only]);
   const lacking = await reportWhatStatusHolds(planning, backup, wanted);
   const parts = await chooseTargets(planning);
   const restored = (await findChangesSinceBackup(ctx, vault, set.manifest.value, planning.node)).filter(
@@ -131,7 +148,7 @@ async function buildSetPlan(
       listUnconfirmedDatabaseNameNotes(planning),
       Object.fromEntries(parts.map(({ component, notes = [] }) => [component, notes])),
     ),
-    accepted,
+    accepted: [...accepted],
     protocol: getProtocol(set.manifest.value.protocol),
     ...(fitting && { fitting }),
   };
@@ -141,7 +158,7 @@ async function buildSetPlan(
     changes: Object.fromEntries(restored.map((each) => [each.component, each.changes])),
     loses: [
       ...lacking.map((name) => `all of ${name}, which the backup does not have`),
-      ...(points === undefined ? describeNewerBackups(passedOver) : []),
+      ...(byLog ? [] : describeNewerBackups(passedOver.filter((each) => !each.backup.expired))),
       ...(wanted === undefined ? await describeSurvivors(planning, built) : []),
       ...built.loses,
       ...RESTORE_KINDS.flatMap((kind) => kind.plan.listLosses?.(built, planning) ?? []),

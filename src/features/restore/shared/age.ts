@@ -1,4 +1,5 @@
-import { findTooOldObjection, NoSafeSet } from '../../../core/restore/choose-set.ts';
+import { NoSafeSet } from '../../../core/restore/choose-set.ts';
+import { explainTooOld } from '../../../core/restore/faults.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import { getEarliestCaptureStart } from '../../../vault/sets/catalogue.ts';
@@ -9,12 +10,6 @@ export function assertNotTooOld(plan: RestorePlan, set: VerifiedSet, now: Date):
   const { accepted } = plan;
   const { protocol } = set.proof;
   if (protocol === undefined || accepted.some(({ hazard }) => hazard === 'old')) return;
-  const hazard = findTooOldObjection(
-    findEarliestRestorePoint(plan) ?? getEarliestCaptureStart(set),
-    now,
-    protocol.restore,
-  );
-  if (hazard === undefined) return;
-  const nearest = { id: set.report.set, accept: ['old' as const] };
-  throw new NoSafeSet({ ok: false, hazards: [hazard], passedOver: [], nearest });
+  const why = explainTooOld(findEarliestRestorePoint(plan) ?? getEarliestCaptureStart(set), now, protocol.restore);
+  if (why !== undefined) throw new NoSafeSet(why, [], { id: set.report.set, accept: ['old'] });
 }

@@ -3,6 +3,7 @@ import type { Damage } from '../../../core/evidence/record.ts';
 import { isInRepository } from '../../../core/kinds/kinds.ts';
 import { parseSetSeq } from '../../../core/names.ts';
 import { describeDamage } from '../../../core/restore/choose-set.ts';
+import type { BackupFacts } from '../../../core/restore/faults.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { listUncopiedComponents } from '../../../vault/copies/usable-copy.ts';
@@ -22,6 +23,8 @@ export interface CandidateOptions extends VerifySetOptions {
   readonly place?: RdsLocation | undefined;
   /** The backups that are read again if damage is on record. So are those whose damaged files were all replaced. */
   readonly rereads?: (id: string) => boolean;
+  /** The facts that are not to be read. */
+  readonly known?: Partial<BackupFacts>;
 }
 
 /** A node's catalogue, as a plan reads it. */
@@ -46,7 +49,8 @@ export function openCandidates(node: string, options: CandidateOptions): Candida
       const restored = log.flatMap(({ set }) => (set === undefined ? [] : parseSetSeq(set)));
       const verifying = { trust: await resolveTrustedKeys(vault, publicKeys), lookupProtocol };
       const sets = await verifyStoredSets(vault, node, { named: [...named, ...restored], others }, verifying);
-      return mapConcurrent(sets, async (set) => reviewRecordedDamage(await catalogue.describeVerified(set), options));
+      const backups = await mapConcurrent(sets, (set) => catalogue.describeVerified(set, options.known));
+      return mapConcurrent(backups, (backup) => reviewRecordedDamage(backup, options));
     },
     async lookOutside(backup) {
       if (backup.expired || describeDamage(backup, backup.id) !== undefined) return backup;
@@ -68,10 +72,11 @@ async function reviewRecordedDamage(backup: Backup, options: CandidateOptions): 
   return { ...(await readEveryByte(backup, options)), evidence: { ...evidence, damage: rest } };
 }
 
-export async function readEveryByte(backup: Backup, options: VerifySetOptions): Promise<Backup> {
+/** Adds what the bytes of a backup show. `only`: the one component to read. */
+export async function readEveryByte(backup: Backup, options: VerifySetOptions, only?: string): Promise<Backup> {
   const set = toVerifiedSet(backup.id, backup.status);
   const findings = [...backup.status.findings];
   for (const { component } of set.manifest.value.components)
-    findings.push(...(await verifyComponentBytes(set, component, options)));
+    if (component === (only ?? component)) findings.push(...(await verifyComponentBytes(set, component, options)));
   return { ...backup, findings };
 }

@@ -1,14 +1,12 @@
 import { parseSetSeq } from '../../../core/names.ts';
 import {
-  type AcceptableHazard,
   type Candidate,
   type ChooseSetOptions,
-  chooseSetToRestore,
   listObjections,
   NoSafeSet,
   type PassedOver,
-  type SetChoice,
 } from '../../../core/restore/choose-set.ts';
+import { getIfChecked } from '../../../core/restore/faults.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import {
@@ -26,17 +24,9 @@ import { createSnapshotExistenceVerifier } from '../../verify/snapshots.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { assertKnownSigner } from '../shared/errors.ts';
 import { type CandidateOptions, openCandidates, readEveryByte } from './candidates.ts';
-import type { SurveyOptions } from './stored-sets.ts';
+import type { RecoverySurvey, SurveyOptions } from './stored-sets.ts';
 
-export interface SetCriteria {
-  /** The set's id. Default: the newest usable set. */
-  readonly set?: string;
-  /** Only consider sets that were sealed by this time. */
-  readonly to?: Date;
-  readonly accept: readonly AcceptableHazard[];
-}
-
-export interface ChooseOptions extends Omit<CandidateOptions, 'now'> {
+export interface WholeNodeOptions extends SurveyOptions {
   /** Reads every byte of the chosen set, and skips damaged ones. */
   readonly full: boolean;
   readonly note: (line: string) => void;
@@ -44,41 +34,25 @@ export interface ChooseOptions extends Omit<CandidateOptions, 'now'> {
   readonly compared?: ReadonlyMap<string, Pick<Candidate, 'conflicts' | 'isAgeless'>>;
 }
 
-export type Chosen = Extract<SetChoice<Backup>, { ok: true }> & { readonly backups: ReadonlyMap<string, Backup> };
-
-/**
- * Chooses a node's set to restore, and says why newer ones were skipped. Rejects with `NoSafeSet`, or with
- * `SignerUnknown` if only a public key is missing.
- */
-export async function chooseStoredSet(
-  node: string,
-  criteria: SetCriteria,
-  now: Date,
-  options: ChooseOptions,
-): Promise<Chosen> {
-  const rereads = (id: string) => options.full || id === criteria.set;
-  const candidates = openCandidates(node, { ...options, now, rereads, to: criteria.to });
-  const named = criteria.set === undefined ? [] : [parseSetSeq(criteria.set)];
-  const stored = await candidates.read({ named, others: 'kept' });
-  const backups = new Map(stored.map((each) => [each.id, { ...each, ...options.compared?.get(each.id) }]));
-  const policy = getAgePolicy(stored, options);
-  const completed = new Set<string>();
-  // Each iteration reads the costly facts of the best remaining set, until one passes or none is left.
-  for (;;) {
-    const choice = chooseSetToRestore([...backups.values()], { ...criteria, now, policy });
-    if (!choice.ok) {
-      const requested = stored.filter(({ id }) => criteria.set === undefined || id === criteria.set);
-      for (const { id, findings } of requested.toReversed()) assertKnownSigner(`backup ${id}`, findings);
-      throw new NoSafeSet(choice);
-    }
-    const { id, status } = choice.chosen;
-    if (completed.has(id)) return { ...choice, backups };
-    completed.add(id);
-    const backup = await candidates.lookOutside(choice.chosen);
-    const readsBytes = options.full && status.archived.length === 0;
-    if (readsBytes) options.note(`reading every byte of ${id}`);
-    backups.set(id, readsBytes ? await readEveryByte(backup, options) : backup);
-  }
+/** Surveys a node as a network with one part, which is lost: all of it comes from one set. */
+export async function surveyWholeNode(node: string, options: WholeNodeOptions): Promise<RecoverySurvey> {
+  const { set, full } = options;
+  const candidates = openCandidates(node, { ...options, rereads: (id) => full || id === set });
+  const stored = await candidates.read({ named: set === undefined ? [] : [parseSetSeq(set)], others: 'kept' });
+  return {
+    parts: [{ id: node, node, role: 'node', states: [], policy: getAgePolicy(stored, options), isOwnLimit: false }],
+    backups: new Map([[node, stored.map((each) => ({ ...each, ...options.compared?.get(each.id) }))]]),
+    laws: [],
+    lost: new Set([node]),
+    // Hazards can be accepted only for a named set.
+    options: set === undefined ? { ...options, accept: [] } : options,
+    async inspect(chosen) {
+      const backup = await candidates.lookOutside(chosen);
+      if (!full || backup.status.archived.length > 0) return backup;
+      options.note(`reading every byte of ${backup.id}`);
+      return readEveryByte(backup, options);
+    },
+  };
 }
 
 /** The age policy if no set can be read. */
@@ -93,7 +67,7 @@ function getAgePolicy(backups: readonly Backup[], { lookupProtocol }: VerifySetO
 
 /**
  * Finds the newest set without violations, and says why newer ones were skipped. Accepts unverified and old sets.
- * `upTo`: the highest set number to consider. Rejects like `chooseStoredSet`.
+ * `upTo`: the highest set number to consider. Rejects with `NoSafeSet`, or with `SignerUnknown`.
  */
 export async function findNewestUsableSet(
   requestedNodeName: string | undefined,
@@ -110,14 +84,14 @@ export async function findNewestUsableSet(
     if (backup === undefined) return { node, seq, passedOver };
     const objections = listObjections(backup, { now, policy: NO_LIMIT });
     const why = objections.filter(({ hazard }) => hazard !== 'unproven').map((objection) => objection.why);
-    if (seq !== upTo && backup.discarded !== undefined) why.push(backup.discarded);
+    const discarded = getIfChecked(backup.discarded);
+    if (seq !== upTo && discarded !== undefined) why.push(discarded);
     if (why.length === 0) return { node, seq, passedOver };
     passedOver.push({ id: backup.id, why });
     rejected.push(backup);
   }
   for (const { id, findings } of rejected) assertKnownSigner(`backup ${id}`, findings);
-  const hazards = [{ hazard: 'absent' as const, why: 'every backup has violations' }];
-  throw new NoSafeSet({ ok: false, hazards, passedOver });
+  throw new NoSafeSet('every backup has violations', passedOver);
 }
 
 /** How every plan reads the vault. Rejects with `UsageError` if it has no key to verify a backup with. */

@@ -17,6 +17,7 @@ import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { Context } from '../../shared/context.ts';
 import { compareNetworkPositions } from './compare-positions.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from './parts.ts';
+import { addCandidateStatesFromSets } from './stored-sets.ts';
 import { PositionUnread, surveyAffectedParts } from './survey-parts.ts';
 
 /** What the plan restores does not fit with nodes that stay as they are. */
@@ -54,14 +55,14 @@ export async function findConflictsWithUnrestoredDatabases(
   const affected = listAffectedPartsReadersFirst(configured, invariants, moved);
   if (affected.every((id) => moved.has(id) || compared.has(id))) return [];
   const options = { ...verify, lookupProtocol: getProtocol, signal: ctx.signal, accept: [], now: ctx.clock.now() };
-  const { parts, unread } = await surveyAffectedParts(ctx, configured, moved, options);
+  const { unread, ...survey } = await surveyAffectedParts(ctx, configured, moved, options);
   for (const [id, why] of unread) {
     ctx.report({
       type: 'warning',
       message: `not compared with the restored databases: ${new PositionUnread(id, why).message}`,
     });
   }
-  const all = parts.map((part) => prependPlannedPointInTimeState(part, planned));
+  const all = addCandidateStatesFromSets(survey).map((part) => prependPlannedPointInTimeState(part, planned));
   const findStateIndex = ({ id, states }: Part): number =>
     states.findIndex(({ choice, against }) =>
       moved.has(id) ? 'set' in choice && choice.set === findPlannedSetOrTime(id, planned) : against === undefined,

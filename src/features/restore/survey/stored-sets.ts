@@ -1,12 +1,11 @@
 import { getKindOfArtifact } from '../../../core/kinds/kinds.ts';
 import type { ComponentName } from '../../../core/names.ts';
 import {
-  ACCEPTABLE_HAZARDS,
   type AcceptableHazard,
   type ChooseSetOptions,
   describeDamage,
-  listObjections,
-  listWaivedAgeHazards,
+  type Verdict,
+  weighSets,
 } from '../../../core/restore/choose-set.ts';
 import type { Part, State } from '../../../core/restore/fit.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
@@ -20,6 +19,8 @@ import { type CandidateOptions, openCandidates } from './candidates.ts';
 
 export interface SurveyOptions extends CandidateOptions {
   readonly accept: readonly AcceptableHazard[];
+  /** The id of the only set that may be chosen. */
+  readonly set?: string | undefined;
 }
 
 /** The sets of these nodes, oldest first. Of the expired ones, at least those that say something about the others. */
@@ -49,73 +50,73 @@ export interface AgeLimit {
 
 /** A part before the states of its sets are added. */
 export interface PartWithoutSetStates extends Part, AgeLimit {
-  readonly component: ComponentName;
+  /** Absent for a node that goes back as a whole. */
+  readonly component?: ComponentName;
 }
 
-interface Accepted {
-  readonly hazard: AcceptableHazard;
-  readonly why: string;
+/** What was read about some parts and their backups. */
+export interface PartSurvey {
+  readonly parts: readonly PartWithoutSetStates[];
+  /** By node, oldest first. */
+  readonly backups: ReadonlyMap<string, readonly Backup[]>;
+  readonly laws: readonly Invariant[];
+  /** The ids of the parts that cannot stay as they are. */
+  readonly lost: ReadonlySet<string>;
+  readonly options: SurveyOptions;
 }
 
-export interface AssessedParts {
-  readonly parts: readonly Part[];
-  /** By set: the hazards that the operator has accepted, or that are waived. */
-  readonly accepted: ReadonlyMap<string, readonly Accepted[]>;
-  /** By part: the hazards that the operator could accept to make more sets usable. */
-  readonly acceptable: ReadonlyMap<string, readonly AcceptableHazard[]>;
-  /** The pairs of database and set, as `<part id> <set id>`, that are exempt from the age limit for restores. */
-  readonly ageless: ReadonlySet<string>;
+/** What a recovery chooses from. */
+export interface RecoverySurvey extends PartSurvey {
+  /** Adds the costly facts to a set that was chosen for a part. */
+  inspect(backup: Backup, part: PartWithoutSetStates): Promise<Backup>;
+  /** Parts that survive and whose position cannot be read, and why. They cannot be chosen as they are. */
+  readonly unread?: ReadonlyMap<string, string>;
+  /** Adds the points in time of a restore by transaction logs to the parts' states. */
+  readonly addPoints?: (parts: readonly Part[]) => readonly Part[];
+  /** How to rebuild a component that no set fits, by role, from the cheapest on. */
+  readonly repairs?: Readonly<Record<string, string>>;
+  /** Whether to restore the other parts even if some must be rebuilt. */
+  readonly withRepairs?: boolean;
 }
 
-/** Adds one state per set of its node to each part, newest first, with any objections to restoring it. */
+export interface AssessedPart extends PartWithoutSetStates {
+  /** One for each set of its node, newest first. */
+  readonly verdicts: readonly Verdict<Backup>[];
+}
+
+/**
+ * Adds one state per set of its node to each part, newest first, with any objections to restoring it. `getKnown` gives a
+ * set with all that was found out about it for this part.
+ */
 export function addCandidateStatesFromSets(
-  partsWithoutStates: readonly PartWithoutSetStates[],
-  setsByNode: ReadonlyMap<string, readonly Backup[]>,
-  options: SurveyOptions & { readonly laws: readonly Invariant[]; readonly lost: ReadonlySet<string> },
-): AssessedParts {
-  const { accept, now, to, laws: invariants, lost } = options;
-  const listNodeSetsNewestFirst = ({ node }: Part) => (setsByNode.get(node) ?? []).toReversed();
-  const unassessed = partsWithoutStates.map((part) => ({
+  { parts, backups, laws, lost, options }: PartSurvey,
+  getKnown: (part: Part, set: Backup) => Backup = (_, set) => set,
+): AssessedPart[] {
+  const { accept, now, to, set: named } = options;
+  const listSets = ({ node }: Part) => (backups.get(node) ?? []).toReversed();
+  const unassessed = parts.map((part) => ({
     ...part,
-    states: listNodeSetsNewestFirst(part).map((set) => toCandidateState(set, part)),
+    states: listSets(part).map((set) => toCandidateState(set, part)),
   }));
-  const accepted = new Map<string, readonly Accepted[]>();
-  const acceptable = new Map<string, readonly AcceptableHazard[]>();
-  const ageless = new Set<string>();
-  const assessSet = (part: PartWithoutSetStates, set: Backup): State => {
-    const state = toCandidateState(set, part);
-    const { id } = set;
-    const candidate = {
-      ...set,
-      isAgeless: !part.isOwnLimit && isExemptFromAgeLimit(part, state, { parts: unassessed, laws: invariants, lost }),
-    };
-    const criteria = { now, policy: part.policy, ...(to && { to }) };
-    const found = listObjections(candidate, criteria);
-    const allowed = found.flatMap(({ hazard, why }) =>
-      accept.filter((each) => each === hazard).map((each) => ({ hazard: each, why })),
-    );
-    const against = found.filter(({ hazard }) => !allowed.some((each) => each.hazard === hazard));
-    const all = [...(accepted.get(id) ?? []), ...allowed, ...listWaivedAgeHazards(candidate, criteria)];
-    accepted.set(id, [...new Map(all.map((each) => [each.hazard, each])).values()]);
-    if (candidate.isAgeless) ageless.add(`${part.id} ${id}`);
-    if (against.length === 0) return state;
-    const hazards = ACCEPTABLE_HAZARDS.filter((each) => against.some(({ hazard }) => hazard === each));
-    if (hazards.length === against.length)
-      acceptable.set(part.id, [...new Set([...(acceptable.get(part.id) ?? []), ...hazards])]);
-    return { ...state, against: against.map(({ why }) => why).join('; ') };
-  };
-  const parts = partsWithoutStates.map((part): Part => {
-    const { component: _component, policy: _policy, isOwnLimit: _isOwnLimit, ...rest } = part;
-    const states = [...part.states, ...listNodeSetsNewestFirst(part).map((set) => assessSet(part, set))];
-    return { ...rest, states, acceptsUnconfirmed: accept.includes('unproven') };
+  return parts.map((part) => {
+    const isExempt = (set: Backup) =>
+      !part.isOwnLimit && isExemptFromAgeLimit(part, toCandidateState(set, part), { parts: unassessed, laws, lost });
+    const sets = listSets(part).map((set) => ({ ...getKnown(part, set), isAgeless: set.isAgeless ?? isExempt(set) }));
+    const verdicts = weighSets(sets, { now, policy: part.policy, accept, to, set: named });
+    const states = listSets(part).map((set, index): State => {
+      const why = verdicts[index]?.why ?? [];
+      return { ...toCandidateState(set, part), ...(why.length > 0 && { against: why.join('; ') }) };
+    });
+    return { ...part, verdicts, states: [...part.states, ...states], acceptsUnconfirmed: accept.includes('unproven') };
   });
-  return { parts, accepted, acceptable, ageless };
 }
 
 function toCandidateState(candidate: Backup, { component, role }: PartWithoutSetStates): State {
   const choice = { kind: 'set', set: candidate.id } as const;
+  const sealed = { choice, at: Date.parse(candidate.sealedAt) || 0 };
+  if (component === undefined) return sealed;
   const end = findEndReceipt(candidate, component);
-  if (end === undefined) return { choice, at: Date.parse(candidate.sealedAt) || 0, against: `it has no ${component}` };
+  if (end === undefined) return { ...sealed, against: `it has no ${component}` };
   const { reading, inSnapshot } = toRecordedPosition({ component, role }, end);
   return {
     choice,

@@ -26,9 +26,9 @@ import {
   withDatabaseSnapshot,
 } from './parts.ts';
 import {
-  type AssessedParts,
-  addCandidateStatesFromSets,
   findEndReceipt,
+  type PartSurvey,
+  type RecoverySurvey,
   readStoredSets,
   type SurveyOptions,
 } from './stored-sets.ts';
@@ -39,21 +39,13 @@ export const PositionUnread = defineError('PositionUnread', 'unknown', (part: st
   `Make its database reachable, or name it with --lost if it is lost too.`,
 ]);
 
-/** The input for choosing a state for each part. */
-export interface PartSurvey extends AssessedParts {
-  /** By id. */
-  readonly backups: ReadonlyMap<string, Backup>;
-  /** Parts that survive and whose position cannot be read, and why. They cannot be chosen as they are. */
-  readonly unread: ReadonlyMap<string, string>;
-}
-
 /** Reads the sets of all parts that the loss affects, and the current positions of those that survive. */
 export async function surveyAffectedParts(
   ctx: Context,
   configured: readonly ConfiguredPart[],
   lost: ReadonlySet<string>,
   options: SurveyOptions,
-): Promise<PartSurvey> {
+): Promise<PartSurvey & Required<Pick<RecoverySurvey, 'unread'>>> {
   const affected = listAffectedPartsReadersFirst(configured, listInvariants(configured), lost).flatMap((id) => {
     return configured.find((part) => part.id === id) ?? [];
   });
@@ -105,10 +97,8 @@ export async function surveyAffectedParts(
       ...getSetAgeLimit(config),
     };
   });
-  const assessed = addCandidateStatesFromSets(bare, stored, { ...options, laws: listInvariants(configured), lost });
-  const backups = [...stored.values()].flat().map((backup) => [backup.id, backup] as const);
   const unread = [...present].flatMap(([id, { unread: why }]) => (why === undefined ? [] : [[id, why] as const]));
-  return { ...assessed, backups: new Map(backups), unread: new Map(unread) };
+  return { parts: bare, backups: stored, laws: listInvariants(configured), lost, options, unread: new Map(unread) };
 }
 
 /** A part's current state, and its earlier restores. */

@@ -1,7 +1,6 @@
 import type { Evidence } from '../../../core/evidence/record.ts';
-import { listData } from '../../../core/kinds/kinds.ts';
 import type { Finding } from '../../../core/proof.ts';
-import { listRecordedFaults } from '../../../core/restore/faults.ts';
+import { listFaults } from '../../../core/restore/faults.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { memoize } from '../../../io/async/memoize.ts';
@@ -13,6 +12,7 @@ import {
   type StoredSet,
   type UnreadableSet,
 } from '../../../vault/manifests.ts';
+import { describeManifest } from '../../../vault/sets/catalogue.ts';
 import { listKeptSeqs } from '../../../vault/sets/kept.ts';
 import { listObjectSizes } from '../../../vault/verify-size.ts';
 import type { VaultContext } from '../../shared/context.ts';
@@ -107,7 +107,7 @@ export const toReadableSet = (set: StoredSet, signature: SignatureStatus | undef
 });
 
 export const isKnownDamaged = (evidence: Evidence, manifest: Manifest): boolean =>
-  listRecordedFaults(evidence, { seq: manifest.seq, data: listData(manifest) }).length > 0;
+  listFaults(describeManifest(manifest.seq, manifest, evidence)).length > 0;
 
 export const isDataGone = ({ physical = [] }: ReadableSet): boolean =>
   physical.some(({ level }) => level === 'violation');

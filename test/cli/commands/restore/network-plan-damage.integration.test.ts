@@ -7,12 +7,8 @@ import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 import { CopyDrillRecord } from '../../../../src/core/sets/drill.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
 import { type Vault, VaultUnavailable } from '../../../../src/core/vault.ts';
-import { chooseVerifiedStates } from '../../../../src/features/restore/plan/network/verified-states.ts';
-import {
-  listConfiguredDatabasesWithInvariants,
-  listInvariants,
-} from '../../../../src/features/restore/survey/parts.ts';
-import { surveyAffectedParts } from '../../../../src/features/restore/survey/survey-parts.ts';
+import { surveyNetwork } from '../../../../src/features/restore/plan/network/survey.ts';
+import { chooseRecovery } from '../../../../src/features/restore/plan/planner.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
@@ -111,29 +107,15 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
   test('`restore plan --lost` falls back to an older backup if the newest is unreadable', async () => {
     const ctx = await loadTestContext({ cwd: folder, env: {}, clock: { now: () => new Date('2026-11-02T00:00:00Z') } });
     const vault = createFolderVault(join(folder, 'vault'));
-    const configured = listConfiguredDatabasesWithInvariants(ctx);
-    const laws = listInvariants(configured);
     const publicKeys = [await readFile(join(folder, 'own.pem'), 'utf8')];
-    const prove = { vault, publicKeys, lookupProtocol: getProtocol };
-    const lost = new Set(configured.map(({ id }) => id));
-    const found = await surveyAffectedParts(ctx, configured, lost, {
-      ...prove,
-      accept: [],
-      now: ctx.clock.now(),
-    });
+    const options = { publicKeys, lookupProtocol: getProtocol, accept: [], now: ctx.clock.now() };
     const chosen = async (isUnreadable: (key: string) => boolean) => {
       const read: Vault['read'] = async function* (key, range) {
         if (isUnreadable(key)) throw new VaultUnavailable(`${key} is archived`, 'Bring it back.');
         yield* vault.read(key, range);
       };
-      const { decisions } = await chooseVerifiedStates(ctx, found, {
-        verify: { ...prove, vault: { ...vault, read } },
-        invariants: laws,
-        repairedFirst: [],
-        withRepairs: false,
-        addStates: (parts) => parts,
-      });
-      return decisions;
+      const survey = await surveyNetwork(ctx, { lost: ['bank'] }, { ...options, vault: { ...vault, read } });
+      return (await chooseRecovery(survey)).decisions;
     };
     expect(await chosen((key) => key.endsWith('T08:00:00Z/1/participant.bin'))).toMatchObject([
       { choice: { set: 'bank/2' } },

@@ -61,6 +61,21 @@ test.each([
   },
 );
 
+test('a chain’s plan names the archived files that it needs, and no orphaned ones', async () => {
+  const vault = original.copy();
+  const list = vault.list.bind(vault);
+  vault.list = async function* (...args) {
+    for await (const each of list(...args)) yield { ...each, isArchived: true };
+  };
+  const warnings: string[] = [];
+  const warn = (message: string) => warnings.push(message);
+  const { records } = await readValidHistory(node, { vault, publicKeys: [keys.publicKey], warn });
+  const first = `chain/${node}/${records[0]?.file.name}`;
+  expect(warnings).toEqual([
+    `${first} is in an archive class, and cannot be read now, like ${records.length - 1} more`,
+  ]);
+});
+
 test('restoring a chain backup is refused if a later backup’s manifest is damaged', async () => {
   const vault = original.copy();
   vault.overwrite(getChainManifestKey(node, 10), Buffer.from('{}'));

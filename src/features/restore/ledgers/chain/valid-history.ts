@@ -1,4 +1,5 @@
 import { type ChainManifest, type ChainRecord, HistoryDamaged } from '../../../../core/chain/chain.ts';
+import { NO_EVIDENCE } from '../../../../core/evidence/record.ts';
 import { formatSetId } from '../../../../core/names.ts';
 import type { Finding } from '../../../../core/proof.ts';
 import { listChainFaults } from '../../../../core/restore/faults.ts';
@@ -43,7 +44,7 @@ export async function readValidHistory(node: string, options: HistoryOptions, la
   const { vault, publicKeys, signal } = options;
   const format = await readVaultFormat(vault);
   const trust = await resolveTrustedKeys(vault, publicKeys);
-  const { report, branch } = await verifyHistory(node, {
+  const { report, branch, archived } = await verifyHistory(node, {
     vault,
     network: format?.network,
     trust,
@@ -69,6 +70,14 @@ export async function readValidHistory(node: string, options: HistoryOptions, la
   if (unreadable !== undefined) throw new UnknownFormat(unreadable.text, 'Use a newer version of ledgerhold.');
   const { head, records } = branch;
   if (head === undefined || records.length === 0) throw new NoSuchSet(`of the chain ${node}`, []);
+  const files = records.map(({ file }) => getChainFileKey(node, file.name));
+  const [first, ...more] = listChainFaults(
+    NO_EVIDENCE,
+    [],
+    files.filter((key) => archived.has(key)),
+  );
+  // Not a refusal: the files can be brought back before the import, or a stored state covers them.
+  if (first !== undefined) options.warn?.(`${first.text}${more.length > 0 ? `, like ${more.length} more` : ''}`);
   return { head, records, doubts };
 }
 

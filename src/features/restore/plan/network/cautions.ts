@@ -3,13 +3,17 @@ import type { State } from '../../../../core/restore/fit.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import { describeSetsNewerThanRestorePoint } from '../../../../core/restore/points.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
-import type { NetworkChoice } from './choose.ts';
+import type { NetworkSurvey } from './survey.ts';
 
 /** Lists what the operator must check by hand: parts not restored by log, newer sets, outside readers, and upgrades. */
-export function listCautions({ configured, decisions, surveyed, logs }: NetworkChoice): NetworkPlan['cautions'] {
+export function listCautions(
+  { databases, logs }: NetworkSurvey,
+  decisions: readonly Decision[],
+): NetworkPlan['cautions'] {
   const listPositionCounterScopes = (state: State | undefined) =>
     listPositionCounters(state).flatMap(({ scope }) => scope ?? []);
-  const known = decisions.flatMap(({ part }) =>
+  const parts = decisions.map(({ part }) => part);
+  const known = parts.flatMap((part) =>
     listPositionCounterScopes(part.states.find(({ reading }) => reading !== undefined)),
   );
   const selectPartIdsByChoiceKind = (kind: Decision['choice']['kind']) => {
@@ -21,12 +25,12 @@ export function listCautions({ configured, decisions, surveyed, logs }: NetworkC
     ...[...(logs?.unlogged ?? [])]
       .filter(([id]) => fromSets.has(id))
       .map(([id, why]) => [id, `it comes from a backup, not from a log: ${why}`] as const),
-    ...[...(logs === undefined ? [] : describeSetsNewerThanRestorePoint(surveyed.parts, logs.points))].filter(([id]) =>
+    ...[...(logs === undefined ? [] : describeSetsNewerThanRestorePoint(parts, logs.points))].filter(([id]) =>
       byLog.has(id),
     ),
   ];
   const aboutSets = decisions.flatMap(({ part, choice }, index): NetworkPlan['cautions'] => {
-    const { config } = configured[index] ?? {};
+    const { config } = databases[index] ?? {};
     if (choice.kind !== 'set' || config === undefined) return [];
     const { outsideReader, upgraded } = getProtocol(config.protocol).restore;
     const state = part.states.find((each) => each.choice === choice);

@@ -25,7 +25,7 @@ import {
   resolvePartIds,
 } from '../../survey/parts.ts';
 import { planNetworkRestore } from './plan.ts';
-import { buildNetworkPlan, getDefaultPlanFolder, type NetworkPlanResult, writePlanFolder } from './plan-folder.ts';
+import { getDefaultPlanFolder, type NetworkPlanResult, writeNetworkPlan } from './plan-folder.ts';
 import { listOtherNodeCautions } from './vault-nodes.ts';
 
 /**
@@ -60,13 +60,12 @@ export async function planWalRestoreIfArchived(
   const { points } = logs;
   const servers = groupPointsByServer(points, order);
   const now = ctx.clock.now();
-  const folder = request.out ?? getDefaultPlanFolder(ctx, now);
   const vault = await ctx.openVault();
   const planned = all.map((part) => ({ ...part, backTo: servers.find((server) => server.parts.includes(part.id)) }));
-  const listed = await buildNetworkPlan(ctx, {
+  return writeNetworkPlan(ctx, {
     now,
     vault,
-    folder,
+    folder: request.out ?? getDefaultPlanFolder(ctx, now),
     parts: planned.map(({ backTo, ...part }) => ({
       ...part,
       lost: lost.has(part.id),
@@ -81,8 +80,6 @@ export async function planWalRestoreIfArchived(
       ...(await listCautionsForSetsNewerThanWalGap(vault, parts, points, now)),
     ],
   });
-  await writePlanFolder(ctx.resolvePath(folder), listed);
-  return { kind: 'servers', status: 'planned', ...listed, folder, now };
 }
 
 /** Compares the points with the sources that stay, and with the sets of nodes that are only in the vault. */

@@ -1,10 +1,9 @@
 import { lstat, mkdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { getErrorCode } from '../../../../core/errors.ts';
 import type { Decision } from '../../../../core/restore/choose-states.ts';
 import { NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import type { groupPointsByServer } from '../../../../core/restore/points.ts';
+import { findEarliestRestorePoint, type groupPointsByServer } from '../../../../core/restore/points.ts';
 import { buildRestoreStepsForAllServers, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
 import type { ListedStep } from '../../../../core/restore/steps.ts';
 import { listDirections, toListedStep } from '../../../../core/restore/steps.ts';
@@ -21,6 +20,7 @@ import type { ConfiguredPart } from '../../survey/parts.ts';
 import { buildRecovery } from '../build-recovery.ts';
 import { joinRunbookLines } from '../runbooks/markdown.ts';
 import { formatNetworkRunbook } from '../runbooks/network.ts';
+import type { SetPlan } from '../set-plan.ts';
 
 /** The network's plan, in the folder with the plans of its nodes. */
 export const NETWORK_PLAN_FILE = 'network.json';
@@ -39,13 +39,6 @@ export interface NetworkPlanResult {
   readonly now: Date;
 }
 
-/** A node's plan within a network plan. */
-export interface NodeRestore {
-  readonly plan: RestorePlan;
-  readonly entry: NetworkPlan['restores'][number];
-  readonly warnings: NetworkPlan['cautions'];
-}
-
 export interface PlannedComponent extends ConfiguredPart, Pick<NetworkPlan['parts'][number], 'lost'> {
   readonly choice: Exclude<Decision['choice'], { kind: 'repair' }> | { readonly kind: 'repair'; readonly how: string };
   readonly rejected: Decision['rejected'];
@@ -57,17 +50,28 @@ interface NetworkPlanInput extends Pick<NetworkPlan, 'outside' | 'cautions'> {
   readonly folder: string;
   readonly parts: readonly PlannedComponent[];
   /** Absent if only servers are restored. */
-  readonly restores?: readonly NodeRestore[];
+  readonly restores?: readonly SetPlan[];
   /** The servers that are restored from archived WAL. */
   readonly servers: ReturnType<typeof groupPointsByServer> | undefined;
   /** Repeated in the command that checks the restore. */
   readonly checkOptions?: CommandOptions;
 }
 
-export type ListedNetworkPlan = Pick<NetworkPlanResult, 'plan' | 'steps' | 'run'>;
+type ListedNetworkPlan = Pick<NetworkPlanResult, 'plan' | 'steps' | 'run'>;
+
+/** Builds the network's plan, and writes its folder if it restores anything. */
+export async function writeNetworkPlan(ctx: Context, input: NetworkPlanInput): Promise<NetworkPlanResult> {
+  const { now, folder, parts, restores, servers } = input;
+  const isPlanned = (restores ?? []).length > 0 || servers !== undefined;
+  const listed = await buildNetworkPlan(ctx, input, isPlanned);
+  if (isPlanned) await writePlanFolder(ctx.resolvePath(folder), listed, restores);
+  // With `withRepairs`, the caller has accepted that some components are not restored.
+  const status = isPlanned || parts.every(({ choice }) => choice.kind !== 'repair') ? 'planned' : 'repair-needed';
+  return { kind: restores ? 'network' : 'servers', status, ...listed, folder: isPlanned ? folder : null, now };
+}
 
 /** Builds the content of `network.json`, and its steps. */
-export async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput): Promise<ListedNetworkPlan> {
+async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned: boolean): Promise<ListedNetworkPlan> {
   const { now, vault, folder, parts, restores, servers, outside, cautions, checkOptions } = input;
   const plans = (restores ?? []).map(({ plan }) => plan);
   const file = join(folder, NETWORK_PLAN_FILE);
@@ -84,7 +88,7 @@ export async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput): P
       choice,
       rejected,
     })),
-    restores: (restores ?? []).map(({ entry }) => entry),
+    restores: (restores ?? []).map(toRestoreEntry),
     stop: [],
     ...(restores && { foreseen: mergePreflightItems(plans) }),
     outside,
@@ -105,13 +109,27 @@ export async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput): P
     after: [...new Set(plans.flatMap(({ after }) => after))],
     cautions,
   });
-  const isPlanned = plans.length > 0 || servers !== undefined;
   const source = { ctx, vault, identity: checkOptions?.identity };
   const steps = isPlanned ? (await buildRecovery(source, network, file, plans)).steps : [];
   return {
     plan: { ...network, stop: listDirections(steps, 'stop'), start: listDirections(steps, 'start') },
     steps: steps.map(toListedStep),
     run: ctx.formatCommand(['restore', 'run', quoteShellPath(file)], checkOptions),
+  };
+}
+
+function toRestoreEntry({ plan, file, until, approve, apply }: SetPlan): NetworkPlan['restores'][number] {
+  const to = findEarliestRestorePoint(plan);
+  return {
+    file: basename(file),
+    node: plan.node,
+    set: plan.set,
+    sealedAt: plan.sealedAt,
+    ...(to && { to }),
+    components: plan.components.map(({ component }) => component),
+    usableUntil: until,
+    ...(approve !== undefined && { approve }),
+    apply,
   };
 }
 
@@ -125,10 +143,10 @@ export async function assertFolderAbsent(ctx: Context, folder: string): Promise<
 }
 
 /** Creates the folder with `network.json`, the nodes' plans and the runbook. Removes it again if a write fails. */
-export async function writePlanFolder(
+async function writePlanFolder(
   path: string,
   listed: ListedNetworkPlan,
-  restores: readonly NodeRestore[] = [],
+  restores: readonly SetPlan[] = [],
 ): Promise<void> {
   await mkdir(path, { mode: 0o700 }).catch((cause: unknown) => {
     if (getErrorCode(cause) === 'EEXIST') throw createFolderExistsError(path);
@@ -136,7 +154,7 @@ export async function writePlanFolder(
     throw new UsageError(`the folder ${path} cannot be created`, remedy, { cause });
   });
   try {
-    for (const restore of restores) await writePlan(join(path, restore.entry.file), restore.plan);
+    for (const { file, plan } of restores) await writePlan(join(path, basename(file)), plan);
     await writePlan(join(path, NETWORK_PLAN_FILE), listed.plan);
     await writeNewFile(
       join(path, 'runbook.md'),

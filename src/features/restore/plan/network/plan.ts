@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import type { AcceptableHazard } from '../../../../core/restore/choose-set.ts';
 import type { Decision } from '../../../../core/restore/choose-states.ts';
 import type { PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
@@ -7,18 +8,18 @@ import type { Context } from '../../../shared/context.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import { resolveSurveyOptions } from '../../survey/choose-set.ts';
 import { readOutsideMembers } from '../../survey/members.ts';
-import { listIdsSourcesFirst, listInvariants } from '../../survey/parts.ts';
+import { listIdsSourcesFirst } from '../../survey/parts.ts';
+import { planRecovery, type RecoveryChoice } from '../planner.ts';
 import { listCautions } from './cautions.ts';
-import { chooseNetworkStates, type NetworkChoice } from './choose.ts';
-import { planNodeRestores } from './node-restores.ts';
 import {
   assertFolderAbsent,
-  buildNetworkPlan,
   getDefaultPlanFolder,
+  NETWORK_PLAN_FILE,
   type NetworkPlanResult,
   type PlannedComponent,
-  writePlanFolder,
+  writeNetworkPlan,
 } from './plan-folder.ts';
+import { type NetworkSurvey, surveyNetwork } from './survey.ts';
 import { listOtherNodeCautions } from './vault-nodes.ts';
 
 /** Plans the restore of all nodes of the config after some of their databases were lost. */
@@ -31,42 +32,39 @@ export async function planNetworkRestore(ctx: Context, request: RestorePlanReque
   await assertFolderAbsent(ctx, folder);
   const vault = withReadCache(await ctx.openVault());
   const options = await resolveSurveyOptions(ctx, request, { vault, now });
-  const chosen = await chooseNetworkStates(ctx, request, options);
-  const { configured, decisions, fits } = chosen;
-
-  const isPlanned = fits || request.withRepairs === true;
-  const restores = isPlanned ? await planNodeRestores(ctx, request, chosen, { vault, now, folder }) : [];
-  const servers = isPlanned ? listLoggedServers(chosen) : undefined;
-  const listed = await buildNetworkPlan(ctx, {
+  const survey = await surveyNetwork(ctx, request, options);
+  const recovery = await planRecovery(ctx, request, survey, {
+    getFile: ({ backup, byLog }) => join(folder, `${backup.id.replace('/', '-')}${byLog ? '-log' : ''}.json`),
+    complete: async (plan) => ({ ...plan, partOf: NETWORK_PLAN_FILE }),
+  });
+  const { decisions, fits, plans } = recovery;
+  return writeNetworkPlan(ctx, {
     now,
     vault,
     folder,
-    parts: listPlannedComponents(chosen),
-    restores,
-    servers,
-    outside: await readOutsideMembers(vault, decisions.map(toPartWithRollbackState), listInvariants(configured)),
+    parts: listPlannedComponents(survey, recovery),
+    restores: plans.map(({ planned }) => planned),
+    servers: fits || request.withRepairs === true ? listLoggedServers(survey, decisions) : undefined,
+    outside: await readOutsideMembers(vault, decisions.map(toPartWithRollbackState), survey.laws),
     cautions: [
-      ...listCautions(chosen),
-      ...restores.flatMap(({ warnings }) => warnings),
+      ...listCautions(survey, decisions),
+      ...plans.flatMap(({ chosen, warnings }) =>
+        warnings.map((text) => ({ kind: 'set' as const, about: chosen.backup.id, text })),
+      ),
       ...(await listOtherNodeCautions(ctx, identity, mapRollbackChoicesByPartId(decisions), options)),
     ],
     checkOptions: { ...ctx.access, ...(identity !== undefined && { identity }) },
   });
-
-  const isWritten = restores.length > 0 || servers !== undefined;
-  if (isWritten) await writePlanFolder(ctx.resolvePath(folder), listed, restores);
-  // With `withRepairs`, the caller has accepted that some components are not restored.
-  const status = fits || isWritten ? 'planned' : 'repair-needed';
-  return { kind: 'network', status, ...listed, folder: isWritten ? folder : null, now };
 }
 
-const listPlannedComponents = ({ configured, decisions, lost, repairs, surveyed }: NetworkChoice): PlannedComponent[] =>
-  configured.map((part, index) => {
+const listPlannedComponents = (survey: NetworkSurvey, { parts, decisions }: RecoveryChoice): PlannedComponent[] =>
+  survey.databases.map((part, index) => {
     const { choice = { kind: 'stay' }, rejected = [] } = decisions[index] ?? {};
-    const how = describeRepair(repairs[part.role], surveyed.acceptable.get(part.id));
+    const acceptable = new Set(parts[index]?.verdicts.flatMap(({ accept }) => accept));
+    const how = describeRepair(survey.repairs?.[part.role], [...acceptable]);
     return {
       ...part,
-      lost: lost.has(part.id),
+      lost: survey.named.has(part.id),
       choice: choice.kind === 'repair' ? { ...choice, how } : choice,
       rejected,
     };
@@ -91,13 +89,13 @@ const mapRollbackChoicesByPartId = (decisions: readonly Decision[]): PlannedChoi
   );
 
 /** The self-hosted servers that are restored from archived WAL. Undefined if there is none. */
-function listLoggedServers({ configured, decisions, logs }: NetworkChoice) {
+function listLoggedServers({ databases, logs }: NetworkSurvey, decisions: readonly Decision[]) {
   const byLog = new Set(
     decisions.flatMap(({ part, choice }) => (choice.kind === 'time' && choice.set === undefined ? [part.id] : [])),
   );
   if (logs === undefined || byLog.size === 0) return undefined;
   return groupPointsByServer(
     logs.points,
-    listIdsSourcesFirst(configured).filter((id) => byLog.has(id)),
+    listIdsSourcesFirst(databases).filter((id) => byLog.has(id)),
   );
 }

@@ -1,4 +1,5 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
+import type { ComponentName } from '../../../../core/names.ts';
 import type { Candidate } from '../../../../core/restore/choose-set.ts';
 import type { Part } from '../../../../core/restore/fit.ts';
 import {
@@ -24,7 +25,7 @@ import { formatPlanCommand } from '../../shared/commands.ts';
 import { type PlannedPart, tryReadNewestEndReceipt } from '../../survey/members.ts';
 import { getSetAgeLimit, listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
 import {
-  type AssessedParts,
+  type AssessedPart,
   addCandidateStatesFromSets,
   type PartWithoutSetStates,
   readStoredSets,
@@ -33,6 +34,7 @@ import {
 
 /** A database that the newest manifest of a node has. */
 export interface VaultPart extends PartWithoutSetStates {
+  readonly component: ComponentName;
   readonly network: string;
   /** The invariants of its protocol. */
   readonly laws: readonly Invariant[];
@@ -87,7 +89,8 @@ export const listVaultInvariants = (parts: readonly VaultPart[]): Invariant[] =>
 ];
 
 /** The sets of the nodes that a plan restores, and of the nodes that only the vault knows. */
-export interface VaultNetwork extends AssessedParts {
+export interface VaultNetwork {
+  readonly parts: readonly AssessedPart[];
   readonly laws: readonly Invariant[];
   readonly sets: SetComparison;
   /** The nodes that are not in the config, sources before their readers. */
@@ -138,17 +141,15 @@ export async function readSetsOfAffectedNodes(
     };
     return [{ ...part, ...history, ...(config && getSetAgeLimit(config)) }];
   });
-  const stored = await readStoredSets(nodes, options, ctx?.config.aws);
+  const backups = await readStoredSets(nodes, options, ctx?.config.aws);
   const findChosenSetOfNode = ({ node }: Part) => alreadyPlannedSets.find((set) => set.startsWith(`${node}/`));
   const alsoLost = bare.filter((part) => findChosenSetOfNode(part) !== undefined).map(({ id }) => id);
-  const assessed = addCandidateStatesFromSets(bare, stored, {
-    ...options,
-    laws,
-    lost: new Set([...lostIds, ...alsoLost]),
-  });
-  const parts = assessed.parts.map((part) => rejectStatesOfOtherSets(part, findChosenSetOfNode(part)));
+  const survey = { parts: bare, backups, laws, lost: new Set([...lostIds, ...alsoLost]), options };
+  const parts = addCandidateStatesFromSets(survey).map((part) =>
+    rejectStatesOfOtherSets(part, findChosenSetOfNode(part)),
+  );
   const sets = createSetComparison(parts, laws);
-  return { ...assessed, parts, laws, sets, others: sets.nodes.filter(isNodeOnlyInVault) };
+  return { parts, laws, sets, others: sets.nodes.filter(isNodeOnlyInVault) };
 }
 
 /**
@@ -172,7 +173,7 @@ async function omitRenamedDatabases(
 }
 
 /** Makes the chosen set the part's only usable state. The other states stay listed, because they show its history. */
-function rejectStatesOfOtherSets(part: Part, chosenSetId: string | undefined): Part {
+function rejectStatesOfOtherSets(part: AssessedPart, chosenSetId: string | undefined): AssessedPart {
   if (chosenSetId === undefined) return part;
   const states = part.states.map((state) => {
     const isKept = state.choice.kind === 'set' && state.choice.set === chosenSetId;
@@ -196,13 +197,12 @@ export function mapCrossNodeConflictsBySet(
   const parts = network.parts.filter(
     (part) => part.node === node && (onlyComponent === undefined || part.id === `${node}/${onlyComponent}`),
   );
-  const sets = (parts[0]?.states ?? []).flatMap(({ choice }) => (choice.kind === 'set' ? [choice.set] : []));
   return new Map(
-    sets.map((set) => {
+    (parts[0]?.verdicts ?? []).map(({ id: set }, index) => {
       const conflicts = network.sets
         .findConflicts(set, sources)
         .filter((text) => parts.some(({ id }) => text.startsWith(`${id}:`)));
-      return [set, { conflicts, isAgeless: parts.every(({ id }) => network.ageless.has(`${id} ${set}`)) }];
+      return [set, { conflicts, isAgeless: parts.every(({ verdicts }) => verdicts[index]?.backup.isAgeless) }];
     }),
   );
 }

@@ -15,11 +15,11 @@ import { writePlan } from '../../shared/plan-file.ts';
 import { applyDefaultNode, listRestorableNodes } from '../../survey/choose-set.ts';
 import { findConflictsWithUnrestoredDatabases } from '../../survey/other-nodes.ts';
 import { describeSetAdviceForOtherNode, findCompatibleSetsOfOtherNodes } from '../network/vault-nodes.ts';
+import { planRecovery } from '../planner.ts';
 import { writeNodeRunbook } from '../runbooks/node.ts';
-import { planSet } from '../set-plan.ts';
-import { chooseNodeSet, type NodeChoice } from './choose.ts';
 import { readMembersOutsidePlan } from './outside-members.ts';
 import type { PlannedNode } from './planned.ts';
+import { type NodeSurvey, surveyNode } from './survey.ts';
 
 export interface NodePlanResult extends PlannedNode {
   readonly kind: 'node';
@@ -40,30 +40,35 @@ export async function planNodeRestore(
   if (request.at !== undefined) assertSupportedRequest(ctx, request, 'point-in-time');
   const own = await findOwnBackup(vault, request);
   if (own !== undefined) return own.plan(ctx, request);
-  const chosen = await chooseNodeSet(ctx, request, { vault, now, earlier: alreadyPlannedSets });
-  const planned = await createNodePlan(ctx, request, chosen);
+  const survey = await surveyNode(ctx, request, { vault, now, earlier: alreadyPlannedSets });
+  const planned = await createNodePlan(ctx, request, survey);
   await writePlan(ctx.resolvePath(planned.file), planned.plan);
   const result = { kind: 'node', status: 'planned', ...planned } as const;
   return request.runbook === true ? { ...result, runbook: await writeNodeRunbook(ctx, planned) } : result;
 }
 
-/** Builds the plan for the chosen set, and compares it with the other nodes. */
+/** Plans the node, and compares it with the other nodes. */
 async function createNodePlan(
   ctx: VaultContext,
   request: RestorePlanRequest,
-  chosen: NodeChoice,
+  survey: NodeSurvey,
 ): Promise<PlannedNode> {
-  const { configured, verify, set, points, network } = chosen;
-  const { vault, now, accept } = verify;
-  const { node, seq } = set.manifest.value;
-  const file = request.out ?? `restore-${node}-${points === undefined ? seq : 'log'}.json`;
-  const sameNetwork = configured?.config.network === set.manifest.value.network ? configured : undefined;
-  const planned = await planSet(ctx, request, chosen, { vault, now, file }, async (plan, warnings) => {
-    const outside = await readMembersOutsidePlan(vault, sameNetwork, plan, set);
-    const after = [...warnings, ...plan.after, ...(sameNetwork ? describeWait(ctx, plan, file) : [])];
-    return { ...plan, after, ...(outside.length > 0 && { outside }) };
+  const { configured, network, verify } = survey;
+  const { vault, now, accept, publicKeys } = verify;
+  const findConfigOf = (plan: RestorePlan) => (configured?.config.network === plan.network ? configured : undefined);
+  const { plans } = await planRecovery(ctx, request, survey, {
+    getFile: ({ backup }) =>
+      request.out ?? `restore-${backup.id.split('/')[0]}-${request.at === undefined ? backup.seq : 'log'}.json`,
+    async complete(plan, { set, file, warnings }) {
+      const outside = await readMembersOutsidePlan(vault, findConfigOf(plan), plan, set);
+      const after = [...warnings, ...plan.after, ...(findConfigOf(plan) ? describeWait(ctx, plan, file) : [])];
+      return { ...plan, after, ...(outside.length > 0 && { outside }) };
+    },
   });
+  if (plans[0] === undefined) throw new TypeError('a whole node has no plan');
+  const { chosen, planned } = plans[0];
   const choices = listPlannedChoices(planned.plan);
+  const sameNetwork = findConfigOf(planned.plan);
   const conflicts = sameNetwork ? await findConflictsWithUnrestoredDatabases(sameNetwork, choices, verify) : [];
   const otherNodes = network === undefined ? [] : findCompatibleSetsOfOtherNodes(network, choices);
   const options = { vault: ctx.access.vault ?? formatVaultAddress(ctx, vault), accept, identity: request.identity };
@@ -76,9 +81,9 @@ async function createNodePlan(
     ...planned,
     conflicts: conflicts.map(({ text }) => text),
     network: { otherNodes, aboutOthers, outside: planned.plan.outside ?? [] },
-    passedOver: chosen.skipped,
-    drill: await findNewestPassedDrill(vault, node, await resolveTrustedKeys(vault, verify.publicKeys)),
-    full: request.full === true,
+    passedOver: chosen.passedOver.map(({ id, why }) => ({ id, why })),
+    drill: await findNewestPassedDrill(vault, planned.plan.node, await resolveTrustedKeys(vault, publicKeys)),
+    full: request.full === true && chosen.backup.status.archived.length === 0,
     now,
   };
 }

@@ -1,40 +1,36 @@
-import { ACCEPTABLE_HAZARDS, type PassedOver } from '../../../../core/restore/choose-set.ts';
 import { LogMissing, type Point } from '../../../../core/restore/points.ts';
 import { requireSetBySelector } from '../../../../vault/manifests.ts';
-import { toVerifiedSet, type VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
 import { parseRequestTime } from '../../../shared/request-time.ts';
 import type { RestorePlanRequest } from '../../contracts/request.ts';
 import { mapPointsByComponent, resolveRestorePoints } from '../../kinds/points.ts';
 import { findConfiguredContext } from '../../shared/configured-context.ts';
-import { chooseStoredSet, resolveBackedUpNode, resolveSurveyOptions } from '../../survey/choose-set.ts';
+import { resolveBackedUpNode, resolveSurveyOptions, surveyWholeNode } from '../../survey/choose-set.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../../survey/parts.ts';
 import type { SurveyOptions } from '../../survey/stored-sets.ts';
 import { mapCrossNodeConflictsBySet, readSetsOfAffectedNodes, type VaultNetwork } from '../network/vault-nodes.ts';
-import type { ChosenSet } from '../set-plan.ts';
+import type { PlanSurvey } from '../set-plan.ts';
 import { getRestoreSettings } from '../set-warnings.ts';
 
-export interface NodeChoice extends ChosenSet {
-  readonly set: VerifiedSet;
+export interface NodeSurvey extends PlanSurvey {
+  /** How to read other nodes: without the wishes for this one. */
   readonly verify: SurveyOptions;
   /** Undefined if the node's protocol does not compare nodes. */
   readonly network: VaultNetwork | undefined;
-  /** Like `passedOver`, with the expired backups. */
-  readonly skipped: readonly PassedOver[];
 }
 
-interface ChoiceOptions extends Pick<SurveyOptions, 'vault' | 'now'> {
+interface NodeSurveyOptions extends Pick<SurveyOptions, 'vault' | 'now'> {
   /** The sets that were just planned for other nodes. */
   readonly earlier: readonly string[];
 }
 
-/** Chooses the set, and any points in time, that one node is restored from. Rejects like `chooseStoredSet`. */
-export async function chooseNodeSet(
+/** Reads the sets of one node, how they fit with those of other nodes, and any points in time. */
+export async function surveyNode(
   ctx: VaultContext,
   request: RestorePlanRequest,
-  { vault, now, earlier }: ChoiceOptions,
-): Promise<NodeChoice> {
-  const { accept = [], only } = request;
+  { vault, now, earlier }: NodeSurveyOptions,
+): Promise<NodeSurvey> {
+  const { only } = request;
   const verify = await resolveSurveyOptions(ctx, request, { vault, now });
   const set = request.set === undefined ? undefined : (await requireSetBySelector(vault, request.set, request.node)).id;
   const node = set?.split('/')[0] ?? (await resolveBackedUpNode(vault, request.node));
@@ -44,26 +40,20 @@ export async function chooseNodeSet(
     ctx.access.vault === undefined || found?.config.nodes.some(({ name }) => name === node) ? found : undefined;
   const points = request.at === undefined ? undefined : await chooseNodePointsInTime(configured, request, node);
   const to = computeLatestAllowedSealTime(points, request.to, found?.config.timeZone);
-  const criteria = { accept, ...(to && { to }), ...(set !== undefined && { set }) };
   // A restore to a point in time takes only its settings from a set.
   const isFromSet = points === undefined;
   const lost = only === undefined ? node : `${node}/${only}`;
-  const network = await readSetsOfAffectedNodes([lost], configured, { ...verify, ...(isFromSet && criteria) }, earlier);
-  const choice = await chooseStoredSet(node, criteria, now, {
+  const network = await readSetsOfAffectedNodes([lost], configured, { ...verify, ...(isFromSet && { to }) }, earlier);
+  const survey = await surveyWholeNode(node, {
     ...verify,
+    to,
+    set,
     ...getRestoreSettings(configured, node),
     ...(network && isFromSet && { compared: mapCrossNodeConflictsBySet(network, node, only) }),
     full: request.full === true,
     note: (message) => ctx.report({ type: 'progress', message }),
   });
-  const accepted = choice.accepted.flatMap(({ hazard, why }) => {
-    const acceptable = ACCEPTABLE_HAZARDS.find((each) => each === hazard);
-    return acceptable === undefined ? [] : [{ hazard: acceptable, why }];
-  });
-  const { chosen: backup, passedOver: skipped, backups } = choice;
-  const passedOver = skipped.filter(({ id }) => backups.get(id)?.expired === false);
-  const verified = toVerifiedSet(backup.id, backup.status);
-  return { backup, set: verified, accepted, configured, verify, points, network, passedOver, skipped };
+  return { ...survey, configured, verify, network, getPoints: () => points };
 }
 
 /** Chooses the points in time of a node's components, by name. Rejects with `LogMissing` if one has no log. */

@@ -1,0 +1,91 @@
+import { createViolation } from '../../../../core/proof.ts';
+import { expandLostComponents } from '../../../../core/restore/logged-servers.ts';
+import { addTransitiveReaders } from '../../../../core/restore/network-plan.ts';
+import { addPointInTimeStates } from '../../../../core/restore/points.ts';
+import { VaultUnavailable } from '../../../../core/vault.ts';
+import { getProtocol } from '../../../../protocols/registry.ts';
+import type { Backup } from '../../../../vault/sets/catalogue.ts';
+import { toVerifiedSet } from '../../../../vault/verify/verified-set.ts';
+import type { Context } from '../../../shared/context.ts';
+import type { RestorePlanRequest } from '../../contracts/request.ts';
+import {
+  mapPartIdsToWalArchiveServers,
+  mapPointsByComponent,
+  type Points,
+  resolveRestorePoints,
+} from '../../kinds/points.ts';
+import { readEveryByte } from '../../survey/candidates.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+  resolvePartIds,
+} from '../../survey/parts.ts';
+import type { SurveyOptions } from '../../survey/stored-sets.ts';
+import { surveyAffectedParts } from '../../survey/survey-parts.ts';
+import type { PlanSurvey } from '../set-plan.ts';
+
+export interface NetworkSurvey extends PlanSurvey {
+  /** In the order of `parts`. */
+  readonly databases: readonly ConfiguredPart[];
+  /** The ids of the parts that the user has named as lost. */
+  readonly named: ReadonlySet<string>;
+  /** The points in time of a restore by transaction logs. */
+  readonly logs: Points | undefined;
+}
+
+/** Reads the states that each database of the config can have: its present one, its sets, and its log. */
+export async function surveyNetwork(
+  ctx: Context,
+  request: RestorePlanRequest,
+  options: SurveyOptions,
+): Promise<NetworkSurvey> {
+  const configured = listConfiguredDatabasesWithInvariants(ctx);
+  const lost = resolvePartIds(configured, request.lost ?? []);
+  const invariants = listInvariants(configured);
+  const servers = request.at === undefined ? new Map<string, string>() : mapPartIdsToWalArchiveServers(configured);
+  const moving = expandLostComponents(lost, servers, (ids) => addTransitiveReaders(configured, invariants, ids));
+  const goingBack = configured.filter(({ id }) => moving.has(id));
+  const logs =
+    request.at === undefined ? undefined : await resolveRestorePoints(ctx, request, goingBack, invariants, lost);
+  // A server is rolled back as a whole, so nothing on it can stay as it is.
+  const replaced = new Set([...lost, ...[...moving].filter((id) => servers.has(id) && !logs?.staying.has(id))]);
+  return {
+    ...(await surveyAffectedParts(ctx, configured, replaced, { ...options, historyAt: logs?.at })),
+    configured: ctx,
+    databases: configured,
+    named: lost,
+    logs,
+    repairs: Object.assign({}, ...configured.map(({ config }) => getProtocol(config.protocol).restore.repairs)),
+    withRepairs: request.withRepairs === true,
+    ...(logs && {
+      addPoints: (parts) => addPointInTimeStates(parts, logs.points, logs.at, logs.staying, request.newerBackups),
+    }),
+    getPoints: ({ backup, byLog, fitting = [] }) => {
+      const own = configured.filter(
+        ({ node, component }) => backup.id.startsWith(`${node}/`) && fitting.includes(component),
+      );
+      return byLog ? mapPointsByComponent(own, logs?.points) : undefined;
+    },
+    async inspect(backup, { id, component }) {
+      if (request.readsOnce === true) return backup;
+      ctx.report({ type: 'progress', message: `reading every byte of ${id} in ${backup.id}` });
+      return readBytesOrAddFinding(backup, options, component);
+    },
+  };
+}
+
+/** A file that cannot be read twice rules its set out. Rejects with `VaultUnavailable` if the whole vault is unreadable. */
+async function readBytesOrAddFinding(backup: Backup, options: SurveyOptions, component?: string): Promise<Backup> {
+  for (let isRetry = false; ; isRetry = true) {
+    try {
+      return await readEveryByte(backup, options, component);
+    } catch (error) {
+      if (!(error instanceof VaultUnavailable)) throw error;
+      // Read the manifest too: a short outage of the whole vault must not make the plan use an older set.
+      await Array.fromAsync(options.vault.read(toVerifiedSet(backup.id, backup.status).manifest.key));
+      const finding = createViolation('ARTIFACT_UNREADABLE', backup.id, `cannot be read: ${error.message}`);
+      if (isRetry) return { ...backup, findings: [...backup.findings, finding] };
+    }
+  }
+}
