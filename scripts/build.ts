@@ -110,6 +110,8 @@ async function main(): Promise<void> {
   await bundleSteps(listStepNames(), join(dist, 'lambdas'));
   for (const task of ['dump', 'drill']) await bundleTaskProgram(task, join(dist, `${task}-image`));
   writeCdkTypes();
+  if (process.env['npm_command'] === 'ci')
+    console.log('Ledgerhold is built. Next, `npm start` shows a backup and a recovery, and `npm test` runs the tests.');
 }
 
 /** Call this after the build, so that a CLI running meanwhile finds either the old chunks or the new ones. */
