@@ -8,6 +8,9 @@ import { getSecondVaultLocation } from '../second-vault-location.ts';
 /** Whoever writes these expects them to work without a machine that runs `serve`. */
 const MISLEADING_KEY = /^(notify\.|secondVault\.|restoreTests$)/;
 
+/** Restore tests take the database's name from these, in the config that the stack stores. */
+const STORED_KEY = /\.positions\.(url|databaseName)$/;
+
 /**
  * Gives a copy of the config that notices which keys are read. Once the stacks are built from it, `listRemarks` names
  * the others, so no key is ignored in silence, and nobody keeps a list of them.
@@ -30,7 +33,7 @@ export function trackUsedKeys(original: Config): { readonly config: Config; list
   };
   const listRemarks = () => {
     const isParentRead = (key: string) => !key.includes('.') || read.has(key.replace(/(\[])*\.[^.]+$/, ''));
-    const unused = [...written].filter((key) => !read.has(key) && isParentRead(key));
+    const unused = [...written].filter((key) => !read.has(key) && isParentRead(key) && !STORED_KEY.test(key));
     return [...Map.groupBy(unused, (key) => MISLEADING_KEY.test(key))].map(([warns, keys]) => ({
       id: warns ? 'ledgerhold:keys-need-serve' : 'ledgerhold:unused-keys',
       text: `the deployment does not use ${keys.join(', ')}; only ${warns ? '`ledgerhold serve`' : 'the command line'} does`,

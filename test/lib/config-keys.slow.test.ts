@@ -101,8 +101,9 @@ test('every key of the config schema is tested for its effect on an AWS deployme
 
 test('no config key is silently ignored by an AWS deployment', () => {
   // Each costs a synthesis, so it is tried until it has had an effect once.
-  // The second account's test reads `inApp` from the published document, which is left out here.
-  const effective = new Set(['nodes[].components.participant.inApp']);
+  // Restore tests read these from the published document, which is left out here.
+  const stored = ['participant.inApp', 'first.positions.url', 'first.positions.databaseName'];
+  const effective = new Set(stored.map((key) => `nodes[].components.${key}`));
   const open = results.flatMap(({ config, deployed, unused }) =>
     listLeaves(config)
       .filter(({ key }) => !unused.some((each) => isWithin(key, each)))
