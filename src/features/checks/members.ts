@@ -32,13 +32,15 @@ export async function checkMembers(
   const behind = statuses.flatMap(({ member, chains, lastReceiptAt }) => {
     if (config !== undefined && isMemberDisabled(config, member)) return [];
     const { member: id, fault } = member;
+    const resume = `\`ledgerhold members resume ${id}\` to deliver again.`;
     // Somebody chose that, so it raises no alarm. But it must not be forgotten.
-    if (fault?.name === MANUAL_SUSPENSION_FAULT) {
-      const resume = `Run \`ledgerhold members resume ${id}\` to deliver again.`;
-      return [{ ...toWarnFinding(`${id} is suspended, and gets nothing: ${fault.message}`, resume), subject: id }];
-    }
+    if (fault?.name === MANUAL_SUSPENSION_FAULT)
+      return [
+        { ...toWarnFinding(`${id} is suspended, and gets nothing: ${fault.message}`, `Run ${resume}`), subject: id },
+      ];
     const behindSince = chains.map((chain) => chain.behindSince);
-    const remedy = fault?.remedy ?? `Run \`ledgerhold deliver --member ${id}\`.`;
+    const cure = fault?.remedy ?? `Run \`ledgerhold deliver --member ${id}\`.`;
+    const remedy = member.state === 'suspended' ? `${cure} Then run ${resume}` : cure;
     return Object.entries(evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, now)).flatMap(
       ([alarm, text]): CheckFinding[] =>
         text === undefined

@@ -79,7 +79,7 @@ const FAILURES: readonly FailureRule[] = [
     codes: /^3D000$/,
     pattern: /database ".*" does not exist/,
     error: NoSuchDatabase,
-    remedy: 'Correct the database in the URL. It must be the one that the node uses.',
+    remedy: 'Correct the database in the URL. It must be the one that the node uses. If it is lost, restore the node.',
   },
   {
     codes: /^$/,

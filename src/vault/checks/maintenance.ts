@@ -10,7 +10,7 @@ export function toMaintenanceFindings(underWay: readonly Maintenance[]): CheckFi
     return group.slice(0, 1).map(({ node, by, until, reason }) => ({
       ...toWarnFinding(
         `maintenance of ${nodes.join(', ')} until ${until.replace(/\.\d+/, '')}, announced by ${by}: ${reason}`,
-        'No scheduled backup starts meanwhile. `ledgerhold nodes end-maintenance` ends it early.',
+        `No scheduled backup starts meanwhile. To end it early, run \`ledgerhold nodes end-maintenance ${nodes.join(' ')}\`.`,
       ),
       ...(nodes.length === 1 && { subject: node }),
     }));

@@ -2,7 +2,7 @@ import type { AlarmName } from '../../core/alarms/alarms.ts';
 import { GRACE_MS } from '../../core/checks/grace.ts';
 import { type CheckFinding, type CheckInfo, type CheckResult, getAlarm } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import type { Maintenance } from '../../core/maintenance.ts';
+import { isUnderWay, type Maintenance } from '../../core/maintenance.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -94,7 +94,7 @@ async function findMaintenanceWait(node: CheckedNode, ports: WaitPorts): Promise
   const { runSeconds = 0 } = (await ports.inspector.readBackups(node)).usable ?? {};
   return {
     until: Date.parse(maintenance.until) + GRACE_MS + Math.round(runSeconds * 1000),
-    for: `the end of the maintenance (${maintenance.reason})`,
+    for: `the ${isUnderWay(maintenance, ports.inspector.now) ? 'end of' : 'backup after'} the maintenance (${maintenance.reason})`,
   };
 }
 

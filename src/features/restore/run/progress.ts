@@ -1,5 +1,6 @@
 import pLimit from 'p-limit';
 import { noteOpenStep } from '../../../core/restore/open-step.ts';
+import type { Step } from '../contracts/recovery.ts';
 import { runSteps, type StepEvent } from '../loop/loop.ts';
 import type { Journal } from '../records/journal.ts';
 
@@ -9,20 +10,20 @@ const HEARTBEAT_MS = 5 * 60_000;
 /** Like `runSteps`, but the record names the open step, and is renewed while a long step is at work. */
 export const runRecordedSteps: typeof runSteps = async (recovery, run, journal, options) => {
   const { notes } = journal.record;
+  const note = (step: Pick<Step, 'id' | 'title'> | undefined, needsDone?: boolean): void => {
+    const place = `${recovery.steps.findIndex(({ id }) => id === step?.id) + 1} of ${recovery.steps.length}`;
+    noteOpenStep(notes, step && { id: step.id, title: `${place}: ${step.title}` }, needsDone);
+  };
   const serially = pLimit(1);
   const save: Journal['save'] = (change) => {
     const done = change?.steps?.map(({ id }) => id);
-    if (done !== undefined)
-      noteOpenStep(
-        notes,
-        recovery.steps.find(({ id }) => !done.includes(id)),
-      );
+    if (done !== undefined) note(recovery.steps.find(({ id }) => !done.includes(id)));
     return serially(() => journal.save(change));
   };
   /** A wait counts as progress only when what it sees has changed. */
   let unrecorded: StepEvent['type'] | undefined;
   const onStep = (event: StepEvent) => {
-    if (event.type !== 'ended') noteOpenStep(notes, event.step);
+    if (event.type !== 'ended') note(event.step);
     unrecorded = event.type;
     return options.onStep?.(event);
   };
@@ -33,7 +34,7 @@ export const runRecordedSteps: typeof runSteps = async (recovery, run, journal, 
   }, HEARTBEAT_MS).unref();
   try {
     const pending = await runSteps(recovery, run, { ...journal, save }, { ...options, onStep });
-    noteOpenStep(notes, pending?.step, pending?.state === 'unknown');
+    note(pending?.step, pending?.state === 'unknown');
     return pending;
   } finally {
     clearInterval(heartbeat);

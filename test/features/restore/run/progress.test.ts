@@ -27,7 +27,7 @@ test('a recovery records its open step, renews that while it acts, and names --d
   const ctx = { clock: { now: () => new Date() }, signal: AbortSignal.any([]) };
   await runRecordedSteps({ steps }, { ctx, notes: record.notes } as unknown as Run, journal, { timeoutSeconds: 0 });
   await jest.advanceTimersByTimeAsync(3_600_000);
-  expect(saved).toEqual(['data (Restore)', 'data (Restore)', 'fence (Stop it)']);
+  expect(saved).toEqual(['data (1 of 2: Restore)', 'data (1 of 2: Restore)', 'fence (2 of 2: Stop it)']);
   record.state = 'stopped';
   expect(describe().remedy).toContain('`ledgerhold restore run --node bank --done fence`');
 });
