@@ -83,7 +83,7 @@ function defineTests() {
     expect(await serveUntilRestorable()).toContainEqual(
       expect.objectContaining({
         node: 'validator-1',
-        message: expect.stringContaining('backup validator-1/1 finished, order verified'),
+        message: expect.stringContaining('backup validator-1/1 finished, in order'),
       }),
     );
     expect((await stat(join(cluster.folder, 'backup-ledgerhold/vault'))).uid).toBe(1000);

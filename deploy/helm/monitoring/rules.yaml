@@ -30,7 +30,7 @@ groups:
           alarm: SET_UNPROVEN
         annotations:
           summary: SET_UNPROVEN for {{ $labels.subject }} ({{ $labels.network }})
-          description: a backup was stored, but its positions could not be read, so its order is not verified
+          description: a backup was stored, but its positions could not be read, so its order is unknown
           runbook: docs/runbooks/set-unproven.md
       - alert: LedgerholdIdentitiesMissing
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="IDENTITIES_MISSING"}) == 1
@@ -60,7 +60,7 @@ groups:
           alarm: RPO_EXCEEDED
         annotations:
           summary: RPO_EXCEEDED for {{ $labels.subject }} ({{ $labels.network }})
-          description: the newest verified backup is older than one and a half times `every`, or its age is unknown
+          description: the newest restorable backup is older than one and a half times `every`, or its age is unknown
           runbook: docs/runbooks/rpo-exceeded.md
       - alert: LedgerholdReplicationUnsafe
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="REPLICATION_UNSAFE"}) == 1

@@ -133,7 +133,7 @@ export const ALARMS = {
   },
   SET_UNPROVEN: {
     level: 'notify',
-    means: 'a backup was stored, but its positions could not be read, so its order is not verified',
+    means: 'a backup was stored, but its positions could not be read, so its order is unknown',
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('Unproven') },
   },
@@ -152,7 +152,7 @@ export const ALARMS = {
   },
   RPO_EXCEEDED: {
     level: 'page',
-    means: 'the newest verified backup is older than one and a half times `every`, or its age is unknown',
+    means: 'the newest restorable backup is older than one and a half times `every`, or its age is unknown',
     serve: true,
     aws: {
       ...measured,

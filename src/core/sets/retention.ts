@@ -122,9 +122,9 @@ function markProtectedSets<S extends RetainableSet>(
   for (const set of newestFirst) {
     const user = inUse.get(set.seq);
     if (set === withIdentities) addKeepReason(set, 'the newest backup with the node’s identities');
-    if (set === newestGood) addKeepReason(set, 'the newest verified backup');
+    if (set === newestGood) addKeepReason(set, 'the newest backup that is in order');
     if (set.verdict !== 'proven' && set.seq > (newestGood?.seq ?? 0))
-      addKeepReason(set, 'not verified, but no newer backup is');
+      addKeepReason(set, 'its order is unknown, but no newer backup is in order');
     if (set.reason !== 'schedule' && set.reason !== 'manual') addKeepReason(set, `pinned: taken for ${set.reason}`);
     if (set.pinned === true) addKeepReason(set, 'pinned');
     if (user !== undefined) addKeepReason(set, `in use: ${user}`);

@@ -111,7 +111,7 @@ function toPositionFinding(component: string, reading: Reading): CheckFinding {
     const text = `${component}: its position cannot be read: ${reading.reason}`;
     return toUnknownFinding(
       text,
-      'Use a version of ledgerhold that knows this schema. Until then new backups are not verified.',
+      'Use a version of ledgerhold that knows this schema. Until then the order of new backups is unknown.',
     );
   }
   if (reading.orderOnly)

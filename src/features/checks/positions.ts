@@ -46,7 +46,7 @@ const FORK_REMEDY =
   'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +
   'wrong order: restore the newest backup from before.';
 const PRUNED_REMEDY =
-  'Reset the database that is behind, or onboard it again, or take it out of the config. Until then new backups are not verified.';
+  'Reset the database that is behind, or onboard it again, or take it out of the config. Until then the order of new backups is unknown.';
 /** After a migration the app's offsets start again, far below those of the participant's old database. */
 const MIGRATED_REMEDY =
   'After a migration of the network the participant has a new database: write that one into the config, and change no ' +

@@ -3,6 +3,7 @@ import { defineError } from '../../core/errors.ts';
 import { type HealthFinding } from '../../core/findings.ts';
 import type { IdentitiesState } from '../../core/sets/absent-identities.ts';
 import type { ExtraCause } from '../../core/sets/extra-backup.ts';
+import { ORDER_WORDS } from '../../core/sets/order-words.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { formatAlarmReason, getAlarmForRunError, RUN_ALARMS } from '../../vault/checks/node-checks.ts';
 import type { AlarmBoard } from './alarm-board.ts';
@@ -85,9 +86,9 @@ export const BackupDamaged = defineError('BackupDamaged', 'violation', (damaged:
   'Run `ledgerhold verify --all`, and put back what it names from another copy. If that is impossible, as for a snapshot, take a newer backup and run `ledgerhold prune --damaged`.',
 ]);
 
-/** `, order verified`. Empty for a chain, which has no order: only its runs have `unfinished`. */
+/** `, in order`. Empty for a chain, which has no order: only its runs have `unfinished`. */
 export const describeOrder = ({ verdict, unfinished }: Extract<RunResult, { outcome: 'sealed' }>): string =>
-  unfinished === undefined ? `, order ${verdict === 'proven' ? 'verified' : 'NOT verified'}` : '';
+  unfinished === undefined ? `, ${ORDER_WORDS[verdict]}` : '';
 
 export const isSealedWithMoreToExport = (slotResult: SlotResult): boolean =>
   slotResult.state === 'done' && slotResult.run.outcome === 'sealed' && slotResult.run.unfinished === true;

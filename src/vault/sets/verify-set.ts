@@ -99,7 +99,7 @@ const notePositionsInSnapshot = ({ component }: ComponentReading): Finding => ({
   level: 'note',
   code: 'POSITIONS_IN_SNAPSHOT',
   about: component,
-  text: `${component} is in a snapshot: its order is verified, but its positions can be read only after a restore`,
+  text: `${component} is in a snapshot: it was taken in order, but its positions can be read only after a restore`,
 });
 
 const noteOrderOnly = ({ component }: ComponentReading): Finding => ({

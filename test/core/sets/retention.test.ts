@@ -53,7 +53,7 @@ describe('retention', () => {
       'one of the last 1',
       'the last of 2026-11-03',
       'the last of week 0',
-      'the newest verified backup',
+      'the newest backup that is in order',
     ]);
     expect(reasons(8)).toEqual(['the last of 2026-11-02']);
     expect(reasons(1)).toEqual(['no rule keeps it']);
@@ -91,7 +91,7 @@ describe('retention', () => {
       sealed(4, 18, { verdict: 'unknown' }),
     ];
     expect(decide(sets, { keepLast: 1 }).kept).toEqual([4, 3, 2]);
-    expect(decide(sets, { keepLast: 0 }).reasons(3)).toEqual(['not verified, but no newer backup is']);
+    expect(decide(sets, { keepLast: 0 }).reasons(3)).toEqual(['its order is unknown, but no newer backup is in order']);
   });
 
   test('retention never deletes a backup that is pinned, in use, or taken before an irreversible change', () => {

@@ -67,7 +67,7 @@ describe('recorded results of commands', () => {
     const putBack = await changeNewestFile(site);
     expect((await extract(site, '--to', 'first')).exit).toBe(1);
     expect(await readStatus(site)).toMatchObject({ exit: 1, backup: 'users/1', alarms: ['SET_DAMAGED'] });
-    expect((await site.cli('list')).stdout).toMatch(/^users\/1 .* verified.*\nusers\/2 .* DAMAGED/m);
+    expect((await site.cli('list')).stdout).toMatch(/^users\/1 .* in order.*\nusers\/2 .* DAMAGED/m);
     expect((await site.cli('show', 'users/2')).stdout).toMatch(/^users\/2 is DAMAGED/);
     expect((await site.cli('show', 'users/1')).stdout).not.toContain('DAMAGED');
     expect((await site.cli('verify', '--all')).stdout).toMatch(/^FAILED: damaged files in 1 of 2 backups/);

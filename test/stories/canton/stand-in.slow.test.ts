@@ -59,7 +59,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
   }
 
   const backUp = async (...nodes: string[]) => {
-    for (const node of nodes) expect(await runOk(`ledgerhold backup --node ${node}`)).toMatch(/order verified/);
+    for (const node of nodes) expect(await runOk(`ledgerhold backup --node ${node}`)).toMatch(/, in order/);
   };
 
   beforeAll(async () => {

@@ -1,3 +1,4 @@
+import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
 import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
 import { formatComparison, formatMilliseconds, formatSeconds, formatTable } from '../../../features/shared/format.ts';
@@ -19,12 +20,11 @@ export function formatSetBackup(backup: SetBackup, duration?: string): string[] 
   const { value: manifest } = backup.manifest;
   const { verdict } = manifest;
   const took = duration === undefined ? '' : ` in ${duration}`;
-  const order = verdict.status === 'proven' ? 'order verified' : 'order NOT verified';
   const unread = manifest.components
     .map(({ component }) => component)
     .filter((name) => manifest.facts[`${name}.verifiedBy`]);
   return [
-    formatBackupHeading(backup, `${formatSetSize(manifest)}${took}, ${order}`),
+    formatBackupHeading(backup, `${formatSetSize(manifest)}${took}, ${ORDER_WORDS[verdict.status]}`),
     ...formatTable([
       ...(verdict.status === 'unknown' ? verdict.reasons.map((reason) => ['  because', reason]) : []),
       ...(unread.length === 0 ? [] : [['  by the order of capture only', unread.join(', ')]]),

@@ -4,6 +4,7 @@ import { listData } from '../../../core/kinds/kinds.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
+import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import { isDataGone, type ListedSet, type ReadableSet, type SetList } from '../../../features/status/sets/list.ts';
 
@@ -44,7 +45,7 @@ function formatState(set: ReadableSet): string {
   if (set.state === 'expired') return `expired${set.isStillStored ? ', still stored' : ''}`;
   if (isDataGone(set)) return 'data is gone';
   if (set.isDamaged === true) return 'DAMAGED: see `status`';
-  return `${value.verdict.status === 'proven' ? 'verified' : 'not verified'}${formatAbsentIdentitiesSuffix(value)}`;
+  return `${ORDER_WORDS[value.verdict.status]}${formatAbsentIdentitiesSuffix(value)}`;
 }
 
 /** The size in the vault, and where the rest is. */

@@ -6,6 +6,7 @@ import {
   isAbsentIdentitiesNoteName,
 } from '../../../core/sets/absent-identities.ts';
 import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
+import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
 import type { Verdict } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
@@ -25,7 +26,7 @@ export function formatSetDetails(set: SetDetails, now: Date, isVerbose: boolean)
     ...formatTable([
       ...buildSealRows(set, now),
       ...(set.tombstone === undefined ? [] : [['expired', set.tombstone.value.reasons.join('; ')]]),
-      ['database order', `${order}, ${value.verdict.status === 'proven' ? 'verified' : 'NOT verified'}`],
+      ['database order', `${order} (${ORDER_WORDS[value.verdict.status]})`],
       ...(isVerbose ? [['time span', `all parts were started within ${formatSeconds(value.spreadSeconds)}`]] : []),
       ...buildAbsentIdentitiesRows(value),
       ...buildSignerRows(set),

@@ -2,6 +2,7 @@ import { formatCount } from '../../../core/format-count.ts';
 import { describeRestoreEntry } from '../../../core/restore/restore-log.ts';
 import { getAgeWarning } from '../../../core/restore/set-age.ts';
 import { describeTakeover } from '../../../core/restore/takeover.ts';
+import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
 import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
 import type { NetworkStatus } from '../../../features/status/network/status.ts';
@@ -76,7 +77,7 @@ function buildLastBackupRows(node: NodeStatus, now: Date): StatusRow[] {
       'last backup',
       `${node.node}/${last.value.seq}, ${formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(node)}`,
     ],
-    ['order', last.value.verdict.status === 'proven' ? 'verified' : undefined],
+    ['databases', last.value.verdict.status === 'proven' ? ORDER_WORDS.proven : undefined],
     ...Object.entries(node.rpoSeconds).map(([component, seconds]) => [
       `${component} would lose`,
       formatRpo(seconds, logLag?.answer[component]),
@@ -89,7 +90,7 @@ function buildLastBackupRows(node: NodeStatus, now: Date): StatusRow[] {
 function buildWarningRows({ last, age, upgraded, logLag }: NodeStatus): StatusRow[] {
   if (last === undefined) return [];
   return [
-    ['order', last.value.verdict.status === 'proven' ? undefined : 'NOT verified'],
+    ['databases', last.value.verdict.status === 'proven' ? undefined : ORDER_WORDS[last.value.verdict.status]],
     ['age', age && getAgeWarning(age)],
     ['upgraded', upgraded],
     ...buildAbsentIdentitiesRows(last.value),

@@ -35,7 +35,7 @@ export async function takeClosingBackup(ctx: Context, node: string, timeoutSecon
   if (status === 'SEALED_UNPROVEN')
     ctx.report({
       type: 'warning',
-      message: `the new backup of ${node} could not be verified: see \`ledgerhold status\``,
+      message: `the order of the new backup of ${node} is unknown: see \`ledgerhold status\``,
     });
   else if (status !== 'SEALED' && status !== 'ALREADY_SEALED') throw new BackupIncomplete(node, status);
 }

@@ -95,7 +95,10 @@ export async function findDatabases(
         `the database ${name} has several nodes, in the schemas ${schemas.join(', ')}`,
         'Move each node into a database of its own: a backup and a restore cover a whole database.',
       );
-    ctx.report({ type: 'warning', message: `The database ${name} cannot give a verified backup now: ${problem}.` });
+    ctx.report({
+      type: 'warning',
+      message: `A backup of the database ${name} would have an unknown order: ${problem}.`,
+    });
   }
   const omitted = inspected.filter(({ key }) => !chosen.some((each) => each.key === key));
   for (const { name, role } of new Map(omitted.map((each) => [each.key, each])).values())

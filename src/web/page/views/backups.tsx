@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { formatBytes } from '../../../core/format-bytes.ts';
+import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
 import type { NodeActivityJson, ProblemJson, ViewData } from '../../../features/console/contract.ts';
 import { fetchView, toProblem } from '../api.ts';
 import { ActionButton } from '../components/buttons.tsx';
@@ -139,6 +140,7 @@ const listColumns = (node: string, decisions: Decisions | undefined): Column<Row
   },
   {
     title: 'Evidence',
+    kind: 'wide',
     cell: ifReadable((backup) => (backup.expiredBecause === null ? <CheckCell backup={backup} /> : '–')),
   },
   {
@@ -148,12 +150,12 @@ const listColumns = (node: string, decisions: Decisions | undefined): Column<Row
   { title: 'Size', kind: 'number', cell: ifReadable(({ bytes }) => formatBytes(bytes)) },
 ];
 
+const ORDER_TONES = { proven: 'good', unknown: 'warn', violated: 'fail' } as const;
+
 export function Consistency({ backup: { verdict, lacksIdentities } }: { backup: BackupSummary }) {
   return (
     <>
-      {verdict === 'proven' && <Badge tone="good">Fits together</Badge>}
-      {verdict === 'unknown' && <Badge tone="warn">Not known to fit</Badge>}
-      {verdict === 'violated' && <Badge tone="fail">Does not fit</Badge>}
+      <Badge tone={ORDER_TONES[verdict]}>{capitalize(ORDER_WORDS[verdict])}</Badge>
       {lacksIdentities && (
         <Note>
           <Badge tone="warn">Without identities</Badge>
