@@ -22,16 +22,26 @@ test('the same advice for several nodes is one cause', () => {
   expect(groupByCause(findings).map((group) => group.map(({ subject }) => subject))).toEqual([['a-1', 'c'], ['b']]);
 });
 
-test.each(['backup --node a', 'restore test --node a', 'deliver --member a', 'members resume a'])(
+test('findings of several checks are one cause if they have one alarm and one command', () => {
+  const actions = [{ type: 'command' as const, args: ['verify', '--all'], text: 'ledgerhold verify --all' }];
+  const create = (id: string, alarm: string) => ({ ...createFinding('a', `Advice of ${id}.`), id, alarm, actions });
+  const damage = [create('sets', 'SET_DAMAGED'), create('evidence', 'SET_DAMAGED')];
+  const others = [create('keys', 'CHECK_FAILED'), create('copies', 'CHECK_FAILED')];
+  expect(groupByCause([...damage, ...others]).map((group) => group.length)).toEqual([2, 1, 1]);
+});
+
+test.each(['verify a/7', 'backup --node a', 'restore test --node a', 'deliver --member a', 'members resume a'])(
   '`%s` is a button',
   (words) => {
     expect(Action.safeParse(toConsoleAction(words.split(' '))?.action).success).toBe(true);
   },
 );
 
-test.each(['restore test --node a --identity FILE', 'restore run --node a', 'backup --reason config-change'])(
-  '`%s` is not a button',
-  (words) => {
-    expect(toConsoleAction(words.split(' '))).toBeUndefined();
-  },
-);
+test.each([
+  'verify --all',
+  'restore test --node a --identity FILE',
+  'restore run --node a',
+  'backup --reason config-change',
+])('`%s` is not a button', (words) => {
+  expect(toConsoleAction(words.split(' '))).toBeUndefined();
+});

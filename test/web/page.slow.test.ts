@@ -35,6 +35,10 @@ async function addAwkwardRecords({ vault, keys }: ToyVault, now: Date): Promise<
       rtoMilliseconds: 900,
     });
   }
+  const dump = [...vault.objects.keys()].find((key) => key.endsWith('/participant.bin')) ?? '';
+  const trust = await resolveTrustedKeys(vault, [keys.publicKey]);
+  const writer = { vault, trust, network: NETWORK, signer: keys.signer, by: 'verify', clock: { now: () => now } };
+  await recordResults(writer, 'validator-1', [{ kind: 'damaged', seq: 1, file: dump, text: `${dump} has changed` }]);
   const fault = { name: HTML, message: LONG_HTML, remedy: `\`${HTML}\`` };
   const registry = { vault, clock: { now: () => now }, network: NETWORK, by: HTML };
   await updateMember(registry, MemberId.parse('bank-2'), { what: 'suspend', fault });

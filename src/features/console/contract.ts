@@ -153,8 +153,11 @@ const Overview = z.object({
   command: z.string(),
 });
 
-/** The number of backups on each of the last 30 days in UTC, oldest first. */
-const Days = z.array(z.object({ node: z.string(), days: z.array(z.object({ day: z.string(), backups: z.int() })) }));
+/** A day in UTC. A run that a later attempt has finished is not among the `failures`. */
+const Day = z.object({ day: z.string(), backups: z.int(), failures: z.int() });
+
+/** The last 30 days, oldest first. */
+const Days = z.array(z.object({ node: z.string(), days: z.array(Day) }));
 
 const BackupSummary = z.object({
   id: z.string(),

@@ -3,10 +3,19 @@ import type { ActionJson, ViewData } from '../../features/console/contract.ts';
 export type Finding = ViewData<'overview'>['assessment']['findings'][number];
 type Group = readonly [Finding, ...Finding[]];
 
-/** Findings have one cause if one check gives the same advice for them, apart from their subjects and numbers. */
+export const findCommand = ({ actions = [] }: Finding) => actions.find((each) => each.type === 'command');
+
+/**
+ * Findings have one cause if they are of one kind and need the same, apart from their subjects and numbers. Their kind is
+ * what they wait for, or their alarm. Many checks share `CHECK_FAILED`, so that says nothing.
+ */
+function getCause(finding: Finding): string {
+  const { id, level, alarm, waits, subject, message, remedy = message } = finding;
+  const kind = waits?.for ?? (alarm === undefined || alarm === 'CHECK_FAILED' ? id : alarm);
+  return [level, kind, (findCommand(finding)?.text ?? remedy).replaceAll(subject, '').replace(/\d+/g, '')].join(' ');
+}
+
 export function groupByCause(findings: readonly Finding[]): Group[] {
-  const getCause = ({ id, level, alarm, subject, message, remedy = message }: Finding): string =>
-    [id, level, alarm, remedy.replaceAll(subject, '').replace(/\d+/g, '')].join(' ');
   return [...Map.groupBy(findings, getCause).values()].flatMap(([first, ...others]) =>
     first === undefined ? [] : [[first, ...others] as const],
   );
@@ -18,6 +27,8 @@ export function toConsoleAction(args: readonly string[]): { action: ActionJson; 
   switch (args.slice(0, -1).join(' ')) {
     case 'backup --node':
       return { action: { kind: 'backup', node: name }, label: `Back up ${name}` };
+    case 'verify':
+      return name.includes('/') ? { action: { kind: 'verify', backup: name }, label: `Verify ${name}` } : undefined;
     case 'restore test --node':
       return { action: { kind: 'restore-test', node: name }, label: `Test a restore of ${name}` };
     case 'deliver --member':

@@ -1,14 +1,17 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import type { Result } from '../../../src/core/evidence/record.ts';
 import { Fence, NodeName } from '../../../src/core/names.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { countBackupsByDay } from '../../../src/features/console/views/days.ts';
 import { recordResults } from '../../../src/vault/evidence.ts';
+import { recordRefusalAsFailedLease } from '../../../src/vault/leases.ts';
+import { SETS } from '../../../src/vault/manifest-log.ts';
 import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { countViewersRequests, openToyConsole } from '../../support/console/service.ts';
 import { buildToyVault, type ToyVault } from '../../support/console/toy-vault.ts';
-import { NETWORK, writeToyBackups } from '../../support/growth/long-histories.ts';
+import { listTimesUpTo, NETWORK, writeToyBackups } from '../../support/growth/long-histories.ts';
 import { buildToyRun, createToySteps } from '../../support/sets/toy-sets.ts';
 
 const NOW = new Date('2026-11-21T09:30:00Z');
@@ -63,6 +66,20 @@ describe('the console’s views', () => {
     wait(2);
     expect((await service.readState()).nodes[0]).toMatchObject({ newest: 31, run: null });
     expect((await read('backups', NODE)).backups[0]).toMatchObject({ id: 'validator-1/31', slot: 'live' });
+  });
+
+  test('the console counts the failed runs of each day, also those that later backups have followed', async () => {
+    const { read, wait, vault, keys } = await openCopy();
+    const readFailures = async () => (await read('days'))[0]?.days.slice(-3).map(({ failures }) => failures);
+    expect(await readFailures()).toEqual([0, 0, 0]);
+    for (const at of ['2026-11-19T03:10:00Z', '2026-11-19T07:10:00Z', '2026-11-21T09:10:00Z']) {
+      const ports = { vault, clock: { now: () => new Date(at) }, isHolderGone: () => true };
+      const slot = { ...NODE, slot: toSlot(new Date(at)) };
+      await recordRefusalAsFailedLease(ports, SETS, 'test', slot, { name: 'WrongPassword', message: 'no' });
+    }
+    await writeToyBackups({ vault, keys, ...NODE }, listTimesUpTo(new Date(NOW.getTime() + 60_000), 9, 0.001));
+    wait(3600);
+    expect(await readFailures()).toEqual([2, 0, 1]);
   });
 
   test('the web console counts backups per day by reading fewer than 350 of 10,000 manifests', async () => {

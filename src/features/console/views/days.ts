@@ -1,33 +1,69 @@
+import type { StoredObject, Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { HISTORY } from '../../../vault/chain/history.ts';
 import { readDocument } from '../../../vault/documents.ts';
+import { getLeasesPrefix, parseKeyNumber } from '../../../vault/layout.ts';
+import { readLease } from '../../../vault/leases.ts';
 import { SETS } from '../../../vault/manifest-log.ts';
+import { DAY_MS, listSlotObjectsSince } from '../../../vault/sets/slots.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import type { NodeActivityJson, ViewData } from '../contract.ts';
 import type { VaultReader } from '../vault-reader.ts';
 
 const DAYS_SHOWN = 30;
-const DAY_MS = 86_400_000;
 
-/** Creates a reader of the backups per day. It remembers the day of each manifest, because manifests never change. */
+type Days = ViewData<'days'>[number]['days'];
+
+/** Creates a reader of each day's backups and failed runs. It reads a node again only after a run, or on a new day. */
 export function createDaysReader(): (reader: VaultReader) => Promise<ViewData<'days'>> {
-  const sealedDays = new Map<string, string>();
+  // Manifests and leases never change.
+  const dayByKey = new Map<string, string | undefined>();
+  const remember = async (key: string, read: () => Promise<string | undefined>): Promise<string | undefined> => {
+    if (!dayByKey.has(key))
+      await readOrAddFinding([], key, async () => dayByKey.set(key, (await read())?.slice(0, 10)));
+    return dayByKey.get(key);
+  };
+  const known = new Map<string, { readonly version: string; readonly days: Days }>();
 
-  async function readSealedDay({ vault }: VaultReader, { name, isChain }: NodeActivityJson, seq: number) {
+  async function readDays(vault: Vault, { name, isChain, newest }: NodeActivityJson, now: Date): Promise<Days> {
     const log = isChain ? HISTORY : SETS;
-    const key = log.getKey(name, seq);
-    if (!sealedDays.has(key)) {
-      const manifest = await readOrAddFinding([], key, () => readDocument(vault, key, log.schema));
-      if (manifest !== undefined) sealedDays.set(key, manifest.value.sealedAt.slice(0, 10));
-    }
-    return sealedDays.get(key);
+    const days = await countBackupsByDay(newest, now, (seq) => {
+      const key = log.getKey(name, seq);
+      return remember(key, async () => (await readDocument(vault, key, log.schema))?.value.sealedAt);
+    });
+    const since = new Date(now.getTime() - DAYS_SHOWN * DAY_MS);
+    const leases = await listCurrentLeases(vault, name, since);
+    // A day with one backup for each run has no failed one.
+    const doubtful = [...Map.groupBy(leases, ({ modifiedAt }) => toDay(modifiedAt))]
+      .filter(([day, runs]) => runs.length !== days.find((each) => each.day === day)?.backups)
+      .flatMap(([, runs]) => runs);
+    const failedOn = await mapConcurrent(doubtful, ({ key }) =>
+      remember(key, async () => {
+        const lease = (await readLease(vault, key))?.value;
+        return lease?.state === 'failed' ? lease.at : undefined;
+      }),
+    );
+    return days.map((each) => ({ ...each, failures: failedOn.filter((day) => day === each.day).length }));
   }
 
-  return (reader) =>
-    mapConcurrent(reader.nodes, async (node) => ({
-      node: node.name,
-      days: await countBackupsByDay(node.newest, reader.ctx.clock.now(), (seq) => readSealedDay(reader, node, seq)),
-    }));
+  return ({ ctx, vault, nodes }) =>
+    mapConcurrent(nodes, async (node) => {
+      const now = ctx.clock.now();
+      const version = `${toDay(now)} ${node.newest} ${node.lastFailure?.at}`;
+      const last = known.get(node.name);
+      const days = last?.version === version ? last.days : await readDays(vault, node, now);
+      known.set(node.name, { version, days });
+      return { node: node.name, days };
+    });
+}
+
+const toDay = (time: Date): string => time.toISOString().slice(0, 10);
+
+/** The last lease of each slot that was worked on since then. */
+async function listCurrentLeases(vault: Vault, node: string, since: Date): Promise<StoredObject[]> {
+  const { objects } = await listSlotObjectsSince(vault, getLeasesPrefix(node), since);
+  const leases = objects.filter(({ key, modifiedAt }) => parseKeyNumber(key) !== undefined && modifiedAt >= since);
+  return [...new Map(leases.map((lease) => [lease.key.replace(/[^/]+$/, ''), lease])).values()];
 }
 
 /**
@@ -40,7 +76,7 @@ export async function countBackupsByDay(
   readDay: (seq: number) => Promise<string | undefined>,
 ): Promise<{ day: string; backups: number }[]> {
   const days = Array.from({ length: DAYS_SHOWN }, (_, n) =>
-    new Date(now.getTime() - (DAYS_SHOWN - 1 - n) * DAY_MS).toISOString().slice(0, 10),
+    toDay(new Date(now.getTime() - (DAYS_SHOWN - 1 - n) * DAY_MS)),
   );
   const [firstDay = ''] = days;
   const counts = new Map<string | undefined, number>();

@@ -1,4 +1,4 @@
-import { type Finding, groupByCause, toConsoleAction } from '../findings.ts';
+import { type Finding, findCommand, groupByCause, toConsoleAction } from '../findings.ts';
 import { formatTime } from '../format.ts';
 import { linkTo, linkToNode } from '../route.ts';
 import { isAllowed, state, useView } from '../store.ts';
@@ -64,12 +64,14 @@ function Subject({ name }: { name: string }) {
 }
 
 /** Offers the remedy's first command: as a button if this console can run it, or else to copy. */
-function Problem({ finding: { subject, message, remedy = '', actions = [], waits } }: { finding: Finding }) {
-  const command = actions.find((each) => each.type === 'command');
+function Problem({ finding }: { finding: Finding }) {
+  const { subject, message, remedy = '', waits } = finding;
+  const command = findCommand(finding);
   const button = command && toConsoleAction(command.args);
   const hasButton = button !== undefined && isAllowed(button.action.kind);
-  const advice =
-    command === undefined || hasButton ? remedy : remedy.replace(`\`${command.text}\``, 'the command below');
+  const advice = remedy
+    .replace(`\`${command?.text}\``, hasButton ? 'the action below' : 'the command below')
+    .replace(/^Run the \w+ below\.\s*/, '');
   return (
     <>
       <Sentence text={message.startsWith(`${subject}: `) ? message.slice(subject.length + 2) : message} />

@@ -114,12 +114,19 @@ function Summary({ overview, current }: { overview: Overview; current: ConsoleSt
 }
 
 function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeActivityJson[] }) {
-  const { recovery, checkedAt } = overview.assessment;
-  const rows = nodes.map((node) => ({
-    everySeconds: Object.hasOwn(overview.schedules, node.name) ? overview.schedules[node.name] : undefined,
-    activity: node,
-    recovery: recovery.find((each) => each.node === node.name),
-  }));
+  const { recovery, checkedAt, findings, maintenance = [] } = overview.assessment;
+  // The findings are sorted worst first.
+  const troubled = findings.filter(({ alarm }) => alarm !== undefined).map(({ subject }) => subject);
+  const ranking = [...troubled, ...maintenance.map(({ node }) => node), ...nodes.map(({ name }) => name)];
+  const rows = nodes
+    .toSorted((a, b) => ranking.indexOf(a.name) - ranking.indexOf(b.name))
+    .map((node) => ({
+      everySeconds: Object.hasOwn(overview.schedules, node.name) ? overview.schedules[node.name] : undefined,
+      activity: node,
+      recovery: recovery.find((each) => each.node === node.name),
+      maintenanceUntil: maintenance.find((each) => each.node === node.name)?.until,
+      isPaused: findings.some(({ subject, code }) => subject === node.name && code === 'RestoreUnfinished'),
+    }));
   if (rows.length === 0)
     return <Empty title="No nodes">A node appears here with its config, or its first backup.</Empty>;
   return (
@@ -212,15 +219,28 @@ function Loss({ recovery, checkedAt }: RecoveryProps) {
 interface ScheduleProps extends Pick<RecoveryProps, 'recovery'> {
   activity: NodeActivityJson;
   everySeconds: number | null | undefined;
+  maintenanceUntil: string | undefined;
+  isPaused: boolean;
 }
 
-function Schedule({ activity, recovery, everySeconds }: ScheduleProps) {
+function Schedule({ activity, recovery, everySeconds, maintenanceUntil, isPaused }: ScheduleProps) {
   const { nextRunAt, schedulerSeenAt, maxLossSeconds } = recovery ?? {};
   if (activity.run !== null) {
     return (
       <a href={linkToNode(activity)}>
         <Badge tone="active">Running now</Badge>
       </a>
+    );
+  }
+  if (isPaused) return <Badge tone="warn">Paused for a recovery</Badge>;
+  if (maintenanceUntil !== undefined) {
+    return (
+      <>
+        <Badge tone="info">Maintenance</Badge>
+        <Note>
+          ends <Ago at={maintenanceUntil} />
+        </Note>
+      </>
     );
   }
   if (everySeconds === null) return <span class="muted">Off</span>;
@@ -253,16 +273,22 @@ function Days({ node }: { node: string }) {
   if (problem !== undefined) return <BasisLabel kind="unknown" />;
   if (days === undefined) return <div class="days loading" />;
   const summary = `Backups on ${formatCount(days.filter(({ backups }) => backups > 0).length, 'day')}`;
+  const failed = days.reduce((sum, { failures }) => sum + failures, 0);
   return (
     <>
       <div class="days" role="img" aria-label={`${summary} of the last ${days.length}`}>
-        {days.map(({ day, backups }) => (
-          <i key={day} class={backups > 0 ? 'filled' : undefined} title={`${day}: ${formatCount(backups, 'backup')}`} />
+        {days.map(({ day, backups, failures }) => (
+          <i
+            key={day}
+            class={`${backups > 0 ? 'filled' : ''} ${failures > 0 ? 'failed' : ''}`}
+            title={`${day}: ${formatCount(backups, 'backup')}, ${formatCount(failures, 'failed run')}`}
+          />
         ))}
       </div>
       <Note>
         <BasisLabel kind="recorded" />
       </Note>
+      {failed > 0 && <Note>{formatCount(failed, 'failed run')}</Note>}
     </>
   );
 }
