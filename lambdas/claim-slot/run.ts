@@ -5,8 +5,8 @@ import { normalizeRunRequest, type Run } from '../../src/core/sets/run.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { initOrAssertVaultNetwork } from '../../src/vault/format.ts';
 import { claimSlotLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { readMaintenanceIfAny } from '../../src/vault/maintenance.ts';
 import { SETS } from '../../src/vault/manifest-log.ts';
-import { readMaintenanceIfAny } from '../../src/vault/sets/extra-backup.ts';
 import type { claimSlot } from './contract.ts';
 
 export interface ClaimSlotPorts extends LeasePorts {

@@ -15,7 +15,8 @@ import { findLastCronStart } from '../../src/core/time/cron.ts';
 import { toSlot } from '../../src/core/time/schedule.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import type { LeasePorts } from '../../src/vault/leases.ts';
-import { compareBackup, readBackupAttempts, readMaintenanceIfAny } from '../../src/vault/sets/extra-backup.ts';
+import { readMaintenanceIfAny } from '../../src/vault/maintenance.ts';
+import { compareBackup, readBackupAttempts } from '../../src/vault/sets/extra-backup.ts';
 import { findNewestManifest } from '../../src/vault/sets/newest.ts';
 import type { ScheduledNode, startMissingBackups } from './contract.ts';
 

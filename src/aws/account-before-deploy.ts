@@ -6,7 +6,7 @@ import { SFNClient } from '@aws-sdk/client-sfn';
 import { defineError } from '../core/errors.ts';
 import { hasBackupStateMachine } from './first-stack.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
-import { createProxyAwareRequestHandler } from './request-handler.ts';
+import { buildClientOptions } from './request-handler.ts';
 import { createS3BucketContext } from './s3/bucket.ts';
 import { createS3Client } from './s3/client.ts';
 import { callS3IgnoringError } from './s3/errors.ts';
@@ -20,11 +20,7 @@ export function createResourceExistenceChecks(
   region?: string,
   connection: Pick<IAMClientConfig, 'endpoint' | 'credentials'> = {},
 ) {
-  const options = {
-    requestHandler: createProxyAwareRequestHandler({}),
-    ...(region !== undefined && { region }),
-    ...connection,
-  };
+  const options = { ...buildClientOptions(region), ...connection };
   const iam = new IAMClient(options);
   const kms = new KMSClient(options);
   const secrets = new SecretsManagerClient(options);

@@ -1,7 +1,7 @@
 import { AssumeRoleCommand, type AssumeRoleCommandOutput, STSClient } from '@aws-sdk/client-sts';
 import { SecondAccountRefused } from '../core/snapshots/copies.ts';
 import { RdsUnavailable } from '../core/snapshots/rds.ts';
-import { createProxyAwareRequestHandler } from './request-handler.ts';
+import { buildClientOptions } from './request-handler.ts';
 
 /** A credentials provider for an SDK client. The client calls it again before the credentials expire. */
 export type Credentials = () => Promise<{
@@ -13,11 +13,7 @@ export type Credentials = () => Promise<{
 
 /** `region` selects the STS endpoint. Default: the Region that the SDK resolves. */
 export const createStsClient = (region?: string): STSClient =>
-  new STSClient({
-    maxAttempts: 3,
-    requestHandler: createProxyAwareRequestHandler({ connectionTimeout: 5_000, socketTimeout: 20_000 }),
-    ...(region === undefined ? {} : { region }),
-  });
+  new STSClient({ maxAttempts: 3, ...buildClientOptions(region, { socketTimeout: 20_000 }) });
 
 /**
  * Provides credentials for a role in the second account. They are valid for one hour, the maximum with role chaining.

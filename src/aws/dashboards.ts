@@ -1,6 +1,6 @@
 import { CloudWatchClient, type CloudWatchClientConfig, GetDashboardCommand } from '@aws-sdk/client-cloudwatch';
 import { defineError } from '../core/errors.ts';
-import { createProxyAwareRequestHandler } from './request-handler.ts';
+import { buildClientOptions } from './request-handler.ts';
 
 /** CloudWatch returned an error, so it is unknown whether the dashboard exists. */
 export const DashboardUnknown = defineError('DashboardUnknown', 'external');
@@ -10,12 +10,7 @@ export function createDashboardExistsCheck(
   region?: string,
   connection: Pick<CloudWatchClientConfig, 'endpoint' | 'credentials'> = {},
 ): (name: string) => Promise<boolean> {
-  const options = {
-    requestHandler: createProxyAwareRequestHandler({}),
-    ...(region !== undefined && { region }),
-    ...connection,
-  };
-  const cloudWatch = new CloudWatchClient(options);
+  const cloudWatch = new CloudWatchClient({ ...buildClientOptions(region), ...connection });
   return async (DashboardName) => {
     try {
       await cloudWatch.send(new GetDashboardCommand({ DashboardName }));

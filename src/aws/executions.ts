@@ -22,10 +22,10 @@ import {
   StepFunctionsUnavailable,
 } from '../core/executions.ts';
 import { tryParseJson } from '../core/json.ts';
-import { createProxyAwareRequestHandler } from './request-handler.ts';
+import { buildClientOptions } from './request-handler.ts';
 
 /** Step Functions normally answers in less than a second. */
-const LIMITS = { requestHandler: { connectionTimeout: 5_000, socketTimeout: 30_000 }, maxAttempts: 5 } as const;
+const TIMEOUTS = { socketTimeout: 30_000 };
 
 /** Client limits for Lambda steps, which have only minutes: three attempts with both timeouts take at most 15 s. */
 export const STEP_LIMITS = {
@@ -42,12 +42,7 @@ export const createDeploymentExecutionsClient = (
   settings: SFNClientConfig = {},
 ): Executions =>
   createExecutionsClient(
-    new SFNClient({
-      ...LIMITS,
-      requestHandler: createProxyAwareRequestHandler(LIMITS.requestHandler),
-      region: deployment.region,
-      ...settings,
-    }),
+    new SFNClient({ maxAttempts: 5, ...buildClientOptions(deployment.region, TIMEOUTS), ...settings }),
     buildStateMachineArn(deployment, stateMachineName),
   );
 

@@ -1,6 +1,7 @@
 import { DescribeKeyCommand, KMSClient, type KMSClientConfig } from '@aws-sdk/client-kms';
 import { ignoreError } from '../core/errors.ts';
 import { type KmsKeyStatus, KmsUnavailable } from '../core/kms.ts';
+import { memoize } from '../io/async/memoize.ts';
 import { parseArnRegion } from './arn-client.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
@@ -35,7 +36,7 @@ const AWS_KEY_PATTERN = /^(?:arn:[^:]+:kms:|alias\/|mrk-|[0-9a-f]{8}-)/;
  * `getClient` returns a client for the given Region, or for the default Region.
  */
 export async function inspectKmsKey(
-  getClient: (region?: string) => KMSClient,
+  getClient: (region: string | undefined) => KMSClient,
   keyIdOrArn: string,
 ): Promise<KmsKeyStatus> {
   if (!AWS_KEY_PATTERN.test(keyIdOrArn)) return { unseen: 'it is not in AWS KMS' };
@@ -53,12 +54,9 @@ export async function inspectKmsKey(
 
 /** Wraps `inspectKmsKey`, and caches one client per Region. */
 export function createKeyInspector(options: KMSClientConfig = {}): (key: string) => Promise<KmsKeyStatus> {
-  const clients = new Map<string | undefined, KMSClient>();
-  const getClient = (region?: string): KMSClient => {
-    const client = clients.get(region) ?? new KMSClient({ ...options, ...(region !== undefined && { region }) });
-    clients.set(region, client);
-    return client;
-  };
+  const getClient = memoize(
+    (region?: string) => new KMSClient({ ...options, ...(region !== undefined && { region }) }),
+  );
   return (key) => inspectKmsKey(getClient, key);
 }
 

@@ -87,11 +87,7 @@ export function openS3Destination(
   const location = { bucket, region, account, prefix, ...(kmsKey === undefined ? {} : { kmsKey }) };
   const createClient = (purpose: DeliverySession['purpose'], clientRegion = region): S3Client => {
     if (roleArn === undefined)
-      return createMemberS3Client({
-        region: clientRegion,
-        ...(endpoint === undefined ? {} : { endpoint }),
-        ...(options.readCredentials && { credentials: options.readCredentials }),
-      });
+      return createMemberS3Client({ region: clientRegion, endpoint, credentials: options.readCredentials });
     const copied = purpose === 'read' ? undefined : source;
     return createDeliveryClient(
       createStsClient(options.source?.region),
@@ -123,24 +119,10 @@ const toSessionPolicySourceBucket = ({ bucket, prefix = '', kmsKey }: NonNullabl
 });
 
 /** Creates a new S3 client for the bucket. Makes no request. */
-export function createS3ClientAndVaultOptions({
-  bucket,
-  prefix,
-  region,
-  account,
-  endpoint,
-  pathStyle,
-  readCredentials,
-  lock,
-}: BucketAddress): S3VaultOptions {
-  const client = createS3Client({
-    ...(region === undefined ? {} : { region }),
-    ...(endpoint === undefined ? {} : { endpoint }),
-    ...(readCredentials && { credentials: readCredentials }),
-    pathStyle,
-  });
+export function createS3ClientAndVaultOptions(address: BucketAddress): S3VaultOptions {
+  const { bucket, prefix, region, account, endpoint, pathStyle, readCredentials: credentials, lock } = address;
   return {
-    client,
+    client: createS3Client({ region, endpoint, pathStyle, credentials }),
     bucket,
     ...(prefix === undefined ? {} : { prefix }),
     ...(account === undefined ? {} : { account }),

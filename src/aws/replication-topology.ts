@@ -1,8 +1,8 @@
-import { DescribeDBClustersCommand, DescribeDBInstancesCommand, type RDSClient } from '@aws-sdk/client-rds';
+import type { RDSClient } from '@aws-sdk/client-rds';
 import type { RdsReplicationInfo } from '../core/replication/rds-replication.ts';
 import { SourceUnusable } from '../core/snapshots/rds.ts';
 import { createRdsClient } from './snapshots/client.ts';
-import { callRdsIgnoringError } from './snapshots/errors.ts';
+import { fetchCluster, fetchInstance } from './snapshots/describe.ts';
 import type { RdsSource } from './snapshots/source.ts';
 
 /**
@@ -23,16 +23,14 @@ export const createTopologyReader =
 export const openTopologyReader = (region?: string): ReadRdsTopology => createTopologyReader(createRdsClient(region));
 
 async function fetchInstanceTopology(client: RDSClient, id: string): Promise<RdsReplicationInfo | undefined> {
-  const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: id });
-  const found = (await callRdsIgnoringError(id, 'DBInstanceNotFound', () => client.send(command)))?.DBInstances?.[0];
+  const found = await fetchInstance(client, id);
   if (found === undefined) return undefined;
   const { Engine: engine = '', MultiAZ, ReadReplicaDBInstanceIdentifiers: replicas = [] } = found;
   return { engine, multiAz: MultiAZ === true, replicas };
 }
 
 async function fetchClusterTopology(client: RDSClient, id: string): Promise<RdsReplicationInfo | undefined> {
-  const command = new DescribeDBClustersCommand({ DBClusterIdentifier: id });
-  const found = (await callRdsIgnoringError(id, 'DBClusterNotFound', () => client.send(command)))?.DBClusters?.[0];
+  const found = await fetchCluster(client, id);
   if (found === undefined) return undefined;
   const { Engine: engine = '', DBClusterMembers = [], ReadReplicaIdentifiers: replicas = [] } = found;
   // A commit in a Multi-AZ cluster waits for one of its readers.

@@ -9,3 +9,9 @@ export function createProxyAwareRequestHandler<Options extends object>(given: Op
   // This option accepts a handler too, but the SDK's type does not say so.
   return (getProcessProxy()?.requestHandler(options) as Options | undefined) ?? options;
 }
+
+/** The options of an SDK client with that handler. Without a Region, the SDK picks one. */
+export const buildClientOptions = (region?: string, timeouts: object = {}) => ({
+  requestHandler: createProxyAwareRequestHandler(timeouts),
+  ...(region && { region }),
+});

@@ -10,7 +10,7 @@ import { createStsClient } from './assumed-role.ts';
 import { hasBackupStateMachine } from './first-stack.ts';
 import { findKeyUnusableReason, tryResolveKeyAliasToArn } from './key-states.ts';
 import { type BucketAddress, createS3ClientAndVaultOptions } from './open.ts';
-import { createProxyAwareRequestHandler } from './request-handler.ts';
+import { buildClientOptions } from './request-handler.ts';
 import { createS3BucketContext, type S3Bucket, type S3VaultOptions } from './s3/bucket.ts';
 import { callS3IgnoringError } from './s3/errors.ts';
 import { callSecretsManager } from './secrets-errors.ts';
@@ -55,7 +55,7 @@ export interface RetainedClients extends KmsSecretsSfnClients {
 }
 
 export function createKmsSecretsSfnClients(region: string): KmsSecretsSfnClients {
-  const options = { region, requestHandler: createProxyAwareRequestHandler({}) };
+  const options = buildClientOptions(region);
   return { kms: new KMSClient(options), secrets: new SecretsManagerClient(options), sfn: new SFNClient(options) };
 }
 

@@ -7,9 +7,9 @@ import {
 } from '@aws-sdk/client-cloudformation';
 import { AlreadyExistsException, CreateAliasCommand, type KMSClient } from '@aws-sdk/client-kms';
 import { getNewVaultAlias } from '../core/deployed-names.ts';
-import { defineError } from '../core/errors.ts';
+import { defineError, ignoreError } from '../core/errors.ts';
 import { callKms } from './kms-errors.ts';
-import { createProxyAwareRequestHandler } from './request-handler.ts';
+import { buildClientOptions } from './request-handler.ts';
 
 export const SecondStackNotDeleted = defineError('SecondStackNotDeleted', 'external');
 
@@ -18,7 +18,7 @@ export const SecondStackNotDeleted = defineError('SecondStackNotDeleted', 'exter
  * and all copies stay. Resolves to the stack's name, or to undefined if there is none. Rejects with `SecondStackNotDeleted`.
  */
 export async function deleteSecondVaultStack(region: string, bucket: string, signal: AbortSignal) {
-  const client = new CloudFormationClient({ region, requestHandler: createProxyAwareRequestHandler({}) });
+  const client = new CloudFormationClient(buildClientOptions(region));
   try {
     const pages = await Array.fromAsync(paginateDescribeStacks({ client }, {}));
     const stack = pages
@@ -47,9 +47,5 @@ export async function deleteSecondVaultStack(region: string, bucket: string, sig
 /** Takes the alias without which the construct creates no vault in this account and Region. Safe to repeat. */
 export async function blockNewVault(kms: KMSClient, network: string, key: string): Promise<void> {
   const command = new CreateAliasCommand({ AliasName: getNewVaultAlias(network), TargetKeyId: key });
-  await callKms(key, () =>
-    kms.send(command).catch((error: unknown) => {
-      if (!(error instanceof AlreadyExistsException)) throw error;
-    }),
-  );
+  await callKms(key, () => kms.send(command).catch(ignoreError(AlreadyExistsException)));
 }

@@ -1,5 +1,5 @@
 import { DescribeSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { createProxyAwareRequestHandler } from './request-handler.ts';
+import { buildClientOptions } from './request-handler.ts';
 import { callSecretsManager } from './secrets-errors.ts';
 
 /** A secret's status in Secrets Manager. Its value is never read. */
@@ -22,7 +22,5 @@ export async function fetchSecretVersionOrFault(client: SecretsManagerClient, id
 }
 
 /** Like `fetchSecretVersionOrFault`, with this machine's credentials. */
-export function inspectSecret(id: string, region: string | undefined): Promise<SecretState> {
-  const requestHandler = createProxyAwareRequestHandler({ connectionTimeout: 5_000, socketTimeout: 20_000 });
-  return fetchSecretVersionOrFault(new SecretsManagerClient({ requestHandler, ...(region && { region }) }), id);
-}
+export const inspectSecret = (id: string, region: string | undefined): Promise<SecretState> =>
+  fetchSecretVersionOrFault(new SecretsManagerClient(buildClientOptions(region, { socketTimeout: 20_000 })), id);

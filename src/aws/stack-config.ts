@@ -1,7 +1,7 @@
 import { CloudFormationClient, DescribeStacksCommand, GetTemplateCommand } from '@aws-sdk/client-cloudformation';
 import { CONFIG_OUTPUT } from '../core/deployed-names.ts';
 import { defineError } from '../core/errors.ts';
-import { createProxyAwareRequestHandler } from './request-handler.ts';
+import { buildClientOptions } from './request-handler.ts';
 
 /** There is no such stack, or it has not exactly one config. */
 export const NoStackConfig = defineError('NoStackConfig', 'usage');
@@ -17,13 +17,8 @@ export interface StackConfig {
   readonly status: string;
 }
 
-function createClient(name: string): CloudFormationClient {
-  const region = /^arn:[\w-]+:cloudformation:([\w-]+):/.exec(name)?.[1];
-  return new CloudFormationClient({
-    ...(region !== undefined && { region }),
-    requestHandler: createProxyAwareRequestHandler({}),
-  });
-}
+const createClient = (name: string) =>
+  new CloudFormationClient(buildClientOptions(/^arn:[\w-]+:cloudformation:([\w-]+):/.exec(name)?.[1]));
 
 /** Reads the config that a stack has published, by its name or ARN. Rejects with `NoStackConfig` or `StackUnreadable`. */
 export async function readStackConfig(name: string): Promise<StackConfig> {

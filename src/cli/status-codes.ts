@@ -1,5 +1,5 @@
 import type { Assessment, Severity } from '../core/findings.ts';
-import type { Status } from '../vault/verify/verify.ts';
+import type { Status } from '../core/verify-report.ts';
 import type { CommandResult } from './command.ts';
 import type { ExitCode } from './exit-codes.ts';
 

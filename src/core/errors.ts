@@ -57,11 +57,16 @@ export function defineError<Name extends string, Kind extends ErrorKind, Args ex
 // oxlint-disable-next-line typescript/no-explicit-any -- constructors differ; only the name and the instance type matter here
 export type ErrorClass = (new (...args: any[]) => LedgerholdError) & { readonly name: string };
 
-/** For `catch`: gives undefined for an error of this class, and throws any other. */
-export function ignoreError(Expected: abstract new (...args: never[]) => Error): (error: unknown) => undefined {
+/** For `catch`: gives undefined for an error of one of these classes, and throws any other. */
+export function ignoreError(...expected: (abstract new (...args: never[]) => Error)[]): (error: unknown) => undefined {
   return (error) => {
-    if (!(error instanceof Expected)) throw error;
+    if (!expected.some((Expected) => error instanceof Expected)) throw error;
   };
+}
+
+/** For `catch`: gives undefined if a check has failed, as on damage, and throws any other error. */
+export function ignoreViolation(error: unknown): undefined {
+  if (!(error instanceof LedgerholdError && error.kind === 'violation')) throw error;
 }
 
 /** Returns a printable message for any thrown value. */

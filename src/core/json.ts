@@ -1,3 +1,4 @@
+import type * as z from 'zod';
 import { MAX_JSON_DEPTH } from './input-limits.ts';
 
 /**
@@ -100,3 +101,12 @@ function findSyntaxError(text: string): { readonly offset: number; readonly reas
 /** Whether a value is a JSON object: neither null nor an array. */
 export const isObject = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
+
+type DeepReadonly<T> = T extends string | number | boolean | null | undefined
+  ? T
+  : unknown extends T
+    ? T
+    : { readonly [K in keyof T]: DeepReadonly<T[K]> };
+
+/** The type of a JSON result, from its schema. */
+export type Json<Schema extends z.ZodType> = DeepReadonly<z.input<Schema>>;

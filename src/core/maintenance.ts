@@ -27,14 +27,9 @@ export const MaintenanceRecord = z.strictObject({
   nodes: z.array(Maintenance),
   signer: Sha256,
 });
-export type MaintenanceRecord = z.infer<typeof MaintenanceRecord>;
 
 export const isUnderWay = ({ until }: Maintenance, now: Date): boolean => now.getTime() < Date.parse(until);
 
 /** The node's maintenance, if it is under way. */
 export const findOpenMaintenance = (all: readonly Maintenance[], node: string, now: Date): Maintenance | undefined =>
   all.find((each) => each.node === node && isUnderWay(each, now));
-
-/** The node's latest maintenance, if it is over. */
-export const findEndedMaintenance = (all: readonly Maintenance[], node: string, now: Date): Maintenance | undefined =>
-  all.find((each) => each.node === node && !isUnderWay(each, now));

@@ -1,8 +1,9 @@
 import type { GaugeDimensions, GaugeName } from './alarms/gauges.ts';
-import type { ComponentName, Fence, NetworkName, NodeName, Sha256, Slot } from './names.ts';
+import type { Sha256 } from './names.ts';
 import type { FactQuery, Facts } from './sets/facts.ts';
 import type { Reading } from './sets/positions.ts';
 import type { Captured, Encoding, EndReceipt, StartReceipt } from './sets/receipts.ts';
+import type { Ticket } from './sets/run.ts';
 
 export interface Clock {
   now(): Date;
@@ -56,16 +57,9 @@ export interface Encryption {
 }
 
 /** Everything that a capture needs to know about its run. */
-export interface CaptureOrder {
-  readonly network: NetworkName;
-  readonly node: NodeName;
-  readonly slot: Slot;
-  readonly fence: Fence;
-  readonly component: ComponentName;
-  readonly role: string;
+export interface CaptureOrder extends Readonly<Omit<Ticket, 'pollSeconds'>> {
   /** Key prefix for the artifacts, ending in `/`. Only this attempt uses it. */
   readonly prefix: string;
-  readonly protocol: string;
   /** The finished receipts that this capture's start receipt cites. */
   readonly predecessors: StartReceipt['predecessors'];
 }

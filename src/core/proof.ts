@@ -1,17 +1,9 @@
+import type { Json } from './json.ts';
 import type { Sha256 } from './names.ts';
 import type { EndReceipt, StartReceipt } from './sets/receipts.ts';
+import type { FindingJson, Status } from './verify-report.ts';
 
-/**
- * One result of a verification. `violation`: a check failed. `unknown`: it cannot be checked here. `note`: for
- * information only. The meaning of a `code` never changes.
- */
-export interface Finding {
-  readonly level: 'violation' | 'unknown' | 'note';
-  readonly code: string;
-  /** The component, key or chain that the finding concerns. */
-  readonly about: string;
-  readonly text: string;
-}
+export type Finding = Json<typeof FindingJson>;
 
 interface HashedReceipt<T> {
   readonly value: T;
@@ -31,12 +23,13 @@ export interface RunIdentity {
   readonly fence: number;
 }
 
-export const createViolation = (code: string, subject: string, text: string): Finding => ({
-  level: 'violation',
-  code,
-  about: subject,
-  text,
-});
+const defineFinding =
+  (level: Finding['level']) =>
+  (code: string, about: string, text: string): Finding => ({ level, code, about, text });
+
+export const createViolation = defineFinding('violation');
+export const createUnknownFinding = defineFinding('unknown');
+export const createNote = defineFinding('note');
 
 /**
  * Verifies the order of one run from its receipts alone, without trusting clocks. A start receipt that cites the digest
@@ -105,7 +98,7 @@ function verifyPredecessorReference(
 }
 
 /** Returns the most severe status of the findings: `violated`, then `unknown`, then `proven`. Notes are ignored. */
-export function getWorstFindingStatus(findings: readonly Finding[]): 'proven' | 'violated' | 'unknown' {
+export function getWorstFindingStatus(findings: readonly Finding[]): Status {
   if (findings.some(({ level }) => level === 'violation')) return 'violated';
   return findings.some(({ level }) => level === 'unknown') ? 'unknown' : 'proven';
 }

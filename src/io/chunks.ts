@@ -98,3 +98,7 @@ function prependChunk(first: Uint8Array, iterator: AsyncIterator<Uint8Array>): R
   };
   return rest;
 }
+
+export async function* toByteStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+  yield bytes;
+}

@@ -1,5 +1,5 @@
 /** Buffer size, large enough that the system call overhead per block is negligible. */
-const BLOCK_BYTES = 1024 * 1024;
+export const BLOCK_BYTES = 1024 * 1024;
 const MAX_SPARE_BUFFERS = 16;
 const spare: Buffer[] = [];
 

@@ -45,6 +45,10 @@ export async function ignoreOrTranslateDiskErrors<T>(
   }
 }
 
+/** Like `translateDiskErrors`, but resolves to undefined if the file or folder does not exist. */
+export const ignoreMissing = <T>(path: string, operation: Promise<T>): Promise<T | undefined> =>
+  ignoreOrTranslateDiskErrors(path, ['ENOENT', 'ENOTDIR'], operation);
+
 /** The error for something in a vault that is neither a file nor a folder. */
 export function createUnexpectedFileError(path: string, fileTypeDescription: string): VaultUnavailable {
   return new VaultUnavailable(

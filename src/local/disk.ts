@@ -1,6 +1,6 @@
 import { stat, statfs } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
+import { ignoreMissing, translateDiskErrors } from './disk-errors.ts';
 
 /** Free bytes for this user on the disk of `path`, which need not exist yet. Rejects with `VaultUnavailable`. */
 export async function readFreeBytes(path: string): Promise<number> {
@@ -20,6 +20,6 @@ const readDeviceId = async (path: string): Promise<number> =>
 /** `path`, or the closest folder above it that exists. */
 export async function findNearestExistingPath(path: string): Promise<string> {
   const at = resolve(path);
-  const found = await ignoreOrTranslateDiskErrors(at, ['ENOENT', 'ENOTDIR'], stat(at));
+  const found = await ignoreMissing(at, stat(at));
   return found === undefined && at !== dirname(at) ? findNearestExistingPath(dirname(at)) : at;
 }

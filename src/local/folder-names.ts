@@ -1,8 +1,8 @@
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isValidKey } from '../vault/keys.ts';
-import { ignoreOrTranslateDiskErrors } from './disk-errors.ts';
-import { type FolderTree, NOT_FOUND_CODES } from './folder-tree.ts';
+import { ignoreMissing } from './disk-errors.ts';
+import type { FolderTree } from './folder-tree.ts';
 
 /** Reading a folder with more entries takes long enough to remember the result. */
 const MIN_CACHED_ENTRIES = 1000;
@@ -49,7 +49,7 @@ export const toSortedKeys = (folderKey: string, names: readonly string[]): strin
 async function readFolder(tree: FolderTree, folderKey: string): Promise<Reading> {
   const startedAt = Date.now();
   const listing = readdir(join(tree.root, folderKey), { withFileTypes: true });
-  const entries = (await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, listing)) ?? [];
+  const entries = (await ignoreMissing(tree.root, listing)) ?? [];
   const names = entries.map((entry) => (entry.isDirectory() ? `${entry.name}/` : entry.name));
   const keys = toSortedKeys(folderKey, names);
   const folder = keys.length < MIN_CACHED_ENTRIES ? undefined : await readVersion(tree, folderKey);

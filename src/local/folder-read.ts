@@ -4,18 +4,12 @@ import { join } from 'node:path';
 import { type ByteRange, NoSuchKey, type ReadOptions, type StoredObject } from '../core/vault.ts';
 import { clampToHalfOpenRange } from '../vault/get-small.ts';
 import { assertValidPrefix } from '../vault/keys.ts';
-import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
+import { BLOCK_BYTES } from './block-buffers.ts';
+import { ignoreMissing, translateDiskErrors } from './disk-errors.ts';
 import { listFolderKeys, toSortedKeys } from './folder-names.ts';
 import { type PathInfo, readCachedPathInfos } from './folder-thread.ts';
-import {
-  type FolderTree,
-  getStatsIfRegularFile,
-  NOT_FOUND_CODES,
-  resolveKeyPathIfFolderExists,
-} from './folder-tree.ts';
+import { type FolderTree, getStatsIfRegularFile, resolveKeyPathIfFolderExists } from './folder-tree.ts';
 
-/** Read size, large enough that the system call overhead per block is negligible. */
-const BLOCK_BYTES = 1024 * 1024;
 /** Never waits for the writer of a pipe, and never follows a symbolic link out of the vault. */
 const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
@@ -37,10 +31,7 @@ export async function* readObject(
 /** Opens an object's file for reading. The caller must close it. Rejects with `NoSuchKey`. */
 export async function openObject(tree: FolderTree, key: string): Promise<{ file: FileHandle; stats: Stats }> {
   const path = await resolveKeyPathIfFolderExists(tree, key);
-  const file =
-    path === undefined
-      ? undefined
-      : await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, open(path, READ_FLAGS));
+  const file = path === undefined ? undefined : await ignoreMissing(tree.root, open(path, READ_FLAGS));
   if (path === undefined || file === undefined) throw new NoSuchKey(key);
   try {
     const stats = getStatsIfRegularFile(path, await translateDiskErrors(tree.root, file.stat()));
@@ -76,7 +67,7 @@ export async function statObject(tree: FolderTree, key: string): Promise<StoredO
 }
 
 async function statFile(tree: FolderTree, path: string, key: string): Promise<StoredObject | undefined> {
-  const stats = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, lstat(path));
+  const stats = await ignoreMissing(tree.root, lstat(path));
   const file = stats === undefined ? undefined : getStatsIfRegularFile(path, stats);
   return file === undefined ? undefined : { key, size: file.size, modifiedAt: file.mtime };
 }

@@ -3,10 +3,13 @@ import { lstat, mkdir, realpath } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { syncFolder } from '../io/system/replace-file.ts';
 import { assertValidKey, InvalidKey, UNFINISHED } from '../vault/keys.ts';
-import { createUnexpectedFileError, ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
+import {
+  createUnexpectedFileError,
+  ignoreMissing,
+  ignoreOrTranslateDiskErrors,
+  translateDiskErrors,
+} from './disk-errors.ts';
 import { matchOwnerOfParent } from './state-folder.ts';
-
-export const NOT_FOUND_CODES: readonly string[] = ['ENOENT', 'ENOTDIR'];
 
 /**
  * The folder of a vault. Symbolic links below its root are never followed. One race remains, since Node has no
@@ -96,7 +99,7 @@ async function checkFolderExistsRejectingSymlinks(tree: FolderTree, path: string
   // The root alone proves nothing: it may be a bare mount point.
   if (below !== '' && tree.real !== undefined && real === tree.real + below) return true;
   await tree.guard();
-  tree.real = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, realpath(tree.root));
+  tree.real = await ignoreMissing(tree.root, realpath(tree.root));
   if (tree.real === undefined || real === undefined) return false;
   if (real !== tree.real + below) throw createUnexpectedFileError(path, `reached through a symbolic link (${real})`);
   return true;
@@ -120,7 +123,7 @@ async function ensureDurableFolder(tree: FolderTree, path: string): Promise<void
 }
 
 function lookUpFolder(tree: FolderTree, path: string): Promise<string | undefined> {
-  const lookup = ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, realpath(path));
+  const lookup = ignoreMissing(tree.root, realpath(path));
   tree.lookups.set(path, lookup);
   return lookup.finally(() => tree.lookups.delete(path));
 }

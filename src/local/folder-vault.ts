@@ -2,16 +2,16 @@ import { lstat, readdir, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { KeyTaken, type Vault, type VaultJanitor, VaultUnavailable } from '../core/vault.ts';
+import { toByteStream } from '../io/chunks.ts';
 import { readSmallObject } from '../vault/get-small.ts';
 import { UNFINISHED } from '../vault/keys.ts';
-import { ignoreOrTranslateDiskErrors } from './disk-errors.ts';
+import { ignoreMissing } from './disk-errors.ts';
 import { createDurableWriter, createHashingWriter } from './folder-fill.ts';
 import { listObjects, readObject, statObject } from './folder-read.ts';
 import {
   createFolderTree,
   type FolderTree,
   fsyncFolderCoalesced,
-  NOT_FOUND_CODES,
   resolveKeyPathIfFolderExists,
 } from './folder-tree.ts';
 import { OWN_TEMPORARY_PREFIX, writeObjectIfAbsent } from './folder-write.ts';
@@ -31,7 +31,7 @@ export const createFolderVault = (path: string, seenNames = new Set<string>()): 
 async function assertFolderNotVanished(path: string, seenNames: Set<string>): Promise<void> {
   // Taken first: a concurrent write may add a name that is newer than the listing.
   const seen = [...seenNames];
-  const entries = await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, readdir(path));
+  const entries = await ignoreMissing(path, readdir(path));
   const names = (entries ?? []).filter((name) => !isSystemFile(name));
   if (seen.length > 0 && !names.some((name) => seen.includes(name)))
     throw new VaultUnavailable(
@@ -67,16 +67,11 @@ export function createFolderJanitor(path: string): VaultJanitor {
   };
 }
 
-async function* toByteStream(body: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield body;
-}
-
 async function removeObject(tree: FolderTree, key: string): Promise<boolean> {
   const path = await resolveKeyPathIfFolderExists(tree, key);
   if (path === undefined || (await statObject(tree, key)) === undefined) return false;
-  const removed = await ignoreOrTranslateDiskErrors(
+  const removed = await ignoreMissing(
     tree.root,
-    NOT_FOUND_CODES,
     unlink(path).then(() => true),
   );
   if (removed === undefined) return false;
@@ -87,13 +82,13 @@ async function removeObject(tree: FolderTree, key: string): Promise<boolean> {
 export async function removeAbandonedTempFiles(tree: FolderTree, modifiedBefore: Date): Promise<number> {
   const folder = join(tree.root, UNFINISHED);
   let swept = 0;
-  for (const name of (await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, readdir(folder))) ?? []) {
+  for (const name of (await ignoreMissing(tree.root, readdir(folder))) ?? []) {
     if (name === RESERVE || name.startsWith(OWN_TEMPORARY_PREFIX)) continue;
     const path = join(folder, name);
     // An active writer updates its file with every block, so an old file is abandoned.
-    const stats = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, lstat(path));
+    const stats = await ignoreMissing(tree.root, lstat(path));
     if (stats === undefined || stats.mtime >= modifiedBefore) continue;
-    await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, unlink(path));
+    await ignoreMissing(tree.root, unlink(path));
     swept += 1;
   }
   return swept;

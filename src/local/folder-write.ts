@@ -3,14 +3,13 @@ import { constants } from 'node:fs';
 import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { assertValidKey, InvalidKey } from '../vault/keys.ts';
-import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
+import { ignoreMissing, ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
 import {
   ensureKeyFolder,
   ensureTempWritesFolder,
   type FolderTree,
   fsyncFolderCoalesced,
   getStatsIfRegularFile,
-  NOT_FOUND_CODES,
   resolveKeyPathIfFolderExists,
 } from './folder-tree.ts';
 import { matchOwnerOfParent } from './state-folder.ts';
@@ -61,10 +60,9 @@ async function createTemporaryFile(tree: FolderTree): Promise<{ temporary: strin
 async function isKeyTaken(tree: FolderTree, key: string): Promise<boolean> {
   assertValidKey(key);
   // Most keys do not exist, so check for symbolic links only if the path does.
-  const found = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, lstat(join(tree.root, key)));
+  const found = await ignoreMissing(tree.root, lstat(join(tree.root, key)));
   const path = found === undefined ? undefined : await resolveKeyPathIfFolderExists(tree, key);
-  const stats =
-    path === undefined ? undefined : await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, lstat(path));
+  const stats = path === undefined ? undefined : await ignoreMissing(tree.root, lstat(path));
   if (path === undefined || stats === undefined) return false;
   if (getStatsIfRegularFile(path, stats) === undefined) throw new InvalidKey(key, 'it is a folder of other objects');
   return true;

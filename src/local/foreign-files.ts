@@ -3,8 +3,7 @@ import { join } from 'node:path';
 import { defineError } from '../core/errors.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { isVaultKey } from '../vault/uncited.ts';
-import { ignoreOrTranslateDiskErrors } from './disk-errors.ts';
-import { NOT_FOUND_CODES } from './folder-tree.ts';
+import { ignoreMissing } from './disk-errors.ts';
 
 /** The folder for a new vault has other files in it. */
 export const FolderTaken = defineError('FolderTaken', 'usage');
@@ -43,12 +42,7 @@ export async function assertOnlyVaultFiles(folder: string): Promise<void> {
 
 /** Returns the first file that does not belong to a vault, relative to `root`. */
 async function findFirstNonVaultFile(root: string, folderKey: string): Promise<string | undefined> {
-  const entries =
-    (await ignoreOrTranslateDiskErrors(
-      root,
-      NOT_FOUND_CODES,
-      readdir(join(root, folderKey), { withFileTypes: true }),
-    )) ?? [];
+  const entries = (await ignoreMissing(root, readdir(join(root, folderKey), { withFileTypes: true }))) ?? [];
   for (const entry of entries) {
     const key = folderKey + entry.name;
     if (folderKey === '' && (entry.name === UNFINISHED || isSystemFile(entry.name))) continue;

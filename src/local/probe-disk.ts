@@ -5,8 +5,7 @@ import { VaultUnfit } from '../core/vault.ts';
 import { succeeds } from '../io/async/succeeds.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { findNearestExistingPath } from './disk.ts';
-import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
-import { NOT_FOUND_CODES } from './folder-tree.ts';
+import { ignoreMissing, ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
 import { PROBE_PREFIX } from './foreign-files.ts';
 
 /** Length of the longest file name in a vault: that of the file in which one signing key signs another. */
@@ -19,7 +18,7 @@ const MAX_NAME_LENGTH = 145;
 export async function assertFileSystemSupportsVault(path: string): Promise<void> {
   await assertFolderOrMissing(resolve(path));
   const unfinished = join(path, UNFINISHED);
-  const found = await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, lstat(unfinished));
+  const found = await ignoreMissing(path, lstat(unfinished));
   const folder = found?.isDirectory() === true ? unfinished : await findNearestExistingPath(path);
   const getProbePath = (name: string) => join(folder, `${PROBE_PREFIX}${name}-${randomUUID()}`);
   await probeFileCreation(folder, getProbePath('try'));
@@ -32,9 +31,9 @@ export async function assertFileSystemSupportsVault(path: string): Promise<void>
 
 /** Rejects if a part of the path exists and is not a folder. */
 async function assertFolderOrMissing(path: string): Promise<void> {
-  const found = await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, lstat(path));
+  const found = await ignoreMissing(path, lstat(path));
   if (found === undefined) return path === dirname(path) ? undefined : assertFolderOrMissing(dirname(path));
-  const target = await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, stat(path));
+  const target = await ignoreMissing(path, stat(path));
   if (target === undefined) {
     const remedy = 'Mount the disk that it points to, or create that folder.';
     throw new VaultUnfit(`${path} is a symbolic link to ${await readlink(path)}, which does not exist`, remedy);

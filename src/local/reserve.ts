@@ -4,8 +4,7 @@ import { dirname, join } from 'node:path';
 import { type Vault, VaultUnavailable } from '../core/vault.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { readFreeBytes } from './disk.ts';
-import { hasDiskFullCode, ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
-import { NOT_FOUND_CODES } from './folder-tree.ts';
+import { hasDiskFullCode, ignoreMissing, translateDiskErrors } from './disk-errors.ts';
 import { matchOwnerOfParent } from './state-folder.ts';
 
 /**
@@ -64,4 +63,4 @@ async function shrinkReserveFile(folder: string): Promise<boolean> {
 }
 
 const readReserveSize = async (folder: string): Promise<number | undefined> =>
-  (await ignoreOrTranslateDiskErrors(folder, NOT_FOUND_CODES, stat(getReservePath(folder))))?.size;
+  (await ignoreMissing(folder, stat(getReservePath(folder))))?.size;

@@ -70,14 +70,14 @@ export async function storeArtifact(
   const encrypted = encryption.filter(options.context)(compressed);
   const sealed = encryption.encoding === undefined ? encrypted : freeChunksAfterUse(encrypted);
   const stored = await vault.writeOnce(key, sealed, signal);
-  const encodings = [compress === 'none' ? undefined : compress, encryption.encoding].filter(isDefined);
+  const encodings = [compress === 'none' ? undefined : compress, encryption.encoding].filter(
+    (each) => each !== undefined,
+  );
   return { ...stored, content, encodings, plain: { size } };
 }
 
-const isDefined = (encoding: Encoding | undefined): encoding is Encoding => encoding !== undefined;
-
 /** Passes the stream through and calls `onChunk` for each chunk. `atEnd` may throw to fail the stream. */
-async function* tapStream(
+export async function* tapStream(
   source: AsyncIterable<Uint8Array>,
   onChunk: (bytes: Uint8Array) => void,
   atEnd?: () => void,

@@ -1,10 +1,10 @@
 import type * as z from 'zod';
 import { serializeCanonicalJson, toCanonicalBytes } from '../core/canonical.ts';
-import { defineError } from '../core/errors.ts';
+import { defineError, ignoreError } from '../core/errors.ts';
 import { tryParseJson } from '../core/json.ts';
 import type { Sha256 } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
-import type { Vault } from '../core/vault.ts';
+import { ObjectTooLarge, type Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { getSignatureKey } from './layout.ts';
 
@@ -35,6 +35,10 @@ export async function readDocument<S extends z.ZodType>(
     ? undefined
     : { key, bytes, sha256: sha256(bytes), value: parseCanonicalDocument(key, bytes, schema) };
 }
+
+/** Like `readDocument`, but also undefined if the document is damaged, too large or of a newer format. */
+export const readIfIntact = <S extends z.ZodType>(vault: Vault, key: string, schema: S) =>
+  readDocument(vault, key, schema).catch(ignoreError(NotADocument, UnknownFormat, ObjectTooLarge));
 
 export function parseCanonicalDocument<S extends z.ZodType>(key: string, bytes: Uint8Array, schema: S): z.infer<S> {
   const json = parseJson(key, bytes);

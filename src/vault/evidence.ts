@@ -9,11 +9,10 @@ import type { Clock, Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { memoize } from '../io/async/memoize.ts';
-import { putSigned } from './documents.ts';
+import { putSigned, readIfIntact } from './documents.ts';
 import { readVaultFormat } from './format.ts';
 import { getEvidenceKey, getEvidencePrefix, getTombstoneKey, parseEvidenceNumber } from './layout.ts';
 import { NEWEST_KEYS } from './listing.ts';
-import { readIfIntact } from './summaries.ts';
 import {
   isSignedByTrustedKey,
   listKeyFingerprints,

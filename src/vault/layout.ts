@@ -1,6 +1,5 @@
 /** The keys of all objects in a vault, version 1. `spec/formats/vault-v1.md` specifies them. */
 
-import { COPY_DRILLS_PREFIX } from '../core/drills/copies.ts';
 import { MAX_SEQ } from '../core/names.ts';
 
 const padToEightDigits = (n: number): string => String(n).padStart(8, '0');
@@ -18,33 +17,34 @@ export function parseEndorsementKey(key: string): { readonly fingerprint: string
   return fingerprint === undefined || by === undefined ? undefined : { fingerprint, by };
 }
 
+/** One attempt at a slot. */
+export interface Attempt {
+  readonly node: string;
+  readonly slot: string;
+  readonly fence: number;
+}
+
 export const getSlotRunsPrefix = (node: string, slot: string): string => `sets/${node}/runs/${slot}/`;
 export const getAttemptPrefix = (node: string, slot: string, fence: number): string =>
   `${getSlotRunsPrefix(node, slot)}${fence}/`;
-export const getReceiptKey = (
-  run: { readonly node: string; readonly slot: string; readonly fence: number },
-  component: string,
-  half: 'start' | 'end',
-): string => `${getAttemptPrefix(run.node, run.slot, run.fence)}receipts/${component}.${half}.json`;
+export const getReceiptKey = (run: Attempt, component: string, half: 'start' | 'end'): string =>
+  `${getAttemptPrefix(run.node, run.slot, run.fence)}receipts/${component}.${half}.json`;
 
 /** Files of the task that dumps one component: numbered heartbeats, and a result. */
-export const getTaskPrefix = (run: { node: string; slot: string; fence: number }, component: string): string =>
+export const getTaskPrefix = (run: Attempt, component: string): string =>
   `${getAttemptPrefix(run.node, run.slot, run.fence)}tasks/${component}/`;
-export const getHeartbeatKey = (
-  run: { node: string; slot: string; fence: number },
-  component: string,
-  heartbeatNumber: number,
-): string => `${getTaskPrefix(run, component)}${padToEightDigits(heartbeatNumber)}.json`;
-export const getTaskResultKey = (run: { node: string; slot: string; fence: number }, component: string): string =>
+export const getHeartbeatKey = (run: Attempt, component: string, heartbeatNumber: number): string =>
+  `${getTaskPrefix(run, component)}${padToEightDigits(heartbeatNumber)}.json`;
+export const getTaskResultKey = (run: Attempt, component: string): string =>
   `${getTaskPrefix(run, component)}result.json`;
 
 /** Chunks of artifacts, which sets share. They are outside `runs`, so that they do not expire with the first set. */
 export const getChunksPrefix = (node: string): string => `sets/${node}/pieces/`;
-export const getChunkKey = (run: { node: string; slot: string; fence: number }, name: string): string =>
+export const getChunkKey = (run: Attempt, name: string): string =>
   `${getChunksPrefix(run.node)}${run.slot}/${run.fence}/${name}`;
 
 /** Only in a second vault: says where the copy of a component's snapshot is. */
-export const getSnapshotCopyKey = (run: { node: string; slot: string; fence: number }, component: string): string =>
+export const getSnapshotCopyKey = (run: Attempt, component: string): string =>
   `${getAttemptPrefix(run.node, run.slot, run.fence)}copies/${component}.json`;
 
 export const getManifestsPrefix = (node: string): string => `sets/${node}/manifests/`;
@@ -71,7 +71,7 @@ export const getChainManifestKey = (node: string, seq: number): string =>
   `${getChainManifestsPrefix(node)}${padToEightDigits(seq)}.json`;
 export const getChainRunsPrefix = (node: string, slot: string): string => `${getChainPrefix(node)}runs/${slot}/`;
 /** Key of the document that records up to which block an attempt exports, as agreed by the validators beforehand. */
-export const getAgreementKey = (run: { node: string; slot: string; fence: number }): string =>
+export const getAgreementKey = (run: Attempt): string =>
   `${getChainRunsPrefix(run.node, run.slot)}${run.fence}/agreement.json`;
 /** The validators after a block, by the rules of one genesis. */
 export const getValidatorStateKey = (node: string, blockHash: string, rulesDigest: string): string =>
@@ -89,10 +89,6 @@ export const getLeasesPrefix = (node: string, slot?: string): string =>
 export const getLeaseKey = (node: string, slot: string, version: number): string =>
   `${getLeasesPrefix(node, slot)}${padToEightDigits(version)}.json`;
 
-export const getCopyDrillLog = (node: string) => ({
-  prefix: `${COPY_DRILLS_PREFIX}${node}/`,
-  keyOf: (n: number) => `${COPY_DRILLS_PREFIX}${node}/${padToEightDigits(n)}.json`,
-});
 export const getDrillsPrefix = (node: string): string => `drills/${node}/`;
 export const getDrillKey = (node: string, drillNumber: number): string =>
   `${getDrillsPrefix(node)}${padToEightDigits(drillNumber)}.json`;

@@ -6,15 +6,9 @@ import { decideSlotClaim, LEASE_SECONDS, needsRenewal, type SlotDecision, StaleF
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { type Document, NotADocument, putDocumentIfAbsent, readDocument } from './documents.ts';
-import { getLeaseKey, getLeasesPrefix, parseKeyNumber } from './layout.ts';
+import { type Attempt, getLeaseKey, getLeasesPrefix } from './layout.ts';
+import { listNumberedKeys } from './listing.ts';
 import { findSlotManifest, type ManifestFields, type ManifestLog, readHeadManifest } from './manifest-log.ts';
-
-/** One attempt at a slot. */
-export interface Attempt {
-  readonly node: string;
-  readonly slot: string;
-  readonly fence: number;
-}
 
 export interface LeasePorts {
   readonly vault: Vault;
@@ -41,9 +35,7 @@ export async function readLease(vault: Vault, key: string): Promise<Document<Lea
 
 /** The newest version of a slot's lease. Rejects with `NotADocument`. */
 export async function readLatestLease(vault: Vault, node: string, slot: string): Promise<Document<Lease> | undefined> {
-  let newest: string | undefined;
-  for await (const { key } of vault.list(getLeasesPrefix(node, slot)))
-    if (parseKeyNumber(key) !== undefined) newest = key;
+  const newest = (await listNumberedKeys(vault, getLeasesPrefix(node, slot))).at(-1);
   return newest === undefined ? undefined : readLease(vault, newest);
 }
 

@@ -1,4 +1,5 @@
 import type { Vault } from '../core/vault.ts';
+import { parseKeyNumber } from './layout.ts';
 
 /** Where numbers count down: the newest document, its signature, and those that competing writers have left. */
 export const NEWEST_KEYS = 6;
@@ -23,3 +24,10 @@ export async function hasObjects(vault: Vault, prefix: string): Promise<boolean>
   for await (const _ of vault.list(prefix, '', 1)) return true;
   return false;
 }
+
+export const listKeys = (vault: Vault, prefix: string): Promise<string[]> =>
+  Array.fromAsync(vault.list(prefix), ({ key }) => key);
+
+/** The keys of the numbered documents under a prefix, ascending, without their signatures. */
+export const listNumberedKeys = async (vault: Vault, prefix: string): Promise<string[]> =>
+  (await listKeys(vault, prefix)).filter((key) => parseKeyNumber(key) !== undefined);

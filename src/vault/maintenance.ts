@@ -2,13 +2,19 @@ import { defineError } from '../core/errors.ts';
 import { MAX_MAINTENANCE_SECONDS, type Maintenance, MaintenanceRecord } from '../core/maintenance.ts';
 import { MAX_SEQ, type NetworkName, toInstant } from '../core/names.ts';
 import { isInFuture } from '../core/time/future.ts';
-import { putSigned } from './documents.ts';
+import type { Vault } from '../core/vault.ts';
+import { putSigned, readIfIntact } from './documents.ts';
 import type { EvidenceReader } from './evidence.ts';
 import { initOrAssertVaultNetwork } from './format.ts';
 import { getMaintenanceKey, MAINTENANCE_PREFIX, parseKeyNumber } from './layout.ts';
 import { NEWEST_KEYS } from './listing.ts';
-import { readIfIntact } from './summaries.ts';
-import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from './trust.ts';
+import {
+  isSignedByTrustedKey,
+  resolveTrustedKeys,
+  type SigningPorts,
+  storeSignerPublicKey,
+  type Trust,
+} from './trust.ts';
 
 export const MaintenanceBlocked = defineError('MaintenanceBlocked', 'violation', (key: string) => [
   `${key} has the highest possible number, so no record can follow it`,
@@ -23,10 +29,21 @@ export async function readMaintenance(reader: EvidenceReader, now: Date): Promis
   return (await readNewestRecord(reader, now)).nodes;
 }
 
+/** Like `readMaintenance`, but asks for the trusted keys only if the vault has a record. */
+export async function readMaintenanceIfAny(
+  vault: Vault,
+  readKeys: () => Promise<readonly string[]>,
+  now: Date,
+): Promise<readonly Maintenance[]> {
+  for await (const n of listNumbersNewestFirst(vault, NEWEST_KEYS))
+    return readRecord({ vault, network: undefined, trust: await resolveTrustedKeys(vault, await readKeys()) }, n, now);
+  return [];
+}
+
 /** Every maintenance that a verified record has, oldest first, each with the end that was recorded last. */
 export async function readMaintenanceHistory(reader: EvidenceReader, now: Date): Promise<Maintenance[]> {
   const found = new Map<string, Maintenance>();
-  for (const n of (await Array.fromAsync(listNumbersNewestFirst(reader))).toReversed())
+  for (const n of (await Array.fromAsync(listNumbersNewestFirst(reader.vault))).toReversed())
     for (const each of await readRecord(reader, n, now)) found.set(`${each.node} ${each.from}`, each);
   return [...found.values()];
 }
@@ -63,7 +80,7 @@ export async function updateMaintenance(
   }
 }
 
-async function* listNumbersNewestFirst({ vault }: EvidenceReader, expected?: number): AsyncGenerator<number> {
+async function* listNumbersNewestFirst(vault: Vault, expected?: number): AsyncGenerator<number> {
   for await (const { key } of vault.list(MAINTENANCE_PREFIX, '', expected)) {
     const n = MAX_SEQ - (parseKeyNumber(key) ?? MAX_SEQ);
     if (n > 0 && key === getMaintenanceKey(n)) yield n;
@@ -71,7 +88,7 @@ async function* listNumbersNewestFirst({ vault }: EvidenceReader, expected?: num
 }
 
 async function readNewestRecord(reader: EvidenceReader, now: Date) {
-  for await (const n of listNumbersNewestFirst(reader, NEWEST_KEYS))
+  for await (const n of listNumbersNewestFirst(reader.vault, NEWEST_KEYS))
     return { n, nodes: await readRecord(reader, n, now) };
   return { n: 0, nodes: [] };
 }

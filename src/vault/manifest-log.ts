@@ -2,15 +2,12 @@ import type * as z from 'zod';
 import { ChainDamaged, Manifest } from '../core/sets/manifest.ts';
 import type { Vault } from '../core/vault.ts';
 import { type Document, NotADocument, readDocument } from './documents.ts';
-import { getManifestKey, getManifestsPrefix, getSignatureKey, getSlotRunsPrefix } from './layout.ts';
-import { findNewestNumber } from './numbered.ts';
+import { type Attempt, getManifestKey, getManifestsPrefix, getSignatureKey, getSlotRunsPrefix } from './layout.ts';
+import { findNewestNumber, toLog } from './numbered.ts';
 
 /** The fields that manifests of all kinds have. */
-export interface ManifestFields {
+export interface ManifestFields extends Attempt {
   readonly seq: number;
-  readonly slot: string;
-  readonly fence: number;
-  readonly node: string;
 }
 
 /** A log of signed manifests, each citing the one before it: the sets of a node, or the history of its chain. */
@@ -73,11 +70,8 @@ async function readManifestRequiringSignatureFile<M extends ManifestFields, S>(
 }
 
 /** Number of the newest manifest; 0 if there is none. */
-export const findHeadSeq = (
-  vault: Vault,
-  log: Pick<ManifestLog<ManifestFields>, 'getPrefix' | 'getKey'>,
-  node: string,
-): Promise<number> => findNewestNumber(vault, { prefix: log.getPrefix(node), keyOf: (seq) => log.getKey(node, seq) });
+export const findHeadSeq = (vault: Vault, log: Pick<typeof SETS, 'getPrefix'>, node: string): Promise<number> =>
+  findNewestNumber(vault, toLog(log.getPrefix(node)));
 
 /** The newest manifest of a log. Undefined if there is none. Rejects with `ChainDamaged`. */
 export async function readHeadManifest<M extends ManifestFields>(

@@ -1,8 +1,11 @@
+import type * as z from 'zod';
 import { MAX_SEQ } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
-import { putDocumentIfAbsent, putSigned } from './documents.ts';
+import { mapConcurrent } from '../io/async/map-concurrent.ts';
+import { type Document, putDocumentIfAbsent, putSigned, readIfIntact } from './documents.ts';
 import { parseKeyNumber } from './layout.ts';
+import { listNumberedKeys } from './listing.ts';
 
 /** Documents that are numbered from 1 under one prefix, such as a node's manifests. */
 export interface NumberedKeys {
@@ -30,6 +33,20 @@ export async function appendRecord<T>(
     const record = build(n);
     const { won } = await (signer ? putSigned(vault, signer, key, record) : putDocumentIfAbsent(vault, key, record));
     if (won) return { key, record };
+  }
+}
+
+/** The records under a prefix, oldest first. Leaves out those that cannot be read. */
+export async function readLog<T>(vault: Vault, prefix: string, schema: z.ZodType<T>): Promise<Document<T>[]> {
+  const records = await mapConcurrent(await listNumberedKeys(vault, prefix), (key) => readIfIntact(vault, key, schema));
+  return records.filter((record) => record !== undefined);
+}
+
+/** Like `readLog`, but lazily and newest first. */
+export async function* readLogNewestFirst<T>(vault: Vault, log: NumberedKeys, schema: z.ZodType<T>) {
+  for (let n = await findNewestNumber(vault, log); n > 0; n -= 1) {
+    const record = await readIfIntact(vault, log.keyOf(n), schema);
+    if (record !== undefined) yield record;
   }
 }
 
@@ -93,6 +110,17 @@ async function findNewestAfter(vault: Vault, numbered: NumberedKeys, start: numb
       return findNewestAfter(vault, numbered, await findLastPageStart(vault, numbered, newest));
   }
   return newest;
+}
+
+/** Finds the newest number after `known` by exponential search, for a store that cannot be listed. */
+export async function probeNewestNumber(exists: (n: number) => Promise<boolean>, known = 0): Promise<number> {
+  let present = known;
+  for (let step = 1, absent = MAX_SEQ + 1; absent - present > 1; step *= 2) {
+    const n = Math.min(present + step, Math.floor((present + absent) / 2));
+    if (await exists(n)) present = n;
+    else absent = n;
+  }
+  return present;
 }
 
 /**

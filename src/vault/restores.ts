@@ -5,11 +5,10 @@ import type { RestorePlan } from '../core/restore/plan.ts';
 import { RestoreEntry } from '../core/restore/restore-log.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
-import { type Document, readDocument } from './documents.ts';
+import type { Document } from './documents.ts';
 import { getRestoreKey, getRestoresPrefix } from './layout.ts';
-import { appendRecord, findNewestNumber, toLog } from './numbered.ts';
+import { appendRecord, readLogNewestFirst, toLog } from './numbered.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
-import { readOrAddFinding } from './verify-log.ts';
 
 export const computePlanDigest = (plan: RestorePlan): Sha256 => sha256(toCanonicalBytes(plan));
 
@@ -39,11 +38,8 @@ export async function appendRestoreEntry(
 
 /** Yields a node's restore entries, newest first. Skips entries that cannot be read. */
 export async function* readRestoresNewestFirst(vault: Vault, node: string): AsyncGenerator<Document<RestoreEntry>> {
-  for (let n = await findNewestNumber(vault, toLog(getRestoresPrefix(node))); n > 0; n -= 1) {
-    const key = getRestoreKey(node, n);
-    const entry = await readOrAddFinding([], key, () => readDocument(vault, key, RestoreEntry));
-    if (entry?.value.node === node && entry.value.n === n) yield entry;
-  }
+  for await (const entry of readLogNewestFirst(vault, toLog(getRestoresPrefix(node)), RestoreEntry))
+    if (getRestoreKey(entry.value.node, entry.value.n) === entry.key) yield entry;
 }
 
 /** The newest restore of a node's databases, or its undoing. Undefined if there was none. */

@@ -18,7 +18,7 @@ import {
 } from '../core/sets/rollback.ts';
 import { isInFuture } from '../core/time/future.ts';
 import type { Vault } from '../core/vault.ts';
-import { readDocument } from './documents.ts';
+import { readDocument, readIfIntact } from './documents.ts';
 import { getManifestKey, getRollbacksPrefix } from './layout.ts';
 import { readManifest, readReceipts, type StoredManifest } from './manifests.ts';
 import { appendRecord, toLog } from './numbered.ts';
@@ -199,9 +199,7 @@ async function readStartReceipt(
   name: string,
 ): Promise<StartReceipt | undefined> {
   const key = components.find(({ component }) => component === name)?.start.key;
-  return key === undefined
-    ? undefined
-    : (await readOrAddFinding([], key, () => readDocument(vault, key, StartReceipt)))?.value;
+  return key === undefined ? undefined : (await readIfIntact(vault, key, StartReceipt))?.value;
 }
 
 const MOVING_ACTS: readonly RestoreEntry['act'][] = ['restored', 'undone', 'moved'];

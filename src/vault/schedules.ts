@@ -6,10 +6,9 @@ import { type RecordedSchedule, ScheduleRecord, toRecordedSchedule } from '../co
 import { DAY_SECONDS } from '../core/time/schedule.ts';
 import { readChainManifestsNewestFirst } from './chain/newest-history.ts';
 import type { EvidenceReader, EvidenceWriter } from './evidence.ts';
-import { getScheduleKey, getSchedulesPrefix, parseKeyNumber } from './layout.ts';
-import { appendRecord, toLog } from './numbered.ts';
+import { getScheduleKey, getSchedulesPrefix } from './layout.ts';
+import { appendRecord, readLog, toLog } from './numbered.ts';
 import { readManifestsNewestFirst } from './sets/newest.ts';
-import { readIfIntact } from './summaries.ts';
 import { isSignedByTrustedKey, storeSignerPublicKey } from './trust.ts';
 
 /** A schedule, and since when the vault has it. */
@@ -18,9 +17,8 @@ export type DatedSchedule = Pick<ScheduleRecord, 'at' | 'schedule'>;
 /** A node's schedule records, oldest first. Leaves out those that are damaged, forged or dated in the future. */
 export async function readScheduleRecords({ vault, network, trust }: EvidenceReader, node: string, now: Date) {
   const records: DatedSchedule[] = [];
-  for await (const { key } of vault.list(getSchedulesPrefix(node))) {
-    const record = parseKeyNumber(key) === undefined ? undefined : await readIfIntact(vault, key, ScheduleRecord);
-    if (record === undefined || getScheduleKey(record.value.node, record.value.n) !== key) continue;
+  for (const record of await readLog(vault, getSchedulesPrefix(node), ScheduleRecord)) {
+    if (getScheduleKey(record.value.node, record.value.n) !== record.key) continue;
     const isValid = record.value.network === network && !isInFuture(new Date(record.value.at), now);
     if (isValid && (await isSignedByTrustedKey(vault, trust, record))) records.push(record.value);
   }

@@ -2,10 +2,10 @@ import { ChainManifest } from '../core/chain/chain.ts';
 import { formatSetId } from '../core/names.ts';
 import type { Vault } from '../core/vault.ts';
 import { readChainManifestsNewestFirst } from './chain/newest-history.ts';
+import { readIfIntact } from './documents.ts';
 import { getChainManifestKey } from './layout.ts';
 import { listVaultSubfolderNames } from './manifests.ts';
 import { readKeptSetsNewestFirst } from './sets/kept.ts';
-import { readIfIntact } from './summaries.ts';
 
 /** A month of runs at the shortest interval. `verify` checks the signers of all. */
 const NEWEST_RUNS_SEARCHED = 120;

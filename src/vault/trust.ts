@@ -5,6 +5,7 @@ import { sha256 } from '../io/digest.ts';
 import { computeKeyFingerprint, matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../io/signatures.ts';
 import type { Document } from './documents.ts';
 import { getEndorsementKey, getPublicKeyObjectKey, getSignatureKey, parseEndorsementKey } from './layout.ts';
+import { listKeys } from './listing.ts';
 
 /** Trusted public keys (PEM) by fingerprint. */
 export type Trust = ReadonlyMap<string, string>;
@@ -59,7 +60,7 @@ export async function resolveTrustedKeys(vault: Vault, pemsOrFingerprints: reado
 }
 
 /** The vault's copy of a public key. Undefined if it is missing or has changed. */
-async function readStoredPublicKey(vault: Vault, fingerprint: string): Promise<string | undefined> {
+export async function readStoredPublicKey(vault: Vault, fingerprint: string): Promise<string | undefined> {
   const bytes = await vault.get(getPublicKeyObjectKey(fingerprint));
   return bytes !== undefined && matchesKeyFingerprint(fingerprint, bytes) ? Buffer.from(bytes).toString() : undefined;
 }
@@ -83,12 +84,7 @@ export async function endorseKey(vault: Vault, endorser: Signer, publicKeyPem: s
 
 /** Fingerprints of all public keys in the vault. */
 export async function listKeyFingerprints(vault: Vault): Promise<string[]> {
-  const found: string[] = [];
-  for await (const { key } of vault.list('keys/')) {
-    const [, fingerprint] = /^keys\/([0-9a-f]{64})\.pem$/.exec(key) ?? [];
-    if (fingerprint !== undefined) found.push(fingerprint);
-  }
-  return found;
+  return (await listKeys(vault, 'keys/')).flatMap((key) => /^keys\/([0-9a-f]{64})\.pem$/.exec(key)?.[1] ?? []);
 }
 
 /** Checks that the signer is trusted, and that the vault has its valid signature over the document's bytes. */

@@ -1,9 +1,11 @@
+import type * as z from 'zod';
 import type { KnownLog } from '../core/checkpoint.ts';
 import { createViolation, type Finding } from '../core/proof.ts';
 import { ChainDamaged, type Tombstone } from '../core/sets/manifest.ts';
 import { ObjectTooLarge, type Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
+import type { EvidenceReader } from './evidence.ts';
 import { getManifestKey, getManifestsPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from './layout.ts';
 import { type ManifestFields, type ManifestLog, SETS } from './manifest-log.ts';
 import { readTombstone, type StoredManifest } from './manifests.ts';
@@ -77,11 +79,8 @@ export const mapSlotsToSeqs = (manifests: KnownLog['manifests']): Map<string, nu
 /** The manifest that the next one must cite. */
 type PreviousManifestDigest = Pick<StoredManifest, 'sha256'>;
 
-export interface VerifyContext {
-  readonly vault: Vault;
+export interface VerifyContext extends EvidenceReader {
   readonly node: string;
-  readonly network: string | undefined;
-  readonly trust: Trust;
   /** Maps each slot seen so far to the number of its manifest, to detect two manifests for one slot. */
   readonly slots: Map<string, number>;
 }
@@ -136,13 +135,8 @@ export async function verifyManifestOrigin<M extends LinkedManifestFields>(
 ): Promise<{ readonly manifest: Document<M> | undefined; readonly findings: Finding[] }> {
   const { vault, node } = context;
   const key = log.getKey(node, seq);
-  const findings: Finding[] = [];
-  const manifest = await readOrAddFinding(findings, key, () => readDocument(vault, key, log.schema));
-  if (manifest === undefined) {
-    if (findings.length === 0)
-      findings.push(createViolation('MANIFEST_MISSING', key, `${key} is missing, but newer manifests exist`));
-    return { manifest, findings };
-  }
+  const { document: manifest, findings } = await readLogEntry(vault, key, log.schema, 'MANIFEST_MISSING', 'manifests');
+  if (manifest === undefined) return { manifest, findings };
   const { value } = manifest;
   if (
     value.seq !== seq ||
@@ -231,6 +225,15 @@ export async function findTombstonesAfter(vault: Vault, node: string, head: numb
       found.push(createViolation('MANIFEST_MISSING', key, `${key} exists, but manifest ${seq} is missing`));
   }
   return found;
+}
+
+/** Reads an entry that a log must have, because it has `newer` ones. Without a document, a finding says why. */
+export async function readLogEntry<T>(vault: Vault, key: string, schema: z.ZodType<T>, code: string, newer: string) {
+  const findings: Finding[] = [];
+  const document = await readOrAddFinding(findings, key, () => readDocument(vault, key, schema));
+  if (document === undefined && findings.length === 0)
+    findings.push(createViolation(code, key, `${key} is missing, but newer ${newer} exist`));
+  return { key, document, findings };
 }
 
 /** Reads a document, and adds a finding if it cannot be read. Throws other errors, such as an unreachable vault. */

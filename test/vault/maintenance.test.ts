@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { findEndedMaintenance, findOpenMaintenance, Maintenance } from '../../src/core/maintenance.ts';
+import { findOpenMaintenance, Maintenance } from '../../src/core/maintenance.ts';
 import { NetworkName } from '../../src/core/names.ts';
 import { getMaintenanceKey } from '../../src/vault/layout.ts';
 import { readMaintenance, readMaintenanceHistory, updateMaintenance } from '../../src/vault/maintenance.ts';
@@ -34,7 +34,7 @@ test('maintenance of a node is under way until its end', async () => {
   expect(findOpenMaintenance(all, 'a', hour(2))).toEqual(toEntry('a', 1, 3));
   expect(findOpenMaintenance(all, 'b', hour(2))).toBeUndefined();
   expect(findOpenMaintenance(all, 'a', hour(3))).toBeUndefined();
-  expect(findEndedMaintenance(all, 'a', hour(3))).toEqual(toEntry('a', 1, 3));
+  expect(all).toEqual([toEntry('a', 1, 3)]);
   expect([...vault.objects.keys()].filter((key) => !isVaultKey(key))).toEqual([]);
 });
 

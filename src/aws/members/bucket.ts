@@ -1,11 +1,11 @@
-import type { S3Client } from '@aws-sdk/client-s3';
+import type { PutObjectOutput, S3Client } from '@aws-sdk/client-s3';
 import { validateSubmittedBucket } from '../../core/members/bucket-names.ts';
 import { type Deliverable, MemberRefused, type Stored } from '../../core/members/delivery.ts';
 import { assertValidKey } from '../../vault/keys.ts';
 import type { S3VaultOptions } from '../s3/bucket.ts';
-import { createWrongEncryptionKeyFault } from './faults.ts';
+import { type BucketInfo, createWrongEncryptionKeyFault } from './faults.ts';
 
-export interface S3DestinationOptions {
+export interface S3DestinationOptions extends Omit<BucketInfo, 'url'> {
   /** From `createMemberS3Client`, for the bucket's Region, with only the permissions of this delivery. */
   readonly client: S3Client;
   /**
@@ -15,20 +15,10 @@ export interface S3DestinationOptions {
   readonly prober?: S3Client;
   /** The client for `read`. It may add canaries, and read under the prefix if the member allows. Default: `client`. */
   readonly reader?: S3Client;
-  readonly bucket: string;
-  /** The 12 digits of the account that must own the bucket; sent with every call. */
-  readonly account: string;
-  readonly region: string;
-  /** Full ARN of the member's key. Default: SSE-S3. */
-  readonly kmsKey?: string;
-  /** The member's folder in its bucket, from `getMemberPrefix`. Ends in `/`. */
-  readonly prefix: string;
   /** The AWS partition of the delivery role's ARN, such as `aws-us-gov`. Default: `aws`. */
   readonly partition?: string;
   /** The vault's bucket, if S3 can copy from it. Its client has the permissions of `client`, in the vault's Region. */
   readonly source?: S3VaultOptions;
-  /** True for an S3-compatible server other than AWS. Such a server need not report its encryption. */
-  readonly otherServer?: boolean;
   /** Larger bodies are sent in parts. Size in bytes. */
   readonly partsFrom?: number;
   readonly pace?: RetryPacing;
@@ -76,16 +66,6 @@ function getEncryptionParams({ kmsKey, otherServer }: MemberBucket) {
   return otherServer === true ? {} : ({ ServerSideEncryption: 'AES256' } as const);
 }
 
-/** The fields of S3's response to a write, or to the start of a multipart upload. */
-export interface WriteResponse {
-  readonly ServerSideEncryption?: string | undefined;
-  readonly SSEKMSKeyId?: string | undefined;
-  readonly ChecksumSHA256?: string | undefined;
-  readonly ChecksumCRC64NVME?: string | undefined;
-  readonly ChecksumCRC32?: string | undefined;
-  readonly VersionId?: string | undefined;
-}
-
 /** Converts the sealed SHA-256 from hex to base64, the encoding that S3 uses. */
 export const toBase64Digest = ({ sha256 }: Pick<Deliverable, 'sha256'>): string =>
   Buffer.from(sha256, 'hex').toString('base64');
@@ -94,7 +74,7 @@ export const toBase64Digest = ({ sha256 }: Pick<Deliverable, 'sha256'>): string 
  * Converts S3's response to a `Stored` result. Throws `MemberRefused` if S3 did not encrypt as requested. Pass `sent`
  * if the item was uploaded in one request together with its digest.
  */
-export function parseWriteResponse(target: MemberBucket, response: WriteResponse, sent?: Deliverable): Stored {
+export function parseWriteResponse(target: MemberBucket, response: PutObjectOutput, sent?: Deliverable): Stored {
   const { ChecksumCRC64NVME: crc64nvme, ChecksumCRC32: crc32, VersionId: versionId } = response;
   const encryption = requireRegisteredEncryption(target, response);
   return {
@@ -113,7 +93,7 @@ export function parseWriteResponse(target: MemberBucket, response: WriteResponse
  */
 export function requireRegisteredEncryption(
   target: MemberBucket,
-  { ServerSideEncryption: algorithm, SSEKMSKeyId: key }: WriteResponse,
+  { ServerSideEncryption: algorithm, SSEKMSKeyId: key }: PutObjectOutput,
 ) {
   const encryption = algorithm === 'aws:kms' ? (key ?? 'a key that S3 does not name') : algorithm;
   if (encryption === (target.kmsKey ?? 'AES256')) return encryption;

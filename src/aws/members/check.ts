@@ -8,6 +8,7 @@ import { validateSubmittedBucket } from '../../core/members/bucket-names.ts';
 import { type Deliverable, MemberRefused, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
+import { toByteStream } from '../../io/chunks.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { S3Bucket } from '../s3/bucket.ts';
 import { getHttpStatus } from '../s3/errors.ts';
@@ -139,10 +140,7 @@ async function probeForLostCanaries(target: MemberBucket, { wasSound, signal }: 
 
 /** Rejects with the same errors as `Destination.put`. */
 export function writeCanary(target: MemberBucket, item: Canary, signal = AbortSignal.any([])): Promise<Stored> {
-  const body = async function* () {
-    yield item.bytes;
-  };
-  return uploadIfAbsent(target, { item, signal }, body).catch((error: unknown) => {
+  return uploadIfAbsent(target, { item, signal }, () => toByteStream(item.bytes)).catch((error: unknown) => {
     throw translateMemberS3Error(target, error);
   });
 }

@@ -5,18 +5,11 @@ import { buildViaServicePattern, parseArnPartition } from '../../core/partitions
 import { type Credentials, extractCredentials } from '../assumed-role.ts';
 import { createMemberS3Client } from '../s3/client.ts';
 import { CANARY_PREFIX, getKeyOutsidePrefix } from './check.ts';
+import type { BucketInfo } from './faults.ts';
 
-/** The subset of the delivery role's permissions that one delivery may use. */
-export interface DeliverySession {
+/** The subset of the delivery role's permissions that one delivery may use. It is limited to the member's folder. */
+export interface DeliverySession extends Omit<BucketInfo, 'url' | 'otherServer'> {
   readonly roleArn: string;
-  readonly bucket: string;
-  /** The account of the bucket. */
-  readonly account: string;
-  readonly region: string;
-  /** The member's folder in the bucket, to which the session is limited. Ends in `/`. */
-  readonly prefix: string;
-  /** Full ARN of the member's key. */
-  readonly kmsKey?: string;
   /** The vault that S3 copies from. Only the objects for members can be read. */
   readonly source?: { readonly bucket: string; readonly prefix: string; readonly kmsKey?: string };
   /**
@@ -30,16 +23,8 @@ export interface DeliverySession {
 const SHARED_KEYS = ['chain/*', 'keys/*', 'format.json'];
 
 /** Limits the delivery role to one bucket and prefix. STS takes at most 2,048 characters. */
-export function buildSessionPolicy({
-  roleArn,
-  bucket,
-  account,
-  region,
-  prefix,
-  kmsKey,
-  source,
-  purpose,
-}: DeliverySession) {
+export function buildSessionPolicy(session: DeliverySession) {
+  const { roleArn, bucket, account, region, prefix, kmsKey, source, purpose } = session;
   const buildS3Arn = (bucketName: string, key?: string) =>
     `arn:${parseArnPartition(roleArn)}:s3:::${bucketName}${key === undefined ? '' : `/${key}`}`;
   const buildViaS3Condition = (s3Region: string) => ({

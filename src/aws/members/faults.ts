@@ -1,14 +1,18 @@
 import { EMPTIED } from '../../core/members/check-reports.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 
-/** The bucket details that appear in fault messages. */
+/** A member's folder in its bucket. */
 export interface BucketInfo {
   readonly url: string;
   readonly bucket: string;
+  /** The 12 digits of the account that must own the bucket; sent with every call. */
   readonly account: string;
   readonly region: string;
+  /** From `getMemberPrefix`. Ends in `/`. */
   readonly prefix: string;
+  /** Full ARN of the member's key. Default: SSE-S3. */
   readonly kmsKey?: string;
+  /** True for an S3-compatible server other than AWS. Such a server need not report its encryption. */
   readonly otherServer?: boolean;
 }
 

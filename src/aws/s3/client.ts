@@ -6,12 +6,12 @@ import { createProxyAwareRequestHandler } from '../request-handler.ts';
 import { addEarlierAttempts, hasErrorName, isS3Outage } from './errors.ts';
 
 export interface S3Connection {
-  readonly region?: string;
+  readonly region?: string | undefined;
   /** An S3 server other than AWS, such as `https://s3.internal:7070`. */
-  readonly endpoint?: string;
+  readonly endpoint?: string | undefined;
   /** Whether the bucket goes into the URL's path instead of its host name. Default: with `endpoint`. */
   readonly pathStyle?: boolean | undefined;
-  readonly credentials?: NonNullable<S3ClientConfig['credentials']>;
+  readonly credentials?: S3ClientConfig['credentials'] | undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { type ECSClient, RunTaskCommand } from '@aws-sdk/client-ecs';
+import type * as z from 'zod';
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { CaptureOrder, Clock } from '../../core/ports.ts';
 import {
@@ -12,19 +13,14 @@ import {
   NoTaskCapacity,
   ORDER_VARIABLE,
 } from '../../core/sets/dump-task.ts';
+import type { DumpPlacements } from '../../core/snapshots/capture-sources.ts';
 import { withRetry } from '../../io/retry.ts';
 import type { DeployedSource } from './deployed-source.ts';
 import type { DumpHandle } from './dump-tracker.ts';
 import { callEcs, createNoCapacityError, isCapacityFailure } from './ecs-errors.ts';
 
 /** Where the tasks of one node run. */
-export interface DumpTaskPlacement {
-  /** `cluster` and `taskDefinition` are ARNs. */
-  readonly cluster: string;
-  readonly taskDefinition: string;
-  readonly subnets: readonly string[];
-  readonly securityGroups: readonly string[];
-}
+export type DumpTaskPlacement = z.infer<typeof DumpPlacements>[string];
 
 export interface DumpTaskSource {
   /** The database's location, shown to users and stored in the receipt. Contains no secret. */
@@ -86,7 +82,7 @@ async function startFargateDumpTask(order: DumpOrder, placement: DumpTaskPlaceme
     clientToken: computeClientToken(order),
     startedBy: 'ledgerhold',
     networkConfiguration: {
-      awsvpcConfiguration: { subnets: [...placement.subnets], securityGroups: [...placement.securityGroups] },
+      awsvpcConfiguration: { subnets: placement.subnets, securityGroups: placement.securityGroups },
     },
     overrides: {
       containerOverrides: [

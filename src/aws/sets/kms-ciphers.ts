@@ -1,5 +1,6 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import type { ByteFilter, Encryption } from '../../core/ports.ts';
+import { memoize } from '../../io/async/memoize.ts';
 import { buildClientOptionsFor } from '../arn-client.ts';
 import { createDeployedDecryption, createDeployedEncryption } from '../kms-age.ts';
 import { createKmsUnwrapper } from '../kms-envelope.ts';
@@ -9,10 +10,6 @@ export const openDeployedEncryption = (keyArn: string, recipients: readonly stri
 
 /** Decrypts files written by a backup on AWS, with the caller's KMS permissions. Calls KMS only once bytes are read. */
 export function createKmsDecryption(): ByteFilter {
-  const clients = new Map<string, KMSClient>();
-  return createDeployedDecryption((header) => {
-    const client = clients.get(header.key) ?? new KMSClient(buildClientOptionsFor(header.key));
-    clients.set(header.key, client);
-    return createKmsUnwrapper(client)(header);
-  });
+  const getUnwrapper = memoize((key: string) => createKmsUnwrapper(new KMSClient(buildClientOptionsFor(key))));
+  return createDeployedDecryption((header) => getUnwrapper(header.key)(header));
 }

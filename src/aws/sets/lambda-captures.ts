@@ -2,6 +2,7 @@ import { buildRecipientsNote } from '../../core/evidence/recipients.ts';
 import type { CaptureOrder, Encryption } from '../../core/ports.ts';
 import { type Artifact, Captured } from '../../core/sets/receipts.ts';
 import { KeyTaken, type Vault } from '../../core/vault.ts';
+import { toByteStream } from '../../io/chunks.ts';
 import { storeArtifact } from '../../vault/artifact.ts';
 import type { CaptureTracker, DeployedSource } from './deployed-source.ts';
 
@@ -60,7 +61,7 @@ async function storeUnderNextFreeKey(
   for (let n = 1; ; n++) {
     const key = `${prefix}${component}${n === 1 ? '' : `.${n}`}.gz.sealed`;
     try {
-      return await storeArtifact(vault, key, toSingleChunkStream(bytes), {
+      return await storeArtifact(vault, key, toByteStream(bytes), {
         content: contentType,
         compress: 'gzip',
         encryption,
@@ -70,8 +71,4 @@ async function storeUnderNextFreeKey(
       if (!(error instanceof KeyTaken) || n === MAX_KEY_ATTEMPTS) throw error;
     }
   }
-}
-
-async function* toSingleChunkStream(bytes: Uint8Array): AsyncIterable<Uint8Array> {
-  yield bytes;
 }

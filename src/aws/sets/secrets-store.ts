@@ -123,8 +123,8 @@ const PLACEHOLDER_ID = hashToUuid('placeholder');
 /**
  * The version id is derived from the run rather than the content, because identities may change from A to B and back.
  * It includes the file's key, because a repeated start stores a new file, and the receipt pairs a file with its version.
+ * A retry adds no version.
  */
-/** Derived from the attempt, so a retry adds no version. */
 const computeVersionId = ({ network, node, slot, fence }: RunIdentity, { key }: VaultFileRef): string =>
   hashToUuid(toCanonicalJson({ network, node, slot, fence, key }));
 

@@ -1,6 +1,6 @@
 import { RDSClient, type RDSClientConfig } from '@aws-sdk/client-rds';
 import { REREAD_PROFILES, withRenewedCredentials } from '../renew-credentials.ts';
-import { createProxyAwareRequestHandler } from '../request-handler.ts';
+import { buildClientOptions } from '../request-handler.ts';
 
 /** Creates an RDS client with timeouts and few retries, because the workflow can wait and retry at no cost. */
 export const createRdsClient = (region?: string, credentials?: RDSClientConfig['credentials']): RDSClient =>
@@ -8,8 +8,7 @@ export const createRdsClient = (region?: string, credentials?: RDSClientConfig['
     new RDSClient({
       ...REREAD_PROFILES,
       maxAttempts: 3,
-      requestHandler: createProxyAwareRequestHandler({ connectionTimeout: 5_000, socketTimeout: 20_000 }),
-      ...(region === undefined || region === '' ? {} : { region }),
+      ...buildClientOptions(region, { socketTimeout: 20_000 }),
       ...(credentials === undefined ? {} : { credentials }),
     }),
   );

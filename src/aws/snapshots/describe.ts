@@ -1,6 +1,8 @@
 import {
   type DBCluster,
+  type DBClusterSnapshot,
   type DBInstance,
+  type DBSnapshot,
   DescribeDBClusterSnapshotsCommand,
   DescribeDBClustersCommand,
   DescribeDBInstancesCommand,
@@ -54,10 +56,20 @@ export const fetchRdsSourceFacts = (
 ): Promise<RdsSourceFacts | undefined> =>
   kind === 'cluster' ? fetchClusterFacts(client, id) : fetchInstanceFacts(client, id);
 
-async function fetchInstanceFacts(client: RDSClient, id: string): Promise<RdsSourceFacts | undefined> {
+/** Undefined if no instance has that name. */
+export async function fetchInstance(client: RDSClient, id: string): Promise<DBInstance | undefined> {
   const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: id });
-  const response = await callRdsIgnoringError(id, 'DBInstanceNotFound', () => client.send(command));
-  const found = response?.DBInstances?.[0];
+  return (await callRdsIgnoringError(id, 'DBInstanceNotFound', () => client.send(command)))?.DBInstances?.[0];
+}
+
+/** Undefined if no cluster has that name. */
+export async function fetchCluster(client: RDSClient, id: string): Promise<DBCluster | undefined> {
+  const command = new DescribeDBClustersCommand({ DBClusterIdentifier: id });
+  return (await callRdsIgnoringError(id, 'DBClusterNotFound', () => client.send(command)))?.DBClusters?.[0];
+}
+
+async function fetchInstanceFacts(client: RDSClient, id: string): Promise<RdsSourceFacts | undefined> {
+  const found = await fetchInstance(client, id);
   if (found === undefined) return undefined;
   return {
     arn: found.DBInstanceArn ?? '',
@@ -77,9 +89,7 @@ async function fetchInstanceFacts(client: RDSClient, id: string): Promise<RdsSou
 }
 
 async function fetchClusterFacts(client: RDSClient, id: string): Promise<RdsSourceFacts | undefined> {
-  const command = new DescribeDBClustersCommand({ DBClusterIdentifier: id });
-  const response = await callRdsIgnoringError(id, 'DBClusterNotFound', () => client.send(command));
-  const found = response?.DBClusters?.[0];
+  const found = await fetchCluster(client, id);
   if (found === undefined) return undefined;
   return {
     arn: found.DBClusterArn ?? '',
@@ -114,49 +124,31 @@ async function fetchAuroraWriterInstance(client: RDSClient, cluster: DBCluster):
 }
 
 /** Returns undefined if no snapshot has that name. */
-export const fetchSnapshotFacts = (
+export async function fetchSnapshotFacts(
   client: RDSClient,
   kind: SnapshotKind,
   id: string,
-): Promise<SnapshotFacts | undefined> =>
-  kind === 'cluster' ? fetchClusterSnapshotFacts(client, id) : fetchInstanceSnapshotFacts(client, id);
-
-async function fetchInstanceSnapshotFacts(client: RDSClient, id: string): Promise<SnapshotFacts | undefined> {
-  const command = new DescribeDBSnapshotsCommand({ DBSnapshotIdentifier: id });
-  const response = await callRdsIgnoringError(id, 'DBSnapshotNotFound', () => client.send(command));
-  const found = response?.DBSnapshots?.[0];
-  return found && toSnapshotFacts({ ...found, arn: found.DBSnapshotArn, source: found.DBInstanceIdentifier });
+): Promise<SnapshotFacts | undefined> {
+  const found = await (kind === 'cluster' ? fetchClusterSnapshot(client, id) : fetchInstanceSnapshot(client, id));
+  return found && toSnapshotFacts(found);
 }
 
-async function fetchClusterSnapshotFacts(client: RDSClient, id: string): Promise<SnapshotFacts | undefined> {
+async function fetchInstanceSnapshot(client: RDSClient, id: string): Promise<DBSnapshot | undefined> {
+  const command = new DescribeDBSnapshotsCommand({ DBSnapshotIdentifier: id });
+  return (await callRdsIgnoringError(id, 'DBSnapshotNotFound', () => client.send(command)))?.DBSnapshots?.[0];
+}
+
+async function fetchClusterSnapshot(client: RDSClient, id: string): Promise<DBClusterSnapshot | undefined> {
   const command = new DescribeDBClusterSnapshotsCommand({ DBClusterSnapshotIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBClusterSnapshotNotFound', () => client.send(command));
-  const found = response?.DBClusterSnapshots?.[0];
-  return found && toSnapshotFacts({ ...found, arn: found.DBClusterSnapshotArn, source: found.DBClusterIdentifier });
+  return response?.DBClusterSnapshots?.[0];
 }
 
-/** The fields that instance and cluster snapshots share, plus each kind's field for the source of a copy. */
-interface Snapshot {
-  readonly arn?: string | undefined;
-  readonly source?: string | undefined;
-  readonly SourceDBSnapshotIdentifier?: string | undefined;
-  readonly SourceDBClusterSnapshotArn?: string | undefined;
-  readonly DbiResourceId?: string | undefined;
-  readonly DbClusterResourceId?: string | undefined;
-  readonly Status?: string | undefined;
-  readonly Engine?: string | undefined;
-  readonly EngineVersion?: string | undefined;
-  readonly SnapshotCreateTime?: Date | undefined;
-  readonly AllocatedStorage?: number | undefined;
-  readonly KmsKeyId?: string | undefined;
-  readonly PercentProgress?: number | undefined;
-  readonly TagList?: Tag[] | undefined;
-}
-
-const toSnapshotFacts = (found: Snapshot): SnapshotFacts => ({
-  arn: found.arn ?? '',
+/** A snapshot has the fields of its own kind only. */
+const toSnapshotFacts = (found: DBSnapshot & DBClusterSnapshot): SnapshotFacts => ({
+  arn: found.DBSnapshotArn ?? found.DBClusterSnapshotArn ?? '',
   status: found.Status ?? 'without a status',
-  source: found.source ?? '',
+  source: found.DBInstanceIdentifier ?? found.DBClusterIdentifier ?? '',
   resourceId: (found.DbiResourceId ?? found.DbClusterResourceId) || undefined,
   copyOf: found.SourceDBSnapshotIdentifier ?? found.SourceDBClusterSnapshotArn,
   engine: found.Engine ?? '',

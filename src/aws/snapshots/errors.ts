@@ -14,7 +14,8 @@ const TRANSIENT_CODES = [
  * Returns RDS's error code without the `Fault` suffix. The SDK's error classes are named like
  * `DBSnapshotNotFoundFault`, but Lambda bundles omit those classes and see `DBSnapshotNotFound`.
  */
-export const getRdsErrorCode = (error: Error): string => error.name.replace(/Fault$/, '');
+export const getRdsErrorCode = (error: unknown): string =>
+  error instanceof Error ? error.name.replace(/Fault$/, '') : '';
 
 /** Calls RDS, and throws `RdsUnavailable` or `RdsRefused` on failure, with the resource's name in the message. */
 export async function callRds<Output>(resourceName: string, call: () => Promise<Output>): Promise<Output> {
@@ -34,7 +35,7 @@ export async function callRdsIgnoringError<Output>(
   try {
     return await call();
   } catch (error) {
-    if (error instanceof Error && getRdsErrorCode(error) === ignoredErrorCode.replace(/Fault$/, '')) return undefined;
+    if (getRdsErrorCode(error) === ignoredErrorCode.replace(/Fault$/, '')) return undefined;
     throw translateRdsError(resourceName, error);
   }
 }

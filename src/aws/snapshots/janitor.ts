@@ -27,6 +27,7 @@ import {
 import { type SnapshotKind, TAG } from '../../core/snapshots/snapshots.ts';
 import { sha256 } from '../../io/digest.ts';
 import { toTagRecord } from './describe.ts';
+import { getRdsErrorCode } from './errors.ts';
 
 /** Error codes without the `Fault` suffix, as `getRdsErrorCode` returns them. */
 const NOT_FOUND_CODES = ['DBSnapshotNotFound', 'DBClusterSnapshotNotFound'];
@@ -61,7 +62,7 @@ const isGone = (client: RDSClient, kind: SnapshotKind, id: string): Promise<bool
     : client.send(new DescribeDBClusterSnapshotsCommand({ DBClusterSnapshotIdentifier: id }))
   ).then(
     () => false,
-    (error: unknown) => NOT_FOUND_CODES.includes(getErrorNameWithoutFaultSuffix(error)),
+    (error: unknown) => NOT_FOUND_CODES.includes(getRdsErrorCode(error)),
   );
 
 interface ManualSnapshot {
@@ -138,26 +139,20 @@ function toManagedSnapshotIfOwned(found: ManualSnapshot, network: string, node: 
 }
 
 export async function deleteSnapshot(client: RDSClient, kind: SnapshotKind, id: string): Promise<SnapshotRemoval> {
-  const command =
-    kind === 'instance'
-      ? new DeleteDBSnapshotCommand({ DBSnapshotIdentifier: id })
-      : new DeleteDBClusterSnapshotCommand({ DBClusterSnapshotIdentifier: id });
   try {
-    await (command instanceof DeleteDBSnapshotCommand ? client.send(command) : client.send(command));
+    if (kind === 'instance') await client.send(new DeleteDBSnapshotCommand({ DBSnapshotIdentifier: id }));
+    else await client.send(new DeleteDBClusterSnapshotCommand({ DBClusterSnapshotIdentifier: id }));
     return 'removed';
   } catch (error) {
-    const code = getErrorNameWithoutFaultSuffix(error);
+    const code = getRdsErrorCode(error);
     if (NOT_FOUND_CODES.includes(code)) return 'gone';
     if (BUSY_CODES.includes(code)) return 'busy';
     throw createUnavailableError(`delete the snapshot ${id}`, error);
   }
 }
 
-const getErrorNameWithoutFaultSuffix = (error: unknown): string =>
-  error instanceof Error ? error.name.replace(/Fault$/, '') : '';
-
 function createUnavailableError(failureDescription: string, cause: unknown) {
-  const why = getErrorNameWithoutFaultSuffix(cause) || 'no answer';
+  const why = getRdsErrorCode(cause) || 'no answer';
   const remedy = /^(AccessDenied|Unauthorized)/.test(why)
     ? 'On AWS, deploy the stack again: only its retention role may do this. On your own machine, grant its user this permission.'
     : 'Wait for the next hour: retention resumes where it stopped.';

@@ -1,14 +1,13 @@
 import {
   type DBInstance,
   DescribeDBClusterAutomatedBackupsCommand,
-  DescribeDBClustersCommand,
   DescribeDBInstanceAutomatedBackupsCommand,
-  DescribeDBInstancesCommand,
   type RDSClient,
   type RestoreWindow,
 } from '@aws-sdk/client-rds';
 import type { LogWindow, ReadLogWindow } from '../../core/restore/points.ts';
 import { SourceUnusable } from '../../core/snapshots/rds.ts';
+import { fetchCluster, fetchInstance } from './describe.ts';
 import { callRdsIgnoringError } from './errors.ts';
 
 const DAY_MS = 86_400_000;
@@ -27,56 +26,44 @@ export const createRestoreWindowReader =
 type RestoreRange = Omit<LogWindow, 'now'>;
 
 async function fetchClusterRestoreWindow(client: RDSClient, id: string): Promise<RestoreRange | undefined> {
-  const command = new DescribeDBClustersCommand({ DBClusterIdentifier: id });
-  const response = await callRdsIgnoringError(id, 'DBClusterNotFound', () => client.send(command));
-  const found = response?.DBClusters?.[0];
-  if (found === undefined) return fetchDeletedClusterRestoreWindow(client, id);
+  const found = await fetchCluster(client, id);
+  if (found === undefined) return requireRetainedWindow('cluster', id, await listClusterBackups(client, id));
   const { EarliestRestorableTime: from, LatestRestorableTime: to } = found;
   return from === undefined || to === undefined ? undefined : { from: from.getTime(), to: to.getTime() };
 }
 
 async function fetchInstanceRestoreWindow(client: RDSClient, id: string): Promise<RestoreRange | undefined> {
-  const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: id });
-  const response = await callRdsIgnoringError(id, 'DBInstanceNotFound', () => client.send(command));
-  const found = response?.DBInstances?.[0];
-  if (found === undefined) return fetchDeletedInstanceRestoreWindow(client, id);
+  const found = await fetchInstance(client, id);
+  if (found === undefined) return requireRetainedWindow('instance', id, await listInstanceBackups(client, id));
   const to = found.LatestRestorableTime;
   if (to === undefined || found.BackupRetentionPeriod === 0) return undefined;
   return { from: await fetchEarliestRestoreTime(client, id, found, to), to: to.getTime() };
 }
 
-/** A deleted instance can still be restored if its automated backups were retained. */
-async function fetchDeletedInstanceRestoreWindow(client: RDSClient, id: string): Promise<RestoreRange> {
+async function listInstanceBackups(client: RDSClient, id: string) {
   const command = new DescribeDBInstanceAutomatedBackupsCommand({ DBInstanceIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBInstanceAutomatedBackupNotFound', () => client.send(command));
-  const all = response?.DBInstanceAutomatedBackups ?? [];
-  return requireNewestRestoreWindow(
-    'instance',
-    id,
-    all.map((each) => ({ ...each, deleted: each.DbiResourceId })),
-  );
+  return response?.DBInstanceAutomatedBackups ?? [];
 }
 
-async function fetchDeletedClusterRestoreWindow(client: RDSClient, id: string): Promise<RestoreRange> {
+async function listClusterBackups(client: RDSClient, id: string) {
   const command = new DescribeDBClusterAutomatedBackupsCommand({ DBClusterIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBClusterAutomatedBackupNotFound', () => client.send(command));
-  const all = response?.DBClusterAutomatedBackups ?? [];
-  return requireNewestRestoreWindow(
-    'cluster',
-    id,
-    all.map((each) => ({ ...each, deleted: each.DbClusterResourceId })),
-  );
+  return response?.DBClusterAutomatedBackups ?? [];
 }
 
-interface RetainedBackup {
-  readonly deleted?: string | undefined;
+type AutomatedBackup = Partial<Record<'DbiResourceId' | 'DbClusterResourceId', string | undefined>> & {
   readonly RestoreWindow?: RestoreWindow | undefined;
-}
+};
 
-/** Several deleted databases may have had the same name. Picks the one whose restore window ends last. */
-function requireNewestRestoreWindow(kind: string, id: string, retained: readonly RetainedBackup[]): RestoreRange {
-  const ranges = retained.flatMap(({ deleted, RestoreWindow: window }): RestoreRange[] => {
-    const { EarliestTime: from, LatestTime: to } = window ?? {};
+/**
+ * A deleted database can still be restored if its automated backups were retained. Several may have had the same name,
+ * so this picks the one whose restore window ends last.
+ */
+function requireRetainedWindow(kind: string, id: string, retained: readonly AutomatedBackup[]): RestoreRange {
+  const ranges = retained.flatMap((backup): RestoreRange[] => {
+    const deleted = backup.DbiResourceId ?? backup.DbClusterResourceId;
+    const { EarliestTime: from, LatestTime: to } = backup.RestoreWindow ?? {};
     if (deleted === undefined || from === undefined || to === undefined) return [];
     return [{ from: from.getTime(), to: to.getTime(), deleted }];
   });
@@ -95,9 +82,7 @@ async function fetchEarliestRestoreTime(
   instance: DBInstance,
   latestRestoreTime: Date,
 ): Promise<number> {
-  const command = new DescribeDBInstanceAutomatedBackupsCommand({ DBInstanceIdentifier: id });
-  const response = await callRdsIgnoringError(id, 'DBInstanceAutomatedBackupNotFound', () => client.send(command));
-  const backup = response?.DBInstanceAutomatedBackups?.find(({ DbiResourceId: resource }) => {
+  const backup = (await listInstanceBackups(client, id)).find(({ DbiResourceId: resource }) => {
     return resource === undefined || resource === instance.DbiResourceId;
   });
   const reported = backup?.RestoreWindow?.EarliestTime?.getTime();

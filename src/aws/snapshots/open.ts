@@ -6,7 +6,7 @@ import type { SnapshotCopies } from '../../core/restore/rds.ts';
 import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { createAwsManagedKeyCheck } from '../kms-default-key.ts';
-import { createProxyAwareRequestHandler } from '../request-handler.ts';
+import { buildClientOptions } from '../request-handler.ts';
 import { createRdsClient } from './client.ts';
 import type { RdsSourceFacts } from './describe.ts';
 import { fetchRestoreNeeds } from './groups.ts';
@@ -34,11 +34,7 @@ export function createRdsSourceValidator(
   region?: string,
 ): (source: RdsSource, isCopiedToOtherAccount: boolean) => Promise<RdsSourceFacts> {
   const rds = createRdsClient(region);
-  const kms = new KMSClient({
-    requestHandler: createProxyAwareRequestHandler({}),
-    ...(region !== undefined && { region }),
-  });
-  const isDefaultKey = createAwsManagedKeyCheck(kms);
+  const isDefaultKey = createAwsManagedKeyCheck(new KMSClient(buildClientOptions(region)));
   return ({ kind, id }, isCopiedToOtherAccount) =>
     requireUsableSource(kind, id, { rds, ...(isCopiedToOtherAccount && { isDefaultKey }) });
 }

@@ -1,8 +1,6 @@
 import {
   CopyDBSnapshotCommand,
   CreateDBInstanceCommand,
-  DescribeDBClustersCommand,
-  DescribeDBInstancesCommand,
   ModifyDBClusterCommand,
   ModifyDBInstanceCommand,
   type RDSClient,
@@ -26,7 +24,7 @@ import {
   selectRequestableStorageSettings,
 } from '../../core/restore/rds-settings.ts';
 import { SourceUnusable } from '../../core/snapshots/rds.ts';
-import { fetchSnapshotFacts, toRdsTags, toTagRecord } from './describe.ts';
+import { fetchCluster, fetchInstance, fetchSnapshotFacts, toRdsTags, toTagRecord } from './describe.ts';
 import { callRds, callRdsIgnoringError, RdsRefused } from './errors.ts';
 
 /** Restores RDS snapshots and points in time. It deletes nothing. */
@@ -50,9 +48,7 @@ export function createSnapshotRestorer(client: RDSClient): SnapshotCopies {
 const isClusterSnapshot = ({ snapshot }: NamedInRds): boolean => snapshot.kind === 'cluster';
 
 async function findRestoredInstance(client: RDSClient, beside: string): Promise<FoundCopy | undefined> {
-  const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: beside });
-  const response = await callRdsIgnoringError(beside, 'DBInstanceNotFound', () => client.send(command));
-  const found = response?.DBInstances?.[0];
+  const found = await fetchInstance(client, beside);
   if (found === undefined) return undefined;
   const { Address: host, Port: port } = found.Endpoint ?? {};
   return {
@@ -70,9 +66,7 @@ async function findRestoredInstance(client: RDSClient, beside: string): Promise<
 }
 
 async function findRestoredCluster(client: RDSClient, beside: string): Promise<FoundCopy | undefined> {
-  const command = new DescribeDBClustersCommand({ DBClusterIdentifier: beside });
-  const response = await callRdsIgnoringError(beside, 'DBClusterNotFoundFault', () => client.send(command));
-  const found = response?.DBClusters?.[0];
+  const found = await fetchCluster(client, beside);
   if (found === undefined) return undefined;
   const members: FoundCopy['members'][number][] = [];
   for (const { DBInstanceIdentifier: id = '', IsClusterWriter } of found.DBClusterMembers ?? []) {

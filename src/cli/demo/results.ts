@@ -1,5 +1,5 @@
 import type { Finding } from '../../core/proof.ts';
-import type { SetReport } from '../../vault/verify/verify.ts';
+import type { SetReport } from '../../core/verify-report.ts';
 import type { CommandResult } from '../command.ts';
 
 /** Shows the output of a command. Throws if its exit code is not the expected one. */

@@ -2,10 +2,9 @@ import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { FILE_CODES, type Finding } from '../../core/proof.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
+import type { MemberReport, SetReport } from '../../core/verify-report.ts';
 import type { VerifyResult } from '../../features/verify/verify-backups.ts';
 import type { HistoryReport } from '../../vault/chain/verify-history.ts';
-import type { MemberReport } from '../../vault/members/verify-deliveries.ts';
-import type { SetReport } from '../../vault/verify/verify.ts';
 
 /** The verdict, each problem, and what was not checked. */
 export function formatVerifyResult(result: VerifyResult): string[] {

@@ -21,4 +21,3 @@ export const ChainSummary = z.strictObject({
   listing: Sha256,
   signer: Sha256,
 });
-export type ChainSummary = z.infer<typeof ChainSummary>;

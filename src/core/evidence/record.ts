@@ -97,7 +97,6 @@ export const EvidenceRecord = z.strictObject({
   evidence: Evidence,
   signer: Sha256,
 });
-export type EvidenceRecord = z.infer<typeof EvidenceRecord>;
 
 /** A backup's number, or the first and last block of a chain's files. */
 export type Extent = { readonly seq: number } | { readonly blocks: readonly [from: number, to: number] };

@@ -64,22 +64,27 @@ export const ReadBackView = z.strictObject({
 export type ReadBackView = z.infer<typeof ReadBackView>;
 
 const count = z.int().min(0);
+
+/** How far a member is behind one chain's history. */
+export const ChainLag = z.strictObject({
+  node: z.string(),
+  /** Number of the last block delivered to the member (`head`: the last one backed up); null if there is none. */
+  block: count.nullable(),
+  head: count.nullable(),
+  blocks: count,
+  /** Number of the chain's manifests that the member has not received. */
+  manifests: z.int(),
+  /** When the oldest missing manifest was sealed; null if none is missing. */
+  behindSince: z.string().nullable(),
+});
+export type ChainLag = z.infer<typeof ChainLag>;
 export const StatusView = z.strictObject({
   ...MemberView.shape,
   totals: z.strictObject({ objects: count, files: count, bytes: count, unproven: count }),
   lastReceiptAt: z.string().nullable(),
   chains: z.array(z.string()).nullable(),
   /** How far the member is behind on each subscribed chain. */
-  behind: z.array(
-    z.strictObject({
-      node: z.string(),
-      block: count.nullable(),
-      head: count.nullable(),
-      blocks: count,
-      manifests: z.int(),
-      behindSince: z.string().nullable(),
-    }),
-  ),
+  behind: z.array(ChainLag),
   progress: z.number().nullable(),
   estimateSeconds: z.number().nullable(),
   /** The newest read-back result. Null if there is none, or the member does not allow reading. */
@@ -173,6 +178,16 @@ const DownloadView = z.strictObject({
 /** Lifetime of a download URL. Only the download's start must fall within it. Short, as anybody can use the URL. */
 export const DOWNLOAD_SECONDS = 900;
 
+/** The progress of a chain's run. Times are ISO 8601, UTC. */
+const ChainProgress = z.strictObject({
+  run: z.string(),
+  since: z.string(),
+  step: z.string(),
+  /** The newest finished file; null if there is none yet. */
+  file: z.string().nullable(),
+});
+export type ChainProgress = z.infer<typeof ChainProgress>;
+
 const BackupView = z.strictObject({
   node: z.string(),
   ...ChainSettings.shape,
@@ -180,10 +195,7 @@ const BackupView = z.strictObject({
   version: count,
   at: z.string().nullable(),
   by: z.string().nullable(),
-  /** `file`: the newest finished file of this run; null if there is none yet. */
-  inProgress: z
-    .strictObject({ run: z.string(), since: z.string(), step: z.string(), file: z.string().nullable() })
-    .nullable(),
+  inProgress: ChainProgress.nullable(),
 });
 
 export const FaultBody = z.strictObject({ error: MemberFault });

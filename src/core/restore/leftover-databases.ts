@@ -1,26 +1,29 @@
+import * as z from 'zod';
 import type { Digest } from '../canonical.ts';
+import type { Json } from '../json.ts';
 import { buildSwapNames } from './plan.ts';
 import { type ListedDatabase, parseRestoreMark, type RestoreMark } from './state.ts';
 
 /** A database that a restore left on a node's server, and that the node does not use. */
-export interface LeftoverDatabase {
-  readonly database: string;
+export const LeftoverDatabase = z.strictObject({
+  database: z.string(),
   /**
    * `unfinished`: restored, but never put in place. `before`: the node's database from before a restore. `taken-back`:
    * a restored database that was in place until the restore was undone.
    */
-  readonly kind: 'unfinished' | 'before' | 'taken-back';
+  kind: z.enum(['unfinished', 'before', 'taken-back']),
   /** The set whose restore left this database, as `<node>/<seq>`. */
-  readonly set: string;
+  set: z.string(),
   /** The restore's plan id, shared by all databases of that restore. Null if an earlier version did not record it. */
-  readonly plan: string | null;
+  plan: z.string().nullable(),
   /** When the restore was made or undone; null if an earlier version did not record it. */
-  readonly at: string | null;
+  at: z.string().nullable(),
   /** Whether the database may be dropped. False while no other database has the node's state. */
-  readonly removable: boolean;
+  removable: z.boolean(),
   /** Advice for the user on when the database can safely be dropped. */
-  readonly when: string;
-}
+  when: z.string(),
+});
+export type LeftoverDatabase = Json<typeof LeftoverDatabase>;
 
 const KINDS: Readonly<Record<RestoreMark['state'], LeftoverDatabase['kind']>> = {
   restoring: 'unfinished',

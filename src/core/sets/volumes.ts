@@ -1,3 +1,4 @@
+import type { RunIdentity } from '../proof.ts';
 import type { Manifest } from './manifest.ts';
 
 /** A snapshot of a volume, or a pgBackRest backup of a server, that we made for an attempt at a slot. */
@@ -55,12 +56,7 @@ export const getLocation = (id: string): string => id.split('/')[0] ?? '';
 export const wasLocationListed = ({ places }: VolumeListing, id: string): boolean => places.has(getLocation(id));
 
 /** Identifies the attempt for which a snapshot is taken. Retention finds the snapshot by these fields. */
-export interface VolumeAttempt {
-  readonly network: string;
-  readonly node: string;
-  readonly slot: string;
-  readonly fence: number;
-}
+export type VolumeAttempt = RunIdentity;
 
 /** What a set stores for a volume: a small file, and notes for the receipt. The data itself is in the snapshot. */
 export interface VolumeFile {

@@ -1,13 +1,10 @@
 import { getCloudWatchAlarmRule } from '../alarms/alarms.ts';
+import type { RetentionPolicy } from '../sets/retention.ts';
 import { type CaptureSources, listRdsSources } from './capture-sources.ts';
 import { type SnapshotKind, toRdsRef } from './snapshots.ts';
 
 /** How many sets to keep of each node. Without any of the three: all sets. */
-export interface RetentionCounts {
-  readonly keepLast?: number | undefined;
-  readonly daily?: number | undefined;
-  readonly weekly?: number | undefined;
-}
+export type RetentionCounts = Pick<RetentionPolicy, 'keepLast' | 'daily' | 'weekly'>;
 
 /** A scheduled node, with the number of snapshots that each run takes. */
 export interface SnapshotNode extends Readonly<Record<SnapshotKind, number>> {

@@ -4,6 +4,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { buildEncryptionNote } from '../../core/rotation/node-keys.ts';
 import type { ChunkSizes } from '../../core/sets/chunks.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
+import { toByteStream } from '../../io/chunks.ts';
 import { sha256 } from '../../io/digest.ts';
 import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { assertCompatiblePgDumpIfReachable } from '../../io/postgres/dumps/tool.ts';
@@ -176,8 +177,4 @@ async function tryReadIdentityFromDatabase(
     if (error instanceof LedgerholdError) return undefined;
     throw error;
   }
-}
-
-async function* toByteStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
-  yield bytes;
 }

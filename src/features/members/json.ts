@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { ChainLag } from '../../core/members/api.ts';
 import { DeliveryReceipt, DeliveryTotals, toMemberFault, wantsChainFiles } from '../../core/members/delivery.ts';
 import { Member, MemberFault } from '../../core/members/members.ts';
 import { ReadBack } from '../../core/members/read-back.ts';
@@ -45,16 +46,7 @@ export const toMemberResultJson = ({ member, execution, remedy }: MemberResult):
 
 export const MemberStatusJson = MemberJson.extend({
   /** The member's lag on each subscribed chain. In other commands' JSON, `chains` is only a list of names. */
-  chains: z.array(
-    z.object({
-      node: z.string(),
-      block: z.int().nullable(),
-      head: z.int().nullable(),
-      blocks: z.int(),
-      manifests: z.int(),
-      behindSince: z.string().nullable(),
-    }),
-  ),
+  chains: z.array(ChainLag),
   totals: DeliveryTotals,
   lastReceiptAt: z.string().nullable(),
   progress: z.number().nullable(),

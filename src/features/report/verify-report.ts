@@ -4,6 +4,7 @@ import { getErrorCode } from '../../core/errors.ts';
 import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { Report, type ReportDocument } from '../../core/report/report.ts';
 import type { Vault } from '../../core/vault.ts';
+import { FindingJson, VerifyStatusJson } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { resolveTrustedKeys, toFingerprint } from '../../vault/trust.ts';
@@ -11,7 +12,6 @@ import { MAX_REPORT_BYTES, REPORT_EXTENSIONS, verifyReportFiles } from '../../va
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { readPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { FindingJson, VerifyStatusJson } from '../verify/finding-json.ts';
 
 export const VerifiedReport = z.object({
   /** Whether the report is genuine. What it says is `report.result`. */

@@ -10,7 +10,7 @@ import { createCache } from '../../io/async/cache.ts';
 import { findCatchUpSlotIfFileLimitReached } from '../../vault/chain/newest-history.ts';
 import { findRecentFinalBlockReplacement } from '../../vault/chain/observations.ts';
 import { readStoredOrDefaultSettings } from '../../vault/chain/settings.ts';
-import { readMaintenanceIfAny } from '../../vault/sets/extra-backup.ts';
+import { readMaintenanceIfAny } from '../../vault/maintenance.ts';
 import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
 import { assertLocalCaptureSupported } from '../backup/snapshot-sources.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/survey/parts.ts';

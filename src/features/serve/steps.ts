@@ -13,8 +13,8 @@ import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../local/h
 import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
 import { readChainManifestsNewestFirst } from '../../vault/chain/newest-history.ts';
 import { recordRefusalAsFailedLease } from '../../vault/leases.ts';
+import { readMaintenanceIfAny } from '../../vault/maintenance.ts';
 import { SETS } from '../../vault/manifest-log.ts';
-import { readMaintenanceIfAny } from '../../vault/sets/extra-backup.ts';
 import { readBytesAddedByNewestSet, readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { createChainProgressCallbacks } from '../backup/chain/backup.ts';
 import { runChainBackupLocally } from '../backup/chain/run.ts';

@@ -1,25 +1,11 @@
 import * as z from 'zod';
 import { BlockRef } from '../../core/chain/chain.ts';
-import { DeliveryTotals } from '../../core/members/delivery.ts';
 import { Sha256 } from '../../core/names.ts';
-import { Comparison } from '../../core/sets/positions.ts';
+import { FindingJson, Limit, MemberReport, SetReport, VerifyStatusJson } from '../../core/verify-report.ts';
 import type { Json } from '../shared/json.ts';
-import { FindingJson, VerifyStatusJson } from './finding-json.ts';
 import type { VerifyResult } from './verify-backups.ts';
 
 const Head = z.object({ node: z.string(), seq: z.int(), sha256: Sha256 });
-const Limit = z.object({ code: z.string(), text: z.string() });
-
-const SetJson = z.object({
-  set: z.string(),
-  slot: z.string().optional(),
-  sealedAt: z.string().optional(),
-  status: VerifyStatusJson,
-  expired: z.boolean(),
-  comparisons: z.array(Comparison),
-  findings: z.array(FindingJson),
-  bytes: z.int(),
-});
 
 const ChainJson = z.object({
   node: z.string(),
@@ -33,23 +19,13 @@ const ChainJson = z.object({
   findings: z.array(FindingJson),
 });
 
-const MemberJson = z.object({
-  member: z.string(),
-  status: VerifyStatusJson,
-  receipts: z.int(),
-  proofs: z.int(),
-  totals: DeliveryTotals.nullable(),
-  head: Head.omit({ node: true }).nullable(),
-  findings: z.array(FindingJson),
-});
-
 export const VerifyJson = z.object({
   vault: z.string(),
   status: VerifyStatusJson,
   heads: z.array(Head),
-  sets: z.array(SetJson),
+  sets: z.array(SetReport),
   chains: z.array(ChainJson),
-  members: z.array(MemberJson),
+  members: z.array(MemberReport),
   findings: z.array(FindingJson),
   claimed: z.array(Limit),
   skipped: z.array(Limit),

@@ -1,8 +1,8 @@
 import * as z from 'zod';
+import { VerifyStatusJson } from '../../core/verify-report.ts';
 import { HASH_RULES } from '../../protocols/ethereum/blocks/hash-rules.ts';
 import type { Json } from '../shared/json.ts';
 import { listNonSigners } from './committed-ranges.ts';
-import { VerifyStatusJson } from './finding-json.ts';
 import type { ChainFilesResult } from './verify-chain-files.ts';
 
 const LastBlock = z.object({ number: z.number(), hash: z.string() });

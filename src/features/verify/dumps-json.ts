@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { Comparison, Reading } from '../../core/sets/positions.ts';
+import { FindingJson } from '../../core/verify-report.ts';
 import type { Json } from '../shared/json.ts';
-import { FindingJson } from './finding-json.ts';
 import type { DumpsResult } from './verify-dumps.ts';
 
 const [KnownReading] = Reading.options;

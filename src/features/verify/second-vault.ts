@@ -1,6 +1,7 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import type { Status } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
@@ -10,7 +11,7 @@ import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../
 import { isCopyExpected } from '../../vault/sets/stored.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { reportDamagedFiles } from '../../vault/verify/recorded-damage.ts';
-import { type Status, type VerifyOptions, verifyVault } from '../../vault/verify/verify.ts';
+import { type VerifyOptions, verifyVault } from '../../vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { assertDiskStillMounted, openVault } from '../shared/vaults.ts';
 

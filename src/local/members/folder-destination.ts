@@ -16,9 +16,10 @@ import { type Vault, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
 import { getStuckCalls } from '../../io/stuck-calls.ts';
 import { InvalidKey, UNFINISHED } from '../../vault/keys.ts';
 import { systemTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
-import { hasDiskFullCode, ignoreOrTranslateDiskErrors, translateDiskErrors } from '../disk-errors.ts';
+import { toMemberError } from '../../vault/members/store-destination.ts';
+import { hasDiskFullCode, ignoreMissing, translateDiskErrors } from '../disk-errors.ts';
 import { createDurableWriter } from '../folder-fill.ts';
-import { createFolderTree, type FolderTree, NOT_FOUND_CODES } from '../folder-tree.ts';
+import { createFolderTree, type FolderTree } from '../folder-tree.ts';
 import { createTreeVault, removeAbandonedTempFiles } from '../folder-vault.ts';
 import { type ContentWriter, probeWriteAccess, writeObjectIfAbsent } from '../folder-write.ts';
 import { assertFileSystemSupportsVault } from '../probe-disk.ts';
@@ -47,10 +48,8 @@ export function createFolderDestination(
   options: FolderOptions = {},
 ): Destination {
   const { wasSound = false, timer = systemTimer, files } = options;
-  return withIdleTimeout(createFolderDestinationWithoutTimeout(path, { network, member, wasSound }, files), {
-    timer,
-    stuck: getStuckCalls(path),
-  });
+  const destination = createFolderDestinationWithoutTimeout(path, { network, member, wasSound }, files);
+  return withIdleTimeout(destination, { timer, stuck: getStuckCalls(path) });
 }
 
 interface MemberFolderInfo {
@@ -119,7 +118,7 @@ async function assertFolderSafe(path: string, memberPrefix: string, existedBefor
   const real = await translateDiskErrors(path, resolveRealPath(path));
   const realRoot = await translateDiskErrors(path, resolveRealPath(root));
   if (realRoot !== resolve(real, memberPrefix)) throw new MemberRefused(createSymlinkFault(path));
-  if (existedBefore && (await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, lstat(root))) === undefined)
+  if (existedBefore && (await ignoreMissing(path, lstat(root))) === undefined)
     throw new MemberRefused(createMissingCanaryFault(path));
 }
 
@@ -199,7 +198,7 @@ async function putDeliverable(
     if (written !== undefined) return { outcome: 'written' };
   } catch (error) {
     if (error === sourceError || signal.aborted) throw error;
-    throw toMemberDiskFullError(error, vault.url) ?? toMemberError(error);
+    throw toMemberDiskFullError(error, vault.url) ?? toFolderError(error);
   }
   return verifyExistingFileDigest(vault, item.key, item.sha256);
 }
@@ -219,23 +218,19 @@ export function toMemberDiskFullError(error: unknown, url: string): MemberUnavai
   return new MemberUnavailable(`the disk of the member’s folder ${url} is full`, remedy, { cause: error });
 }
 
-const toMemberError = (error: unknown): unknown => {
-  if (error instanceof InvalidKey) return new MemberRefused(createPathConflictFault(error));
-  return error instanceof VaultUnavailable
-    ? new MemberUnavailable(error.message, error.remedy, { cause: error })
-    : error;
-};
+const toFolderError = (error: unknown): unknown =>
+  error instanceof InvalidKey ? new MemberRefused(createPathConflictFault(error)) : toMemberError(error);
 
 const translateMemberErrors = <T>(operation: Promise<T>): Promise<T> =>
   operation.catch((error: unknown) => {
-    throw toMemberError(error);
+    throw toFolderError(error);
   });
 
 async function* translateMemberStreamErrors(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   try {
     yield* bytes;
   } catch (error) {
-    throw toMemberError(error);
+    throw toFolderError(error);
   }
 }
 

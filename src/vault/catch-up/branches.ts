@@ -1,6 +1,5 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import { defineError } from '../../core/errors.ts';
-import { MAX_SEQ } from '../../core/names.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -11,7 +10,7 @@ import { FORKS_PREFIX, getEndorsementKey, getPublicKeyObjectKey } from '../layou
 import { listFolderNames } from '../listing.ts';
 import type { ManifestLog } from '../manifest-log.ts';
 import { isAsSigned } from '../members/compare-logs.ts';
-import { findNewestNumber, toLog } from '../numbered.ts';
+import { findNewestNumber, probeNewestNumber, toLog } from '../numbered.ts';
 import { checkTrustedSignature, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
 
 /** Nothing was taken from this copy. */
@@ -61,7 +60,8 @@ export async function readBranches(
 ): Promise<Branches | undefined> {
   const { vault, copy, signal } = context;
   const numbered = toLog(log.getPrefix(node));
-  const theirHead = await (copy.isMember ? probeNewestNumber : findNewestNumber)(copy.vault, numbered);
+  const exists = async (n: number) => (await copy.vault.get(numbered.keyOf(n))) !== undefined;
+  const theirHead = await (copy.isMember ? probeNewestNumber(exists) : findNewestNumber(copy.vault, numbered));
   const ownHead = await findNewestNumber(vault, numbered);
   let common = Math.min(ownHead, theirHead);
   while (common > 0 && !(await hasSameBytes(vault, copy.vault, log.getKey(node, common)))) common -= 1;
@@ -85,17 +85,6 @@ export async function readBranches(
 export async function hasSameBytes(one: Vault, other: Vault, key: string, otherKey = key): Promise<boolean> {
   const [a, b] = await Promise.all([one.get(key), other.get(otherKey)]);
   return a !== undefined && b !== undefined && Buffer.compare(a, b) === 0;
-}
-
-/** Finds the newest number by exponential search, without a listing. */
-async function probeNewestNumber(vault: Vault, { keyOf }: { keyOf: (n: number) => string }): Promise<number> {
-  let present = 0;
-  for (let step = 1, absent = MAX_SEQ + 1; absent - present > 1; step *= 2) {
-    const n = Math.min(present + step, Math.floor((present + absent) / 2));
-    if ((await vault.get(keyOf(n))) === undefined) absent = n;
-    else present = n;
-  }
-  return present;
 }
 
 /** Without this, two copies on different branches would replace each other in turn. */

@@ -1,7 +1,6 @@
 import type * as z from 'zod';
 import { serializeCanonicalJson, toCanonicalBytes } from '../../core/canonical.ts';
 import { formatSetId } from '../../core/names.ts';
-import type { Clock, Signer } from '../../core/ports.ts';
 import { Hold } from '../../core/sets/hold.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -9,7 +8,7 @@ import { findFolder } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { hashObject, listCitedObjects } from '../copies/cited-objects.ts';
-import { type Document, putDocumentIfAbsent, putSigned, readDocument } from '../documents.ts';
+import { type Document, putSigned } from '../documents.ts';
 import { recordResults } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
 import {
@@ -20,24 +19,19 @@ import {
   getManifestKey,
   getManifestsPrefix,
   getTombstoneKey,
-  parseKeyNumber,
 } from '../layout.ts';
 import { listFolderNames } from '../listing.ts';
 import { NODE_RECORD_SCHEMAS, type NodeRecord } from '../node-records.ts';
-import { toLog } from '../numbered.ts';
+import { appendRecord, readLog, toLog } from '../numbered.ts';
 import { recordRollbacks } from '../rollbacks.ts';
 import { listActiveHolds, placeRetentionHold } from '../sets/holds.ts';
 import { RetentionRefused } from '../sets/retain.ts';
-import { checkTrustedSignature, storeSignerPublicKey, type Trust } from '../trust.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { checkTrustedSignature, type SigningPorts, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { copyWithinVault } from './apply.ts';
 import { CatchUpRefused } from './branches.ts';
 
-interface CarryOverPorts {
-  readonly vault: Vault;
-  readonly signer: Signer;
+interface CarryOverPorts extends SigningPorts {
   readonly trust: Trust;
-  readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
@@ -105,15 +99,6 @@ export async function assertCatchUpFinished(vault: Vault, node: string): Promise
 interface Move {
   readonly was: Document<Manifest>;
   readonly now?: Manifest;
-}
-
-async function readLog<T>(vault: Vault, prefix: string, schema: z.ZodType<T>): Promise<Document<T>[]> {
-  const keys = await Array.fromAsync(vault.list(prefix), ({ key }) => key);
-  const documents = await mapConcurrent(
-    keys.filter((key) => parseKeyNumber(key) !== undefined),
-    (key) => readOrAddFinding([], key, () => readDocument(vault, key, schema)),
-  );
-  return documents.filter((each) => each !== undefined);
 }
 
 /** Only what a trusted key has signed is signed again. */
@@ -199,18 +184,15 @@ async function appendRecords(
     const { value } = document;
     if (value.signer !== undefined && !(await isTrusted(ports, document, value.signer))) continue;
     const content = await updateCitation(vault, value, moves);
-    if (content === undefined) continue;
+    if (content === undefined || current.some((each) => toContent(each) === toContent(content))) continue;
     const last = current.at(-1);
-    const record = {
+    const fields = {
       ...content,
-      n: (last?.n ?? 0) + 1,
       ...('previous' in value && { previous: last ? digestOf(last) : null }),
       ...('signer' in value && { signer: await storeSignerPublicKey(vault, signer) }),
     };
-    if (current.some((each) => toContent(each) === toContent(record))) continue;
-    const key = toLog(prefix).keyOf(record.n);
-    await ('signer' in value ? putSigned(vault, signer, key, record) : putDocumentIfAbsent(vault, key, record));
-    current.push(record);
+    const signedBy = 'signer' in value ? signer : undefined;
+    current.push((await appendRecord(vault, toLog(prefix), (n) => ({ ...fields, n }), signedBy)).record);
   }
 }
 

@@ -9,6 +9,7 @@ import { listNamesInFolders } from '../copies/copy-vault.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { readVaultFormat } from '../format.ts';
 import { FORMAT_KEY, getChainPrefix, getSignatureKey, getTombstoneKey, getTombstonesPrefix } from '../layout.ts';
+import { listKeys } from '../listing.ts';
 import { type ManifestLog, SETS } from '../manifest-log.ts';
 import { resolveTrustedKeys } from '../trust.ts';
 import { verifyVault } from '../verify/verify.ts';
@@ -151,11 +152,10 @@ async function planOwnBranch(vault: Vault, branches: Branches, taken: readonly O
   const ownHead = own.at(-1)?.value;
   const theirHead = theirs.at(-1)?.value;
   if (ownHead === undefined || theirHead === undefined) return { remove: [], duplicate: [] };
-  const listKeys = (prefix: string) => Array.fromAsync(vault.list(prefix), ({ key }) => key);
   const digests = new Map(taken.map(({ key, sha256 }) => [key, sha256]));
   const slots = new Set(theirs.map(({ value }) => value.slot));
   const remove = own.flatMap(listSignedKeys).toReversed();
-  const duplicate = [FORMAT_KEY, ...(await listKeys('keys/')), ...(await listKeys(log.getPrefix(node)))];
+  const duplicate = [FORMAT_KEY, ...(await listKeys(vault, 'keys/')), ...(await listKeys(vault, log.getPrefix(node)))];
   for (const manifest of own) {
     const { value } = manifest;
     const isExpired = (await readTombstoneOf(vault, manifest)) !== undefined;
@@ -171,12 +171,12 @@ async function planOwnBranch(vault: Vault, branches: Branches, taken: readonly O
     remove.push(...cited.toReversed().flatMap((each) => (isOwnOnly(each) ? [each.key] : [])));
   }
   if ('components' in ownHead) {
-    const tombstones = await listKeys(getTombstonesPrefix(node));
+    const tombstones = await listKeys(vault, getTombstonesPrefix(node));
     remove.push(...tombstones.filter((key) => key.includes('/summaries/')));
     duplicate.push(...tombstones);
   } else if ('head' in theirHead && (ownHead.head?.number ?? -1) > (theirHead.head?.number ?? -1)) {
     // No other copy has the newest blocks, and they can be restored only with all blocks before them.
-    duplicate.push(...(await listKeys(getChainPrefix(node))));
+    duplicate.push(...(await listKeys(vault, getChainPrefix(node))));
   }
   return { remove, duplicate };
 }

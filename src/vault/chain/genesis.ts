@@ -8,9 +8,8 @@ import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { STORAGE_ARG } from '../../protocols/ethereum/restore/storage.ts';
-import { type Document, putSigned, readDocument } from '../documents.ts';
+import { type Document, putSigned, readDocument, readIfIntact } from '../documents.ts';
 import { getGenesisKey, getGenesisPrefix, isGenesisKey } from '../layout.ts';
-import { readIfIntact } from '../summaries.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys, type SigningPorts } from '../trust.ts';
 import { readOrAddFinding, type VerifyContext, verifyDocumentSignature } from '../verify-log.ts';
 

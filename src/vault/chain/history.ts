@@ -1,7 +1,14 @@
 import { ChainAgreement, ChainManifest, ChainRecord, HistoryDamaged } from '../../core/chain/chain.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
-import { getAgreementKey, getChainManifestKey, getChainManifestsPrefix, getChainRunsPrefix } from '../layout.ts';
+import {
+  type Attempt,
+  getAgreementKey,
+  getChainManifestKey,
+  getChainManifestsPrefix,
+  getChainRunsPrefix,
+} from '../layout.ts';
 import { type ManifestLog, readSealedManifest } from '../manifest-log.ts';
 
 export const HISTORY: ManifestLog<ChainManifest> = {
@@ -49,15 +56,12 @@ export async function readHistory(vault: Vault, node: string, lastSeq = Number.P
   }
   const orphanedDigests = new Set(manifests.flatMap(({ value }) => value.orphaned.map(({ sha256 }) => sha256)));
   const cited = manifests.flatMap(({ value }) => value.records.map((each) => ({ ...each, seq: value.seq })));
-  const entries: HistoryEntry[] = [];
-  for (let at = 0; at < cited.length; at += READ_CONCURRENCY) {
-    const page = cited.slice(at, at + READ_CONCURRENCY).map(async ({ key, sha256, seq }) => ({
-      record: await readCitedRecord(vault, key, sha256),
-      seq,
-      canonical: !orphanedDigests.has(sha256),
-    }));
-    entries.push(...(await Promise.all(page)));
-  }
+  const readEntry = async ({ key, sha256, seq }: (typeof cited)[number]): Promise<HistoryEntry> => ({
+    record: await readCitedRecord(vault, key, sha256),
+    seq,
+    canonical: !orphanedDigests.has(sha256),
+  });
+  const entries = await mapConcurrent(cited, readEntry, READ_CONCURRENCY);
   const reorganisations = manifests.map(({ value }) => value).filter(({ orphaned }) => orphaned.length > 0);
   return { entries, manifests, head: manifests.at(-1), reorganisations };
 }
@@ -77,7 +81,5 @@ export async function readCitedRecord(vault: Vault, key: string, sha256: string)
 }
 
 /** Reads the end block that an attempt agreed on. Undefined if it has not agreed on one yet. */
-export const readAgreement = (
-  vault: Vault,
-  attempt: { readonly node: string; readonly slot: string; readonly fence: number },
-): Promise<Document<ChainAgreement> | undefined> => readDocument(vault, getAgreementKey(attempt), ChainAgreement);
+export const readAgreement = (vault: Vault, attempt: Attempt): Promise<Document<ChainAgreement> | undefined> =>
+  readDocument(vault, getAgreementKey(attempt), ChainAgreement);

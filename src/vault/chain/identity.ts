@@ -9,9 +9,8 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { fetchNodeIds, fetchValidatorTest } from '../../protocols/ethereum/nodes/node-id.ts';
-import { putSigned } from '../documents.ts';
+import { putSigned, readIfIntact } from '../documents.ts';
 import { getLedgerRecordKey } from '../layout.ts';
-import { readIfIntact } from '../summaries.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys, type SigningPorts } from '../trust.ts';
 import type { SealEvidencePorts } from './seal-evidence.ts';
 

@@ -1,25 +1,15 @@
 import { ChainManifest, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
 import { getCatchUpSlot } from '../../core/chain/settings.ts';
 import type { Vault } from '../../core/vault.ts';
-import { type Document, readDocument } from '../documents.ts';
-import { getChainManifestKey, getChainManifestsPrefix } from '../layout.ts';
-import { findNewestNumber } from '../numbered.ts';
+import type { Document } from '../documents.ts';
+import { getChainManifestsPrefix } from '../layout.ts';
+import { readLogNewestFirst, toLog } from '../numbered.ts';
 import { findNewestTrustedManifest, hasManifestForSlot } from '../sets/newest.ts';
 import type { Trust } from '../trust.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 
 /** Yields a chain's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
-export async function* readChainManifestsNewestFirst(
-  vault: Vault,
-  node: string,
-): AsyncIterable<Document<ChainManifest>> {
-  const numbered = { prefix: getChainManifestsPrefix(node), keyOf: (n: number) => getChainManifestKey(node, n) };
-  for (let seq = await findNewestNumber(vault, numbered); seq > 0; seq--) {
-    const key = getChainManifestKey(node, seq);
-    const manifest = await readOrAddFinding([], key, () => readDocument(vault, key, ChainManifest));
-    if (manifest !== undefined) yield manifest;
-  }
-}
+export const readChainManifestsNewestFirst = (vault: Vault, node: string): AsyncIterable<Document<ChainManifest>> =>
+  readLogNewestFirst(vault, toLog(getChainManifestsPrefix(node)), ChainManifest);
 
 /** Whether the history has a manifest for a scheduled slot. */
 export const hasChainManifestForSlot = (vault: Vault, node: string, slot: string): Promise<boolean> =>
@@ -36,9 +26,8 @@ export const findNewestTrustedChainManifest = (
 
 /** If the newest run stopped at the files-per-run limit, returns the slot time for a run that exports the rest. */
 export async function findCatchUpSlotIfFileLimitReached(vault: Vault, node: string): Promise<Date | undefined> {
-  for await (const { value } of readChainManifestsNewestFirst(vault, node))
-    return hasReachedFilesPerRunLimit(value) ? getCatchUpSlot(value) : undefined;
-  return undefined;
+  const newest = await findNewestChainManifest(vault, node);
+  return newest && hasReachedFilesPerRunLimit(newest) ? getCatchUpSlot(newest) : undefined;
 }
 
 export async function findNewestChainManifest(vault: Vault, node: string): Promise<ChainManifest | undefined> {

@@ -1,4 +1,5 @@
 import { ignoreError } from '../../core/errors.ts';
+import type { ChainProgress } from '../../core/members/api.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
 import { toSlot } from '../../core/time/schedule.ts';
@@ -7,15 +8,6 @@ import { NotADocument } from '../documents.ts';
 import { getLeasesPrefix, getRecordsPrefix, parseKeyNumber } from '../layout.ts';
 import { readLease } from '../leases.ts';
 import { readAgreement } from './history.ts';
-
-/** The progress of a chain's run, read from the vault alone. Times are ISO 8601, UTC. */
-interface ChainProgress {
-  readonly run: string;
-  readonly since: string;
-  readonly step: string;
-  /** The newest finished file; null if there is none yet. */
-  readonly file: string | null;
-}
 
 /**
  * How far back to look for a run that still holds a lease; a run takes at most 12 hours. Manually named slots do not

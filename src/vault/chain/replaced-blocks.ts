@@ -1,6 +1,6 @@
 import { type BlockRef, type ChainRecord, hasBftBlocks } from '../../core/chain/chain.ts';
 import type { Replaced } from '../../core/chain/observations.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { ignoreViolation } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
 import { toHex } from '../../protocols/ethereum/blocks/keccak.ts';
 import {
@@ -71,7 +71,7 @@ async function readBlockHashes(
       if (parent.number >= lastBlockNumber) break;
     }
   } catch (error) {
-    if (!(error instanceof LedgerholdError && error.kind === 'violation')) throw error;
+    ignoreViolation(error);
   }
   return hashes;
 }

@@ -2,8 +2,7 @@ import { type BlockRef, type ChainAgreement, ChainRecord } from '../../core/chai
 import { StaleFence } from '../../core/sets/slot.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, readDocument } from '../documents.ts';
-import { getRecordsPrefix } from '../layout.ts';
-import type { Attempt } from '../leases.ts';
+import { type Attempt, getRecordsPrefix } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { HISTORY, readAgreement } from './history.ts';
 import { hasChainManifestForSlot } from './newest-history.ts';

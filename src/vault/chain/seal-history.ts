@@ -7,7 +7,7 @@ import {
   HistoryDamaged,
   HistoryMoved,
 } from '../../core/chain/chain.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { Seq, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
@@ -55,18 +55,15 @@ export async function sealNextChainManifest(
   await putSigned(vault, signer, getChainManifestKey(node, manifest.seq), manifest);
   const stored = await readSealedManifest(vault, HISTORY, node, manifest.seq);
   if (stored?.value.slot === run.slot && stored.value.fence === fence) {
-    if (manifest.seq >= FIRST_SUMMARIZED_RUN) await putChainSummary(vault, signer, node).catch(ignoreKnownError);
+    // The run is sealed, and readers do without its summary. Whatever was wrong, the next of them reports it.
+    if (manifest.seq >= FIRST_SUMMARIZED_RUN)
+      await putChainSummary(vault, signer, node).catch(ignoreError(LedgerholdError));
     return stored;
   }
   throw new HistoryMoved(
     `manifest ${manifest.seq} of ${node} is from the backup for ${stored?.value.slot ?? 'none'}: another run was faster`,
     'Run the backup again: it continues after that one.',
   );
-}
-
-/** The run is sealed, and readers do without its summary. Whatever was wrong, the next of them reports it. */
-function ignoreKnownError(error: unknown): void {
-  if (!(error instanceof LedgerholdError)) throw error;
 }
 
 function assertRecordsReachAgreedEnd({ base, evidence }: ChainAgreement, records: Records): void {

@@ -5,6 +5,7 @@ import type { Vault } from '../../core/vault.ts';
 import { sha256 as computeSha256 } from '../../io/digest.ts';
 import type { Document } from '../documents.ts';
 import { FORMAT_KEY, getChainFileKey, getGenesisPrefix, getSignatureKey, isGenesisKey } from '../layout.ts';
+import { listKeys } from '../listing.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 
 /** Lists the objects that a manifest adds, according to the manifest and its readable records. */
@@ -49,8 +50,7 @@ export async function buildDeliverableObjectIndex(
     byNumber.set(`${unit.node}/${unit.seq}`, unit);
     for (const each of unit.objects) objects.set(each.key, each);
   }
-  const keys = [FORMAT_KEY];
-  for await (const { key } of vault.list('keys/')) keys.push(key);
+  const keys = [FORMAT_KEY, ...(await listKeys(vault, 'keys/'))];
   for (const node of await listVaultSubfolderNames(vault, 'chain'))
     for await (const { key } of vault.list(getGenesisPrefix(node))) if (isGenesisKey(key)) keys.push(key);
   for (const key of keys) {

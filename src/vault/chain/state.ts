@@ -5,7 +5,7 @@ import type { Signer } from '../../core/ports.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
-import { type Document, putSigned } from '../documents.ts';
+import { type Document, putSigned, readIfIntact } from '../documents.ts';
 import {
   getChainManifestKey,
   getChainManifestsPrefix,
@@ -14,7 +14,6 @@ import {
   parseKeyNumber,
 } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
-import { readIfIntact } from '../summaries.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys } from '../trust.ts';
 import { HISTORY, readCitedRecord, readHistory } from './history.ts';
 

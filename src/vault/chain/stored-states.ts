@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { StoredState } from '../../core/chain/stored-state.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
-import { type Document, readDocument } from '../documents.ts';
+import { type Document, readIfIntact } from '../documents.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys } from '../trust.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 
 /** Outside `chain/`, which members get. */
 const getStatesPrefix = (node: string): string => `states/${node}/`;
@@ -27,7 +26,7 @@ export async function listStates(vault: Vault, node: string): Promise<ListedStat
   );
   const states: ListedState[] = [];
   for (const key of [...sizes.keys()].filter((each) => each === `${getStem(each)}.json`).toReversed()) {
-    const document = await readOrAddFinding([], key, () => readDocument(vault, key, StoredState));
+    const document = await readIfIntact(vault, key, StoredState);
     const archive = document?.value.archive;
     const isWhole = archive && getStem(archive.key) === getStem(key) && sizes.get(archive.key) === archive.size;
     states.push({ key, document: isWhole === true ? document : undefined });

@@ -1,8 +1,8 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import { StoredValidatorState, type ValidatorState } from '../../core/chain/validator-state.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import { NoSuchKey, type Vault } from '../../core/vault.ts';
+import { ignoreViolation } from '../../core/errors.ts';
+import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import {
@@ -12,9 +12,8 @@ import {
   verifyRangeFile,
 } from '../../protocols/ethereum/export-range.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { putDocumentIfAbsent } from '../documents.ts';
+import { putDocumentIfAbsent, readIfIntact } from '../documents.ts';
 import { getValidatorStateKey } from '../layout.ts';
-import { readIfIntact } from '../summaries.ts';
 import { openChainFile } from './file.ts';
 import { getCanonicalRecords, readHistory } from './history.ts';
 
@@ -69,7 +68,8 @@ export async function replayHistory(
   chain: SealedChain,
   hasTime: () => boolean,
 ): Promise<{ readonly state: ValidatorState | undefined; readonly next: number }> {
-  const history = await readHistory(chain.vault, chain.node).catch(ignoreDamage);
+  // Damage to an old file must not stop new backups. The checks and the read-back report it.
+  const history = await readHistory(chain.vault, chain.node).catch(ignoreViolation);
   const records = getCanonicalRecords(history ?? { entries: [] });
   let state: ValidatorState | undefined;
   let done = records.length;
@@ -96,14 +96,9 @@ async function replayFile(
   const check = chain.rules.createCheck(earlier);
   const { blocks, getStoredDigest } = openChainFile(chain.vault, chain.node, file);
   const expected = { start: start.number, end: end.number, parentHash: start.parentHash, endHash: end.hash };
-  const range = await verifyRangeFile(blocks, expected, await createKeccak256(), check.onHeader).catch(ignoreDamage);
+  const range = await verifyRangeFile(blocks, expected, await createKeccak256(), check.onHeader).catch(ignoreViolation);
   if (range === undefined || getStoredDigest().sha256 !== file.sha256) return undefined;
   const state = check.getState();
   await putState(chain, end.hash, state);
   return state;
-}
-
-/** Damage to an old file must not stop new backups. The checks and the read-back report it. */
-function ignoreDamage(error: unknown): undefined {
-  if (!(error instanceof NoSuchKey || (error instanceof LedgerholdError && error.kind === 'violation'))) throw error;
 }

@@ -18,7 +18,7 @@ import {
   getChainPrefix,
   getRecordsPrefix,
 } from '../layout.ts';
-import { findNewestNumber } from '../numbered.ts';
+import { findNewestNumber, toLog } from '../numbered.ts';
 import { findNewestTrustedManifest } from '../sets/newest.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { verifySize } from '../verify-size.ts';
@@ -35,11 +35,7 @@ export async function readChainBackups(node: string, ports: InspectorPorts): Pro
   const trust = await ports.readTrust();
   const findings: Finding[] = [];
   const signed = await findNewestTrustedChainManifest(vault, node, trust, EPOCH);
-  const newestSeq = await findNewestNumber(
-    vault,
-    { prefix: getChainManifestsPrefix(node), keyOf: (n) => getChainManifestKey(node, n) },
-    signed?.value.seq,
-  );
+  const newestSeq = await findNewestNumber(vault, toLog(getChainManifestsPrefix(node)), signed?.value.seq);
   if (newestSeq === 0) return { rejections: [] };
   if (newestSeq !== signed?.value.seq) {
     const key = getChainManifestKey(node, newestSeq);

@@ -4,11 +4,11 @@ import type { RunRecord } from '../../core/restore/run-record.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { readIfIntact } from '../documents.ts';
 import type { EvidenceReader } from '../evidence.ts';
 import { getRestoreKey } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';
-import { readIfIntact } from '../summaries.ts';
 import { isSignedByTrustedKey } from '../trust.ts';
 
 type RunEntry = RestoreEntry & { readonly run: RunRecord };

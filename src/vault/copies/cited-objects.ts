@@ -3,10 +3,9 @@ import { type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { NoSuchKey, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readDocument } from '../documents.ts';
+import { readIfIntact } from '../documents.ts';
 import { getChainFileKey } from '../layout.ts';
 import { readChunksOrAddFinding } from '../verify-chunks.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 
 /** An object that must be in a vault before the manifest that cites it. Manifests give no size for documents. */
 export interface CitedObject {
@@ -26,7 +25,7 @@ export async function listCitedObjects(
 ): Promise<CitedObject[]> {
   if ('records' in manifest) {
     const files = await mapConcurrent(manifest.records, async ({ key, sha256 }) => {
-      const record = await readOrAddFinding([], key, () => readDocument(vault, key, ChainRecord));
+      const record = await readIfIntact(vault, key, ChainRecord);
       if (record?.sha256 !== sha256) return [];
       const { file } = record.value;
       return [{ key: getChainFileKey(manifest.node, file.name), sha256: file.sha256, size: file.size }];

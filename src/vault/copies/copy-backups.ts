@@ -2,10 +2,11 @@ import type * as z from 'zod';
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import { type Manifest, Tombstone } from '../../core/sets/manifest.ts';
 import type { StoredObject, Vault, VaultJanitor } from '../../core/vault.ts';
+import { memoize } from '../../io/async/memoize.ts';
 import { verifySignature } from '../../io/signatures.ts';
 import { HISTORY } from '../chain/history.ts';
 import { createSeqRange, mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { type Document, NotADocument, readDocument } from '../documents.ts';
+import { type Document, NotADocument, readDocument, readIfIntact } from '../documents.ts';
 import {
   getGenesisPrefix,
   getLeasesPrefix,
@@ -18,7 +19,6 @@ import {
 import { type ManifestLog, SETS } from '../manifest-log.ts';
 import { isAsSigned, type LogComparison } from '../members/compare-logs.ts';
 import { readRetentionSummary } from '../sets/summary.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
 import {
   assertCopiesMatch,
@@ -80,7 +80,7 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
 /** An interrupted copy may have left a tombstone for a number that an older vault has since given to another backup. */
 async function removeLeftoverTombstone(context: BackupCopyContext, node: string, seq: number): Promise<void> {
   const key = getTombstoneKey(node, seq);
-  const tombstone = await readOrAddFinding([], key, () => readDocument(context.to, key, Tombstone));
+  const tombstone = await readIfIntact(context.to, key, Tombstone);
   if (tombstone === undefined) return;
   const digest = await hashObject(context.from, SETS.getKey(node, seq));
   if (digest !== undefined && digest !== tombstone.value.manifest) await removeLeftover(context, key);
@@ -154,14 +154,11 @@ interface Pass extends BackupCopyContext {
 }
 
 function createPass(context: BackupCopyContext, heads: LogComparison, nodePrefix: string): Pass {
-  const listings = new Map<string, Promise<Map<string, StoredObject>>>();
+  const listOnce = memoize((prefix: string) => listByKey(context.to, prefix));
   const findCopy = async (key: string): Promise<StoredObject | undefined> => {
     const folder = /^sets\/[^/]+\/(?:pieces\/|runs\/[^/]+\/)/.exec(key)?.[0];
     const prefix = context.recheck === undefined ? folder : nodePrefix;
-    if (prefix === undefined) return context.to.stat(key);
-    const listing = listings.get(prefix) ?? listByKey(context.to, prefix);
-    listings.set(prefix, listing);
-    return (await listing).get(key);
+    return prefix === undefined ? context.to.stat(key) : (await listOnce(prefix)).get(key);
   };
   return { ...context, heads, findCopy, visited: new Set() };
 }
@@ -246,7 +243,7 @@ async function copySignedDocument(
 /** A vault that came back from an older image lets a backup expire a second time, with a tombstone of another date. */
 async function hasEquivalentTombstone(copy: Vault, { key, value }: Document<unknown>): Promise<boolean> {
   const own = Tombstone.safeParse(value).data;
-  const other = own && (await readOrAddFinding([], key, () => readDocument(copy, key, Tombstone)));
+  const other = own && (await readIfIntact(copy, key, Tombstone));
   return other !== undefined && other.value.manifest === own?.manifest && isAsSigned(copy, key, other.bytes);
 }
 

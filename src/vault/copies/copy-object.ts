@@ -85,13 +85,8 @@ async function copyObjectCheckingDigest(
   digestMismatchError: CopyRefused,
 ): Promise<number> {
   if (large === undefined || size < large.atLeast) {
-    return (
-      await to.writeOnce(
-        key,
-        verifyStreamDigest(from.read(key, undefined, { reuseBuffer: true }), sha256, digestMismatchError),
-        signal,
-      )
-    ).size;
+    const verified = verifyStreamDigest(from.read(key, undefined, { reuseBuffer: true }), sha256, digestMismatchError);
+    return (await to.writeOnce(key, verified, signal)).size;
   }
   const copied = await large.copy(key, sha256, signal);
   if (copied === undefined) throw digestMismatchError;

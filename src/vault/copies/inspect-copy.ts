@@ -1,4 +1,4 @@
-import { LedgerholdError } from '../../core/errors.ts';
+import { ignoreViolation, type LedgerholdError } from '../../core/errors.ts';
 import { type StoredObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { HISTORY } from '../chain/history.ts';
@@ -49,18 +49,13 @@ export async function inspectSecondVault(vault: Vault, second: Vault, node: stri
     (compared === chain
       ? readSealedManifest(from, HISTORY, node, seq)
       : readSealedManifest(from, SETS, node, seq)
-    ).catch(ignoreDamage);
+    ).catch(ignoreViolation);
   const damaged = await listDamagedKeysOfNewestCopy(second, node, compared, readManifest);
   if (damaged.length > 0) return { state: 'damaged', error: new CopyDamaged(second, damaged) };
   const backups = compared.ours - compared.theirs;
   if (backups <= 0) return { state: 'ok' };
   const since = (await readManifest(vault, compared.theirs + 1))?.value.sealedAt;
   return { state: format === undefined ? 'empty' : 'lagging', backups, since };
-}
-
-function ignoreDamage(error: unknown): undefined {
-  if (error instanceof LedgerholdError && error.kind === 'violation') return undefined;
-  throw error;
 }
 
 /** Larger files are left to the copy and to `verify`, so that a status stays fast. */

@@ -2,15 +2,12 @@ import * as z from 'zod';
 import { Instant, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putDocumentIfAbsent, readDocument } from '../documents.ts';
-import { getLeasesPrefix } from '../layout.ts';
+import { type Attempt, getLeasesPrefix } from '../layout.ts';
 
 /** When a capture was first seen at a percentage. Stored with the leases, because it is not evidence for a set. */
 export const SeenProgress = z.strictObject({ format: z.literal('ledgerhold/seen/1'), at: Instant });
 
-interface CaptureRef {
-  readonly node: string;
-  readonly slot: string;
-  readonly fence: number;
+interface CaptureRef extends Attempt {
   readonly component: string;
 }
 

@@ -1,4 +1,5 @@
 import { buildSnapshotCopyId } from '../../core/deployed-names.ts';
+import { ignoreError } from '../../core/errors.ts';
 import { listSnapshotReferences } from '../../core/kinds/rds.ts';
 import { formatSetId } from '../../core/names.ts';
 import { isInAccountAndRegion, type RdsLocation } from '../../core/restore/other-region.ts';
@@ -76,15 +77,8 @@ export async function listUncopiedComponents(
   location: RdsLocation | undefined,
 ): Promise<readonly string[]> {
   if (location === undefined) return [];
-  try {
-    return (
-      (await readOrAddFinding([], '', () => findSnapshotsRestorableInLocation(vault, { value }, location)))?.uncopied ??
-      []
-    );
-  } catch (error) {
-    if (error instanceof ArtifactDamaged) return [];
-    throw error;
-  }
+  const find = () => findSnapshotsRestorableInLocation(vault, { value }, location);
+  return (await readOrAddFinding([], '', find).catch(ignoreError(ArtifactDamaged)))?.uncopied ?? [];
 }
 
 /** Whether this vault records a copy of each snapshot of a set, and `available` has their names. */

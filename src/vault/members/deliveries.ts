@@ -1,9 +1,8 @@
-import pLimit from 'p-limit';
 import {
   addDeliveryTotals,
   type Cursor,
   type Delivered,
-  DeliveryReceipt,
+  type DeliveryReceipt,
   type DeliveryTotals,
   getDeliveredFilesPosition,
   isCoveredByCursors,
@@ -11,17 +10,19 @@ import {
   NOTHING_DELIVERED,
 } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
-import { Seq, toInstant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
-import { type Document, putSigned } from '../documents.ts';
+import type { Document } from '../documents.ts';
 import { FORMAT_KEY, getDeliveryReceiptKey, isGenesisKey } from '../layout.ts';
-import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
+import type { SigningPorts } from '../trust.ts';
 import {
   assertCitesPrevious,
   createMissingDocumentError,
   createSignerKeyCache,
   findNewestDocumentSeq,
+  putNextDocument,
   RECEIPTS,
   readSignedDocument,
   requireSignedDocument,
@@ -98,12 +99,8 @@ export const hashDestinationUrl = (url: string): string => sha256(Buffer.from(ur
 
 /** Whether any receipt, from any registration, names this destination. Rejects with `NotADocument`. */
 export async function hasReceiptForDestination(vault: Vault, member: string, url: string): Promise<boolean> {
-  for await (const { value } of readReceiptsBackwards(
-    vault,
-    member,
-    await findNewestDocumentSeq(vault, RECEIPTS, member),
-    READ_AHEAD,
-  ))
+  const newest = await findNewestDocumentSeq(vault, RECEIPTS, member);
+  for await (const { value } of readReceiptsBackwards(vault, member, newest, READ_AHEAD))
     if (value.destination === url) return true;
   return false;
 }
@@ -119,8 +116,7 @@ export async function readDeliveredState(vault: Vault, { member, since }: Member
   if (head.value.since !== since) return { head, held: new Map(), cursors: {}, totals: NOTHING_DELIVERED };
   const { cursors, totals, trust, begun } = head.value;
   const held = new Map<string, DeliveredObjectRef>(trust.map((key) => [key, { kind: 'document', receipt: newest }]));
-  const limit = pLimit(READ_AHEAD);
-  for (const { value } of [head, ...(await Promise.all(begun.map((seq) => limit(() => requireReceipt(seq)))))]) {
+  for (const { value } of [head, ...(await mapConcurrent(begun, requireReceipt, READ_AHEAD))]) {
     for (const [key, each] of listReceiptObjects(value))
       if (!isCoveredByCursors({ key, ...each }, cursors)) held.set(key, each);
   }
@@ -136,7 +132,7 @@ const listReceiptObjects = ({ seq, delivered }: DeliveryReceipt): [string, Deliv
  * another destination meanwhile, writes nothing: the old destination no longer counts. Rejects with `NotADocument`.
  */
 export async function appendReceipt(
-  { vault, clock, signer }: SigningPorts,
+  ports: SigningPorts,
   member: Member,
   state: DeliveredState,
   batch: {
@@ -154,29 +150,26 @@ export async function appendReceipt(
     const cursors = mergeCursors(before.cursors, batch.cursors);
     if (delivered.length === 0 && hasSameCursors(cursors, before.cursors)) return { head, held, ...before };
     const begun = [...held].filter(([key, each]) => !isCoveredByCursors({ key, ...each }, cursors));
-    const receipt = DeliveryReceipt.parse({
+    const {
+      won,
+      value: receipt,
+      sha256,
+    } = await putNextDocument(ports, RECEIPTS, member, head, {
       format: 'ledgerhold/delivery/1',
-      network: member.network,
-      member: member.member,
-      seq: Seq.parse((head?.value.seq ?? 0) + 1),
-      previous: head?.sha256 ?? null,
-      since: member.since,
       destination: batch.url,
-      at: toInstant(clock.now()),
+      at: toInstant(ports.clock.now()),
       delivered,
       cursors,
       totals: addDeliveryTotals(before.totals, delivered),
       trust: [...new Set([...(currentReceipt?.trust ?? []), ...delivered.map(({ key }) => key).filter(isMetadataKey)])],
       begun: [...new Set(begun.map(([, each]) => each.receipt))].toSorted((a, b) => a - b),
-      signer: await storeSignerPublicKey(vault, signer),
     });
     const { seq, totals } = receipt;
-    const { won, sha256 } = await putSigned(vault, signer, getDeliveryReceiptKey(member.member, seq), receipt);
     if (won) {
       const ahead = listReceiptObjects(receipt).filter(([key, each]) => !isCoveredByCursors({ key, ...each }, cursors));
       return { head: { value: receipt, sha256 }, cursors, totals, held: new Map([...held, ...ahead]) };
     }
-    const other = await requireSignedDocument(vault, RECEIPTS, member.member, seq);
+    const other = await requireSignedDocument(ports.vault, RECEIPTS, member.member, seq);
     assertCitesPrevious(head, other);
     head = other;
     if (other.value.since === member.since) held = new Map([...held, ...listReceiptObjects(other.value)]);

@@ -1,21 +1,24 @@
 import type * as z from 'zod';
 import { DeliveryReceipt } from '../../core/members/delivery.ts';
+import type { Member } from '../../core/members/members.ts';
 import { ReadBack } from '../../core/members/read-back.ts';
 import type { Vault } from '../../core/vault.ts';
-import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
-import { type Document, NotADocument, readDocument } from '../documents.ts';
+import { memoize } from '../../io/async/memoize.ts';
+import { verifySignature } from '../../io/signatures.ts';
+import { type Document, NotADocument, putSigned, readDocument } from '../documents.ts';
 import {
   getDeliveriesPrefix,
   getDeliveryReceiptKey,
-  getPublicKeyObjectKey,
   getReadBackKey,
   getReadBacksPrefix,
   getSignatureKey,
 } from '../layout.ts';
 import { findNewestNumber, toLog } from '../numbered.ts';
+import { readStoredPublicKey, type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 
 /** Fields of both receipts and proofs. They are numbered from 1, and each cites the one before it. */
 export interface MemberDocument {
+  readonly network: string;
   readonly member: string;
   readonly seq: number;
   readonly previous: string | null;
@@ -56,18 +59,8 @@ export interface SignedDocument<T> extends Document<T> {
 type SignerKeys = (signer: string) => Promise<string | undefined>;
 
 /** Reads each key once: a year's receipts have one or two signers. */
-export function createSignerKeyCache(vault: Vault): SignerKeys {
-  const known = new Map<string, Promise<string | undefined>>();
-  const readSignerPublicKey = async (signer: string) => {
-    const bytes = await vault.get(getPublicKeyObjectKey(signer));
-    return bytes !== undefined && matchesKeyFingerprint(signer, bytes) ? Buffer.from(bytes).toString() : undefined;
-  };
-  return (signer) => {
-    const key = known.get(signer) ?? readSignerPublicKey(signer);
-    known.set(signer, key);
-    return key;
-  };
-}
+export const createSignerKeyCache = (vault: Vault): SignerKeys =>
+  memoize((signer: string) => readStoredPublicKey(vault, signer));
 
 /**
  * Reads a receipt or proof, and checks its member, its number and its signature. The signer's key comes from the vault,
@@ -118,6 +111,19 @@ export async function* readSignedDocuments<T extends MemberDocument>(
 ): AsyncGenerator<SignedDocument<T>> {
   const signers = createSignerKeyCache(vault);
   for (let seq = after + 1; seq <= last; seq++) yield requireSignedDocument(vault, kind, member, seq, signers);
+}
+
+/** Signs and stores the receipt or proof that follows `head`. `won` is false if another writer has taken its number. */
+export async function putNextDocument<T extends MemberDocument>(
+  { vault, signer }: SigningPorts,
+  { schema, getKey }: DocumentKind<T>,
+  { network, member, since }: Member,
+  head: Pick<Document<T>, 'value' | 'sha256'> | undefined,
+  fields: object,
+) {
+  const link = { network, member, since, seq: (head?.value.seq ?? 0) + 1, previous: head?.sha256 ?? null };
+  const value = schema.parse({ ...link, ...fields, signer: await storeSignerPublicKey(vault, signer) });
+  return { value, ...(await putSigned(vault, signer, getKey(member, value.seq), value)) };
 }
 
 /** Throws `NotADocument` unless `newer` cites `older`. `older` is undefined if `newer` is the first. */

@@ -9,7 +9,8 @@ import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, NotADocument, putDocumentIfAbsent, readDocument, UnknownFormat } from '../documents.ts';
-import { getMemberKey, getMembersPrefix, parseKeyNumber } from '../layout.ts';
+import { getMemberKey, getMembersPrefix } from '../layout.ts';
+import { listNumberedKeys } from '../listing.ts';
 
 /** A member whose newest version cannot be read. */
 export interface UnreadableMember {
@@ -29,10 +30,7 @@ const READ_CONCURRENCY = 32;
 /** Reads the newest version of every member. Damaged ones go to `unreadable`. */
 export async function readMembers(vault: Vault): Promise<Registry> {
   const newest = new Map<string, string>();
-  for await (const { key } of vault.list(getMembersPrefix())) {
-    const [, id] = key.split('/');
-    if (id !== undefined && parseKeyNumber(key) !== undefined) newest.set(id, key);
-  }
+  for (const key of await listNumberedKeys(vault, getMembersPrefix())) newest.set(key.split('/')[1] ?? '', key);
   const unreadable: UnreadableMember[] = [];
   const tryRead = (id: string, key: string) =>
     requireMemberVersion(vault, id, key).catch((error: unknown) => {
@@ -47,18 +45,14 @@ export async function readMembers(vault: Vault): Promise<Registry> {
 
 /** A member's newest version. Undefined if it was never invited. Rejects with `NotADocument`. */
 export async function readMember(vault: Vault, id: string): Promise<Document<Member> | undefined> {
-  let newest: string | undefined;
-  for await (const { key } of vault.list(getMembersPrefix(id))) if (parseKeyNumber(key) !== undefined) newest = key;
+  const newest = (await listNumberedKeys(vault, getMembersPrefix(id))).at(-1);
   return newest === undefined ? undefined : requireMemberVersion(vault, id, newest);
 }
 
 /** All versions of a member, oldest first. They say who did what and when. */
 export async function readMemberVersions(vault: Vault, id: string): Promise<Document<Member>[]> {
-  const versions: Document<Member>[] = [];
-  for await (const { key } of vault.list(getMembersPrefix(id))) {
-    if (parseKeyNumber(key) !== undefined) versions.push(await requireMemberVersion(vault, id, key));
-  }
-  return versions;
+  const keys = await listNumberedKeys(vault, getMembersPrefix(id));
+  return Array.fromAsync(keys, (key) => requireMemberVersion(vault, id, key));
 }
 
 /** Checks a version against its key and the previous version, which detects moved and edited versions. */

@@ -7,6 +7,7 @@ import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { NotADocument, parseCanonicalDocument } from '../documents.ts';
 import { getChainManifestKey, getPublicKeyObjectKey, getSignatureKey } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
+import { probeNewestNumber } from '../numbered.ts';
 import { VaultOutdated } from './compare-logs.ts';
 import { readDeliveredState } from './deliveries.ts';
 import { type MemberDeliverySession, readStreamUntilSizeLimit } from './delivery-session.ts';
@@ -69,23 +70,14 @@ async function findNewestUnreceiptedManifestAtMember(
   node: string,
 ): Promise<{ readonly key: string; readonly bytes: Uint8Array } | undefined> {
   let newest: { key: string; bytes: Uint8Array } | undefined;
-  let present: number = session.cursors[node]?.seq ?? 0;
-  let absent = Number.POSITIVE_INFINITY;
-  for (let step = 1; absent - present > 1 && present < MAX_SEQ; step *= 2) {
-    const seq = Math.min(present + step, Math.floor((present + absent) / 2), MAX_SEQ);
+  await probeNewestNumber(async (seq) => {
     const key = getChainManifestKey(node, seq);
     const bytes = await session.readDocumentFromDestination(key);
-    if (bytes === undefined) absent = seq;
-    else {
-      present = seq;
-      newest = { key, bytes };
-    }
-  }
+    if (bytes !== undefined) newest = { key, bytes };
+    return bytes !== undefined;
+  }, session.cursors[node]?.seq);
   return newest;
 }
-
-/** Keys have eight digits. */
-const MAX_SEQ = 99_999_999;
 
 function tryParseManifestSigner(key: string, bytes: Uint8Array): string | undefined {
   try {

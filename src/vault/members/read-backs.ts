@@ -1,12 +1,9 @@
 import type { Member } from '../../core/members/members.ts';
-import { READ_BACK_DAYS, ReadBack } from '../../core/members/read-back.ts';
-import type { Sha256 } from '../../core/names.ts';
-import { Seq } from '../../core/names.ts';
+import { READ_BACK_DAYS, type ReadBack } from '../../core/members/read-back.ts';
 import type { Vault } from '../../core/vault.ts';
-import { type Document, putSigned } from '../documents.ts';
-import { getReadBackKey } from '../layout.ts';
-import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
-import { findNewestDocumentSeq, PROOFS, requireSignedDocument } from './documents.ts';
+import type { Document } from '../documents.ts';
+import type { SigningPorts } from '../trust.ts';
+import { findNewestDocumentSeq, PROOFS, putNextDocument, requireSignedDocument } from './documents.ts';
 
 export interface NewestReadBacks {
   /** The newest read-back record for any destination. The next record cites it. */
@@ -34,26 +31,14 @@ export type ReadBackResult = Pick<
 
 /** Writes a read-back record. Resolves to undefined if another read-back wrote the same number first. */
 export async function appendReadBack(
-  { vault, signer }: SigningPorts,
+  ports: SigningPorts,
   member: Member,
   { head, newest }: NewestReadBacks,
   { newlyProven, ...read }: ReadBackResult,
 ): Promise<NewestReadBacks | undefined> {
   const upTo = [...(newest?.upTo ?? Array.from({ length: READ_BACK_DAYS }, () => 0))];
   if (read.whole) upTo[read.day % READ_BACK_DAYS] = read.receipts;
-  const value = ReadBack.parse({
-    format: 'ledgerhold/read-back/1',
-    network: member.network,
-    member: member.member,
-    seq: Seq.parse((head?.value.seq ?? 0) + 1),
-    previous: head?.sha256 ?? null,
-    since: member.since,
-    ...read,
-    upTo,
-    proven: (newest?.proven ?? 0) + newlyProven,
-    signer: await storeSignerPublicKey(vault, signer),
-  });
-  const key = getReadBackKey(member.member, value.seq);
-  const { won, sha256 }: { won: boolean; sha256: Sha256 } = await putSigned(vault, signer, key, value);
+  const fields = { format: 'ledgerhold/read-back/1', ...read, upTo, proven: (newest?.proven ?? 0) + newlyProven };
+  const { won, value, sha256 } = await putNextDocument(ports, PROOFS, member, head, fields);
   return won ? { head: { value, sha256 }, newest: value } : undefined;
 }

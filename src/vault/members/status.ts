@@ -1,4 +1,5 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
+import type { ChainLag } from '../../core/members/api.ts';
 import {
   type DeliveryPosition,
   type DeliveryTotals,
@@ -17,19 +18,6 @@ import { isDamageError } from './deliverables.ts';
 import { readDeliveredState, readDeliveryReceiptsNewestFirst } from './deliveries.ts';
 import type { UnreadableMember } from './members.ts';
 import { loadNewestReadBack } from './read-backs.ts';
-
-/** How far a member is behind one chain's history. */
-interface ChainLag {
-  readonly node: string;
-  /** Number of the last block delivered to the member (`head`: the last one backed up); null if there is none. */
-  readonly block: number | null;
-  readonly head: number | null;
-  readonly blocks: number;
-  /** Number of the chain's manifests that the member has not received. */
-  readonly manifests: number;
-  /** When the oldest missing manifest was sealed; null if none is missing. */
-  readonly behindSince: string | null;
-}
 
 /** A member's status, read from the vault alone. */
 export interface MemberStatus {

@@ -10,7 +10,7 @@ import { KeyTaken, type Vault, VaultUnavailable } from '../../core/vault.ts';
 
 const CANARY = 'canary/store.txt';
 
-const toMemberError = (error: unknown): unknown =>
+export const toMemberError = (error: unknown): unknown =>
   error instanceof VaultUnavailable ? new MemberUnavailable(error.message, error.remedy, { cause: error }) : error;
 
 /** A member's place in any store that can hold a vault. `wasSound`: an earlier check has left its canary there. */

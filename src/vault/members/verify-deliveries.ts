@@ -1,5 +1,5 @@
 import { formatCount } from '../../core/format-count.ts';
-import { type DeliveryReceipt, type DeliveryTotals, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
+import { type DeliveryReceipt, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
 import {
   type DeliverableIndex,
@@ -16,6 +16,7 @@ import {
   getWorstFindingStatus,
 } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
+import type { MemberReport } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { buildDeliverableObjectIndex } from '../chain/shared-objects.ts';
 import type { Document } from '../documents.ts';
@@ -29,20 +30,6 @@ import {
   verifyDestinationMatchesRegistration,
   verifyMemberVersions,
 } from './verify-registry.ts';
-
-/** The result for one member's receipts and proofs. */
-export interface MemberReport {
-  readonly member: string;
-  readonly status: 'proven' | 'violated' | 'unknown';
-  /** Number of the newest receipt and of the newest proof, over all registrations. */
-  readonly receipts: number;
-  readonly proofs: number;
-  /** From the newest receipt; null if none can be read. */
-  readonly totals: DeliveryTotals | null;
-  /** The newest receipt. Compare it with a copy from elsewhere: nothing else shows a missing last receipt. */
-  readonly head: { readonly seq: number; readonly sha256: string } | null;
-  readonly findings: readonly Finding[];
-}
 
 /** The newest numbers of a member's receipts and proofs. */
 export type MemberHeads = Pick<MemberReport, 'member' | 'receipts' | 'proofs'>;

@@ -1,18 +1,15 @@
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
-import { type Document, readDocument } from '../documents.ts';
+import type { Document } from '../documents.ts';
+import type { EvidenceReader } from '../evidence.ts';
 import { parseKeyNumber } from '../layout.ts';
-import type { Trust } from '../trust.ts';
-import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
+import { readLogEntry, verifyDocumentSignature } from '../verify-log.ts';
 import type { DocumentKind, MemberDocument } from './documents.ts';
 
 /** A year has thousands of small documents. This hides the latency of a bucket, and needs little memory. */
 const READ_CONCURRENCY = 16;
 
-export interface MemberVerifyContext {
-  readonly vault: Vault;
-  readonly network: string | undefined;
-  readonly trust: Trust;
+export interface MemberVerifyContext extends EvidenceReader {
   readonly signal?: AbortSignal;
 }
 
@@ -24,7 +21,7 @@ interface VerifiedDocument<T> {
 }
 
 /** A member's receipts or proofs, oldest first. Checks each one's signature, number and citation. */
-export async function* verifyMemberDocuments<T extends MemberDocument & { readonly network: string }>(
+export async function* verifyMemberDocuments<T extends MemberDocument>(
   context: MemberVerifyContext,
   kind: DocumentKind<T>,
   member: string,
@@ -32,13 +29,15 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
 ): AsyncGenerator<VerifiedDocument<T>> {
   const { schema, getKey } = kind;
   const inspectDocument = async (seq: number) => {
-    const key = getKey(member, seq);
-    const findings: Finding[] = [];
-    const document = await readOrAddFinding(findings, key, () => readDocument(context.vault, key, schema));
+    const { document, findings } = await readLogEntry(
+      context.vault,
+      getKey(member, seq),
+      schema,
+      'LINK_MISSING',
+      'ones',
+    );
     if (document !== undefined)
       findings.push(...(await verifyDocumentSignature(context, document, document.value.signer)));
-    else if (findings.length === 0)
-      findings.push(createViolation('LINK_MISSING', key, `${key} is missing, but newer ones exist`));
     return { document, findings };
   };
   let before: Document<T> | undefined;
@@ -80,7 +79,7 @@ async function findNextExistingSeq<T extends MemberDocument>(
   return seq;
 }
 
-function checkDocumentPlace<T extends MemberDocument & { readonly network: string }>(
+function checkDocumentPlace<T extends MemberDocument>(
   { network }: MemberVerifyContext,
   member: string,
   seq: number,

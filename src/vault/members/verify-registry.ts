@@ -7,10 +7,9 @@ import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Document } from '../documents.ts';
-import { readDocument } from '../documents.ts';
 import { getMemberKey, getMembersPrefix } from '../layout.ts';
 import { listDocumentNumbers } from '../numbered.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { readLogEntry } from '../verify-log.ts';
 import { computeSelfDigest } from './members.ts';
 
 /** The versions of one member, by number, and what is wrong with them. */
@@ -29,17 +28,13 @@ export async function verifyMemberVersions(
 ): Promise<VerifiedRegistry> {
   const findings: Finding[] = [];
   const versions = new Map<number, Member>();
-  const read = await mapConcurrent(await listDocumentNumbers(vault, getMembersPrefix(id)), async (n) => {
-    const own: Finding[] = [];
-    const key = getMemberKey(id, n);
-    return { n, key, own, document: await readOrAddFinding(own, key, () => readDocument(vault, key, Member)) };
-  });
+  const read = await mapConcurrent(await listDocumentNumbers(vault, getMembersPrefix(id)), async (n) => ({
+    n,
+    ...(await readLogEntry(vault, getMemberKey(id, n), Member, 'LINK_MISSING', 'ones')),
+  }));
   let before: Document<Member> | undefined;
-  for (const { n, key, own, document } of read) {
+  for (const { n, key, findings: own, document } of read) {
     findings.push(...own);
-    if (document === undefined && own.length === 0) {
-      findings.push(createViolation('LINK_MISSING', key, `${key} is missing, but newer ones exist`));
-    }
     if (document !== undefined) {
       const { value } = document;
       const isOwn = value.member === id && value.n === n && value.network === (network ?? value.network);

@@ -10,12 +10,11 @@ import { sha256 } from '../../io/digest.ts';
 import { HISTORY } from '../chain/history.ts';
 import { createSeqRange, mapLazilyInGrowingBatches } from '../concurrency.ts';
 import { type CitedObject, listCitedObjects } from '../copies/cited-objects.ts';
-import { readDocument } from '../documents.ts';
+import { readDocument, readIfIntact } from '../documents.ts';
 import { getSignatureKey } from '../layout.ts';
 import { findHeadSeq, type ManifestLog, SETS } from '../manifest-log.ts';
 import { listKeptSeqs } from '../sets/kept.ts';
 import { listCopiedSeqs } from '../sets/stored.ts';
-import { readIfIntact } from '../summaries.ts';
 import { checkTrustedSignature, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 

@@ -11,14 +11,15 @@ import { Manifest } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
+import type { SetReport, Status } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { readRecoveryPoint } from '../chain/observations.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { readDocument } from '../documents.ts';
+import { readIfIntact } from '../documents.ts';
 import { getChainManifestKey, getManifestKey } from '../layout.ts';
 import type { Trust } from '../trust.ts';
-import type { SetReport, Status, VerifyReport } from '../verify/verify.ts';
+import type { VerifyReport } from '../verify/verify.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** One backup of a node or run of a chain, with the result of its verification. */
@@ -197,6 +198,6 @@ async function readCited<Schema extends z.ZodType>(
   { key, sha256 }: Citation,
   schema: Schema,
 ): Promise<z.infer<Schema> | undefined> {
-  const document = await readOrAddFinding([], key, () => readDocument(vault, key, schema));
+  const document = await readIfIntact(vault, key, schema);
   return document?.sha256 === sha256 ? document.value : undefined;
 }

@@ -3,7 +3,8 @@ import { type ChainSettings, getChainIntervalSeconds, StoredSettings } from '../
 import type { Objective } from '../../core/report/loss.ts';
 import type { ReportPolicy } from '../../core/report/report.ts';
 import { readDocument } from '../documents.ts';
-import { getSettingsPrefix, parseKeyNumber } from '../layout.ts';
+import { getSettingsPrefix } from '../layout.ts';
+import { listNumberedKeys } from '../listing.ts';
 import { readScheduleRecords, toDatedSchedule } from '../schedules.ts';
 import type { ReportedBackup, ReportedNode, ReportFacts } from './backups.ts';
 
@@ -69,8 +70,8 @@ function guessObjectives(
 
 async function readSettings({ vault }: ReportFacts, chain: string): Promise<Objective[]> {
   const objectives: Objective[] = [];
-  for await (const { key } of vault.list(getSettingsPrefix(chain))) {
-    const stored = parseKeyNumber(key) === undefined ? undefined : await readDocument(vault, key, StoredSettings);
+  for (const key of await listNumberedKeys(vault, getSettingsPrefix(chain))) {
+    const stored = await readDocument(vault, key, StoredSettings);
     if (stored) objectives.push({ since: Date.parse(stored.value.at), maxLoss: toChainMaxLoss(stored.value) });
   }
   return objectives;

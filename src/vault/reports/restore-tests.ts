@@ -5,9 +5,10 @@ import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { type Document, readDocument } from '../documents.ts';
-import { getDrillsPrefix, parseKeyNumber } from '../layout.ts';
-import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
+import type { Document } from '../documents.ts';
+import { getDrillsPrefix } from '../layout.ts';
+import { readLog } from '../numbered.ts';
+import { verifyDocumentSignature } from '../verify-log.ts';
 import { listProblems, type ReportedNode, type ReportFacts } from './backups.ts';
 
 export async function assessRestoreTests(facts: ReportFacts): Promise<Control> {
@@ -29,7 +30,8 @@ async function judgeTests(facts: ReportFacts, node: ReportedNode): Promise<RowPa
     const details = problems.map(({ text }) => text);
     return { result: 'unknown', text: 'Records of its tests fail verification.', details, evidence: [newest] };
   }
-  const tests = (await readTests(facts, prefix)).filter((test) => getEnd(test) < period.to);
+  const stored = await readLog(facts.vault, prefix, DrillRecord);
+  const tests = stored.filter((test) => getEnd(test) < period.to).toSorted((a, b) => getEnd(a) - getEnd(b));
   const last = tests.at(-1);
   const inPeriod = tests.filter((test) => getEnd(test) >= period.from);
   if (inPeriod.length === 0 && node.inPeriod.length === 0)
@@ -65,12 +67,4 @@ async function judgeTests(facts: ReportFacts, node: ReportedNode): Promise<RowPa
     },
     evidence: [last, node.manifests.find(({ sha256 }) => sha256 === manifest), ...others.toReversed()],
   };
-}
-
-async function readTests({ vault }: ReportFacts, prefix: string): Promise<Document<DrillRecord>[]> {
-  const keys = (await Array.fromAsync(vault.list(prefix), ({ key }) => key)).filter((key) => parseKeyNumber(key));
-  const tests = await mapConcurrent(keys, (key) =>
-    readOrAddFinding([], key, () => readDocument(vault, key, DrillRecord)),
-  );
-  return tests.filter((test) => test !== undefined).toSorted((a, b) => getEnd(a) - getEnd(b));
 }

@@ -2,11 +2,10 @@ import { Slot } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import type { Vault } from '../../core/vault.ts';
-import { putSigned, readDocument } from '../documents.ts';
+import { putSigned, readIfIntact } from '../documents.ts';
 import { initOrAssertVaultNetwork } from '../format.ts';
 import { getLedgerRecordKey } from '../layout.ts';
 import { isSignedByTrustedKey, storeSignerPublicKey, type Trust } from '../trust.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 
 type SlotRef = Pick<SeenKeys, 'node' | 'slot'>;
 
@@ -27,7 +26,7 @@ export async function readSeenKeysIfTrusted(
   slotRef: SlotRef,
 ): Promise<SeenKeys | undefined> {
   const key = getSeenKeysRecordKey(slotRef);
-  const found = await readOrAddFinding([], key, () => readDocument(vault, key, SeenKeys));
+  const found = await readIfIntact(vault, key, SeenKeys);
   if (found === undefined || found.value.node !== slotRef.node || found.value.slot !== slotRef.slot) return undefined;
   return (await isSignedByTrustedKey(vault, trust, found)) ? found.value : undefined;
 }

@@ -1,5 +1,5 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { formatSetId, toInstant } from '../../core/names.ts';
 import type { CaptureOrder, Clock } from '../../core/ports.ts';
 import {
@@ -92,7 +92,8 @@ async function findIdentitiesHistory(
   let participant: string | undefined;
   let remaining = MAX_SETS_SEARCHED;
   for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
-    const value = await readManifestIfValid(vault, node, seq);
+    // `verify` reports a damaged manifest, and it must not prevent a backup.
+    const value = (await readManifest(vault, node, seq).catch(ignoreError(NotADocument, UnknownFormat)))?.value;
     if (value === undefined) continue;
     participant ??= findParticipantId(value);
     const identities = getIdentitiesState(value);
@@ -103,16 +104,6 @@ async function findIdentitiesHistory(
     }
   }
   return participant === undefined ? {} : { participant };
-}
-
-/** Undefined if the manifest is damaged. `verify` reports that, and it must not prevent a backup. */
-async function readManifestIfValid(vault: Vault, node: string, seq: number): Promise<Manifest | undefined> {
-  try {
-    return (await readManifest(vault, node, seq))?.value;
-  } catch (error) {
-    if (error instanceof NotADocument || error instanceof UnknownFormat) return undefined;
-    throw error;
-  }
 }
 
 const findParticipantId = ({ facts }: Manifest): string | undefined =>

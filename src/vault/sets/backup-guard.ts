@@ -2,9 +2,8 @@ import { type BackupGuard, deriveBackupRestrictions } from '../../core/restore/b
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readDocument } from '../documents.ts';
+import { readIfIntact } from '../documents.ts';
 import { getRestoreKey, getRestoresPrefix, parseKeyNumber } from '../layout.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 import { findAdoptionPause } from './adoptions.ts';
 import { readManifestsNewestFirst } from './newest.ts';
 
@@ -21,8 +20,7 @@ export async function readRestoreLog(vault: Vault, node: string): Promise<Restor
   const readEntry = async ({ key, size, modifiedAt }: StoredObject): Promise<RestoreEntry[]> => {
     if (parseKeyNumber(key) === undefined) return [];
     const version = `${key} ${size} ${modifiedAt.getTime()}`;
-    const entry =
-      known.get(version) ?? (await readOrAddFinding([], key, () => readDocument(vault, key, RestoreEntry)))?.value;
+    const entry = known.get(version) ?? (await readIfIntact(vault, key, RestoreEntry))?.value;
     if (entry === undefined || getRestoreKey(entry.node, entry.n) !== key) return [];
     known.set(version, entry);
     return [entry];
@@ -30,8 +28,13 @@ export async function readRestoreLog(vault: Vault, node: string): Promise<Restor
   return (await mapConcurrent(await Array.fromAsync(vault.list(getRestoresPrefix(node))), readEntry)).flat();
 }
 
-export async function buildBackupGuardFromRestoreLog(vault: Vault, node: string): Promise<BackupGuard> {
-  const log = await readRestoreLog(vault, node);
+/** `known`: the restore log, if the caller has just read it. */
+export async function buildBackupGuardFromRestoreLog(
+  vault: Vault,
+  node: string,
+  known?: readonly RestoreEntry[],
+): Promise<BackupGuard> {
+  const log = known ?? (await readRestoreLog(vault, node));
   const logged = deriveBackupRestrictions(log);
   const pause = await findAdoptionPause(vault, node, log);
   const guard = pause ? { ...logged, unfinished: logged.unfinished ?? pause, awaitsRestore: true } : logged;

@@ -3,9 +3,8 @@ import type { BackupFacts } from '../../core/restore/faults.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { StartReceipt } from '../../core/sets/receipts.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readDocument } from '../documents.ts';
+import { readIfIntact } from '../documents.ts';
 import { readOpenReplacements } from '../rollbacks.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 import { buildBackupGuardFromRestoreLog } from './backup-guard.ts';
 import type { SetStatus } from './status.ts';
 
@@ -44,7 +43,7 @@ export const describeMoves = (captured: Addresses, configured: Addresses): strin
 export async function readSourceAddressesFromReceipts(vault: Vault, { components }: Manifest): Promise<Addresses> {
   const addresses = new Map<string, string>();
   for (const { component, start } of components) {
-    const receipt = await readOrAddFinding([], start.key, () => readDocument(vault, start.key, StartReceipt));
+    const receipt = await readIfIntact(vault, start.key, StartReceipt);
     if (receipt !== undefined) addresses.set(component, receipt.value.source.at);
   }
   return addresses;

@@ -2,12 +2,11 @@ import { toRestoreResults } from '../../core/evidence/drill-results.ts';
 import type { Signer } from '../../core/ports.ts';
 import { type CopyDrillRecord, DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readDocument } from '../documents.ts';
+import { readIfIntact } from '../documents.ts';
 import { recordResults } from '../evidence.ts';
 import { getDrillKey, getDrillsPrefix } from '../layout.ts';
 import { appendRecord, findNewestNumber, toLog } from '../numbered.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 
 /** Signs a drill's record, stores it after the newest one, and adds its outcome to the evidence. Resolves to its key. */
 export async function recordDrill(
@@ -88,6 +87,6 @@ export async function readDecidingDrill(vault: Vault, node: string, trust: Trust
 }
 
 async function readDrillIfTrusted(vault: Vault, key: string, trust: Trust): Promise<DrillRecord | undefined> {
-  const drill = await readOrAddFinding([], key, () => readDocument(vault, key, DrillRecord));
+  const drill = await readIfIntact(vault, key, DrillRecord);
   return drill !== undefined && (await isSignedByTrustedKey(vault, trust, drill)) ? drill.value : undefined;
 }

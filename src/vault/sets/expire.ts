@@ -1,5 +1,4 @@
 import { toInstant } from '../../core/names.ts';
-import type { Clock, Signer } from '../../core/ports.ts';
 import { classifyLeftoverRuns, type Leftover, type RunFolder } from '../../core/sets/leftovers.ts';
 import { Tombstone } from '../../core/sets/manifest.ts';
 import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
@@ -10,14 +9,11 @@ import { putSigned } from '../documents.ts';
 import { getAttemptPrefix, getTombstoneKey } from '../layout.ts';
 import { readLatestLease } from '../leases.ts';
 import type { StoredSet } from '../manifests.ts';
-import { storeSignerPublicKey } from '../trust.ts';
+import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
-export interface ExpirePorts {
-  readonly vault: Vault;
+export interface ExpirePorts extends SigningPorts {
   readonly janitor: VaultJanitor;
-  readonly signer: Signer;
-  readonly clock: Clock;
   /** Absent if RDS cannot be reached. Then no set with snapshots is passed in. */
   readonly snapshots?: SnapshotJanitor;
   /** Absent if the node has no snapshots of volumes. */

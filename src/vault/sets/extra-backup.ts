@@ -1,4 +1,3 @@
-import type { Maintenance } from '../../core/maintenance.ts';
 import { findMoveReplacingAddress } from '../../core/restore/backup-guard.ts';
 import { type BackupAttempts, EXTRA_FACT, type NewestBackup } from '../../core/sets/extra-backup.ts';
 import { findStandstill } from '../../core/sets/ledger-time.ts';
@@ -8,31 +7,14 @@ import { isLeaseValid } from '../../core/sets/slot.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readDocument } from '../documents.ts';
-import { MAINTENANCE_PREFIX } from '../layout.ts';
+import { readIfIntact } from '../documents.ts';
 import { type LeasePorts, readLease } from '../leases.ts';
-import { readMaintenance } from '../maintenance.ts';
 import { readOpenRollbacks } from '../rollbacks.ts';
-import { resolveTrustedKeys } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { buildBackupGuardFromRestoreLog, readRestoreLog } from './backup-guard.ts';
 import { describeMoves, readSourceAddressesFromReceipts } from './config-facts.ts';
 import { readManifestsNewestFirst } from './newest.ts';
 import { listNewestLeaseKeys } from './slots.ts';
-
-/** Like `readMaintenance`, but asks for the trusted keys only if the vault has a record. */
-export async function readMaintenanceIfAny(
-  vault: Vault,
-  readKeys: () => Promise<readonly string[]>,
-  now: Date,
-): Promise<readonly Maintenance[]> {
-  for await (const _ of vault.list(MAINTENANCE_PREFIX, '', 1))
-    return readMaintenance(
-      { vault, network: undefined, trust: await resolveTrustedKeys(vault, await readKeys()) },
-      now,
-    );
-  return [];
-}
 
 /** The components that a run would capture now, and the addresses of those that can be compared. */
 export interface ConfiguredSources {
@@ -52,9 +34,7 @@ export async function compareBackup(
   manifest: Manifest,
   { components, addresses }: ConfiguredSources,
 ): Promise<ComparedBackup> {
-  const read = await mapConcurrent(manifest.components, ({ end: { key } }) =>
-    readOrAddFinding([], key, () => readDocument(vault, key, EndReceipt)),
-  );
+  const read = await mapConcurrent(manifest.components, ({ end: { key } }) => readIfIntact(vault, key, EndReceipt));
   const receipts = read.flatMap((each) => each?.value ?? []);
   const added = components.filter((name) => !manifest.components.some(({ component }) => component === name));
   const moved = describeMoves(await readSourceAddressesFromReceipts(vault, manifest), addresses);
@@ -106,8 +86,9 @@ async function readUnsealedLeases(vault: Vault, node: string, now: Date): Promis
 }
 
 async function mayHideLoss(vault: Vault, node: string, addresses: ConfiguredSources['addresses']): Promise<boolean> {
-  const guard = await buildBackupGuardFromRestoreLog(vault, node);
-  const recovery = (await readRestoreLog(vault, node)).findLast(({ run }) => run !== undefined)?.run;
+  const log = await readRestoreLog(vault, node);
+  const guard = await buildBackupGuardFromRestoreLog(vault, node, log);
+  const recovery = log.findLast(({ run }) => run !== undefined)?.run;
   return (
     guard.unfinished !== undefined ||
     recovery?.state === 'running' ||

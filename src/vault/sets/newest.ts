@@ -67,6 +67,6 @@ export async function findNewestTrustedManifest<M extends SealedManifestFields>(
 
 /** What the newest set has added to the vault, in bytes: about as much as the next set needs. Undefined if there is no set. */
 export async function readBytesAddedByNewestSet(vault: Vault, node: string): Promise<number | undefined> {
-  for await (const { value } of readManifestsNewestFirst(vault, node)) return getSetBytes(value, 'bytesAdded');
-  return undefined;
+  const newest = await findNewestManifest(vault, node);
+  return newest && getSetBytes(newest, 'bytesAdded');
 }

@@ -2,9 +2,9 @@ import { Manifest } from '../../core/sets/manifest.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { readIfIntact } from '../documents.ts';
 import { getAttemptPrefix, getChunksPrefix, getLeaseKey, getManifestKey } from '../layout.ts';
 import { readLease } from '../leases.ts';
-import { readIfIntact } from '../summaries.ts';
 import {
   findTombstonesAfter,
   type LogEntry,

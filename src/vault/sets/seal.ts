@@ -1,5 +1,5 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
-import { defineError } from '../../core/errors.ts';
+import { defineError, ignoreError } from '../../core/errors.ts';
 import { buildRecipientsChangeFact } from '../../core/evidence/recipients.ts';
 import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
 import { verifyCaptureOrder } from '../../core/proof.ts';
@@ -258,14 +258,9 @@ async function wasRestoredIntoSource(
   capturedAddresses: readonly string[],
   vault: Vault,
 ): Promise<boolean> {
-  try {
-    const takeover = await readNewestTakeover(vault, node);
-    return takeover !== undefined && takeover.at > earlierSetSealedAt && capturedAddresses.includes(takeover.to);
-  } catch (error) {
-    // An unreadable or damaged takeover record does not count.
-    if (error instanceof VaultUnavailable || error instanceof NotADocument) return false;
-    throw error;
-  }
+  // An unreadable or damaged takeover record does not count.
+  const takeover = await readNewestTakeover(vault, node).catch(ignoreError(VaultUnavailable, NotADocument));
+  return takeover !== undefined && takeover.at > earlierSetSealedAt && capturedAddresses.includes(takeover.to);
 }
 
 const createIdentityChangedError = (node: string, fact: string, currentValue: string, previousValue: string) =>

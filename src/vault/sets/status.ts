@@ -1,9 +1,9 @@
 import { buildSnapshotId } from '../../core/deployed-names.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
+import type { Finding } from '../../core/proof.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
 import type { EndReceipt } from '../../core/sets/receipts.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -12,10 +12,10 @@ import { sha256 } from '../../io/digest.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { readVaultFormat } from '../format.ts';
 import { FORMAT_KEY, getAttemptPrefix, getChunksPrefix, getManifestKey } from '../layout.ts';
-import { readManifest, type StoredManifest } from '../manifests.ts';
+import type { StoredManifest } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
-import { type LogEntry, readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
+import { type LogEntry, readLogEntry, readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
 import { verifySize } from '../verify-size.ts';
 import { listObjects, listSetObjects, type SetObjects, verifyOpenLog } from './open-log.ts';
 import { readRetentionSummary } from './summary.ts';
@@ -56,13 +56,9 @@ export async function verifySetWithoutReadingArtifacts(
 ): Promise<SetStatus> {
   const { network, trust, lookupProtocol } = options;
   const context: VerifyContext = { vault, node, network, trust, slots: new Map() };
-  const findings: Finding[] = [];
   const key = getManifestKey(node, seq - 1);
-  const before =
-    seq === 1 ? undefined : await readOrAddFinding(findings, key, () => readManifest(vault, node, seq - 1));
-  if (seq > 1 && before === undefined && findings.length === 0) {
-    findings.push(createViolation('MANIFEST_MISSING', key, `${key} is missing, but newer manifests exist`));
-  }
+  const { document: before, findings = [] } =
+    seq === 1 ? {} : await readLogEntry(vault, key, Manifest, 'MANIFEST_MISSING', 'manifests');
   const entry = await verifyLogEntry(context, seq, before);
   return verifyEntry(vault, { ...entry, findings: [...findings, ...entry.findings] }, lookupProtocol);
 }

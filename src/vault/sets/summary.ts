@@ -3,9 +3,9 @@ import { Manifest } from '../../core/sets/manifest.ts';
 import { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
+import { readIfIntact } from '../documents.ts';
 import { getManifestKey, getTombstonesPrefix } from '../layout.ts';
 import { NEWEST_KEYS } from '../listing.ts';
-import { readIfIntact } from '../summaries.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys, type Trust } from '../trust.ts';
 
 /** Retention writes a new summary when this many more backups have expired. */

@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import type { ByteFilter } from '../../core/ports.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
+import { createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import {
   type ComponentReading,
@@ -11,23 +11,19 @@ import {
   type Reading,
 } from '../../core/sets/positions.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
-import type { Vault } from '../../core/vault.ts';
 import { summarizeDump } from '../../io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../io/postgres/errors.ts';
 import type { ContentReader, Protocol } from '../../protocols/protocol.ts';
-import { openDecodedArtifactStream } from '../artifact.ts';
+import { openDecodedArtifactStream, tapStream } from '../artifact.ts';
 import { type StoredManifest, toRecordedPosition } from '../manifests.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import type { SetVerification } from '../sets/verify-set.ts';
-import { verifyStoredSha256 } from '../verify-bytes.ts';
+import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 
-interface ContentOptions {
-  readonly vault: Vault;
+interface ContentOptions extends BytesOptions {
   /** Decrypts artifacts. Absent if nothing is encrypted. */
   readonly decrypt?: ByteFilter;
-  readonly signal?: AbortSignal;
-  readonly onBytes?: (count: number, about: string) => void;
 }
 
 interface DeepOptions extends ContentOptions {
@@ -122,7 +118,7 @@ async function readArtifactPositions(
   const { key, content } = artifact;
   try {
     const decoded = openDecodedArtifactStream(options.vault, artifact, options.decrypt, { reuseBuffer: true });
-    const opened = countStreamBytes(decoded, (n) => options.onBytes?.(n, key));
+    const opened = tapStream(decoded, ({ length }) => options.onBytes?.(length, key));
     const reader: ContentReader | undefined =
       getKindOfArtifact(artifact).outside?.parseReading ?? protocol.contents?.[content];
     if (reader?.stream !== undefined) return await reader.stream(opened);
@@ -163,25 +159,9 @@ async function parseSecretArtifact(
   }
 }
 
-async function* countStreamBytes(
-  source: AsyncIterable<Uint8Array>,
-  onChunkBytes: (bytes: number) => void,
-): AsyncIterable<Uint8Array> {
-  for await (const chunk of source) {
-    onChunkBytes(chunk.length);
-    yield chunk;
-  }
-}
-
 function describeReading(reading: Reading | undefined): string {
   if (reading === undefined) return 'nothing';
   if (reading.status === 'unknown') return `no readable positions (${reading.reason})`;
   const counters = reading.counters.map(({ name, value }) => `${name} ${value}`).join(', ');
   return [reading.identity ?? 'no identity', counters].filter((part) => part !== '').join(', ');
 }
-const createUnknownFinding = (code: string, about: string, text: string): Finding => ({
-  level: 'unknown',
-  code,
-  about,
-  text,
-});

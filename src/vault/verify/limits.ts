@@ -2,13 +2,8 @@ import { formatCount } from '../../core/format-count.ts';
 import { BACKUP_KINDS, hasKind } from '../../core/kinds/kinds.ts';
 import { type SeenLog } from '../../core/seen.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import type { Limit } from '../../core/verify-report.ts';
 import { type HistoryReport } from '../chain/verify-history.ts';
-
-/** Something that a verification did not or cannot check. `code` never changes its meaning. */
-export interface Limit {
-  readonly code: string;
-  readonly text: string;
-}
 
 /** Data other than sets and chains that was not read. */
 export interface Unread {

@@ -12,6 +12,7 @@ import {
 import { Seq, Sha256 } from '../../core/names.ts';
 import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
+import type { MemberReport } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { buildDeliverableObjectIndex } from '../chain/shared-objects.ts';
 import type { Document } from '../documents.ts';
@@ -26,7 +27,7 @@ import {
   requireSignedDocument,
   type SignedDocument,
 } from '../members/documents.ts';
-import type { MemberHeads, MemberReport } from '../members/verify-deliveries.ts';
+import type { MemberHeads } from '../members/verify-deliveries.ts';
 import type { MemberVerifyContext } from '../members/verify-documents.ts';
 import { verifyDestinationMatchesRegistration, verifyMemberVersions } from '../members/verify-registry.ts';
 import { readOrAddFinding } from '../verify-log.ts';
@@ -98,14 +99,8 @@ async function verifyMemberSinceCheckpoint(
   let newest: SignedDocument<DeliveryReceipt> | undefined;
   let state: ReceiptContext = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
   let { isAhead } = known;
-  for await (const receipt of readDocumentsSinceCheckpoint(
-    context,
-    RECEIPTS,
-    member,
-    known.receipts,
-    receipts,
-    findings,
-  )) {
+  const newReceipts = readDocumentsSinceCheckpoint(context, RECEIPTS, member, known.receipts, receipts, findings);
+  for await (const receipt of newReceipts) {
     const { key, value } = receipt;
     signers.add(value.signer);
     if (newest === undefined) state = buildContextAfterReceipt(value, shared, units);
@@ -127,14 +122,8 @@ async function verifyMemberSinceCheckpoint(
     newest = receipt;
   }
   let last: ReadBack | undefined;
-  for await (const { key, value } of readDocumentsSinceCheckpoint(
-    context,
-    PROOFS,
-    member,
-    known.proofs,
-    proofs,
-    findings,
-  )) {
+  const newProofs = readDocumentsSinceCheckpoint(context, PROOFS, member, known.proofs, proofs, findings);
+  for await (const { key, value } of newProofs) {
     signers.add(value.signer);
     if (value.seq !== known.proofs?.seq) {
       findings.push(...verifyDestinationMatchesRegistration(key, value, registry));
@@ -147,19 +136,14 @@ async function verifyMemberSinceCheckpoint(
   const tooMany = isOfNewest && last !== undefined && last.proven > newest.value.totals.unproven;
   const isDamaged = READ_BACK_FAULTS.includes(last?.fault?.name ?? '') && newest.value.since <= (last?.since ?? 0);
   if (last !== undefined && (isDamaged || last.receipts > receipts || tooMany)) {
-    findings.push(
-      createViolation(
-        'READ_BACK_WRONG',
-        getReadBackKey(member, last.seq),
-        `${getReadBackKey(member, last.seq)} is in doubt`,
-      ),
-    );
+    const key = getReadBackKey(member, last.seq);
+    findings.push(createViolation('READ_BACK_WRONG', key, `${key} is in doubt`));
   }
   return newest;
 }
 
 /** The newest document of the checkpoint, and all later ones, each with a good signature by a trusted key. */
-async function* readDocumentsSinceCheckpoint<T extends MemberDocument & { readonly network: string }>(
+async function* readDocumentsSinceCheckpoint<T extends MemberDocument>(
   { vault, network, trust }: MemberVerifyContext,
   kind: DocumentKind<T>,
   member: string,
@@ -168,10 +152,8 @@ async function* readDocumentsSinceCheckpoint<T extends MemberDocument & { readon
   findings: Finding[],
 ): AsyncGenerator<SignedDocument<T>> {
   let before: SignedDocument<T> | undefined;
-  for await (const document of readSignedDocuments(vault, kind, member, {
-    after: (checkpointHead?.seq ?? 1) - 1,
-    last: lastSeq,
-  })) {
+  const after = (checkpointHead?.seq ?? 1) - 1;
+  for await (const document of readSignedDocuments(vault, kind, member, { after, last: lastSeq })) {
     const { key, value, sha256 } = document;
     const isKnown = value.seq === checkpointHead?.seq;
     if (!isKnown) assertCitesPrevious(before, document);

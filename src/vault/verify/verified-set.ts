@@ -4,6 +4,7 @@ import { formatSetId } from '../../core/names.ts';
 import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
+import type { SetReport } from '../../core/verify-report.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { NoSuchSet, readManifest, type StoredManifest } from '../manifests.ts';
 import { type SetStatus, verifyStoredSets } from '../sets/status.ts';
@@ -11,7 +12,6 @@ import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import type { SetVerification } from '../sets/verify-set.ts';
 import { resolveTrustedKeys } from '../trust.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
-import type { SetReport } from './verify.ts';
 import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
 
 /** A set whose documents have been verified. The bytes of its artifacts are checked when they are read. */

@@ -1,5 +1,5 @@
 import { formatSetId } from '../../core/names.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
+import { createNote, createViolation, type Finding } from '../../core/proof.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -18,7 +18,9 @@ import {
   parseKeyNumber,
 } from '../layout.ts';
 import { readLease } from '../leases.ts';
+import { listKeys } from '../listing.ts';
 import { findSlotManifest, SETS } from '../manifest-log.ts';
+import { readLog } from '../numbered.ts';
 import { checkTrustedSignature, type Trust, toFingerprint, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
 import { readOrAddFinding, SIGNER_UNTRUSTED, type VerifyContext } from '../verify-log.ts';
 import { createDrillCopyCheck, findDrillGaps } from './verify-drill-order.ts';
@@ -63,20 +65,15 @@ export function listSignerNotes(
   publicKeys: readonly string[],
 ): Finding[] {
   const given = new Set(publicKeys.map(toFingerprint));
-  const createNote = (code: string, fingerprint: string, text: string): Finding => ({
-    level: 'note',
-    code,
-    about: getPublicKeyObjectKey(fingerprint),
-    text,
-  });
+  const noteKey = (code: string, key: string, text: string) => createNote(code, getPublicKeyObjectKey(key), text);
   const successors = [...newestManifestSigners].filter((key) => trust.has(key) && !given.has(key));
   const unknown = trust.size === 0 ? [] : [...signers].filter((key) => !trust.has(key));
   return [
     ...successors.map((key) =>
-      createNote('SIGNER_SUCCEEDED', key, `${key} signs now: a key that you gave endorses it as its successor`),
+      noteKey('SIGNER_SUCCEEDED', key, `${key} signs now: a key that you gave endorses it as its successor`),
     ),
     ...unknown.map((key) =>
-      createNote(SIGNER_UNTRUSTED, key, `no key that you gave endorses ${key}. ${UNKNOWN_SIGNER_REMEDY}`),
+      noteKey(SIGNER_UNTRUSTED, key, `no key that you gave endorses ${key}. ${UNKNOWN_SIGNER_REMEDY}`),
     ),
   ];
 }
@@ -94,7 +91,7 @@ export async function verifyLeases(
   isNew: (key: string) => boolean,
 ): Promise<Finding[]> {
   let before: { slot: string; n: number } | undefined;
-  const keys = (await Array.fromAsync(vault.list('leases/'))).map(({ key }) => key);
+  const keys = await listKeys(vault, 'leases/');
   const read = await mapConcurrent(keys.filter(isNew), async (key) => {
     const leaseFindings: Finding[] = [];
     if (PROGRESS_RECORD_KEY_PATTERN.test(key))
@@ -150,7 +147,7 @@ export async function verifyDrills(
   { vault, network, trust }: Pick<VerifyContext, 'vault' | 'network' | 'trust'>,
   isNew: (key: string) => boolean,
 ): Promise<Finding[]> {
-  const keys = (await Array.fromAsync(vault.list('drills/'))).map(({ key }) => key);
+  const keys = await listKeys(vault, 'drills/');
   const findEarlierCopy = createDrillCopyCheck(vault, keys);
   const results = await mapConcurrent(
     keys.filter((key) => parseKeyNumber(key) !== undefined && isNew(key)),
@@ -173,18 +170,10 @@ export async function verifyDrills(
  * Checkpoints do not cover this log.
  */
 export async function verifyRestoreLog(vault: Vault, trust: Trust): Promise<Finding[]> {
-  const keys = (await Array.fromAsync(vault.list('restores/'))).map(({ key }) => key);
-  const results = await mapConcurrent(
-    keys.filter((key) => parseKeyNumber(key) !== undefined),
-    async (key) => {
-      const entry = await readOrAddFinding([], key, () => readDocument(vault, key, RestoreEntry));
-      if (entry === undefined) return [];
-      return [
-        ...(await verifyTrustedSignature(vault, trust, entry)),
-        ...(await verifySetNamedByRestoreEntry(vault, entry)),
-      ];
-    },
-  );
+  const results = await mapConcurrent(await readLog(vault, 'restores/', RestoreEntry), async (entry) => [
+    ...(await verifyTrustedSignature(vault, trust, entry)),
+    ...(await verifySetNamedByRestoreEntry(vault, entry)),
+  ]);
   return results.flat();
 }
 

@@ -2,10 +2,10 @@ import type * as z from 'zod';
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { type Document, readDocument } from '../documents.ts';
+import type { Document } from '../documents.ts';
 import { NODE_RECORD_SCHEMAS, type NodeRecord } from '../node-records.ts';
 import { listDocumentNumbers, toLog } from '../numbered.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { readLogEntry } from '../verify-log.ts';
 
 type RecordKind = readonly [folder: string, schema: z.ZodType<NodeRecord>];
 
@@ -36,17 +36,13 @@ async function verifyNumberedRecordsOfNode(
   const findings: Finding[] = [];
   const log = toLog(`${folder}/${node}/`);
   const numbers = await listDocumentNumbers(vault, log.prefix);
-  const read = await mapConcurrent(numbers, async (n) => {
-    const own: Finding[] = [];
-    const key = log.keyOf(n);
-    return { n, key, own, document: await readOrAddFinding(own, key, () => readDocument(vault, key, schema)) };
-  });
+  const read = await mapConcurrent(numbers, async (n) => ({
+    n,
+    ...(await readLogEntry(vault, log.keyOf(n), schema, 'LINK_MISSING', 'versions')),
+  }));
   let before: Document<NodeRecord> | undefined;
-  for (const { n, key, own, document } of read) {
+  for (const { n, findings: own, document } of read) {
     findings.push(...own);
-    if (document === undefined && own.length === 0) {
-      findings.push(createViolation('LINK_MISSING', key, `${key} is missing, but newer versions exist`));
-    }
     if (document !== undefined) findings.push(...verifyRecordPlace(document, { node, n, network }, before));
     before = document;
   }

@@ -4,11 +4,11 @@ import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { formatSetId, type NetworkName, NodeName, Seq } from '../../core/names.ts';
-import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
+import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { SeenLog } from '../../core/seen.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import type { Comparison } from '../../core/sets/positions.ts';
 import type { Vault } from '../../core/vault.ts';
+import type { Limit, MemberReport, SetReport, Status } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { type HistoryReport, type VerifiedManifest, verifyHistory } from '../chain/verify-history.ts';
@@ -19,7 +19,6 @@ import { hasObjects } from '../listing.ts';
 import { listVaultSubfolderNames, type StoredManifest } from '../manifests.ts';
 import {
   listMemberHeads,
-  type MemberReport,
   verifyMemberDeliveries,
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
@@ -29,10 +28,11 @@ import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifyBackupContents } from '../sets/verify-set.ts';
 import { resolveTrustedKeys, type Trust } from '../trust.ts';
 import { describeNestedVaults, noteObjectsOutsideVaultLayout } from '../uncited.ts';
+import type { BytesOptions } from '../verify-bytes.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 import { type CheckpointBaseline, type LogEntry, readOrAddFinding, verifyManifestLog } from '../verify-log.ts';
 import { verifySize } from '../verify-size.ts';
-import { type Limit, listSkippedChecks, listUnverifiableClaims, type Unread } from './limits.ts';
+import { listSkippedChecks, listUnverifiableClaims, type Unread } from './limits.ts';
 import { verifyMembersSinceCheckpoint } from './members-since.ts';
 import { verifyStoredReports } from './report-files.ts';
 import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
@@ -40,10 +40,7 @@ import { listSignerNotes, verifyDrills, verifyLeases, verifyPublicKeys, verifyRe
 import { verifyLedgerRecords } from './verify-records.ts';
 import { verifyUnsignedRecords } from './verify-unsigned.ts';
 
-export type Status = 'proven' | 'violated' | 'unknown';
-
-export interface VerifyOptions {
-  readonly vault: Vault;
+export interface VerifyOptions extends BytesOptions {
   /** PEM, from outside the vault. Without any, no signature can be verified, and the result is `unknown` at best. */
   readonly publicKeys: readonly string[];
   readonly lookupProtocol: (name: string) => Protocol;
@@ -71,21 +68,6 @@ export interface VerifyOptions {
   readonly known?: CheckpointBaseline<Checkpoint>;
   /** How many of each log's newest manifests the next checkpoint omits, so that they are always verified again. */
   readonly alwaysProved?: number;
-  readonly onBytes?: (count: number, about: string) => void;
-  readonly signal?: AbortSignal;
-}
-
-export interface SetReport {
-  readonly set: string;
-  readonly slot: string | undefined;
-  readonly sealedAt: string | undefined;
-  readonly status: Status;
-  /** Retention has removed the set's artifacts. Its documents are still verified. */
-  readonly expired: boolean;
-  readonly comparisons: readonly Comparison[];
-  readonly findings: readonly Finding[];
-  /** Artifact bytes read. */
-  readonly bytes: number;
 }
 
 export interface VerifyReport {
@@ -334,15 +316,8 @@ export function withVaultFindings(report: VerifyReport, extraFindings: readonly 
   return { ...all, status: getWorstFindingStatus(collectAllFindings(all)) };
 }
 
-const collectAllFindings = ({
-  findings,
-  sets,
-  chains,
-  members,
-}: Pick<VerifyReport, 'findings' | 'sets' | 'chains' | 'members'>): Finding[] => [
-  ...findings,
-  ...[...sets, ...chains, ...members].flatMap((each) => each.findings),
-];
+const collectAllFindings = (report: Pick<VerifyReport, 'findings' | 'sets' | 'chains' | 'members'>): Finding[] =>
+  [report, ...report.sets, ...report.chains, ...report.members].flatMap(({ findings }) => findings);
 
 const getLogHeads = (trails: readonly SeenLog[]): VerifyReport['heads'] =>
   trails.flatMap(({ node, seals }) => seals.slice(-1).map(({ seq, sha256 }) => ({ node, seq, sha256 })));
@@ -376,12 +351,7 @@ async function buildSetReport(
   const findings = [...entry.findings, ...proof.findings, ...verifyReceiptContents(proof)];
   let bytes = 0;
   if (expired) {
-    findings.push({
-      level: 'note',
-      code: 'EXPIRED',
-      about: setId,
-      text: `${setId} expired: ${entry.tombstone.value.reasons.join('; ')}`,
-    });
+    findings.push(createNote('EXPIRED', setId, `${setId} expired: ${entry.tombstone.value.reasons.join('; ')}`));
   } else {
     const missing: Finding[] = [];
     const parts = await listArtifactsWithTheirChunks(options.vault, proof.artifacts, missing);

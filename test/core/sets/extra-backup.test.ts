@@ -58,3 +58,9 @@ test('a cause that has used up its backups does not hold up another', () => {
   const needs = (['identities', 'changes'] as const).map((cause) => ({ cause, text: '' }));
   expect(chooseBackupNeed(needs, { isHeld: false, taken }, 60, minute(100))?.cause).toBe('changes');
 });
+
+test('no backup starts while the node is held, whatever it needs', () => {
+  const needs = (['missed', 'identities'] as const).map((cause) => ({ cause, text: '' }));
+  expect(chooseBackupNeed(needs, { isHeld: false, taken: [] }, 60, minute(100))?.cause).toBe('missed');
+  expect(chooseBackupNeed(needs, { isHeld: true, taken: [] }, 60, minute(100))).toBeUndefined();
+});

@@ -2,6 +2,7 @@ import { toInstant } from '../../../core/names.ts';
 import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
 import { type Captured, CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
+import { toByteStream } from '../../../io/chunks.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { openSession, queryRequiredValue } from '../../../io/postgres/sessions/session.ts';
 import type { Session } from '../../../io/postgres/sessions/session-port.ts';
@@ -125,8 +126,4 @@ async function isLogOnAnotherVolume(session: Session): Promise<boolean | undefin
     const { detail = error.message } = (error.cause ?? {}) as { readonly detail?: string };
     return /\b42$/m.test(detail) || undefined;
   }
-}
-
-async function* toByteStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
-  yield bytes;
 }

@@ -8,12 +8,11 @@ import { getComponentBytes, getSetBytes } from '../../../core/sets/chunks.ts';
 import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
 import { NoSuchKey, type Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { readDocument } from '../../../vault/documents.ts';
+import { readIfIntact } from '../../../vault/documents.ts';
 import { getManifestKey } from '../../../vault/layout.ts';
 import { NoSuchSet, readManifest, readTombstone, type StoredManifest } from '../../../vault/manifests.ts';
 import { type Catalogue, openCatalogue } from '../../../vault/sets/catalogue.ts';
 import { RetentionRefused } from '../../../vault/sets/retain.ts';
-import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { getNodeRetention } from '../../backup/snapshot-budget.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { previewRetention } from '../../status/plan/node-plan.ts';
@@ -139,8 +138,8 @@ export async function readCapture(
   endKey: string,
 ): Promise<CaptureJson> {
   const [start, end] = await Promise.all([
-    readOrAddFinding([], startKey, () => readDocument(vault, startKey, StartReceipt)),
-    readOrAddFinding([], endKey, () => readDocument(vault, endKey, EndReceipt)),
+    readIfIntact(vault, startKey, StartReceipt),
+    readIfIntact(vault, endKey, EndReceipt),
   ]);
   return {
     component,

@@ -1,6 +1,7 @@
 import { toInstant } from '../../../core/names.ts';
 import type { ByteFilter, Clock, Encryption, Signer } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { toByteStream } from '../../../io/chunks.ts';
 import { compressZstdSync, createCompressor, createDecompressor } from '../../../vault/compression.ts';
 import { getLightningKey, getLightningPrefix } from '../../../vault/layout.ts';
 import { findNewestNumber } from '../../../vault/numbered.ts';
@@ -102,7 +103,3 @@ export async function openPayload({ header, payload }: Entry, decrypt: ByteFilte
 /** `buffer` of `node:stream/consumers` makes one more copy. */
 const joinChunks = async (chunks: AsyncIterable<Uint8Array>): Promise<Buffer> =>
   Buffer.concat(await Array.fromAsync(chunks));
-
-async function* toByteStream(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  if (bytes.length > 0) yield bytes;
-}

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { listChainCompanionNodes } from '../../../config/payloads.ts';
+import { LeftoverDatabase } from '../../../core/restore/leftover-databases.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
@@ -15,17 +16,7 @@ export interface RemoveRequest {
   readonly databases: readonly string[];
 }
 
-export const LeftoverDatabaseJson = z.strictObject({
-  database: z.string(),
-  kind: z.enum(['unfinished', 'before', 'taken-back']),
-  set: z.string(),
-  plan: z.string().nullable(),
-  at: z.string().nullable(),
-  removable: z.boolean(),
-  when: z.string(),
-  server: z.string(),
-  bytes: z.number().nullable(),
-});
+export const LeftoverDatabaseJson = LeftoverDatabase.extend({ server: z.string(), bytes: z.number().nullable() });
 
 export const RemoveJson = z.strictObject({ databases: z.array(LeftoverDatabaseJson) });
 export type RemoveResult = Json<typeof RemoveJson>;

@@ -5,8 +5,8 @@ import { findPgBackRestReference } from '../../../core/sets/pgbackrest.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { removeAbandonedTestFolders, withTestFolder } from '../../../local/test-folder.ts';
+import { readIfIntact } from '../../../vault/documents.ts';
 import { readManifest } from '../../../vault/manifests.ts';
-import { readIfIntact } from '../../../vault/summaries.ts';
 import type { VaultContext } from '../../shared/context.ts';
 
 /** Runs a restore test, scheduled or manual, in a guarded folder below `dir` or the config's. Rejects like `withTestFolder`. */

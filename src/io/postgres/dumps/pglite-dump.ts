@@ -2,6 +2,7 @@ import type { PGlite } from '@electric-sql/pglite';
 import { getErrorCode } from '../../../core/errors.ts';
 import { toInstant } from '../../../core/names.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
+import { toByteStream } from '../../chunks.ts';
 import { NoPostgresTools } from '../tool-folder.ts';
 import type { DumpOptions } from './dump.ts';
 import { summarizeDump } from './reader.ts';
@@ -27,19 +28,15 @@ export async function dumpPglite(database: PGlite, options: PgliteDumpOptions): 
   await database.exec('ROLLBACK; RESET ALL');
   await database.query(`SELECT set_config('search_path', $1, false)`, [rows[0]?.path]);
   const bytes = new Uint8Array(await file.arrayBuffer());
-  const { summary } = await summarizeDump(PLAIN_DUMP, toSingleChunkStream(bytes));
+  const { summary } = await summarizeDump(PLAIN_DUMP, toByteStream(bytes));
   const reading = await options.readPositions(
-    async (queries) => (await summarizeDump(PLAIN_DUMP, toSingleChunkStream(bytes), queries)).facts,
+    async (queries) => (await summarizeDump(PLAIN_DUMP, toByteStream(bytes), queries)).facts,
   );
   options.onProgress?.({ bytes: bytes.length, of: bytes.length });
-  const artifact = await options.store(toSingleChunkStream(bytes));
+  const artifact = await options.store(toByteStream(bytes));
   const versions = { server: `PGlite ${summary.serverVersion}`, pg_dump: summary.dumpVersion ?? 'unknown' };
   const endedAt = toInstant(options.clock.now());
   return { startedAt, endedAt, artifacts: [artifact], reading, versions, notes: {} };
-}
-
-async function* toSingleChunkStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
-  yield bytes;
 }
 
 /** Only the demo and its backups need PGlite, so it is an optional dependency. Rejects with `NoPostgresTools`. */

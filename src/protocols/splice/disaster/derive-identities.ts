@@ -1,5 +1,6 @@
 import { formatSetId } from '../../../core/names.ts';
 import { quoteShellPath } from '../../../core/shell-quote.ts';
+import { toByteStream } from '../../../io/chunks.ts';
 import { sha256 } from '../../../io/digest.ts';
 import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
 import { NotADump } from '../../../io/postgres/errors.ts';
@@ -10,7 +11,6 @@ import { NoIdentitiesInDump } from './errors.ts';
 import { DeriveIdentitiesJson } from './json.ts';
 import { PUBLIC_KEY } from './options.ts';
 import { parseParticipantId } from './participant-ids.ts';
-import { toSingleChunkStream } from './recover.ts';
 import { buildIdentitiesFromRows, type Fail, IDENTITY_TABLES } from './stored-identities.ts';
 
 /** Rebuilds the identities from the participant's database, for a node whose validator app never exported them. */
@@ -51,7 +51,7 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       const file = await ports.resolveNewFilePath(
         typeof to === 'string' ? to : `identities-${parseParticipantId(facts.id).name}.json`,
       );
-      await ports.writeSecret(file, toSingleChunkStream(body));
+      await ports.writeSecret(file, toByteStream(body));
       const data = {
         node: node.name,
         from: title,

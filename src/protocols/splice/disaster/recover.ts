@@ -2,6 +2,7 @@ import { formatSetId, toInstant } from '../../../core/names.ts';
 import { describeAbsentIdentities, findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
+import { toByteStream } from '../../../io/chunks.ts';
 import { sha256 } from '../../../io/digest.ts';
 import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
@@ -136,7 +137,7 @@ async function loadIdentitiesFromFileOrSet({ name }: SpliceNode, ports: LedgerCo
     ports.resolveNewFilePath(to ?? `identities-${newParticipantName}.json`);
   const writeIdentitiesFile = async (newParticipantName: string): Promise<string> => {
     const file = await resolveIdentitiesFilePath(newParticipantName);
-    await ports.writeSecret(file, toSingleChunkStream(dump));
+    await ports.writeSecret(file, toByteStream(dump));
     return file;
   };
   return {
@@ -349,8 +350,4 @@ async function readAllBytes(bytes: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const all = Buffer.concat(chunks);
   for (const chunk of chunks) chunk.fill(0);
   return all;
-}
-
-export async function* toSingleChunkStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
-  yield bytes;
 }

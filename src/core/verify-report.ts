@@ -1,0 +1,53 @@
+import * as z from 'zod';
+import type { Json } from './json.ts';
+import { DeliveryTotals } from './members/delivery.ts';
+import { Sha256 } from './names.ts';
+import { Comparison } from './sets/positions.ts';
+
+export const VerifyStatusJson = z.enum(['proven', 'violated', 'unknown']);
+export type Status = z.infer<typeof VerifyStatusJson>;
+
+/**
+ * One result of a verification. `violation`: a check failed. `unknown`: it cannot be checked here. `note`: for
+ * information only. The meaning of a `code` never changes.
+ */
+export const FindingJson = z.object({
+  level: z.enum(['violation', 'unknown', 'note']),
+  code: z.string(),
+  /** The component, key or chain that the finding concerns. */
+  about: z.string(),
+  text: z.string(),
+});
+
+/** Something that a verification did not or cannot check. `code` never changes its meaning. */
+export const Limit = z.object({ code: z.string(), text: z.string() });
+export type Limit = Json<typeof Limit>;
+
+export const SetReport = z.object({
+  set: z.string(),
+  slot: z.string().optional(),
+  sealedAt: z.string().optional(),
+  status: VerifyStatusJson,
+  /** Retention has removed the set's artifacts. Its documents are still verified. */
+  expired: z.boolean(),
+  comparisons: z.array(Comparison),
+  findings: z.array(FindingJson),
+  /** Artifact bytes read. */
+  bytes: z.int(),
+});
+export type SetReport = Json<typeof SetReport>;
+
+/** The result for one member's receipts and proofs. */
+export const MemberReport = z.object({
+  member: z.string(),
+  status: VerifyStatusJson,
+  /** Number of the newest receipt and of the newest proof, over all registrations. */
+  receipts: z.int(),
+  proofs: z.int(),
+  /** From the newest receipt; null if none can be read. */
+  totals: DeliveryTotals.nullable(),
+  /** The newest receipt. Compare it with a copy from elsewhere: nothing else shows a missing last receipt. */
+  head: z.object({ seq: z.int(), sha256: Sha256 }).nullable(),
+  findings: z.array(FindingJson),
+});
+export type MemberReport = Json<typeof MemberReport>;
