@@ -2,7 +2,7 @@ import type { KMSClient } from '@aws-sdk/client-kms';
 import { Stanza } from 'age-encryption';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
 import { createAgeEncryption, decryptWithCustomIdentity, encryptToRecipients } from '../io/age.ts';
-import { splitOffHead, toByteStream } from '../io/chunks.ts';
+import { readAllBytes, splitOffHead, toByteStream } from '../io/chunks.ts';
 import { createEnvelopeDecryption, createKmsEncryption, type UnwrapKey } from './kms-envelope.ts';
 
 /** The age stanza whose body is the file key in a KMS envelope (`spec/formats/kms-envelope-v1.md`). */
@@ -49,7 +49,4 @@ export function createDeployedDecryption(unwrap: UnwrapKey): ByteFilter {
   };
 }
 
-async function applyFilter(filter: ByteFilter, bytes: Uint8Array): Promise<Uint8Array> {
-  // Copied, because a chunk is valid only until the next one.
-  return Buffer.concat(await Array.fromAsync(filter(toByteStream(bytes)), (chunk) => Buffer.from(chunk)));
-}
+const applyFilter = (filter: ByteFilter, bytes: Uint8Array) => readAllBytes(filter(toByteStream(bytes)));

@@ -102,3 +102,14 @@ function prependChunk(first: Uint8Array, iterator: AsyncIterator<Uint8Array>): R
 export async function* toByteStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
   yield bytes;
 }
+
+/** Joins copies of a stream's chunks, and overwrites those. If the bytes are secret, the caller overwrites the result. */
+export async function readAllBytes(source: AsyncIterable<Uint8Array>): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  try {
+    for await (const chunk of source) chunks.push(Buffer.from(chunk));
+    return Buffer.concat(chunks);
+  } finally {
+    for (const chunk of chunks) chunk.fill(0);
+  }
+}

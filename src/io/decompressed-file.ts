@@ -21,7 +21,7 @@ const RETAINED_CHUNK_BYTES = 128 * 1024;
 
 /** Opens a file. The first bytes decide how it is compressed, not the name. */
 export async function openDecompressed(file: string): Promise<DecompressedFile> {
-  const handle = await openFile(file);
+  await using handle = await openFile(file);
   try {
     const { size } = await handle.stat();
     const head = Buffer.alloc(MAGIC_BYTES);
@@ -34,8 +34,6 @@ export async function openDecompressed(file: string): Promise<DecompressedFile> 
     return { compression, size, bytes: streamDecompressedBytes };
   } catch (error) {
     throw new FileUnreadable(file, { cause: error });
-  } finally {
-    await handle.close();
   }
 }
 
@@ -49,17 +47,13 @@ async function openFile(file: string): Promise<FileHandle> {
 
 /** Reuses one buffer for all chunks. */
 async function* streamFileWithReusedBuffer(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
-  const handle = await openFile(file);
-  try {
-    const buffer = Buffer.alloc(CHUNK_BYTES);
-    for (;;) {
-      const { bytesRead } = await readChunk(handle, buffer, file);
-      if (bytesRead === 0) return;
-      onRead(bytesRead);
-      yield buffer.subarray(0, bytesRead);
-    }
-  } finally {
-    await handle.close();
+  await using handle = await openFile(file);
+  const buffer = Buffer.alloc(CHUNK_BYTES);
+  for (;;) {
+    const { bytesRead } = await readChunk(handle, buffer, file);
+    if (bytesRead === 0) return;
+    onRead(bytesRead);
+    yield buffer.subarray(0, bytesRead);
   }
 }
 

@@ -3,3 +3,9 @@ import type { Digest } from '../core/canonical.ts';
 import type { Sha256 } from '../core/names.ts';
 
 export const sha256: Digest = (bytes) => createHash('sha256').update(bytes).digest('hex') as Sha256;
+
+export async function computeStreamSha256(bytes: AsyncIterable<Uint8Array>): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of bytes) hash.update(chunk);
+  return hash.digest('hex');
+}

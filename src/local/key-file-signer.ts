@@ -36,21 +36,17 @@ export async function generateSigningKeyFile(path: string): Promise<string> {
 }
 
 async function readPrivateKeyFile(path: string): Promise<string> {
-  const file = await open(path).catch((cause: unknown) => {
+  await using file = await open(path).catch((cause: unknown) => {
     throw createOpenError(path, cause);
   });
-  try {
-    const stats = await file.stat();
-    const { mode, size } = stats;
-    if (stats.isDirectory()) throw new KeyFileUnusable(path, 'it is a folder');
-    // On Windows the mode does not say who may read.
-    if (isAccessibleToOthers(stats, process.getuid?.()) && process.platform !== 'win32')
-      throw new KeyFileExposed(path, mode);
-    if (size > MAX_SIGNING_KEY_BYTES) throw new KeyFileUnusable(path, `it has ${size} bytes, more than a key`);
-    return decodeText(await file.readFile());
-  } finally {
-    await file.close();
-  }
+  const stats = await file.stat();
+  const { mode, size } = stats;
+  if (stats.isDirectory()) throw new KeyFileUnusable(path, 'it is a folder');
+  // On Windows the mode does not say who may read.
+  if (isAccessibleToOthers(stats, process.getuid?.()) && process.platform !== 'win32')
+    throw new KeyFileExposed(path, mode);
+  if (size > MAX_SIGNING_KEY_BYTES) throw new KeyFileUnusable(path, `it has ${size} bytes, more than a key`);
+  return decodeText(await file.readFile());
 }
 
 /**

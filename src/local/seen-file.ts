@@ -39,15 +39,11 @@ export async function readSeenFile(path: string): Promise<Seen | undefined> {
 
 async function readRegularFileWithSizeLimit(path: string): Promise<Uint8Array> {
   // `O_NONBLOCK`: if the path is a named pipe, a plain open would hang until something writes to it.
-  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  try {
-    const stats = await file.stat();
-    if (!stats.isFile() || stats.size > MAX_FILE_BYTES)
-      throw new Error(`${path} is not a file of at most ${MAX_FILE_BYTES} bytes`);
-    return await file.readFile();
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  const stats = await file.stat();
+  if (!stats.isFile() || stats.size > MAX_FILE_BYTES)
+    throw new Error(`${path} is not a file of at most ${MAX_FILE_BYTES} bytes`);
+  return await file.readFile();
 }
 
 /**

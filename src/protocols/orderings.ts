@@ -6,10 +6,13 @@ import type { ProtocolOrdering } from './protocol.ts';
 const orderings: readonly ProtocolOrdering[] = Object.values(listed);
 
 /** Finds a protocol's order without its other code, so that Lambdas stay small. Throws `UnknownProtocol`. */
-export function getProtocolOrdering(name: string): ProtocolOrdering {
-  const ordering = orderings.find((each) => each.name === name);
-  if (ordering === undefined) throw new UnknownProtocol(name);
-  return ordering;
+export const getProtocolOrdering = (name: string): ProtocolOrdering => requireByName(orderings, name);
+
+/** Throws `UnknownProtocol`. */
+export function requireByName<T extends { readonly name: string }>(all: readonly T[], name: string): T {
+  const found = all.find((each) => each.name === name);
+  if (found === undefined) throw new UnknownProtocol(name);
+  return found;
 }
 
 export const UnknownProtocol = defineError('UnknownProtocol', 'usage', (name: string) => {

@@ -2,15 +2,11 @@ import type { Fetched } from './fetched.ts';
 import type { Ledger, SetLedger } from './ledger.ts';
 import { ledgers } from './ledgers.ts';
 import type { SetNode } from './node-schema.ts';
-import { UnknownProtocol } from './orderings.ts';
+import { requireByName, UnknownProtocol } from './orderings.ts';
 import type { Protocol } from './protocol.ts';
 
 /** Finds a ledger by the `protocol` of a node. Throws `UnknownProtocol`. */
-export function getLedger(name: string): Ledger {
-  const ledger = ledgers.find((each) => each.name === name);
-  if (ledger === undefined) throw new UnknownProtocol(name);
-  return ledger;
-}
+export const getLedger = (name: string): Ledger => requireByName(ledgers, name);
 
 /** Like `getLedger`, but only for ledgers that are backed up as sets. */
 export function getSetLedger(name: string): SetLedger {

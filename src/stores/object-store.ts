@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { defineError, getErrorMessage, LedgerholdError } from '../core/errors.ts';
+import { defineError, getErrorMessage, ignoreError, LedgerholdError } from '../core/errors.ts';
 import { normalizeServerUrl } from '../core/normalize-url.ts';
 import { KeyTaken, NoSuchKey, type StoredObject, type Vault, VaultUnavailable, VaultUnfit } from '../core/vault.ts';
 import { hashStream } from '../io/hash-stream.ts';
@@ -210,10 +210,7 @@ const PASSED_KEY = `${TEST_FOLDER}/fit.txt`;
 async function probeVault(vault: Vault, retest: boolean): Promise<boolean> {
   if (!retest && (await vault.stat(PASSED_KEY)) !== undefined) return true;
   const body = Buffer.from('Written by Ledgerhold to see that a vault can be here.\n');
-  const upload = () =>
-    vault.writeOnce(TEST_KEY, Readable.from([body])).catch((error: unknown) => {
-      if (!(error instanceof KeyTaken)) throw error;
-    });
+  const upload = () => vault.writeOnce(TEST_KEY, Readable.from([body])).catch(ignoreError(KeyTaken));
   await upload();
   if ((await upload()) !== undefined || (await vault.putOnce(TEST_KEY, body))) {
     const message = `the server of ${vault.url} overwrites objects although it is asked not to: backups could be lost there`;

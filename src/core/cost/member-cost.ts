@@ -166,17 +166,12 @@ function estimateCostsPaidByMember(load: MemberLoad, prices: Prices): MemberCost
   const { history, run, runsAMonth, ownKey, reads, elsewhere } = load;
   const put = computeTotals(load, ({ objects }) => objects);
   const held = (history.bytes + run.bytes * runsAMonth) / GIGABYTE;
-  const createMemberCostLine = (
-    label: string,
-    calculation: string,
-    backfillDollars: number,
-    monthlyDollars: number,
-  ): MemberCostLine => ({
+  const createMemberCostLine = (what: string, how: string, backfill: number, month: number): MemberCostLine => ({
     payer: 'member',
-    what: label,
-    how: calculation,
-    backfill: backfillDollars,
-    month: monthlyDollars,
+    what,
+    how,
+    backfill,
+    month,
   });
   // S3 copies a file in three requests: it begins an upload, copies, and ends the upload.
   const requests = computeTotals(load, ({ objects, files }) => objects + 2 * files);

@@ -39,4 +39,3 @@ export const CopyQueryResult = z.record(
     ),
   ),
 );
-export type CopyQueryResult = z.infer<typeof CopyQueryResult>;

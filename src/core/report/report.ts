@@ -33,7 +33,6 @@ export type Citation = z.infer<typeof Citation>;
 
 /** A part of the period in which the RPO was exceeded, backups were off, or the vault says nothing. */
 export const Gap = z.strictObject({ from: Instant, to: Instant, kind: z.enum(['exceeded', 'off', 'unknown']) });
-export type Gap = z.infer<typeof Gap>;
 
 export const Row = z.strictObject({
   /** A node, a member, or `vault`. */

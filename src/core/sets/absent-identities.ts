@@ -40,6 +40,10 @@ export const AbsentIdentities = z.strictObject({
 });
 export type AbsentIdentities = z.infer<typeof AbsentIdentities>;
 
+/** The id of the Canton participant that a backup's facts name. */
+export const findParticipantId = (facts: Readonly<Record<string, string>> = {}): string | undefined =>
+  Object.entries(facts).find(([name, value]) => name.endsWith('.identity') && value.startsWith('PAR::'))?.[1];
+
 /** The reading of an `identities` component, captured or absent: it only names the node. */
 export const toIdentitiesReading = (identity: string): Reading => ({
   status: 'known',

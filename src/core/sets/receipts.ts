@@ -19,7 +19,6 @@ export const Source = z.strictObject({
   /** Such as `postgres://db.internal:5432/validator` (no user, no password) or the endpoint's origin and path. */
   at: z.string(),
 });
-export type Source = z.infer<typeof Source>;
 
 /**
  * Written once before a capture begins. It cites the digests of *finished* receipts. This proves the order, because

@@ -140,12 +140,8 @@ async function queryWalArchiverStatus(
   source: PostgresSource,
   environment: NodeJS.ProcessEnv,
 ): Promise<WalArchiverStatus> {
-  const session = await openSession(parseConnection(source), { environment });
-  try {
-    return await readArchiver(session);
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(parseConnection(source), { environment });
+  return await readArchiver(session);
 }
 
 /** The oldest pgBackRest that supports each major version of PostgreSQL. Source: pgBackRest's release notes. */

@@ -132,19 +132,15 @@ const declaresReplication = ({ components }: SetNode): boolean =>
 
 async function inspectPrimary(source: PostgresSource, environment: Environment, shouldMeasureCommits: boolean) {
   const connection = parseConnection(source);
-  const session = await openSession(connection, { environment });
-  try {
-    const primary = await queryPrimaryReplicationStatus(session, connection);
-    return {
-      primary,
-      cost:
-        shouldMeasureCommits && detectReplicationMode(primary).mode === 'synchronous'
-          ? await tryMeasureCommitLatency(session)
-          : undefined,
-    };
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(connection, { environment });
+  const primary = await queryPrimaryReplicationStatus(session, connection);
+  return {
+    primary,
+    cost:
+      shouldMeasureCommits && detectReplicationMode(primary).mode === 'synchronous'
+        ? await tryMeasureCommitLatency(session)
+        : undefined,
+  };
 }
 
 /** Measures how long a commit takes. Undefined if the measurement fails, which is not worth a finding. */

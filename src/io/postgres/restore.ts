@@ -97,47 +97,39 @@ export async function restoreOpenedDump(
   };
   dump.watchBytes((bytes) => onProgress({ bytes }));
   const setup = buildSessionSetupSql(archive?.head.entries ?? [], jobLimit.concurrency);
-  const runner = createStatementRunner(connection, role, { ...options, setup });
+  await using runner = createStatementRunner(connection, role, { ...options, setup });
   const finish = async (leftOut: LeftOut[]) => {
     await options.onLoaded?.(leftOut, runner);
     return leftOut;
   };
-  try {
-    if (archive === undefined) {
-      await restorePlainDump(connection, owner === facts.user ? undefined : owner, dump.bytes, options);
-      return await finish(await analyzeTables({ runner, jobLimit }));
-    }
-    // A retry must not repeat what makes up for an old dump.
-    const dumpedBy = retry === undefined ? parseMajorVersion(archive.head.dumpVersion ?? '') : facts.version;
-    const context = { facts, creator: role ?? facts.user, owner, tablespace, dumped: dump.database, dumpedBy };
-    const entries = retry === undefined ? archive.head.entries : selectEntriesToRetry(archive.head.entries, retry);
-    const filler = new DatabaseFiller(entries, runner, context);
-    const checks = new SuspendedChecks(runner);
-    const runStep = filler.runLoadStep.bind(filler);
-    if (retry === undefined)
-      await applyDumpedSettings(
-        createStatementRunner(connection, role, { ...options, setup }),
-        database,
-        dump.database,
-      );
-    await filler.createPreDataObjects();
-    const steps = filler.listLoadSteps();
-    await new DatabaseLoader(archive, steps, { database, runner, runStep, checks, jobLimit, onProgress }).load();
-    filler.leftOut.push(...(await checks.restore(filler.buildSearchPathSql() ?? '', EMPTY_PATH)));
-    await filler.createDeferredObjects();
-    if (retry !== undefined) {
-      filler.appendRemainingOmissions();
-      const tried = new Set(entries.map(formatEntryTitle));
-      return [...retry.filter(({ what }) => !tried.has(what)), ...filler.leftOut];
-    }
-    // The database's properties may forbid further connections.
-    const unanalyzed = await analyzeTables({ runner, jobLimit }, filler.buildSearchPathSql());
-    await filler.applyDatabaseProperties(database, finalName);
-    filler.appendRemainingOmissions();
-    return await finish([...filler.leftOut, ...unanalyzed]);
-  } finally {
-    await runner.close();
+  if (archive === undefined) {
+    await restorePlainDump(connection, owner === facts.user ? undefined : owner, dump.bytes, options);
+    return await finish(await analyzeTables({ runner, jobLimit }));
   }
+  // A retry must not repeat what makes up for an old dump.
+  const dumpedBy = retry === undefined ? parseMajorVersion(archive.head.dumpVersion ?? '') : facts.version;
+  const context = { facts, creator: role ?? facts.user, owner, tablespace, dumped: dump.database, dumpedBy };
+  const entries = retry === undefined ? archive.head.entries : selectEntriesToRetry(archive.head.entries, retry);
+  const filler = new DatabaseFiller(entries, runner, context);
+  const checks = new SuspendedChecks(runner);
+  const runStep = filler.runLoadStep.bind(filler);
+  if (retry === undefined)
+    await applyDumpedSettings(createStatementRunner(connection, role, { ...options, setup }), database, dump.database);
+  await filler.createPreDataObjects();
+  const steps = filler.listLoadSteps();
+  await new DatabaseLoader(archive, steps, { database, runner, runStep, checks, jobLimit, onProgress }).load();
+  filler.leftOut.push(...(await checks.restore(filler.buildSearchPathSql() ?? '', EMPTY_PATH)));
+  await filler.createDeferredObjects();
+  if (retry !== undefined) {
+    filler.appendRemainingOmissions();
+    const tried = new Set(entries.map(formatEntryTitle));
+    return [...retry.filter(({ what }) => !tried.has(what)), ...filler.leftOut];
+  }
+  // The database's properties may forbid further connections.
+  const unanalyzed = await analyzeTables({ runner, jobLimit }, filler.buildSearchPathSql());
+  await filler.applyDatabaseProperties(database, finalName);
+  filler.appendRemainingOmissions();
+  return await finish([...filler.leftOut, ...unanalyzed]);
 }
 
 /** The entries that were left out, and those that belong to them, such as permissions. */
@@ -186,18 +178,14 @@ function buildSessionSetupSql(entries: readonly TocEntry[], jobs: number): strin
 }
 
 async function inspectRestoreTarget(connection: Connection, options: ToolOptions) {
-  const session = await openSession(connection, options);
-  try {
-    const facts = await queryServerFacts(session);
-    const owner = (await queryDatabaseOwner(session, connection.database)) ?? facts.user;
-    const tablespace = await queryRequiredValue(
-      session,
-      'SELECT spcname FROM pg_tablespace t JOIN pg_database ON dattablespace = t.oid WHERE datname = current_database()',
-    );
-    return { facts, owner, tablespace };
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(connection, options);
+  const facts = await queryServerFacts(session);
+  const owner = (await queryDatabaseOwner(session, connection.database)) ?? facts.user;
+  const tablespace = await queryRequiredValue(
+    session,
+    'SELECT spcname FROM pg_tablespace t JOIN pg_database ON dattablespace = t.oid WHERE datname = current_database()',
+  );
+  return { facts, owner, tablespace };
 }
 
 /** Whether a database on the source's server has no tables, views, sequences and indexes. */
@@ -206,16 +194,12 @@ export async function isDatabaseEmpty(
   database: string,
   options: ToolOptions,
 ): Promise<boolean> {
-  const session = await openSession({ ...parseConnection(source), database }, options);
-  try {
-    const found = await session.queryRows(
-      `SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-       WHERE n.nspname !~ '^pg_' AND n.nspname <> 'information_schema' LIMIT 1`,
-    );
-    return found.length === 0;
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession({ ...parseConnection(source), database }, options);
+  const found = await session.queryRows(
+    `SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+     WHERE n.nspname !~ '^pg_' AND n.nspname <> 'information_schema' LIMIT 1`,
+  );
+  return found.length === 0;
 }
 
 /** Reads facts from a database on the source's server, like `createFactsQuerier`, in a snapshot of its own. */
@@ -225,11 +209,7 @@ export async function queryDatabaseFacts(
   queries: readonly FactQuery[],
   options: ToolOptions,
 ): Promise<Facts> {
-  const session = await openSession({ ...parseConnection(source), database }, options);
-  try {
-    await beginReadOnlySnapshotTransaction(session);
-    return await createFactsQuerier(session)(queries);
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession({ ...parseConnection(source), database }, options);
+  await beginReadOnlySnapshotTransaction(session);
+  return await createFactsQuerier(session)(queries);
 }

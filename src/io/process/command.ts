@@ -47,32 +47,26 @@ export async function runDetached(
 ): Promise<string | undefined> {
   signal?.throwIfAborted();
   const path = join(tmpdir(), `ledgerhold-said-${randomUUID()}`);
-  const outputFile = await open(path, 'wx+', 0o600);
-  try {
-    await unlink(path);
-    // In a session of its own, so that Ctrl-C ends neither the command nor the service.
-    const child = spawnDetached(argv, { cwd, env: { ...env }, stdio: ['ignore', outputFile.fd, outputFile.fd] });
-    const ended = Promise.withResolvers<string | undefined>();
-    child.once('error', (error) => ended.resolve(error.message));
-    child.once('exit', (code, killedBy) =>
-      ended.resolve(code === 0 ? undefined : `it exited with ${killedBy ?? code}`),
-    );
-    const stop = () => killGroup(child, 'SIGTERM');
-    signal?.addEventListener('abort', stop);
-    const timer = setTimeout(() => {
-      ended.resolve(`it has not ended after ${timeoutSeconds} s`);
-      child.kill('SIGKILL');
-    }, timeoutSeconds * 1000);
-    const failure = await ended.promise;
-    clearTimeout(timer);
-    signal?.removeEventListener('abort', stop);
-    if (failure === undefined) return undefined;
-    signal?.throwIfAborted();
-    const output = await readOutputTail(outputFile, OUTPUT_TAIL_BYTES);
-    return output === '' ? failure : `${failure}: ${summarize(maskArguments(output, argv))}`;
-  } finally {
-    await outputFile.close();
-  }
+  await using outputFile = await open(path, 'wx+', 0o600);
+  await unlink(path);
+  // In a session of its own, so that Ctrl-C ends neither the command nor the service.
+  const child = spawnDetached(argv, { cwd, env: { ...env }, stdio: ['ignore', outputFile.fd, outputFile.fd] });
+  const ended = Promise.withResolvers<string | undefined>();
+  child.once('error', (error) => ended.resolve(error.message));
+  child.once('exit', (code, killedBy) => ended.resolve(code === 0 ? undefined : `it exited with ${killedBy ?? code}`));
+  const stop = () => killGroup(child, 'SIGTERM');
+  signal?.addEventListener('abort', stop);
+  const timer = setTimeout(() => {
+    ended.resolve(`it has not ended after ${timeoutSeconds} s`);
+    child.kill('SIGKILL');
+  }, timeoutSeconds * 1000);
+  const failure = await ended.promise;
+  clearTimeout(timer);
+  signal?.removeEventListener('abort', stop);
+  if (failure === undefined) return undefined;
+  signal?.throwIfAborted();
+  const output = await readOutputTail(outputFile, OUTPUT_TAIL_BYTES);
+  return output === '' ? failure : `${failure}: ${summarize(maskArguments(output, argv))}`;
 }
 
 /** The first and last lines, and those between them that name an error. On one line, since it also goes into logs. */

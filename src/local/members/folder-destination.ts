@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import {
@@ -13,6 +12,7 @@ import type { MemberFault } from '../../core/members/members.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import { type Vault, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
+import { computeStreamSha256 } from '../../io/digest.ts';
 import { getStuckCalls } from '../../io/stuck-calls.ts';
 import { InvalidKey, UNFINISHED } from '../../vault/keys.ts';
 import { systemTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
@@ -204,9 +204,8 @@ async function putDeliverable(
 }
 
 async function verifyExistingFileDigest(vault: Vault, objectKey: string, sha256: string): Promise<Stored> {
-  const hash = createHash('sha256');
-  for await (const chunk of translateMemberStreamErrors(vault.read(objectKey))) hash.update(chunk);
-  if (hash.digest('hex') === sha256) return { outcome: 'same' };
+  if ((await computeStreamSha256(translateMemberStreamErrors(vault.read(objectKey)))) === sha256)
+    return { outcome: 'same' };
   throw new MemberRefused(createTamperedFault(vault.url, objectKey));
 }
 

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { tryParseJson } from '../../core/json.ts';
 import { Instant } from '../../core/names.ts';
 import type { Reading } from '../../core/sets/positions.ts';
+import { readUnlessDamaged } from '../readings.ts';
 import { UsersDamaged } from './errors.ts';
 
 /** `Artifact.content` of the stored document. */
@@ -9,7 +10,6 @@ export const USERS_CONTENT = 'canton-users-json';
 
 /** A user in the JSON Ledger API. Unknown fields are kept, so that fields of newer versions are captured too. */
 export const User = z.looseObject({ id: z.string().min(1), identityProviderId: z.string().optional() });
-export type User = z.infer<typeof User>;
 
 export const Party = z.looseObject({
   party: z.string().min(1),
@@ -59,11 +59,5 @@ export const toParticipantIdentityReading = ({ participant }: Pick<UsersDocument
 });
 
 /** Reads the participant's id from a stored document. A damaged document gives the status `unknown`. */
-export function parseUsersReading(bytes: Uint8Array): Reading {
-  try {
-    return toParticipantIdentityReading(parseUsersDocument(bytes));
-  } catch (error) {
-    if (error instanceof UsersDamaged) return { status: 'unknown', reason: error.message };
-    throw error;
-  }
-}
+export const parseUsersReading = (bytes: Uint8Array): Reading =>
+  readUnlessDamaged(UsersDamaged, () => toParticipantIdentityReading(parseUsersDocument(bytes)));

@@ -3,6 +3,7 @@ import { tryParseJson } from '../../core/json.ts';
 import type { Counter, Reading } from '../../core/sets/positions.ts';
 import { sha256 } from '../../io/digest.ts';
 import { NodeFiles } from '../node-files.ts';
+import { readUnlessDamaged } from '../readings.ts';
 import { derivePrivateKeyAddress, deriveScriptAddress } from './addresses.ts';
 import { KeysDamaged } from './errors.ts';
 import { WalletInfo } from './wallet-lock.ts';
@@ -81,14 +82,8 @@ export function parseKeysDocument(bytes: Uint8Array): KeysDocument {
 }
 
 /** Reads the node's identity and counters from a stored document. A damaged document gives the status `unknown`. */
-export function parseKeysReading(bytes: Uint8Array): Reading {
-  try {
-    return toKeysReading(parseKeysDocument(bytes));
-  } catch (error) {
-    if (error instanceof KeysDamaged) return { status: 'unknown', reason: error.message };
-    throw error;
-  }
-}
+export const parseKeysReading = (bytes: Uint8Array): Reading =>
+  readUnlessDamaged(KeysDamaged, () => toKeysReading(parseKeysDocument(bytes)));
 
 /** Name of the counter of private keys. A wallet never loses a key, so a later capture has at least as many. */
 export const KEY_COUNT = 'private-keys';

@@ -8,9 +8,10 @@ import type { Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
 import { createTokenProvider } from '../../io/oauth.ts';
 import type { FetchPorts } from '../fetched.ts';
+import { readUnlessDamaged } from '../readings.ts';
 import { type IdentitiesApi, isJsonObject } from '../splice/identities.ts';
 import { ForeignParticipant, KeysNotGivenOut, ValidatorFailed } from '../splice/identities-errors.ts';
-import { type IdentitiesFacts, parseIdentitiesFacts } from '../splice/identities-schema.ts';
+import { formatIssuePath, type IdentitiesFacts, parseIdentitiesFacts } from '../splice/identities-schema.ts';
 import { fetchScanFacts } from '../splice/scan.ts';
 import { NotSvIdentities, SvIdentitiesNotServed } from './errors.ts';
 
@@ -46,11 +47,15 @@ interface SvFacts extends IdentitiesFacts {
   readonly synchronizer: string;
 }
 
-/** Validates a dump and returns its public facts. The reason passed to `fail` never quotes the body. */
-function parseSvIdentities(body: Uint8Array, fail: (why: string) => never): SvFacts {
-  const parsed = IdentitiesResponse.safeParse(parseJsonOrFail(body, fail));
-  if (!parsed.success)
-    return fail(`its field ${parsed.error.issues[0]?.path.join('.') || 'at the top'} is missing or has a wrong value`);
+/** Validates a dump and returns its public facts. Throws `NotSvIdentities`, which never quotes the body. */
+function parseSvIdentities(body: Uint8Array, where: string): SvFacts {
+  const fail = (why: string): never => {
+    throw new NotSvIdentities(where, why);
+  };
+  const json = tryParseJson(body, { fatal: true });
+  if (json === undefined) return fail('it is not JSON');
+  const parsed = IdentitiesResponse.safeParse(json);
+  if (!parsed.success) return fail(`its field ${formatIssuePath(parsed.error)} is missing or has a wrong value`);
   const { participant, sequencer, mediator, domain_id: synchronizer } = parsed.data.identities;
   const bytes = Buffer.from(JSON.stringify(participant));
   try {
@@ -59,11 +64,6 @@ function parseSvIdentities(body: Uint8Array, fail: (why: string) => never): SvFa
   } finally {
     bytes.fill(0);
   }
-}
-
-function parseJsonOrFail(body: Uint8Array, fail: (why: string) => never): unknown {
-  const json = tryParseJson(body, { fatal: true });
-  return json === undefined ? fail('it is not JSON') : json;
 }
 
 /** Fetches and validates the identities. The caller must overwrite `body` after use. */
@@ -80,9 +80,7 @@ export async function fetchSvIdentities(
     if (status === 429 || status >= 500) throw new ValidatorFailed(endpoint, status);
     if (status === 400 && isJsonObject(body)) throw new KeysNotGivenOut(endpoint, status);
     if (status !== 200) throw new SvIdentitiesNotServed(endpoint, status);
-    const facts = parseSvIdentities(body, (why) => {
-      throw new NotSvIdentities(endpoint, why);
-    });
+    const facts = parseSvIdentities(body, endpoint);
     if (registered !== undefined && facts.id !== registered)
       throw new ForeignParticipant(endpoint, facts.id, registered);
     return { ...facts, body };
@@ -128,15 +126,5 @@ export async function captureSvIdentities(
 }
 
 /** Reads the participant's id from a stored dump. An invalid dump gives the status `unknown`. */
-export function parseSvIdentitiesReading(body: Uint8Array): Reading {
-  try {
-    return toIdentitiesReading(
-      parseSvIdentities(body, (why) => {
-        throw new NotSvIdentities('the stored file', why);
-      }).id,
-    );
-  } catch (error) {
-    if (error instanceof NotSvIdentities) return { status: 'unknown', reason: error.message };
-    throw error;
-  }
-}
+export const parseSvIdentitiesReading = (body: Uint8Array): Reading =>
+  readUnlessDamaged(NotSvIdentities, () => toIdentitiesReading(parseSvIdentities(body, 'the stored file').id));

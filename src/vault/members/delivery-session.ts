@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/input-limits.ts';
 import {
   type Cursor,
   createChangedObjectError,
@@ -18,6 +19,7 @@ import {
 } from '../../core/members/delivery.ts';
 import type { Member, MemberFault } from '../../core/members/members.ts';
 import { toInstant } from '../../core/names.ts';
+import { computeStreamSha256 } from '../../io/digest.ts';
 import type { SigningPorts } from '../trust.ts';
 import { type DeliveryUnit, isDamageError } from './deliverables.ts';
 import { appendReceipt, type DeliveredState } from './deliveries.ts';
@@ -147,7 +149,7 @@ export class MemberDeliverySession {
   async hasDifferentBytesAtDestination({ key, sha256 }: Pick<Deliverable, 'key' | 'sha256'>): Promise<boolean> {
     try {
       const existing = await this.#destination.read?.(key, this.#signal);
-      return existing !== undefined && (await hashStream(existing)) !== sha256;
+      return existing !== undefined && (await computeStreamSha256(existing)) !== sha256;
     } catch (error) {
       this.stop(this.#signal.aborted ? this.#signal.reason : error);
       return false;
@@ -297,15 +299,6 @@ export class MemberDeliverySession {
   }
 }
 
-async function hashStream(bytes: AsyncIterable<Uint8Array>): Promise<string> {
-  const hash = createHash('sha256');
-  for await (const chunk of bytes) hash.update(chunk);
-  return hash.digest('hex');
-}
-
-/** No document of a vault is larger. */
-const MAX_DOCUMENT_BYTES = 4 << 20;
-
 /** Stops after the size of a document, because the member may have stored anything. */
 export async function readStreamUntilSizeLimit(bytes: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
@@ -313,7 +306,7 @@ export async function readStreamUntilSizeLimit(bytes: AsyncIterable<Uint8Array>)
   for await (const chunk of bytes) {
     chunks.push(Buffer.from(chunk));
     size += chunk.length;
-    if (size > MAX_DOCUMENT_BYTES) break;
+    if (size > MAX_VAULT_DOCUMENT_BYTES) break;
   }
   return Buffer.concat(chunks);
 }

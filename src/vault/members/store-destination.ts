@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import {
   createTamperedFault,
   type Destination,
@@ -7,6 +6,7 @@ import {
 } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { KeyTaken, type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { computeStreamSha256 } from '../../io/digest.ts';
 
 const CANARY = 'canary/store.txt';
 
@@ -46,9 +46,7 @@ export function createStoreDestination(open: () => Promise<Vault>, url: string, 
         failed.signal.throwIfAborted();
         if (!(error instanceof KeyTaken)) throw error;
       }
-      const hash = createHash('sha256');
-      for await (const chunk of read(item.key)) hash.update(chunk);
-      if (hash.digest('hex') === item.sha256) return { outcome: 'same' };
+      if ((await computeStreamSha256(read(item.key))) === item.sha256) return { outcome: 'same' };
       throw new MemberRefused(createTamperedFault(url, item.key));
     },
     read: async (key) => ((await use((store) => store.stat(key))) === undefined ? undefined : read(key)),

@@ -8,10 +8,10 @@ import {
   type Absence,
   AbsentIdentities,
   buildAbsentIdentitiesNotes,
+  findParticipantId,
   getIdentitiesState,
   toIdentitiesReading,
 } from '../../core/sets/absent-identities.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from '../documents.ts';
@@ -95,7 +95,7 @@ async function findIdentitiesHistory(
     // `verify` reports a damaged manifest, and it must not prevent a backup.
     const value = (await readManifest(vault, node, seq).catch(ignoreError(NotADocument, UnknownFormat)))?.value;
     if (value === undefined) continue;
-    participant ??= findParticipantId(value);
+    participant ??= findParticipantId(value.facts);
     const identities = getIdentitiesState(value);
     const lastIn = identities?.state === 'held' ? formatSetId(node, value.seq) : identities?.lastIn;
     remaining -= 1;
@@ -105,6 +105,3 @@ async function findIdentitiesHistory(
   }
   return participant === undefined ? {} : { participant };
 }
-
-const findParticipantId = ({ facts }: Manifest): string | undefined =>
-  Object.entries(facts).find(([name, value]) => name.endsWith('.identity') && value.startsWith('PAR::'))?.[1];

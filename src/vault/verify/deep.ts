@@ -11,6 +11,7 @@ import {
   type Reading,
 } from '../../core/sets/positions.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
+import { readAllBytes } from '../../io/chunks.ts';
 import { summarizeDump } from '../../io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../io/postgres/errors.ts';
 import type { ContentReader, Protocol } from '../../protocols/protocol.ts';
@@ -147,15 +148,11 @@ async function parseSecretArtifact(
   artifactStream: AsyncIterable<Uint8Array>,
   parseReading: (bytes: Uint8Array) => Reading,
 ): Promise<Reading> {
-  // Copied, because we must not overwrite the stream's own buffers.
-  const chunks: Buffer[] = [];
-  let buffer = Buffer.alloc(0);
+  const buffer = await readAllBytes(artifactStream);
   try {
-    for await (const chunk of artifactStream) chunks.push(Buffer.from(chunk));
-    buffer = Buffer.concat(chunks);
     return parseReading(buffer);
   } finally {
-    for (const chunk of [...chunks, buffer]) chunk.fill(0);
+    buffer.fill(0);
   }
 }
 

@@ -66,7 +66,7 @@ await replaceExports('local/timers', {
   pause: (seconds: number, signal: AbortSignal) => pause(seconds < 15 ? 600 : 0, signal),
 });
 await replaceExports('io/postgres/sessions/session', {
-  openSession: async () => (lab.loginError ? Promise.reject(lab.loginError) : { close }),
+  openSession: async () => (lab.loginError ? Promise.reject(lab.loginError) : { close, [Symbol.asyncDispose]: close }),
 });
 await replaceExports('io/postgres/sessions/snapshot', {
   openSnapshotWithoutNotes: async ({ database }: { database: string }) => ({

@@ -15,7 +15,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   const openVault = async () => world().vault;
   mockSource('aws/snapshots/open', { openSnapshotRestorer: world });
   // Each module comes after those that it imports.
-  await replace('io/postgres/sessions/session', { openSession: async () => ({ close }) });
+  await replace('io/postgres/sessions/session', { openSession: async () => ({ close, [Symbol.asyncDispose]: close }) });
   await replace('io/postgres/sessions/snapshot', {
     openSnapshotWithoutNotes: async (address: Address) => {
       const facts = world().readFacts(address);

@@ -83,30 +83,26 @@ export async function inspectPostgresForSnapshot(
   source: PostgresSource,
   options: ToolOptions & { readonly signal: AbortSignal },
 ): Promise<InspectedServer> {
-  const session = await openSession(parseConnection(source), options);
-  try {
-    const address = await queryRequiredValue(session, "SELECT coalesce(host(inet_server_addr()), 'socket')");
-    if ((await queryRequiredValue(session, "SELECT current_setting('fsync')")) !== 'on') {
-      throw new VolumeNotWhole(component, 'its server runs with `fsync` off, so that files may be older than its log');
-    }
-    if ((await queryRequiredValue(session, "SELECT current_setting('full_page_writes')")) !== 'on') {
-      throw new VolumeNotWhole(
-        component,
-        'its server runs with `full_page_writes` off, so that a page may be half written',
-      );
-    }
-    const elsewhere = "SELECT count(*) FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global')";
-    if ((await queryRequiredValue(session, elsewhere)) !== '0') {
-      throw new VolumeNotWhole(component, 'its server has tablespaces, which are stored outside its data folder');
-    }
-    const isLogElsewhere = await isLogOnAnotherVolume(session);
-    if (isLogElsewhere === true) {
-      throw new VolumeNotWhole(component, 'its server has `pg_wal` on another volume than its data folder');
-    }
-    return { address, isWalUnchecked: isLogElsewhere === undefined };
-  } finally {
-    await session.close();
+  await using session = await openSession(parseConnection(source), options);
+  const address = await queryRequiredValue(session, "SELECT coalesce(host(inet_server_addr()), 'socket')");
+  if ((await queryRequiredValue(session, "SELECT current_setting('fsync')")) !== 'on') {
+    throw new VolumeNotWhole(component, 'its server runs with `fsync` off, so that files may be older than its log');
   }
+  if ((await queryRequiredValue(session, "SELECT current_setting('full_page_writes')")) !== 'on') {
+    throw new VolumeNotWhole(
+      component,
+      'its server runs with `full_page_writes` off, so that a page may be half written',
+    );
+  }
+  const elsewhere = "SELECT count(*) FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global')";
+  if ((await queryRequiredValue(session, elsewhere)) !== '0') {
+    throw new VolumeNotWhole(component, 'its server has tablespaces, which are stored outside its data folder');
+  }
+  const isLogElsewhere = await isLogOnAnotherVolume(session);
+  if (isLogElsewhere === true) {
+    throw new VolumeNotWhole(component, 'its server has `pg_wal` on another volume than its data folder');
+  }
+  return { address, isWalUnchecked: isLogElsewhere === undefined };
 }
 
 /**

@@ -43,11 +43,7 @@ export function createRunningVolumeCapture(
  * times `wal_writer_delay` (PostgreSQL's manual, "Asynchronous Commit").
  */
 async function queryCommitDelay(source: PostgresSource, environment: CapturePorts['env']): Promise<number> {
-  const session = await openSession(parseConnection(source), { environment });
-  try {
-    const query = "SELECT setting FROM pg_settings WHERE name = 'wal_writer_delay'";
-    return 3 * Number(await queryRequiredValue(session, query));
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(parseConnection(source), { environment });
+  const query = "SELECT setting FROM pg_settings WHERE name = 'wal_writer_delay'";
+  return 3 * Number(await queryRequiredValue(session, query));
 }

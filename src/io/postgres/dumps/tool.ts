@@ -56,12 +56,8 @@ export async function assertCompatiblePgDumpIfReachable(source: PostgresSource, 
 
 /** Resolves to a text such as `15.18 (Debian 15.18-0+deb12u1)`. Rejects with a subclass of `CaptureFailed`. */
 export async function queryServerVersion(connection: Connection, options: ToolOptions): Promise<string> {
-  const session = await openSession(connection, options);
-  try {
-    return await queryRequiredValue(session, "SELECT current_setting('server_version')");
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(connection, options);
+  return await queryRequiredValue(session, "SELECT current_setting('server_version')");
 }
 
 /**

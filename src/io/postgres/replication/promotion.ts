@@ -14,7 +14,7 @@ export async function queryPromotionTimes(
   source: PostgresSource,
   options: ToolOptions,
 ): Promise<Promotion | undefined> {
-  const session = await openSession(parseConnection(source), options);
+  await using session = await openSession(parseConnection(source), options);
   try {
     const [[maySee, to] = []] = await session.queryRows(
       `SELECT has_function_privilege('pg_ls_waldir()', 'EXECUTE') AND NOT pg_is_in_recovery(),
@@ -27,8 +27,6 @@ export async function queryPromotionTimes(
     // Services such as Aurora do not have these functions.
     if (error instanceof CaptureFailed) return undefined;
     throw error;
-  } finally {
-    await session.close();
   }
 }
 
@@ -51,40 +49,28 @@ const toMilliseconds = (seconds: string): number => Math.trunc(Number(seconds) *
  * `pg_monitor` gets the current time.
  */
 export async function queryPromotionTime(source: PostgresSource, options: ToolOptions): Promise<number | undefined> {
-  const session = await openSession(parseConnection(source), options);
-  try {
-    const [[isStandby, maySee, now] = []] = await session.queryRows(
-      `SELECT pg_is_in_recovery(), has_function_privilege('pg_ls_waldir()', 'EXECUTE'), extract(epoch FROM now())`,
-    );
-    if (isStandby === 't') return undefined;
-    const [[since = now] = []] = maySee === 't' ? await session.queryRows(TIMELINE_START_SQL) : [];
-    return toMilliseconds(since ?? '');
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(parseConnection(source), options);
+  const [[isStandby, maySee, now] = []] = await session.queryRows(
+    `SELECT pg_is_in_recovery(), has_function_privilege('pg_ls_waldir()', 'EXECUTE'), extract(epoch FROM now())`,
+  );
+  if (isStandby === 't') return undefined;
+  const [[since = now] = []] = maySee === 't' ? await session.queryRows(TIMELINE_START_SQL) : [];
+  return toMilliseconds(since ?? '');
 }
 
 /** Promotes a standby, as a superuser. It has no standby of its own, so its commits must not wait for one. */
 export async function promoteStandby(source: PostgresSource, options: ToolOptions): Promise<void> {
-  const session = await openSession(parseConnection(source), options);
-  try {
-    const [[isStandby, waitsFor] = []] = await session.queryRows(
-      `SELECT pg_is_in_recovery(), btrim(current_setting('synchronous_standby_names')) <> ''`,
-    );
-    if (isStandby !== 't') return;
-    // First, because a run that is killed after the promotion does not come here again.
-    if (waitsFor === 't') await session.queryRows(`ALTER SYSTEM SET synchronous_standby_names = ''`);
-    await session.queryRows('SELECT pg_reload_conf(), pg_promote()');
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(parseConnection(source), options);
+  const [[isStandby, waitsFor] = []] = await session.queryRows(
+    `SELECT pg_is_in_recovery(), btrim(current_setting('synchronous_standby_names')) <> ''`,
+  );
+  if (isStandby !== 't') return;
+  // First, because a run that is killed after the promotion does not come here again.
+  if (waitsFor === 't') await session.queryRows(`ALTER SYSTEM SET synchronous_standby_names = ''`);
+  await session.queryRows('SELECT pg_reload_conf(), pg_promote()');
 }
 
 export async function isSuperuser(source: PostgresSource, options: ToolOptions): Promise<boolean> {
-  const session = await openSession(parseConnection(source), options);
-  try {
-    return (await session.queryRows(`SELECT current_setting('is_superuser')`))[0]?.[0] === 'on';
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(parseConnection(source), options);
+  return (await session.queryRows(`SELECT current_setting('is_superuser')`))[0]?.[0] === 'on';
 }

@@ -22,15 +22,11 @@ export async function withStandbySnapshot<T>(
   options: ToolOptions,
   work: (queryFacts: QueryFacts) => Promise<T>,
 ): Promise<{ readonly state: StandbyState; readonly result: T }> {
-  const session = await openSession(parseConnection(source), options);
-  try {
-    // Read the state first, so that the snapshot includes everything that the state reports as replayed.
-    const state = await queryStandbyState(session, primaryWalPosition);
-    await beginReadOnlySnapshotTransaction(session);
-    return { state, result: await work(createFactsQuerier(session)) };
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(parseConnection(source), options);
+  // Read the state first, so that the snapshot includes everything that the state reports as replayed.
+  const state = await queryStandbyState(session, primaryWalPosition);
+  await beginReadOnlySnapshotTransaction(session);
+  return { state, result: await work(createFactsQuerier(session)) };
 }
 
 async function queryStandbyState(session: Session, primaryWalPosition: string | undefined): Promise<StandbyState> {
@@ -87,13 +83,9 @@ export interface IdlePrimary {
 }
 
 export async function queryIdlePrimary(connection: Connection, options: ToolOptions): Promise<IdlePrimary> {
-  const session = await openSession(connection, options);
-  try {
-    // Asynchronous commits are flushed, and sent to standbys, up to three times `wal_writer_delay` later.
-    await session.queryRows('SELECT pg_sleep(1)');
-    const end = await queryRequiredValue(session, 'SELECT pg_current_wal_flush_lsn()');
-    return { server: await queryRequiredValue(session, `SELECT ${SERVER_ID_SQL}`), end };
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(connection, options);
+  // Asynchronous commits are flushed, and sent to standbys, up to three times `wal_writer_delay` later.
+  await session.queryRows('SELECT pg_sleep(1)');
+  const end = await queryRequiredValue(session, 'SELECT pg_current_wal_flush_lsn()');
+  return { server: await queryRequiredValue(session, `SELECT ${SERVER_ID_SQL}`), end };
 }

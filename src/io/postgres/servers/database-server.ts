@@ -7,7 +7,7 @@ import { DatabaseNotReadable, NoSuchDatabase, PostgresToolFailed } from '../erro
 import { createClassifiedPostgresError } from '../failures.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { openReconnectingSession } from '../sessions/reconnecting.ts';
-import { openSession, queryRequiredValue, quoteLiteral } from '../sessions/session.ts';
+import { type OwnedSession, openSession, queryRequiredValue, quoteLiteral } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
 import { createStatementRunner } from '../sessions/statement-runner.ts';
 import type { ToolOptions } from '../tools.ts';
@@ -156,7 +156,7 @@ export async function withDatabaseServer<T>(
 }
 
 /** Connects to `postgres`, or else `template1`. Every server has one of them, unless somebody dropped both. */
-async function openMaintenanceSession(connection: Connection, options: ToolOptions): Promise<Session> {
+async function openMaintenanceSession(connection: Connection, options: ToolOptions): Promise<OwnedSession> {
   try {
     return await openSession({ ...connection, database: 'postgres' }, options);
   } catch (error) {
@@ -198,7 +198,7 @@ async function createDatabase(
   const wanted = dumped?.form ?? (await queryDatabaseOptions(session, like)) ?? new Map([['ENCODING', "'UTF8'"]]);
   const { form, leftOut } = filterSupportedOptions(wanted, facts, like);
   const owner = chooseDatabaseOwner(dumped?.owner, await queryDatabaseOwner(session, like), facts);
-  const attempts = createStatementRunner(
+  await using attempts = createStatementRunner(
     { ...connection, database: await queryRequiredValue(session, 'SELECT current_database()') },
     undefined,
     options,
@@ -207,23 +207,19 @@ async function createDatabase(
     attempts.run(
       `CREATE DATABASE ${quoteIdentifier(name)} OWNER ${quoteIdentifier(owner)} TEMPLATE template0 ${formatDatabaseOptions(createOptions)}`,
     );
-  try {
-    const refusal = await tryCreateDatabase(form);
-    if (refusal === undefined) return [...leftOut];
-    if (!NO_SUCH_LOCALE.test(refusal.code))
-      throw createClassifiedPostgresError(refusal.why, { ...connection, database: name }, refusal);
-    const plain = new Map([...form].filter(([option]) => !option.startsWith('LC_') && option !== 'LOCALE'));
-    const again = await tryCreateDatabase(plain);
-    if (again !== undefined) throw createClassifiedPostgresError(again.why, { ...connection, database: name }, again);
-    const what = `the locale ${form.get('LOCALE') ?? form.get('LC_COLLATE')}`;
-    const statement = `CREATE DATABASE ${quoteIdentifier(like)} TEMPLATE template0 ${formatDatabaseOptions(wanted)};`;
-    return [
-      ...leftOut,
-      { what, why: `${refusal.why}; it has the server's default`, make: `-- on a server that has it: ${statement}` },
-    ];
-  } finally {
-    await attempts.close();
-  }
+  const refusal = await tryCreateDatabase(form);
+  if (refusal === undefined) return [...leftOut];
+  if (!NO_SUCH_LOCALE.test(refusal.code))
+    throw createClassifiedPostgresError(refusal.why, { ...connection, database: name }, refusal);
+  const plain = new Map([...form].filter(([option]) => !option.startsWith('LC_') && option !== 'LOCALE'));
+  const again = await tryCreateDatabase(plain);
+  if (again !== undefined) throw createClassifiedPostgresError(again.why, { ...connection, database: name }, again);
+  const what = `the locale ${form.get('LOCALE') ?? form.get('LC_COLLATE')}`;
+  const statement = `CREATE DATABASE ${quoteIdentifier(like)} TEMPLATE template0 ${formatDatabaseOptions(wanted)};`;
+  return [
+    ...leftOut,
+    { what, why: `${refusal.why}; it has the server's default`, make: `-- on a server that has it: ${statement}` },
+  ];
 }
 
 /** Codes of CREATE DATABASE for a missing locale: `wrong_object_type`, `invalid_parameter_value`. */
@@ -258,15 +254,11 @@ async function dropDatabase(
     `SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = ${quoteLiteral(name)}`,
   );
   if (subscriptions.length > 0) {
-    const inside = await openSession(databaseConnection, options);
-    try {
-      for (const [subscription] of subscriptions) {
-        const one = quoteIdentifier(subscription ?? '');
-        for (const how of ['DISABLE', 'SET (slot_name = NONE)']) await inside.run(`ALTER SUBSCRIPTION ${one} ${how}`);
-        await inside.run(`DROP SUBSCRIPTION ${one}`);
-      }
-    } finally {
-      await inside.close();
+    await using inside = await openSession(databaseConnection, options);
+    for (const [subscription] of subscriptions) {
+      const one = quoteIdentifier(subscription ?? '');
+      for (const how of ['DISABLE', 'SET (slot_name = NONE)']) await inside.run(`ALTER SUBSCRIPTION ${one} ${how}`);
+      await inside.run(`DROP SUBSCRIPTION ${one}`);
     }
   }
   const [template] = await session.queryRows(
@@ -288,7 +280,7 @@ async function copyDatabaseProperties(
   session: Session,
   sourceDatabase: string,
   targetDatabase: string,
-  openExtraSession: () => Promise<Session>,
+  openExtraSession: () => Promise<OwnedSession>,
 ): Promise<void> {
   if ((await queryOwnership(session, sourceDatabase)) === undefined) return;
   for (const command of await buildSqlToCopyDatabaseAccess(session, sourceDatabase, targetDatabase))
@@ -301,15 +293,13 @@ async function copyDatabaseProperties(
 async function tryApplySetting(
   database: string,
   setting: DatabaseSetting,
-  openExtraSession: () => Promise<Session>,
+  openExtraSession: () => Promise<OwnedSession>,
 ): Promise<void> {
-  const session = await openExtraSession();
+  await using session = await openExtraSession();
   try {
     for (const command of buildSettingCommands(database, setting)) await session.run(command);
   } catch (error) {
     if (!(error instanceof DatabaseNotReadable || error instanceof PostgresToolFailed)) throw error;
-  } finally {
-    await session.close();
   }
 }
 

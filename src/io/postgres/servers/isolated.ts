@@ -136,20 +136,16 @@ async function ensureDumpRoles(
   options: ToolOptions,
 ): Promise<string> {
   const role = database === undefined || database.owner === 'postgres' ? 'node' : database.owner;
-  const session = await openSession(parseConnection({ url: url('postgres') }), options);
-  try {
-    const entries = archive?.head.entries ?? [];
-    const policies = entries.filter(({ kind }) => kind === 'POLICY');
-    const owners = isForSuperuser ? entries.flatMap(({ owner }) => owner || []) : [];
-    for (const name of new Set([role, ...owners, ...policies.flatMap(({ sql }) => parseRequiredRoles(sql.trim()))])) {
-      const found = await session.queryRows(`SELECT 1 FROM pg_roles WHERE rolname = ${quoteLiteral(name)}`);
-      if (found.length === 0)
-        await session.run(`CREATE ROLE ${quoteIdentifier(name)} LOGIN CREATEDB PASSWORD ${quoteLiteral(password)}`);
-    }
-    return role;
-  } finally {
-    await session.close();
+  await using session = await openSession(parseConnection({ url: url('postgres') }), options);
+  const entries = archive?.head.entries ?? [];
+  const policies = entries.filter(({ kind }) => kind === 'POLICY');
+  const owners = isForSuperuser ? entries.flatMap(({ owner }) => owner || []) : [];
+  for (const name of new Set([role, ...owners, ...policies.flatMap(({ sql }) => parseRequiredRoles(sql.trim()))])) {
+    const found = await session.queryRows(`SELECT 1 FROM pg_roles WHERE rolname = ${quoteLiteral(name)}`);
+    if (found.length === 0)
+      await session.run(`CREATE ROLE ${quoteIdentifier(name)} LOGIN CREATEDB PASSWORD ${quoteLiteral(password)}`);
   }
+  return role;
 }
 
 /** PostgreSQL in this process, for machines without a server. Only for plain dumps that fit into memory. */

@@ -8,6 +8,9 @@ import { type Session } from './session-port.ts';
 import { openTcpSession } from './tcp.ts';
 import { ANSWER_MINUTES, GREETING_MINUTES, waitForAnswer } from './timeout.ts';
 
+/** With `await using`, it is closed at the end of the block. */
+export type OwnedSession = Session & AsyncDisposable;
+
 /**
  * Connects over TCP or a socket, or through `psql` if the connection has a `via` command. Rejects with
  * `PoolerInBetween` before it changes any setting on a shared connection.
@@ -16,7 +19,7 @@ export async function openSession(
   connection: Connection,
   options: ToolOptions,
   answerMinutes = ANSWER_MINUTES,
-): Promise<Session> {
+): Promise<OwnedSession> {
   const session = await connect(connection, options, answerMinutes);
   const nameLockHolder = (sql: string) => async (error: unknown) => {
     throw isLockTimeout(error) ? await findLockHolder(connection, sql, options) : error;
@@ -26,6 +29,7 @@ export async function openSession(
     queryRows: (sql) => session.queryRows(sql).catch(nameLockHolder(sql)),
     copyIn: session.copyIn,
     close: session.close,
+    [Symbol.asyncDispose]: session.close,
   };
 }
 

@@ -66,13 +66,11 @@ async function queryDatabaseNotesOrEmpty(
   connection: Connection,
   options: ToolOptions,
 ): Promise<Record<string, string>> {
-  const session = await openSession(connection, options);
+  await using session = await openSession(connection, options);
   try {
     return await queryDatabaseNotesForReceipt(session);
   } catch (error) {
     if (error instanceof CaptureFailed) return {};
     throw error;
-  } finally {
-    await session.close();
   }
 }

@@ -15,7 +15,7 @@ export interface SqlRejection {
 }
 
 /** Runs statements that the server may refuse. Calls that overlap get a connection each. */
-export interface StatementRunner {
+export interface StatementRunner extends AsyncDisposable {
   /** Resolves to the refusal, if any. Rejects if the server does not answer. */
   run(sql: string): Promise<SqlRejection | undefined>;
   /** Like `run`, for several statements on one connection. */
@@ -80,6 +80,7 @@ export function createStatementRunner(
     runInSession,
     run: (sql) => runInSession((session) => session.run(sql.replace(/;\s*$/, ''))),
     close: () => pool.close(),
+    [Symbol.asyncDispose]: () => pool.close(),
   };
 }
 

@@ -8,12 +8,8 @@ export async function measureClockOffset(
   now: () => number,
   environment: NodeJS.ProcessEnv,
 ): Promise<ClockRange> {
-  const session = await openSession(parseConnection(source), { environment });
-  try {
-    const before = now();
-    const [[time] = []] = await session.queryRows('SELECT extract(epoch FROM clock_timestamp()) * 1000');
-    return { least: Number(time) - now(), most: Number(time) - before };
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(parseConnection(source), { environment });
+  const before = now();
+  const [[time] = []] = await session.queryRows('SELECT extract(epoch FROM clock_timestamp()) * 1000');
+  return { least: Number(time) - now(), most: Number(time) - before };
 }

@@ -31,12 +31,11 @@ export async function createOwnerLogin(
 ): Promise<DatabaseLogin> {
   const { port, password } = address;
   const withSession = async <T>(user: string, work: (session: Session) => Promise<T>) => {
-    const session = await openSession(parseConnection({ url: formatSocketUrl(address, user, database) }), options);
-    try {
-      return await work(session);
-    } finally {
-      await session.close();
-    }
+    await using session = await openSession(
+      parseConnection({ url: formatSocketUrl(address, user, database) }),
+      options,
+    );
+    return await work(session);
   };
   const [[user, quoted, superuser] = []] = await withSession(reader, (each) => each.queryRows(OWNER_AND_SUPERUSER));
   if (!user || !superuser) throw new TypeError(`${database} has no owner`);

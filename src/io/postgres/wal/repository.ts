@@ -126,23 +126,19 @@ export async function assertStanzaFitsServer(
   const { db } = await readInfo(repository, options);
   await assertNotRoot(repository, options);
   const current = db.toSorted((a, b) => a.id - b.id).at(-1);
-  const session = await openSession(parseConnection(source), options);
-  try {
-    const id = await queryRequiredValue(session, 'SELECT system_identifier FROM pg_control_system()');
-    if (Number(BigInt.asUintN(64, BigInt(id))) !== current?.['system-id']) {
-      const why = `it belongs to another server than database ${parseConnection(source).database}`;
-      throw new PgBackRestFailed(
-        stanza,
-        why,
-        'Correct `stanza`. After a major upgrade, run `pgbackrest stanza-upgrade`.',
-      );
-    }
-    const { isOn, isFailing } = await readArchiver(session);
-    if (!isOn) throw new PgBackRestFailed(stanza, 'archive_mode is off', 'Turn it on, and restart PostgreSQL.');
-    if (isFailing) throw new PgBackRestFailed(stanza, 'the server’s archive_command fails');
-  } finally {
-    await session.close();
+  await using session = await openSession(parseConnection(source), options);
+  const id = await queryRequiredValue(session, 'SELECT system_identifier FROM pg_control_system()');
+  if (Number(BigInt.asUintN(64, BigInt(id))) !== current?.['system-id']) {
+    const why = `it belongs to another server than database ${parseConnection(source).database}`;
+    throw new PgBackRestFailed(
+      stanza,
+      why,
+      'Correct `stanza`. After a major upgrade, run `pgbackrest stanza-upgrade`.',
+    );
   }
+  const { isOn, isFailing } = await readArchiver(session);
+  if (!isOn) throw new PgBackRestFailed(stanza, 'archive_mode is off', 'Turn it on, and restart PostgreSQL.');
+  if (isFailing) throw new PgBackRestFailed(stanza, 'the server’s archive_command fails');
 }
 
 /** A backup rewrites `archive.info`. If root owns that, the server cannot archive its log, and its disk fills up. */
@@ -196,12 +192,8 @@ export async function takeBackup(
 
 /** How far the server of a database has written its log. */
 export async function queryLogPosition(source: PostgresSource, options: RepositoryOptions): Promise<string> {
-  const session = await openSession(parseConnection(source), options);
-  try {
-    return await queryRequiredValue(session, 'SELECT pg_current_wal_lsn()');
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(parseConnection(source), options);
+  return await queryRequiredValue(session, 'SELECT pg_current_wal_lsn()');
 }
 
 /**

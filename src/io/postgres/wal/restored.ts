@@ -13,21 +13,17 @@ export async function readRecoveryStatus(
   expectedTargetTime: string,
   environment: NodeJS.ProcessEnv,
 ): Promise<RecoveryStatus> {
-  const session = await openSession(parseConnection(source), { environment });
-  try {
-    const [[isReading, target, since, paused] = []] = await session.queryRows(
-      `SELECT pg_is_in_recovery(),
-         extract(epoch FROM coalesce(
-           nullif(current_setting('recovery_target_time'), ''), nullif(current_setting('${RESTORED_TO}', true), '')
-         )::timestamptz),
-         extract(epoch FROM pg_postmaster_start_time()),
-         CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END`,
-    );
-    if (target === null || Number(target) * 1000 !== Date.parse(expectedTargetTime))
-      return { why: `is not restored to ${expectedTargetTime} yet` };
-    if (paused === 't') return { why: 'has paused in its log', isPaused: true };
-    return isReading === 't' ? { why: 'still reads its log' } : { since: Math.trunc(Number(since) * 1000) };
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(parseConnection(source), { environment });
+  const [[isReading, target, since, paused] = []] = await session.queryRows(
+    `SELECT pg_is_in_recovery(),
+       extract(epoch FROM coalesce(
+         nullif(current_setting('recovery_target_time'), ''), nullif(current_setting('${RESTORED_TO}', true), '')
+       )::timestamptz),
+       extract(epoch FROM pg_postmaster_start_time()),
+       CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END`,
+  );
+  if (target === null || Number(target) * 1000 !== Date.parse(expectedTargetTime))
+    return { why: `is not restored to ${expectedTargetTime} yet` };
+  if (paused === 't') return { why: 'has paused in its log', isPaused: true };
+  return isReading === 't' ? { why: 'still reads its log' } : { since: Math.trunc(Number(since) * 1000) };
 }

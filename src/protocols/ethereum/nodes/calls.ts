@@ -1,4 +1,4 @@
-import { LedgerholdError } from '../../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import type { JsonRpc, RpcBatch, RpcCall, RpcFailure, RpcOutcome } from '../../../io/json-rpc.ts';
 import { NotJsonRpc, RpcUnavailable } from '../../../io/json-rpc-errors.ts';
 import { type RetryTiming, withNetworkRetry } from '../../retry.ts';
@@ -57,9 +57,7 @@ export async function callOne(node: NodeConnection, call: RpcCall, signal: Abort
 
 /** The result of a call, or undefined if it fails. */
 export async function tryCallOne(node: NodeConnection, call: RpcCall, signal: AbortSignal): Promise<unknown> {
-  const outcome = await callOne(node, call, signal).catch((error: unknown) => {
-    if (!(error instanceof LedgerholdError)) throw error;
-  });
+  const outcome = await callOne(node, call, signal).catch(ignoreError(LedgerholdError));
   return outcome === undefined || 'error' in outcome ? undefined : outcome.result;
 }
 

@@ -1,4 +1,5 @@
 import { toInstant } from '../../../core/names.ts';
+import { findParticipantId } from '../../../core/sets/absent-identities.ts';
 import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../ledger-command.ts';
 import { ForeignParticipant } from '../identities-errors.ts';
 import type { SpliceNode } from '../schema.ts';
@@ -37,7 +38,7 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
     if (health.status === 'behind') ports.warn(health.seen);
     const takenAt = toInstant(now());
     const name = getSnapshotName({ node: node.name, takenAt });
-    const registered = node.participant ?? findParticipantId(await ports.findNewestSet());
+    const registered = node.participant ?? findParticipantId((await ports.findNewestSet())?.facts);
     const api = requireValidatorApiConfig(node, ports);
     // Check the keys before the long download, because a missing key would lose the state or leave it without a record.
     await records.prepare();
@@ -114,11 +115,6 @@ async function checkParticipantReachedConfirmedTime(confirmedTime: string, ports
     ? { status: 'caught-up', seen: `the participant has received events up to ${until}` }
     : { status: 'behind', seen: `the participant has received events only up to ${until}, before ${confirmedTime}` };
 }
-
-const findParticipantId = (set: Awaited<ReturnType<LedgerCommandPorts['findNewestSet']>>): string | undefined =>
-  Object.entries(set?.facts ?? {}).find(
-    ([name, value]) => name.endsWith('.identity') && value.startsWith('PAR::'),
-  )?.[1];
 
 const PROGRESS_INTERVAL_BYTES = 50e6;
 

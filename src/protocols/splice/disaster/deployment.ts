@@ -59,6 +59,3 @@ export const wrapInComposeDir = ({ dir }: Compose, shellCommand: string): string
 /** Extracts the value of `-p` from a start command. Undefined if it is absent or contains a variable. */
 export const parsePartyHint = (startCommand: string): string | undefined =>
   /(?:^|\s)-p\s+(["']?)([\w-]+)\1(?:\s|$)/.exec(startCommand)?.[2];
-
-export const buildKubectlPrefix = ({ namespace, context }: Kubernetes): string =>
-  `kubectl${context === undefined ? '' : ` --context ${quoteShellArg(context)}`} -n ${quoteShellArg(namespace)}`;

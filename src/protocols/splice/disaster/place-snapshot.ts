@@ -1,8 +1,8 @@
+import { formatKubectl } from '../../../core/restore/deployments.ts';
 import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
 import type { LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
-  buildKubectlPrefix,
   buildStartCommand,
   type Compose,
   formatSteps,
@@ -145,7 +145,7 @@ function buildKubernetesMigrationSteps(
   const { migrationId } = record;
   const name = kubernetes.deployments.find((each) => each.includes('validator')) ?? 'validator-app';
   const app = quoteShellArg(`deployment/${name}`);
-  const control = buildKubectlPrefix(kubernetes);
+  const control = formatKubectl(kubernetes);
   return [
     {
       title: COPY_DUMP_STEP_TITLE,

@@ -1,14 +1,14 @@
 import { formatSetId, toInstant } from '../../../core/names.ts';
+import { formatKubectl } from '../../../core/restore/deployments.ts';
 import { describeAbsentIdentities, findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
-import { toByteStream } from '../../../io/chunks.ts';
+import { readAllBytes, toByteStream } from '../../../io/chunks.ts';
 import { sha256 } from '../../../io/digest.ts';
 import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
-  buildKubectlPrefix,
   buildStartCommand,
   type Compose,
   explainPlaceholders,
@@ -286,7 +286,7 @@ function buildKubernetesRecoverySteps(
   { taken: reserved, party, file }: Recovery,
 ): DeploymentRecoverySteps {
   const name = parseParticipantId(reserved.id).name;
-  const control = buildKubectlPrefix(kubernetes);
+  const control = formatKubectl(kubernetes);
   const all = kubernetes.deployments.map((each) => quoteShellArg(`deployment/${each}`)).join(' ');
   return {
     before: [
@@ -342,12 +342,4 @@ function parseNameOption(ports: LedgerCommandPorts, option: string, flag: string
   const name = getStringOption(ports, option);
   if (name !== undefined && !PARTICIPANT_NAME.test(name)) throw new NameRefused(flag, name);
   return name;
-}
-
-async function readAllBytes(bytes: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of bytes) chunks.push(Buffer.from(chunk));
-  const all = Buffer.concat(chunks);
-  for (const chunk of chunks) chunk.fill(0);
-  return all;
 }

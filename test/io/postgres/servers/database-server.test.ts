@@ -1,19 +1,20 @@
 import { expect, jest, test } from '@jest/globals';
 import type { Connection } from '../../../../src/io/postgres/connection.ts';
 import * as sessions from '../../../../src/io/postgres/sessions/session.ts';
-import type { Session } from '../../../../src/io/postgres/sessions/session-port.ts';
 
 const open = new Set<string>();
 
 jest.unstable_mockModule('../../../../src/io/postgres/sessions/session.ts', () => ({
   ...sessions,
-  openSession: async ({ database }: Connection): Promise<Session> => {
+  openSession: async ({ database }: Connection): Promise<sessions.OwnedSession> => {
     open.add(database);
+    const close = async () => void open.delete(database);
     return {
       queryRows: async () => [['orders']],
       run: () => Promise.reject(new Error('must be owner of subscription orders')),
       copyIn: () => Promise.reject(new Error('not expected')),
-      close: async () => void open.delete(database),
+      close,
+      [Symbol.asyncDispose]: close,
     };
   },
 }));

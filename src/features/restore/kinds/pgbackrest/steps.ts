@@ -211,12 +211,6 @@ const checkPromoted: Check = async ({ source, at, part }, { ctx }) => {
 
 const checkArchiving: Check = async ({ source }, { ctx }) => {
   if (source === undefined) return cannotTell();
-  const session = await openSession(parseConnection(source), { environment: ctx.childEnv });
-  try {
-    return (await readArchiver(session)).isOn
-      ? DONE
-      : notDone('archive_mode is off: turn it on, and restart PostgreSQL');
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession(parseConnection(source), { environment: ctx.childEnv });
+  return (await readArchiver(session)).isOn ? DONE : notDone('archive_mode is off: turn it on, and restart PostgreSQL');
 };
