@@ -115,7 +115,7 @@ export function listObjections(
 
 function summarizeFault({ cause, hazard, code, about, text }: Fault): string {
   if (hazard === 'violated') return 'its order is violated: a node restored from it forks';
-  if (cause === 'unverified') return 'its order is not verified';
+  if (cause === 'unverified') return 'its order is unknown';
   return code === 'ARTIFACT_MISSING' ? `the vault does not have ${about}` : text;
 }
 

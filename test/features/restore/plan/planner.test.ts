@@ -70,7 +70,7 @@ describe('choosing a backup automatically', () => {
       { id: 'validator-1/5', why: ['its order is violated: a node restored from it forks'] },
       { id: 'validator-1/4', why: ['retention has removed its files'] },
       { id: 'validator-1/3', why: ['the vault does not have participant.dump.zst.age'] },
-      { id: 'validator-1/2', why: ['its order is not verified'] },
+      { id: 'validator-1/2', why: ['its order is unknown'] },
     ]);
   });
 
@@ -117,9 +117,9 @@ describe('choosing a backup by name', () => {
 
   test('a restore refuses an unverified or old backup until the user accepts each of these risks', async () => {
     const sets = withNewer({ findings: [UNKNOWN] });
-    expect((await refuse(sets, named)).lines[0]).toMatch(/^its order is not verified; it is 50.0 days old/);
+    expect((await refuse(sets, named)).lines[0]).toMatch(/^its order is unknown; it is 50.0 days old/);
     const half = await refuse(sets, { ...named, accept: ['old'] });
-    expect(half.lines[0]).toBe('its order is not verified');
+    expect(half.lines[0]).toBe('its order is unknown');
     expect(half.remedy).toContain('--set validator-1/1 --accept unproven old');
     expect(await choose(sets, { ...named, accept: ['old', 'unproven'] })).toMatchObject({
       accepted: [{ hazard: 'unproven' }, { hazard: 'old' }],
