@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { ACCEPTABLE_HAZARDS } from './choose-set.ts';
+import { ACCEPTABLE_HAZARDS } from './objections.ts';
 
 /** What a run has chosen its points in time with. It chooses them again with this after the stop. */
 export const PointChoice = z.object({

@@ -1,6 +1,6 @@
 import { type Setting } from '../../core/checks/remedy.ts';
 import type { Finding } from '../../core/proof.ts';
-import type { ChooseSetOptions } from '../../core/restore/choose-set.ts';
+import type { ChooseSetOptions } from '../../core/restore/objections.ts';
 import type { RdsLocation } from '../../core/restore/other-region.ts';
 import type { RestoreNeeds } from '../../core/restore/rds-groups.ts';
 import { type LedgerCopy } from '../../core/sets/ledger-copies.ts';

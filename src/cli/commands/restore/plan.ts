@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { ACCEPTABLE_HAZARDS } from '../../../core/restore/choose-set.ts';
+import { ACCEPTABLE_HAZARDS } from '../../../core/restore/objections.ts';
 import { AssessedPlanJson, planAssessedRestore } from '../../../features/checks/restore-plan.ts';
 import type { RestorePlanRequest } from '../../../features/restore/contracts/request.ts';
 import { toRestorePlanJson } from '../../../features/restore/plan/json.ts';

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { isChainNode } from '../../../config/order.ts';
 import { CHAIN_HAZARDS } from '../../../core/restore/chain-plan.ts';
-import { ACCEPTABLE_HAZARDS } from '../../../core/restore/choose-set.ts';
+import { ACCEPTABLE_HAZARDS } from '../../../core/restore/objections.ts';
 import { assessBeforeRestore } from '../../../features/checks/restore-plan.ts';
 import type { Recovery } from '../../../features/restore/contracts/recovery.ts';
 import type { RestorePlanRequest } from '../../../features/restore/contracts/request.ts';

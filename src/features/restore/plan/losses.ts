@@ -1,5 +1,5 @@
-import type { PassedOver } from '../../../core/restore/choose-set.ts';
 import { addTransitiveReaders } from '../../../core/restore/network-plan.ts';
+import type { PassedOver } from '../../../core/restore/objections.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { getTargetForm } from '../../../core/restore/targets.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';

@@ -1,4 +1,3 @@
-import { explainNoSafeSet, type Verdict } from '../../../core/restore/choose-set.ts';
 import {
   chooseConsistentRestoreStates,
   type Decided,
@@ -6,6 +5,7 @@ import {
 } from '../../../core/restore/choose-states.ts';
 import type { Part } from '../../../core/restore/fit.ts';
 import { listAffectedPartsReadersFirst } from '../../../core/restore/network-plan.ts';
+import { explainNoSafeSet, type Verdict } from '../../../core/restore/objections.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
 import type { VaultContext } from '../../shared/context.ts';

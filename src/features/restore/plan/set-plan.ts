@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { type ComponentName, type Instant, toInstant } from '../../../core/names.ts';
-import { getAgeLimitDeadline, type Verdict } from '../../../core/restore/choose-set.ts';
+import { getAgeLimitDeadline, type Verdict } from '../../../core/restore/objections.ts';
 import { buildRestorePlan, PartialRestore, type PlanInput, type RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
 import { type ListedStep, toListedStep } from '../../../core/restore/steps.ts';

@@ -1,5 +1,5 @@
-import { NoSafeSet } from '../../../core/restore/choose-set.ts';
 import { explainTooOld } from '../../../core/restore/faults.ts';
+import { NoSafeSet } from '../../../core/restore/objections.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import { getEarliestCaptureStart } from '../../../vault/sets/catalogue.ts';

@@ -1,12 +1,12 @@
 import { parseSetSeq } from '../../../core/names.ts';
+import { getIfChecked } from '../../../core/restore/faults.ts';
 import {
   type Candidate,
   type ChooseSetOptions,
   listObjections,
   NoSafeSet,
   type PassedOver,
-} from '../../../core/restore/choose-set.ts';
-import { getIfChecked } from '../../../core/restore/faults.ts';
+} from '../../../core/restore/objections.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import {

@@ -1,13 +1,13 @@
 import { getKindOfArtifact } from '../../../core/kinds/kinds.ts';
 import type { ComponentName } from '../../../core/names.ts';
+import type { Part, State } from '../../../core/restore/fit.ts';
 import {
   type AcceptableHazard,
   type ChooseSetOptions,
   describeDamage,
   type Verdict,
   weighSets,
-} from '../../../core/restore/choose-set.ts';
-import type { Part, State } from '../../../core/restore/fit.ts';
+} from '../../../core/restore/objections.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import { isExemptFromAgeLimit } from '../../../core/restore/set-age.ts';
 import type { Invariant } from '../../../core/sets/positions.ts';

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { ignoreError } from '../../../../src/core/errors.ts';
 import { NO_EVIDENCE } from '../../../../src/core/evidence/record.ts';
 import { createViolation } from '../../../../src/core/proof.ts';
-import { NoSafeSet } from '../../../../src/core/restore/choose-set.ts';
+import { NoSafeSet } from '../../../../src/core/restore/objections.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
 import type { Backup } from '../../../../src/vault/sets/catalogue.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';

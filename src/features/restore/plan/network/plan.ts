@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import type { AcceptableHazard } from '../../../../core/restore/choose-set.ts';
 import type { Decision } from '../../../../core/restore/choose-states.ts';
 import type { PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
+import type { AcceptableHazard } from '../../../../core/restore/objections.ts';
 import { groupPointsByServer } from '../../../../core/restore/points.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { Context } from '../../../shared/context.ts';

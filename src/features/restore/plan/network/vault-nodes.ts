@@ -1,6 +1,5 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
 import type { ComponentName } from '../../../../core/names.ts';
-import type { Candidate } from '../../../../core/restore/choose-set.ts';
 import type { Part } from '../../../../core/restore/fit.ts';
 import {
   createSetComparison,
@@ -10,6 +9,7 @@ import {
   type SetComparison,
 } from '../../../../core/restore/fitting-sets.ts';
 import { listAffectedPartsReadersFirst, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import type { Candidate } from '../../../../core/restore/objections.ts';
 import { listComponentRestores, listPassedConsistencyCheckTimes } from '../../../../core/restore/restore-log.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import { getReadingIfKnown, type Invariant } from '../../../../core/sets/positions.ts';

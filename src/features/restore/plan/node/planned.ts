@@ -1,4 +1,4 @@
-import type { PassedOver } from '../../../../core/restore/choose-set.ts';
+import type { PassedOver } from '../../../../core/restore/objections.ts';
 import type { DrillRecord } from '../../../../core/sets/drill.ts';
 import type { OutsideMembers } from '../../../../core/sets/outside-members.ts';
 import type { OtherNode } from '../network/vault-nodes.ts';
