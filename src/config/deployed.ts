@@ -1,6 +1,7 @@
 import { type AwsAlarm, type AwsRule, awsAlarms, getCloudWatchAlarmRule } from '../core/alarms/alarms.ts';
 import { type Dimension, GAUGES } from '../core/alarms/gauges.ts';
 import type { Deployed } from '../core/cost/cost.ts';
+import { sum } from '../core/cost/month.ts';
 import type { CaptureSource } from '../core/snapshots/capture-sources.ts';
 import { listCaptureSecretArns } from '../core/snapshots/capture-sources.ts';
 import { planDrillTasks } from './aws/drill-tasks.ts';
@@ -47,19 +48,19 @@ export function countDeployedResources(config: Config): Deployed {
     ...tested.flatMap((drilled) => (drilled > 0 ? [{ nodes: [], drilled, has: new Set(['drills'] as const) }] : [])),
     ...(hasSecond && config.secondVault?.retention ? [{ nodes: [], has: new Set(['RETENTION_FAILED'] as const) }] : []),
   ];
-  const alarms = stacks.flatMap((stack) => awsAlarms.map((name) => ({ count: countAlarms(name, stack) })));
+  const alarms = sum(stacks, (stack) => sum(awsAlarms, (name) => countAlarms(name, stack)));
   const secrets = sources.filter(isStoredAsSecret).length;
   const nodes = stacks.flatMap((stack) => stack.nodes);
   return {
     // The second account has an alarm for copies that stop, two for its tests, and keys for its bucket and its alarms.
-    alarms: sumCounts(alarms) + (hasSecond ? 1 : 0) + (config.secondVault?.drills ? 2 : 0),
+    alarms: alarms + (hasSecond ? 1 : 0) + (config.secondVault?.drills ? 2 : 0),
     metrics:
       countGaugesWithDimension('network') +
       countGaugesWithDimension('node') * nodes.length +
       nodes.filter(({ replicated }) => replicated === true).length +
       stacks.slice(1).filter((stack) => stack.nodes.length > 0).length +
       stacks.flatMap((stack) => (stack.chain === true ? stack.nodes : [])).length +
-      sumCounts(nodes.map(({ components: count }) => ({ count }))),
+      sum(nodes, ({ components }) => components),
     // One KMS key each for the bucket, data keys, signatures and alarms, and a fifth if there are secrets.
     keys: (secrets > 0 ? 5 : 4) + (hasSecond ? 2 : 0),
     secrets,
@@ -108,7 +109,7 @@ function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Monitor
     return name !== 'IDENTITY_UNREADABLE' || secrets;
   });
   if (name === 'WATCHDOG_SILENT' && nodes.length > 0) return 1;
-  if (each === 'component') return sumCounts(watched.map(({ components: count }) => ({ count })));
+  if (each === 'component') return sum(watched, ({ components }) => components);
   if (each === 'node') return watched.length;
   if (each === 'drilled node') return drilled;
   if (each === 'replicated node') return nodes.filter(({ replicated }) => replicated === true).length;
@@ -125,6 +126,3 @@ const countGaugesWithDimension = (dimension: Dimension): number =>
     ([name, { of }]) =>
       of.at(-1) === dimension && !['ReplicationFaults', 'Replacements', 'WatchdogRuns'].includes(name),
   ).length;
-
-const sumCounts = (items: readonly { readonly count: number }[]): number =>
-  items.reduce((total, { count }) => total + count, 0);

@@ -1,5 +1,4 @@
 import type { Protocol } from '../protocol.ts';
-import { convertPositionErrorsToResult, WrongDatabase } from '../tables.ts';
 import { parseUsersReading, USERS_CONTENT } from './document.ts';
 import { cantonUsersOrdering } from './ordering.ts';
 
@@ -9,10 +8,10 @@ export const cantonUsers: Protocol = {
   laws: [],
   positions: {
     queries: [],
-    read: (role) =>
-      convertPositionErrorsToResult(() => {
-        throw new WrongDatabase(`the ${role} of a participant are backed up by its API, not from a database`);
-      }),
+    read: (role) => ({
+      status: 'refused',
+      reason: `the ${role} of a participant are backed up by its API, not from a database`,
+    }),
   },
   contents: { [USERS_CONTENT]: parseUsersReading },
   sameIdentity: [],

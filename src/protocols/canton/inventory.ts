@@ -1,3 +1,4 @@
+import { ignoreError } from '../../core/errors.ts';
 import type { QueryFacts } from '../../core/ports.ts';
 import { buildInventoryNotes, type Inventory } from '../../core/rotation/inventory.ts';
 import { buildKeyNotes, type NodeKeys } from '../../core/rotation/node-keys.ts';
@@ -6,6 +7,7 @@ import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, re
 import { KEY_QUERIES, readPrivateKeyIds } from './keys.ts';
 import { NODE_TABLE, readNodeId } from './positions.ts';
 import { queryPruningNote } from './pruning.ts';
+import { readUnlessPositionUnclear } from './relations.ts';
 import { buildSynchronizerNote, querySynchronizers } from './synchronizers.ts';
 
 const PACKAGES = 'par_daml_packages';
@@ -36,9 +38,9 @@ const QUERIES: readonly FactQuery[] = [
 export async function queryInventory(query: QueryFacts): Promise<Inventory & Partial<Pick<NodeKeys, 'kmsKeys'>>> {
   const facts = await query(QUERIES);
   return {
-    ...(await unlessUnclear(() => readPrivateKeyIds(facts))),
-    packages: await unlessUnclear(() => readPackages(facts)),
-    ...(await unlessUnclear(() => queryKeySerials(facts, query))),
+    ...readUnlessPositionUnclear(() => readPrivateKeyIds(facts)),
+    packages: readUnlessPositionUnclear(() => readPackages(facts)),
+    ...(await queryKeySerials(facts, query).catch(ignoreError(PositionUnclear))),
   };
 }
 
@@ -55,23 +57,16 @@ export async function queryInventoryNotes(query: QueryFacts): Promise<Record<str
 /** The id of the node whose database this is, if it is certainly not `id`. */
 export async function queryOtherIdentity(query: QueryFacts, id: string | undefined): Promise<string | undefined> {
   const prefix = (['PAR', 'MED', 'SEQ'] as const).find((each) => id?.startsWith(`${each}::`));
-  const found = prefix && (await unlessUnclear(async () => readNodeId(prefix, await query([NODE_QUERY]))));
+  if (prefix === undefined) return undefined;
+  const facts = await query([NODE_QUERY]);
+  const found = readUnlessPositionUnclear(() => readNodeId(prefix, facts));
   return found === id ? undefined : found;
 }
 
-async function unlessUnclear<T>(read: () => T | Promise<T>): Promise<T | undefined> {
-  try {
-    return await read();
-  } catch (error) {
-    if (error instanceof PositionUnclear) return undefined;
-    throw error;
-  }
-}
-
 /** Either table is enough: a participant may have more packages than a query returns. */
-async function readPackages(facts: Facts): Promise<string[] | undefined> {
-  const [packages, dars, named] = await Promise.all(
-    [PACKAGES, DARS, PACKAGE_NAMES].map((table) => unlessUnclear(() => requireTableRows(facts, table))),
+function readPackages(facts: Facts): string[] | undefined {
+  const [packages, dars, named] = [PACKAGES, DARS, PACKAGE_NAMES].map((table) =>
+    readUnlessPositionUnclear(() => requireTableRows(facts, table)),
   );
   if (packages === undefined && dars === undefined) return undefined;
   const names = new Map([

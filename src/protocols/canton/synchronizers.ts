@@ -1,8 +1,8 @@
 import type { QueryFacts } from '../../core/ports.ts';
 import type { FactQuery } from '../../core/sets/facts.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { PositionUnclear } from '../tables.ts';
 import { readSequencedTimestamps } from './positions.ts';
+import { readUnlessPositionUnclear } from './relations.ts';
 
 export const SEQUENCED_EVENT_QUERIES: readonly FactQuery[] = [
   { table: 'common_static_strings', columns: ['id', 'string'] },
@@ -11,12 +11,8 @@ export const SEQUENCED_EVENT_QUERIES: readonly FactQuery[] = [
 
 /** The physical synchronizers from which a node has events. Empty if its tables do not say. */
 export async function querySynchronizers(query: QueryFacts): Promise<string[]> {
-  try {
-    return readSequencedTimestamps(await query(SEQUENCED_EVENT_QUERIES)).flatMap(({ scope }) => scope ?? []);
-  } catch (error) {
-    if (error instanceof PositionUnclear) return [];
-    throw error;
-  }
+  const facts = await query(SEQUENCED_EVENT_QUERIES);
+  return readUnlessPositionUnclear(() => readSequencedTimestamps(facts))?.flatMap(({ scope }) => scope ?? []) ?? [];
 }
 
 export const buildSynchronizerNote = (ids: readonly string[]): Record<string, string> =>

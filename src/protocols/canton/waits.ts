@@ -2,6 +2,7 @@ import type { FactRow } from '../../core/sets/facts.ts';
 import type { Wait } from '../protocol.ts';
 import { requireInteger, requireTableRows } from '../tables.ts';
 import { readSequencedTimestamps } from './positions.ts';
+import { SEQUENCED_EVENT_QUERIES } from './synchronizers.ts';
 import { toLogicalSynchronizerId } from './upgrades.ts';
 
 /**
@@ -30,10 +31,7 @@ export const deduplicationWaits: readonly Wait[] = [
     text: 'submit commands again only after it has received an event dated more than the ledger-time tolerance after its stop',
     // Canton's default for `ledgerTimeRecordTimeTolerance`.
     seconds: 60,
-    queries: [
-      { table: 'common_static_strings', columns: ['id', 'string'] },
-      { table: 'common_sequenced_events', columns: ['physical_synchronizer_idx'], max: 'ts' },
-    ],
+    queries: SEQUENCED_EVENT_QUERIES,
     readProgress: (facts) => {
       const newest = new Map<string, bigint>();
       for (const { scope = '', value } of readSequencedTimestamps(facts)) {

@@ -31,17 +31,11 @@ const JSON_BLOCK: BlockMethod = {
 };
 
 /** Each client's methods, in the order in which they are tried. */
-const BLOCK_METHODS: Readonly<Record<Client, readonly [BlockMethod, ...BlockMethod[]]>> = {
+export const BLOCK_METHODS: Readonly<Record<Client, readonly [BlockMethod, ...BlockMethod[]]>> = {
   geth: [RAW, RLP, JSON_BLOCK],
   quorum: [RLP, RAW, JSON_BLOCK],
   besu: [RAW, RLP, JSON_BLOCK],
 };
-
-/** The client that the node reports takes precedence over the configured one. */
-export const getBlockRpcMethodsInPreferenceOrder = (
-  reported: Client | undefined,
-  configured: Client,
-): readonly [BlockMethod, ...BlockMethod[]] => BLOCK_METHODS[reported ?? configured];
 
 /** The client in a `web3_clientVersion` answer. Undefined if it is unknown. */
 export function detectClientFromVersionText(version: string): Client | undefined {

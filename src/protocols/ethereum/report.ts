@@ -39,10 +39,7 @@ export interface FirstBlock {
 }
 
 /** `hashes`: the block's possible hashes, one per candidate hash rule, most likely first. `hash` is the first. */
-export interface LastBlock {
-  readonly number: number;
-  readonly hash: string;
-  readonly parentHash: string;
+export interface LastBlock extends FirstBlock {
   readonly hashes: readonly { readonly rule: HashRule; readonly hash: string }[];
   /** The header belongs to the Istanbul family, but the form of its extra data is unknown. */
   readonly unclear: boolean;

@@ -1,5 +1,4 @@
 import type { Protocol } from '../protocol.ts';
-import { convertPositionErrorsToResult, WrongDatabase } from '../tables.ts';
 import { lightningOrdering } from './ordering.ts';
 import { buildRecoveryReadingFromFileSize, RECOVERY_CONTENT } from './recovery.ts';
 import { deriveNodeIdReadingFromSecret, SECRET_CONTENT } from './secret.ts';
@@ -10,12 +9,10 @@ export const lightning: Protocol = {
   laws: [],
   positions: {
     queries: [],
-    read: (role) =>
-      convertPositionErrorsToResult(() => {
-        throw new WrongDatabase(
-          `a copy of a Core Lightning database cannot be used as ${role}: an old one loses the funds of the channels`,
-        );
-      }),
+    read: (role) => ({
+      status: 'refused',
+      reason: `a copy of a Core Lightning database cannot be used as ${role}: an old one loses the funds of the channels`,
+    }),
   },
   contents: {
     [SECRET_CONTENT]: deriveNodeIdReadingFromSecret,

@@ -6,7 +6,7 @@ import type { NodeCheck } from '../ledger.ts';
 import { describeDamagedWalletRisk, describeUnencryptedDumpOnDiskRisk } from './health/risks.ts';
 import { createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
-import { createNoPrivateKeysError, listWalletAddresses } from './wallet.ts';
+import { createNoPrivateKeysError, isOwnKey, listWalletAddresses } from './wallet.ts';
 import { assertNodeCanWriteToFolder, isOnMemoryFileSystem } from './wallet-files.ts';
 import {
   isEncrypted,
@@ -24,7 +24,7 @@ export const walletCheck: NodeCheck<MultiChainNode> = {
   run: async (node, ports) => {
     const rpc = await createWalletRpc(node, ports);
     const listed = await listWalletAddresses(rpc);
-    const owned = [...listed.values()].filter(({ ismine, isscript }) => ismine && !isscript);
+    const owned = [...listed.values()].filter(isOwnKey);
     const [first] = owned;
     if (first === undefined) throw await createNoPrivateKeysError(node.name, rpc);
     await withUnlockedWallet(node, rpc, ports, () => rpc.call('dumpprivkey', [first.address], z.string()));

@@ -1,11 +1,7 @@
 import { formatCount } from '../../core/format-count.ts';
-import type { KeysDocument } from './document.ts';
 import { ImportIncomplete } from './errors.ts';
 import type { WalletRpc } from './rpc.ts';
-import { type ListedAddress, listWalletAddresses, splitIntoGroups } from './wallet.ts';
-
-/** The keys and addresses to import into a wallet. */
-export type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
+import { type ListedAddress, listWalletAddresses, splitIntoGroups, type Wallet } from './wallet.ts';
 
 export interface Imported {
   /** Numbers of keys and of other addresses that were imported. */

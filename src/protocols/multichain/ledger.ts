@@ -1,8 +1,9 @@
 import type { SetLedger } from '../ledger.ts';
 import { walletCheck, walletFolderCheck } from './checks.ts';
 import { isUnencryptedRemoteUrl } from './endpoint.ts';
+import { standbyCheck, twinCheck } from './fence/check.ts';
 import { multichainFence } from './fence/fence.ts';
-import { multichainCommands, standbyChecks } from './fence/standby.ts';
+import { syncStandby } from './fence/sync-standby.ts';
 import { createGateCloseOpenControls } from './gate.ts';
 import { readCopies } from './health/copies.ts';
 import { miningCheck, peersCheck } from './health/network-checks.ts';
@@ -13,7 +14,7 @@ import { multichain } from './multichain.ts';
 import { explainKeysNotOnAws, multichainOnAws } from './on-aws.ts';
 import { listManualStepsForRestoredFile } from './restore/file-steps.ts';
 import { getDataFolder, MultiChainNode } from './schema.ts';
-import { listDataFolderComponentIfConfigured, stateChecks } from './state/state.ts';
+import { listDataFolderComponentIfConfigured, replicaCheck } from './state/state.ts';
 import { listWalletFileComponents } from './wallet-files.ts';
 
 export const multichainLedger: SetLedger<MultiChainNode> = {
@@ -29,7 +30,7 @@ export const multichainLedger: SetLedger<MultiChainNode> = {
   ],
   warnings: ({ name, rpc }) =>
     isUnencryptedRemoteUrl(rpc) ? [`${name}: its private keys travel unencrypted to ${rpc}: ${TUNNEL}`] : [],
-  checks: [walletCheck, walletFolderCheck, peersCheck, miningCheck, ...stateChecks, ...standbyChecks],
+  checks: [walletCheck, walletFolderCheck, peersCheck, miningCheck, replicaCheck, standbyCheck, twinCheck],
   readCopies,
   listAcceptedLosses: ({ acceptLoss }) => acceptLoss,
   listKept: (node, isEncrypted) => [
@@ -41,7 +42,7 @@ export const multichainLedger: SetLedger<MultiChainNode> = {
   omitUncapturable,
   listSetRisks,
   listFileSteps: listManualStepsForRestoredFile,
-  commands: multichainCommands,
+  commands: [syncStandby],
   fence: multichainFence,
   gate: createGateCloseOpenControls,
   // One secret for the JSON-RPC password, and one for the copy of the keys.

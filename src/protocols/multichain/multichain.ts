@@ -1,5 +1,4 @@
 import type { Protocol } from '../protocol.ts';
-import { convertPositionErrorsToResult, WrongDatabase } from '../tables.ts';
 import { KEY_COUNT, KEYS_CONTENT, parseKeysReading } from './document.ts';
 import { multichainOrdering } from './ordering.ts';
 import { WALLET_FILE_READINGS } from './wallet-file-formats.ts';
@@ -30,10 +29,7 @@ export const multichain: Protocol = {
   ],
   positions: {
     queries: [],
-    read: (role) =>
-      convertPositionErrorsToResult(() => {
-        throw new WrongDatabase(`MultiChain keeps its ${role} in no database`);
-      }),
+    read: (role) => ({ status: 'refused', reason: `MultiChain keeps its ${role} in no database` }),
   },
   contents: { [KEYS_CONTENT]: parseKeysReading, ...WALLET_FILE_READINGS },
   sameIdentity: [['state', 'keys']],

@@ -66,7 +66,7 @@ export const createNoPrivateKeysError = async (node: string, rpc: WalletRpc): Pr
 /** How often a changing wallet is read before giving up. Later rounds are short: they fetch only missing keys. */
 const MAX_READ_ROUNDS = 10;
 
-type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
+export type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
 
 /**
  * Reads all keys and addresses of a live wallet, repeating until every owned address that the node lists has its key.
@@ -154,7 +154,7 @@ export async function readUnlistedKeys(
   return found;
 }
 
-const isOwnKey = ({ ismine, isscript }: ListedAddress): boolean => ismine && !isscript;
+export const isOwnKey = ({ ismine, isscript }: ListedAddress): boolean => ismine && !isscript;
 
 function classifyAddresses(
   node: string,

@@ -154,7 +154,7 @@ function findRowEnd(chunk: Buffer, startOffset: number): number {
   return newline === -1 ? chunk.length : newline;
 }
 
-function cloneSlice({ bytes, start, end }: Slice): Slice {
+export function cloneSlice({ bytes, start, end }: Slice): Slice {
   return { bytes: Buffer.from(bytes.subarray(start, end)), start: 0, end: end - start };
 }
 

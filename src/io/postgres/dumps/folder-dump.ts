@@ -1,6 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FactQuery } from '../../../core/sets/facts.ts';
+import { mapConcurrent } from '../../async/map-concurrent.ts';
 import { FileUnreadable } from '../../file-errors.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
 import {
@@ -46,17 +47,8 @@ export async function readFolderDump(
     }
     assertRowsComplete(rows, entry);
   };
-  const queue = toGenerator(head.entries.filter(isTableDataEntry));
-  const readQueuedTableFiles = async () => {
-    // On a failure this loop closes the shared generator, which stops the other readers too.
-    for (const entry of queue) await scanTable(entry);
-  };
-  await Promise.all(Array.from({ length: FILE_CONCURRENCY }, readQueuedTableFiles));
+  await mapConcurrent(head.entries.filter(isTableDataEntry), scanTable, FILE_CONCURRENCY);
   return summarizeArchive(head, folds, bytes);
-}
-
-function* toGenerator<T>(items: readonly T[]): Generator<T, void> {
-  yield* items;
 }
 
 /** Finds an entry's data file, to whose name `pg_dump` may have added a compression suffix. */

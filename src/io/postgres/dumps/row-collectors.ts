@@ -1,5 +1,5 @@
 import { FACT_ROWS_LIMIT } from '../../../core/sets/facts.ts';
-import { type Slice, toSlice, unescapeCopySlice } from './copy-text.ts';
+import { cloneSlice, type Slice, toSlice, unescapeCopySlice } from './copy-text.ts';
 
 /** Collects the rows that answer a query. Stops at `FACT_ROWS_LIMIT` plus one, so that an overflow is detectable. */
 export interface RowCollector {
@@ -62,12 +62,6 @@ function matchesGroup({ same }: Group, values: readonly Slice[], answerColumnInd
   }
   return true;
 }
-
-const cloneSlice = (value: Slice): Slice => {
-  const copy = toSlice('');
-  overwriteSlice(copy, value);
-  return copy;
-};
 
 /** Copies a value into the buffer of `target`. For short values this loop is faster than `Buffer.copy`. */
 function overwriteSlice(target: Slice, { bytes, start, end }: Slice): void {

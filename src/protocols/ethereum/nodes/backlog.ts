@@ -1,6 +1,6 @@
 import { describeValidatorAnswer, type EndEvidence } from '../../../core/chain/chain.ts';
 import type { Backlog } from '../../../core/chain/observations.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { type Instant, toInstant } from '../../../core/names.ts';
 import { systemRetryTiming } from '../../retry.ts';
 import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../blocks/layout.ts';
@@ -80,9 +80,7 @@ async function fetchTimeOfBlockAfterAgreedEnd(
 /** Caps the timestamp of an unconfirmed block, which could be any number. */
 const LATEST_MS = Date.UTC(9999, 0);
 
-export function ignoreNodeFailure(error: unknown): undefined {
-  if (!(error instanceof LedgerholdError)) throw error;
-}
+export const ignoreNodeFailure = ignoreError(LedgerholdError);
 
 /** The timestamp in a block's header, in the chain's own unit. */
 export async function readBlockTimestamp(node: ChainNode, number: number, signal?: AbortSignal): Promise<number> {

@@ -37,10 +37,9 @@ export function createBlockResponseDecoder(node: NodeConnection, blockMethod: Bl
 
   return async (number, outcome, signal) => {
     if ('error' in outcome) {
-      const { code, message } = outcome.error;
       if (isPruned(outcome.error)) throw new HistoryPruned(node.name, number);
       if (isBlockNotFound(outcome.error)) return undefined;
-      throw new NodeRefused(node.name, blockMethod.name, code, message);
+      throw new NodeRefused(node.name, blockMethod.name, outcome.error);
     }
     const { result } = outcome;
     if (result === null) return undefined;
@@ -80,6 +79,6 @@ async function fetchOmmers(
   const calls = uncles.map((_, at) => ({ method, params: [toHexQuantity(number), toHexQuantity(at)] }));
   return (await callBatchSplittingIfIncomplete(node, calls, signal)).map((outcome) => {
     if ('result' in outcome) return outcome.result;
-    throw new NodeRefused(node.name, method, outcome.error.code, outcome.error.message);
+    throw new NodeRefused(node.name, method, outcome.error);
   });
 }

@@ -1,5 +1,5 @@
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
-import type { JsonRpc, RpcBatch, RpcCall, RpcFailure, RpcOutcome } from '../../../io/json-rpc.ts';
+import type { JsonRpc, RpcBatch, RpcCall, RpcOutcome } from '../../../io/json-rpc.ts';
 import { NotJsonRpc, RpcUnavailable } from '../../../io/json-rpc-errors.ts';
 import { type RetryTiming, withNetworkRetry } from '../../retry.ts';
 import { isBlockNotFound, isFinalityUnsupported, isRateLimited, toHexQuantity } from '../clients.ts';
@@ -61,13 +61,10 @@ export async function tryCallOne(node: NodeConnection, call: RpcCall, signal: Ab
   return outcome === undefined || 'error' in outcome ? undefined : outcome.result;
 }
 
-const createNodeRefusedError = ({ name }: NodeConnection, method: string, { code, message }: RpcFailure): NodeRefused =>
-  new NodeRefused(name, method, code, message);
-
 export async function fetchHeadNumber(node: NodeConnection, signal: AbortSignal): Promise<number> {
   const method = 'eth_blockNumber';
   const outcome = await callOne(node, { method, params: [] }, signal);
-  if ('error' in outcome) throw createNodeRefusedError(node, method, outcome.error);
+  if ('error' in outcome) throw new NodeRefused(node.name, method, outcome.error);
   return parseBlockNumber(node, method, outcome.result);
 }
 
@@ -89,7 +86,7 @@ export async function fetchFinalizedNumber(node: NodeConnection, signal: AbortSi
   }
   if ('result' in outcome) return outcome.result === null ? undefined : parseBlockRef(node, outcome.result).number;
   if (isFinalityUnsupported(outcome.error)) return undefined;
-  throw createNodeRefusedError(node, BY_NUMBER, outcome.error);
+  throw new NodeRefused(node.name, BY_NUMBER, outcome.error);
 }
 
 export async function fetchBlockHashes(
@@ -103,7 +100,7 @@ export async function fetchBlockHashes(
     const requested = numbers[at] ?? 0;
     if ('error' in outcome) {
       if (isBlockNotFound(outcome.error)) return undefined;
-      throw createNodeRefusedError(node, BY_NUMBER, outcome.error);
+      throw new NodeRefused(node.name, BY_NUMBER, outcome.error);
     }
     if (outcome.result === null) return undefined;
     const { number, hash } = parseBlockRef(node, outcome.result);

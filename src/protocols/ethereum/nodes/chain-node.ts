@@ -4,10 +4,10 @@ import { createJsonRpcClient, type RpcOutcome } from '../../../io/json-rpc.ts';
 import type { RetryTiming } from '../../retry.ts';
 import { createKeccak256 } from '../blocks/keccak.ts';
 import {
+  BLOCK_METHODS,
   type BlockMethod,
   type Client,
   detectClientFromVersionText,
-  getBlockRpcMethodsInPreferenceOrder,
   isPruned,
   isResponseTooLarge,
   parseClientVersion,
@@ -103,12 +103,8 @@ async function openBlockSource(
   const reported = detectClientFromVersionText(versionText);
   const { client, name, warn } = settings;
   if (reported !== undefined && reported !== client) warn?.(`${name} is ${reported}, but the config says ${client}`);
-  const way = await detectBlockMethod(
-    node,
-    getBlockRpcMethodsInPreferenceOrder(reported, client),
-    firstBlockNumber,
-    signal,
-  );
+  // The client that the node reports takes precedence over the configured one.
+  const way = await detectBlockMethod(node, BLOCK_METHODS[reported ?? client], firstBlockNumber, signal);
   return {
     node,
     way,

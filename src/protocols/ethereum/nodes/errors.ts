@@ -1,4 +1,5 @@
 import { defineError } from '../../../core/errors.ts';
+import type { RpcFailure } from '../../../io/json-rpc.ts';
 
 /** The node returns a block only as JSON, and the bytes made from it do not match its hash. */
 export const BlockNotRebuilt = defineError('BlockNotRebuilt', 'unknown', (why: string, options?: ErrorOptions) => [
@@ -11,12 +12,11 @@ export const BlockNotRebuilt = defineError('BlockNotRebuilt', 'unknown', (why: s
 export const NodeRefused = defineError(
   'NodeRefused',
   'external',
-  (node: string, method: string, code: number, message: string) => [
+  (node: string, method: string, { code, message }: RpcFailure) => [
     `${node} answers ${method} with error ${code}: ${message}`,
     'Read the node’s log, then run again.',
   ],
 );
-export type NodeRefused = InstanceType<typeof NodeRefused>;
 
 /** An answer does not have the form that its method defines. */
 export const AnswerUnreadable = defineError(

@@ -115,7 +115,7 @@ async function fetchBlockBatchIntoMap(
 function createSingleCallError({ node, way }: BlockSource, outcome: RpcOutcome | undefined): Error {
   if (outcome === undefined || !('error' in outcome))
     return new NotJsonRpc(node.name, `it does not answer ${way.name}`);
-  return new NodeRefused(node.name, way.name, outcome.error.code, outcome.error.message);
+  return new NodeRefused(node.name, way.name, outcome.error);
 }
 
 /** Queries the node's head to tell a node that has gone backwards from one with a gap in its blocks. */

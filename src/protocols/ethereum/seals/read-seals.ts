@@ -101,7 +101,7 @@ function readLegacyIbftSeals(
   // The proposer signs the Keccak hash of the header's hash.
   const proposer = recoverSigner(keccak(hashHeaderPrefix(sealAt, NO_SEALS)), getPayload(bytes, sealAt, sealsAt)) ?? '';
   const committed = keccak(hashHeaderPrefix(sealsAt, EMPTY_LIST), COMMIT);
-  const signers = readSealList(bytes, sealsAt, end).map((seal) => recoverSigner(committed, seal) ?? '');
+  const signers = readStringList(bytes, sealsAt, end).map((seal) => recoverSigner(committed, seal) ?? '');
   return { protocol: 'ibft', listed, proposer, signers, ...readHeaderVote(bytes, layout, proposer) };
 }
 
@@ -131,7 +131,7 @@ function readBftSeals(
         added: appendedBytes,
       }),
     );
-  const seals = readSealList(bytes, sealsAt, end);
+  const seals = readStringList(bytes, sealsAt, end);
   const committed = hashHeader([first, sealsAt], after);
   const signers = seals.map((seal) => recoverSigner(committed, seal) ?? '');
   // Seals that are no signatures are none for another round either.
@@ -186,8 +186,6 @@ function readAddressList(bytes: Uint8Array, at: number, end: number): readonly s
     lastList = { encoded: new Uint8Array(encoded), addresses: readStringList(bytes, at, end).map(toHex) };
   return lastList.addresses;
 }
-
-const readSealList = readStringList;
 
 const readHeaderFieldAsHex = (bytes: Uint8Array, layout: BlockLayout, field: number): string =>
   toHex(bytes.subarray(getFieldPayloadStart(bytes, layout, field), getFieldEnd(layout, field)));

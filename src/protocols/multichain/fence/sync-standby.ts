@@ -12,7 +12,7 @@ import {
 import { ChainParameters } from '../document.ts';
 import { KeyOfOtherAddress, OtherChain } from '../errors.ts';
 import { describeUnencryptedTargetWalletRisk, formatRisk, type Risk } from '../health/risks.ts';
-import { importMissingEntries, RESCAN_TIMEOUT_MS, type Wallet } from '../import.ts';
+import { importMissingEntries, RESCAN_TIMEOUT_MS } from '../import.ts';
 import { parseMultisigScript } from '../multisig.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
@@ -21,7 +21,7 @@ import {
   listSubscribedStreamsAndAssets,
   subscribeToKnownMissingEntities,
 } from '../subscriptions.ts';
-import { type ListedAddress, listWalletAddresses } from '../wallet.ts';
+import { isOwnKey, type ListedAddress, listWalletAddresses, type Wallet } from '../wallet.ts';
 import { isEncrypted, readWalletInfoUnlessDamaged, withUnlockedWallet } from '../wallet-lock.ts';
 import { StandbyActive, StandbyBehind, StandbyFrozen, StandbyMissing, StandbyOutOfStep } from './errors.ts';
 import { SyncStandbyJson } from './json.ts';
@@ -199,7 +199,7 @@ async function exportWalletEntries(
   listed: readonly ListedAddress[],
   format: AddressFormat,
 ): Promise<Wallet> {
-  const owned = listed.filter(({ ismine, isscript }) => ismine && !isscript);
+  const owned = listed.filter(isOwnKey);
   const params = owned.map(({ address }) => [address]);
   const texts = await rpc.callBatched('dumpprivkey', params, z.string(), (key) => key);
   const keys = owned.map(({ address, account }, at) => {

@@ -6,7 +6,7 @@ import type { NodeCheck } from '../../ledger.ts';
 import { Block, ChainParameters, KeysDocument } from '../document.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { listWalletAddresses } from '../wallet.ts';
+import { isOwnKey, listWalletAddresses } from '../wallet.ts';
 import { loadWalletAddresses } from './copied-wallet.ts';
 import { splitDataFolderIntoTarChunks } from './files.ts';
 import { CopiedAddressFormat, RECORD_PATH, STATE_CONTENT, type StateRecord, toStateReading } from './reading.ts';
@@ -82,15 +82,13 @@ async function captureDataFolder(
 async function fetchStateRecord({ blockchain }: MultiChainNode, rpc: WalletRpc): Promise<StateRecord> {
   const { handshakelocal } = await rpc.call('getruntimeparams', [], KeysDocument.shape.runtime);
   const { height, hash } = await rpc.call('getlastblockinfo', [], Block);
-  const keys = [...(await listWalletAddresses(rpc)).values()].filter(
-    ({ ismine, isscript }) => ismine && !isscript,
-  ).length;
+  const keys = [...(await listWalletAddresses(rpc)).values()].filter(isOwnKey).length;
   const format = 'ledgerhold/multichain-state/1';
   return { format, chain: blockchain, height, hash, identity: handshakelocal || null, keys };
 }
 
 /** Checks that the replica can be stopped and restarted safely. Otherwise a run would refuse, and store no set. */
-const replicaCheck: NodeCheck<MultiChainNode> = {
+export const replicaCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-replica',
   title: 'MultiChain replica',
   isProbe: true,
@@ -101,5 +99,3 @@ const replicaCheck: NodeCheck<MultiChainNode> = {
     return [{ level: 'ok', text: `${node.name}: runs in ${node.state.folder}, so its stop can be confirmed` }];
   },
 };
-
-export const stateChecks: readonly NodeCheck<MultiChainNode>[] = [replicaCheck];

@@ -1,7 +1,9 @@
 import * as z from 'zod';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { isOlderVersion } from '../../../core/chain/stored-state.ts';
+import { tryParseJson } from '../../../core/json.ts';
 import type { Http } from '../../../io/http.ts';
 import { type Auth, createTokenProvider } from '../../../io/oauth.ts';
+import { ignoreNodeError } from '../../answers.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { toAuthWithLazySecret } from '../../login.ts';
 import type { SpliceNode } from '../schema.ts';
@@ -41,24 +43,12 @@ export async function fetchValidatorVersion(
   http: Http,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  try {
-    const { status, body } = await http(`${url}/version`, { signal });
-    return status === 200 ? Version.parse(JSON.parse(body.toString())).version : undefined;
-  } catch (error) {
-    if (error instanceof LedgerholdError || error instanceof SyntaxError || error instanceof z.ZodError)
-      return undefined;
-    throw error;
-  }
+  const response = await ignoreNodeError(http(`${url}/version`, { signal }));
+  return response?.status === 200 ? Version.safeParse(tryParseJson(response.body.toString())).data?.version : undefined;
 }
 
 /** The first version that recovers a network by rolling it forward, and not by data snapshots. */
-const MIN_ROLL_FORWARD_VERSION = [0, 6, 2] as const;
+const MIN_ROLL_FORWARD_VERSION = '0.6.2';
 
-export function supportsRollForwardRecovery(version: string): boolean {
-  const parts = version.split('.').map((part) => Number.parseInt(part, 10));
-  for (const [at, minimum] of MIN_ROLL_FORWARD_VERSION.entries()) {
-    const part = parts[at] ?? 0;
-    if (part !== minimum) return part > minimum;
-  }
-  return true;
-}
+export const supportsRollForwardRecovery = (version: string): boolean =>
+  !isOlderVersion(version, MIN_ROLL_FORWARD_VERSION);
