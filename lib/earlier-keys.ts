@@ -1,4 +1,5 @@
-import { createHash, createPublicKey } from 'node:crypto';
+import { sha256 } from '../src/io/digest.ts';
+import { createPublicKey } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Config } from '../src/config/schema.ts';
 import { getErrorMessage } from '../src/core/errors.ts';
@@ -34,9 +35,5 @@ function resolveFingerprint(fingerprintOrPemOrPath: string): Sha256 {
     : readFileSync(fingerprintOrPemOrPath, 'utf8');
   // Lines may be indented, as in YAML.
   const key = createPublicKey(pem.replace(/^[ \t]+/gm, ''));
-  return Sha256.parse(
-    createHash('sha256')
-      .update(key.export({ type: 'spki', format: 'der' }))
-      .digest('hex'),
-  );
+  return sha256(key.export({ type: 'spki', format: 'der' }));
 }

@@ -51,3 +51,10 @@ export function formatArn(scope: Construct, service: string, resource: string): 
   const { partition, region, account } = Stack.of(scope);
   return `arn:${partition}:${service}:${region}:${account}:${resource}`;
 }
+
+export const listRdsArns = (scope: Construct, kinds: readonly string[], name: string): string[] =>
+  kinds.map((kind) => formatArn(scope, 'rds', `${kind}:${name}`));
+
+/** Builds a state machine's ARN from its fixed name, for use before it exists or from another stack. */
+export const getStackMachineArn = (scope: Construct, name: string): string =>
+  formatArn(scope, 'states', `stateMachine:${name}`);

@@ -1,31 +1,12 @@
 import { Duration, Fn, Names, Stack } from 'aws-cdk-lib';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
-import {
-  type CatchProps,
-  Choice,
-  type Condition,
-  DefinitionBody,
-  Fail,
-  type IChainable,
-  JsonPath,
-  LogLevel,
-  Map as MapState,
-  ProcessorMode,
-  StateMachine,
-} from 'aws-cdk-lib/aws-stepfunctions';
+import { type CatchProps, Choice, type Condition, DefinitionBody, Fail, type IChainable, JsonPath, LogLevel, Map as MapState, ProcessorMode, StateMachine, Wait, WaitTime, Succeed, type TaskStateBase } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
 import { KmsUnavailable } from '../src/core/kms.ts';
 import { RdsUnavailable } from '../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../src/core/vault.ts';
 import { recordStateMachinePermissionReasons } from './explain-state-machine.ts';
-import {
-  buildEqualsCondition,
-  buildJsonPathPayload,
-  getCurrentMapItemRef,
-  getJsonPath,
-  type Ref,
-  type Refs,
-} from './state-ref.ts';
+import { buildEqualsCondition, buildJsonPathPayload, getCurrentMapItemRef, getJsonPath, type Ref, type Refs, createStateRefs } from './state-ref.ts';
 
 /** Retries vault errors for 1 + 2 + 4 = 7 s after the SDK's own retries. A longer outage is left to the next run. */
 export const VAULT_RETRY = {
@@ -125,11 +106,6 @@ export function createMapState<Item, const Name extends string>(
   }).itemProcessor(body, { mode: ProcessorMode.INLINE });
 }
 
-/** Returns a function that builds a yes/no Choice state from its two next states. */
-export const createYesNoChoiceBuilder =
-  (scope: Construct, question: string, condition: Condition) =>
-  (yes: IChainable, no: IChainable): Choice =>
-    new Choice(scope, question).when(condition, yes).otherwise(no);
 
 /** The error that a catcher writes into the state. */
 export interface Failure {
@@ -144,7 +120,7 @@ export interface Failure {
 export function createFailStates(scope: Construct, { Error: error, Cause: cause }: Refs<Failure>): IChainable {
   const asCaught = new Fail(scope, 'Failed', { errorPath: getJsonPath(error), causePath: getJsonPath(cause) });
   const late = new Fail(scope, 'TimedOut', { error: 'StepTimedOut', cause: 'A step was late: look at the history.' });
-  return createYesNoChoiceBuilder(scope, 'IsTimeout', buildEqualsCondition(error, 'States.Timeout'))(late, asCaught);
+  return new Choice(scope, 'IsTimeout').when(buildEqualsCondition(error, 'States.Timeout'), late).otherwise(asCaught);
 }
 
 /** Builds a catcher for all errors, which stores the error at `ref` in the state. */
@@ -152,3 +128,37 @@ export const buildCatchAllProps = (ref: Ref<Failure>): CatchProps => ({
   errors: ['States.ALL'],
   resultPath: getJsonPath(ref),
 });
+
+/** Waits for as many seconds as the state has at `seconds`. */
+export const createWait = (scope: Construct, id: string, seconds: Ref<number>): Wait =>
+  new Wait(scope, id, { time: WaitTime.secondsPath(getJsonPath(seconds)) });
+
+/** The states that a backup of sets and one of a chain share. */
+export interface RunStates {
+  readonly claim: TaskStateBase;
+  readonly isTaken: Condition;
+  /** The states that run under the lease, in order. */
+  readonly work: readonly (TaskStateBase | MapState)[];
+  readonly recordFailure: TaskStateBase;
+}
+
+/** What a failed run has in its state. */
+export interface RunFailures {
+  readonly failure: Failure;
+  /** Why the failure could not be written to the lease. */
+  readonly untold: Failure;
+}
+
+/** Claims the slot, and does the work if this run has taken it. If the work fails, writes the reason to the lease. */
+export function buildRunFlow(scope: Construct, { claim, isTaken, work, recordFailure }: RunStates): IChainable {
+  const { failure, untold } = createStateRefs<RunFailures>();
+  const done = new Succeed(scope, 'Done');
+  const failed = createFailStates(scope, failure);
+  for (const each of work) each.addCatch(recordFailure, buildCatchAllProps(failure));
+  // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
+  // record it in.
+  recordFailure.addCatch(failed, buildCatchAllProps(untold)).next(failed);
+  claim.addCatch(failed, buildCatchAllProps(failure));
+  const backup = work.reduceRight<IChainable>((rest, each) => each.next(rest), done);
+  return claim.next(new Choice(scope, 'IsLockTaken').when(isTaken, backup).otherwise(done));
+}

@@ -11,7 +11,7 @@ import {
 import { Fence } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { StaleFence } from '../../src/core/sets/slot.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
@@ -20,7 +20,7 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
  */
 export const agreeEnd = defineStep({
   name: 'agree-end',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'CHAINS'],
+  env: [...LOCKING_VAULT_ENV, 'CHAINS'],
   input: z.strictObject({ run: ChainRun, fence: Fence }),
   output: z.strictObject({
     /** Number of the first block to export; `end` + 1 if there are no new blocks. */

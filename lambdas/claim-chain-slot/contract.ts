@@ -3,7 +3,7 @@ import { ChainRun, ChainRunRequest } from '../../src/core/chain/chain.ts';
 import { Fence } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { NotASlot } from '../../src/core/sets/run.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
@@ -12,7 +12,7 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
  */
 export const claimChainSlot = defineStep({
   name: 'claim-chain-slot',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'TICK'],
+  env: [...LOCKING_VAULT_ENV, 'TICK'],
   /** `holder`: the execution's id (`$$.Execution.Id`), unique to this run. */
   input: z.strictObject({ run: ChainRunRequest, holder: z.string().min(1) }),
   output: z.strictObject({

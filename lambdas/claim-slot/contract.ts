@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { Fence } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { NotASlot, Run, RunRequest } from '../../src/core/sets/run.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
@@ -12,7 +12,7 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
  */
 export const claimSlot = defineStep({
   name: 'claim-slot',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'SIGNING_KEY'],
+  env: [...LOCKING_VAULT_ENV, 'SIGNING_KEY'],
   /** `holder`: the execution's id (`$$.Execution.Id`), unique to this run. */
   input: z.strictObject({ run: RunRequest, holder: z.string().min(1) }),
   output: z.strictObject({

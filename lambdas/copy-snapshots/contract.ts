@@ -3,24 +3,13 @@ import { Instant } from '../../src/core/names.ts';
 import { SecondAccountRefused, SnapshotNotCopied, UncopiedSnapshot } from '../../src/core/snapshots/copies.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Starts or continues copying RDS snapshots for the second vault. The workflow calls it until `done`. */
 export const copySnapshots = defineStep({
   name: 'copy-snapshots',
-  env: [
-    'VAULT_BUCKET',
-    'VAULT_PREFIX',
-    'VAULT_ACCOUNT',
-    'VAULT_LOCK',
-    'SECOND_BUCKET',
-    'SECOND_PREFIX',
-    'SECOND_ACCOUNT',
-    'SECOND_REGION',
-    'SECOND_ROLE',
-    'SECOND_KEY',
-  ],
+  env: [...LOCKING_VAULT_ENV, 'SECOND_BUCKET', 'SECOND_PREFIX', 'SECOND_ACCOUNT', 'SECOND_REGION', 'SECOND_ROLE', 'SECOND_KEY'],
   input: z.strictObject({
     snapshots: z.array(UncopiedSnapshot),
     /** Deadline for polling. Copies unfinished by then are left to the next run. */

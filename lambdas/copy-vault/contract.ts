@@ -1,22 +1,13 @@
 import * as z from 'zod';
 import { Instant } from '../../src/core/names.ts';
 import { UncopiedSnapshot } from '../../src/core/snapshots/copies.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Copies missing objects to the second vault within one Lambda call. The workflow calls it until `done`. */
 export const copyVault = defineStep({
   name: 'copy-vault',
-  env: [
-    'VAULT_BUCKET',
-    'VAULT_PREFIX',
-    'VAULT_ACCOUNT',
-    'VAULT_LOCK',
-    'SECOND_BUCKET',
-    'SECOND_PREFIX',
-    'SECOND_ACCOUNT',
-    'SECOND_REGION',
-  ],
+  env: [...LOCKING_VAULT_ENV, 'SECOND_BUCKET', 'SECOND_PREFIX', 'SECOND_ACCOUNT', 'SECOND_REGION'],
   input: z.strictObject({}),
   output: z.strictObject({
     /** Whether the second vault is complete. */

@@ -3,7 +3,7 @@ import { HistoryDamaged } from '../../src/core/chain/chain.ts';
 import { DisabledMembers, MemberAccounts } from '../../src/core/members/list.ts';
 import { MemberId } from '../../src/core/members/members.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Schema of the `list.json` bundled with this Lambda: each member's AWS account, and the disabled members. */
@@ -13,10 +13,7 @@ export type DeliveryList = z.infer<typeof DeliveryList>;
 /** Delivers files to one member within one Lambda call. The workflow calls it again while `more` is true. */
 export const deliverMember = defineStep({
   name: 'deliver-member',
-  env: [
-    ...(['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'VAULT_KEY'] as const),
-    ...(['SIGNING_KEY', 'NETWORK', 'DELIVERY_ROLE'] as const),
-  ],
+  env: [...LOCKING_VAULT_ENV, 'VAULT_KEY', 'SIGNING_KEY', 'NETWORK', 'DELIVERY_ROLE'],
   input: z.strictObject({ member: MemberId }),
   output: z.strictObject({
     outcome: z.enum(['whole', 'more', 'failed', 'suspended', 'later', 'off']),

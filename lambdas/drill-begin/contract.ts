@@ -3,7 +3,7 @@ import { DrillRunning, NothingToDrill } from '../../src/core/drills/ports.ts';
 import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
 import { KmsUnavailable } from '../../src/core/kms.ts';
 import { ComponentName, Instant, NodeName } from '../../src/core/names.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Input of a drill execution. The schedule sends one daily; a person sends one to run a drill immediately. */
@@ -20,10 +20,7 @@ export const OptionalFailure = z.strictObject({ Error: z.string(), Cause: z.stri
  */
 export const drillBegin = defineStep({
   name: 'drill-begin',
-  env: [
-    ...(['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK'] as const),
-    ...(['SIGNING_KEY', 'DRILL_MACHINE', 'EVERY_DAYS', 'ENVELOPE_KEY'] as const),
-  ],
+  env: [...LOCKING_VAULT_ENV, 'SIGNING_KEY', 'DRILL_MACHINE', 'EVERY_DAYS', 'ENVELOPE_KEY'],
   input: z.strictObject({ asked: DrillRequest, holder: z.string() }),
   output: z.strictObject({
     wanted: z.boolean(),

@@ -4,7 +4,7 @@ import { CopyBusy } from '../../src/core/drills/ports.ts';
 import { KmsUnavailable } from '../../src/core/kms.ts';
 import { Instant, NodeName } from '../../src/core/names.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
@@ -13,10 +13,7 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
  */
 export const drillCheck = defineStep({
   name: 'drill-check',
-  env: [
-    ...(['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'SIGNING_KEY'] as const),
-    ...(['SUBNET_GROUP', 'SECURITY_GROUP', 'DRILL_READER'] as const),
-  ],
+  env: [...LOCKING_VAULT_ENV, 'SIGNING_KEY', 'SUBNET_GROUP', 'SECURITY_GROUP', 'DRILL_READER'],
   input: z.strictObject({
     node: NodeName,
     seq: z.int().min(1),

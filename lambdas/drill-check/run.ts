@@ -1,7 +1,7 @@
+import { parseCauseMessage } from '../../src/core/executions.ts';
 import { type DrillNetwork, findEarliestRestoreRequestTime, hasTimeToRestore } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
 import { CopyBusy, type CopyReader } from '../../src/core/drills/ports.ts';
-import { tryParseJson } from '../../src/core/json.ts';
 import { hasKind } from '../../src/core/kinds/kinds.ts';
 import { RDS } from '../../src/core/kinds/rds.ts';
 import { formatSetId, toInstant } from '../../src/core/names.ts';
@@ -134,7 +134,7 @@ function toFileCheckStep({ component, drillOpen, failure }: OpenedComponent) {
   const { outcome, text, milliseconds } = drillOpen ?? {
     outcome: 'unknown' as const,
     milliseconds: 0,
-    text: `${failure?.Error}: ${extractLambdaErrorMessage(failure?.Cause ?? '')}`,
+    text: `${failure?.Error}: ${parseCauseMessage(failure?.Cause ?? '')}`,
   };
   if (outcome === 'passed' || outcome === 'failed')
     return { isLeft: false, step: { ...about, milliseconds, outcome, text } };
@@ -154,11 +154,6 @@ const SET_DAMAGE_ERRORS = ['ArtifactDamaged', 'DrillSnapshotGone', 'NotADocument
 const classifyRestoreError = ({ Error: name, Cause: cause }: DrillCheckInput['failure']): DrillStepResult => ({
   outcome: SET_DAMAGE_ERRORS.includes(name) ? 'failed' : 'unknown',
   error: name,
-  text: `${name}: ${extractLambdaErrorMessage(cause)}`,
+  text: `${name}: ${parseCauseMessage(cause)}`,
 });
 
-/** Step Functions reports the cause of a Lambda failure as JSON with `errorMessage`. */
-function extractLambdaErrorMessage(cause: string): string {
-  const { errorMessage } = (tryParseJson(cause) ?? {}) as { readonly errorMessage?: unknown };
-  return typeof errorMessage === 'string' ? errorMessage : cause;
-}

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { Opened } from '../../src/core/drills/opened.ts';
 import { KmsUnavailable } from '../../src/core/kms.ts';
 import { ComponentName, NodeName } from '../../src/core/names.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
@@ -11,7 +11,7 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
  */
 export const drillOpen = defineStep({
   name: 'drill-open',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'ENVELOPE_KEY'],
+  env: [...VAULT_ENV, 'ENVELOPE_KEY'],
   input: z.strictObject({ node: NodeName, seq: z.int().min(1), component: ComponentName }),
   output: Opened,
   errors: [KmsUnavailable, VaultUnavailable],

@@ -21,13 +21,10 @@ export async function run(request: InputOf<typeof drillRead>): Promise<OutputOf<
       return createFactsQuerier(session)(queries);
     });
   }
-  return toDrillReadOutput(databases);
+  // Only casts away `readonly`, because the contract's output type is mutable.
+return { databases } as OutputOf<typeof drillRead>;
 }
 
-/** Only casts away `readonly`, because the contract's output type is mutable. */
-const toDrillReadOutput = (databases: Record<string, Facts>) => ({
-  databases: databases as OutputOf<typeof drillRead>['databases'],
-});
 
 type Login = Omit<InputOf<typeof drillRead>, 'queries' | 'only'>;
 

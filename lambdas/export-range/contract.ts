@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { BlockRange, ChainRun, NodeUnavailable, ReorganisedMeanwhile } from '../../src/core/chain/chain.ts';
 import { Fence } from '../../src/core/names.ts';
 import { StaleFence } from '../../src/core/sets/slot.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** The text of the network's genesis file, bundled with the Lambda's code if the config names one. */
@@ -15,7 +15,7 @@ export type GenesisList = z.infer<typeof GenesisList>;
  */
 export const exportRange = defineStep({
   name: 'export-range',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'CHAINS'],
+  env: [...LOCKING_VAULT_ENV, 'CHAINS'],
   input: z.strictObject({ run: ChainRun, fence: Fence, range: BlockRange }),
   output: z.strictObject({
     file: z.string(),

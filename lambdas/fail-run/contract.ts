@@ -1,12 +1,12 @@
 import * as z from 'zod';
 import { Fence, NodeName, Slot } from '../../src/core/names.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Releases the lease and records the error in it, so `status` shows the error and the next attempt need not wait. */
 export const failRun = defineStep({
   name: 'fail-run',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT'],
+  env: VAULT_ENV,
   /** `failure`: what Step Functions passes to a Catch: the error's name, and usually its cause as text. */
   input: z.strictObject({
     /** The failed run, of any workflow. Only its `node` and `slot` are used; other fields are ignored. */

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { DisabledMembers } from '../../src/core/members/list.ts';
 import { MemberId } from '../../src/core/members/members.ts';
 import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE } from '../../src/core/members/pages.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Schema of the `list.json` bundled with this Lambda: the members whose deliveries the config disables. */
@@ -15,7 +15,7 @@ export type DisabledMemberList = z.infer<typeof DisabledMemberList>;
  */
 export const listMembers = defineStep({
   name: 'list-members',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'NETWORK', 'MEMBER_MACHINE'],
+  env: [...VAULT_ENV, 'NETWORK', 'MEMBER_MACHINE'],
   input: z.strictObject({}),
   output: z.strictObject({
     pages: z.array(z.array(MemberId).min(1).max(MEMBERS_PER_PAGE)).max(MAX_MEMBER_PAGES),

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { ChainSettings } from '../../src/core/chain/settings.ts';
 import { MemberAccounts } from '../../src/core/members/list.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 
 /** The configured backup settings, keyed by chain name. */
 export const ChainDefaults = z.record(z.string(), ChainSettings);
@@ -36,7 +36,7 @@ export type ApiEvent = z.infer<typeof ApiEvent>;
  */
 export const memberApi = defineStep({
   name: 'member-api',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'DELIVERIES'],
+  env: [...VAULT_ENV, 'DELIVERIES'],
   input: ApiEvent,
   output: z.strictObject({ statusCode: z.int(), headers: z.record(z.string(), z.string()), body: z.string() }),
   errors: [],

@@ -4,13 +4,13 @@ import { CaptureFailed } from '../../src/core/sets/receipts.ts';
 import { Ticket } from '../../src/core/sets/run.ts';
 import { StaleFence } from '../../src/core/sets/slot.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Checks whether a capture has finished, and renews the lease. */
 export const pollCapture = defineStep({
   name: 'poll-capture',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT'],
+  env: VAULT_ENV,
   input: z.strictObject({ ticket: Ticket, handle: z.string() }),
   /** `waitSeconds`: the state machine waits this long before the next poll. */
   output: z.strictObject({ ended: z.boolean(), waitSeconds: z.int().min(0).max(300) }),

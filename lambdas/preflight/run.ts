@@ -1,3 +1,4 @@
+import { ignoreError } from '../../src/core/errors.ts';
 import { assertSnapshotQuotaAvailable, type SnapshotQuotas } from '../../src/core/snapshots/quota.ts';
 import { DatabaseBusy } from '../../src/core/snapshots/rds.ts';
 import { type RdsAddress, type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
@@ -18,7 +19,8 @@ export async function run(
   const sources = getSources(node).map(toRdsRef);
   if (sources.length === 0) return { snapshots: 0 };
   // Query sequentially, because the RDS API rate limit is shared by the whole account.
-  for (const { kind, id } of sources) await inspectSource(kind, id).catch(rethrowUnlessBusy);
+// A busy database does not fail the preflight: `start-capture` waits for it.
+for (const { kind, id } of sources) await inspectSource(kind, id).catch(ignoreError(DatabaseBusy));
   const countSourcesOfKind = (wantedKind: SnapshotKind) => sources.filter(({ kind }) => kind === wantedKind).length;
   assertSnapshotQuotaAvailable(
     node,
@@ -28,7 +30,3 @@ export async function run(
   return { snapshots: sources.length };
 }
 
-/** A busy database does not fail the preflight: `start-capture` waits for it. */
-function rethrowUnlessBusy(error: unknown): void {
-  if (!(error instanceof DatabaseBusy)) throw error;
-}

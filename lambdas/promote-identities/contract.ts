@@ -7,13 +7,13 @@ import {
   SecretUnusable,
 } from '../../src/core/sets/identities-secret.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Runs after sealing: marks the secret versions named in the set's receipts as current in Secrets Manager. */
 export const promoteIdentities = defineStep({
   name: 'promote-identities',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT'],
+  env: VAULT_ENV,
   /** `manifest`: the digest of the set's manifest, from `seal-manifest`. */
   input: z.strictObject({ node: NodeName, seq: Seq, manifest: Sha256 }),
   /** Names of the secrets. Empty if the set has no identities, or if they are only in the vault. */

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** The variable `RETENTION`, as JSON. */
@@ -20,7 +20,7 @@ export type CopyRetention = z.infer<typeof CopyRetention>;
  */
 export const pruneCopies = defineStep({
   name: 'prune-copies',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'NETWORK', 'RETENTION', 'OWN_ROLE'],
+  env: [...VAULT_ENV, 'NETWORK', 'RETENTION', 'OWN_ROLE'],
   input: z.strictObject({}),
   /** `kept` and `removed` count snapshot copies. */
   output: z.strictObject({ kept: z.int().min(0), removed: z.int().min(0), removedFiles: z.int().min(0) }),

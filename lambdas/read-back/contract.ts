@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Sha256 } from '../../src/core/names.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 export const ReadBackSettings = z.strictObject({
@@ -17,7 +17,7 @@ export type ReadBackSettings = z.infer<typeof ReadBackSettings>;
 /** Reads back what is due of the vault's nodes, as far as one call gets. `READ_BACK`: the settings as JSON. */
 export const readBack = defineStep({
   name: 'read-back',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'SIGNING_KEY', 'READ_BACK'],
+  env: [...LOCKING_VAULT_ENV, 'SIGNING_KEY', 'READ_BACK'],
   input: z.strictObject({}),
   /** `whole` counts backups and files of chains; `repaired` and `damaged` count files. */
   output: z.strictObject({ whole: z.int(), bytes: z.int(), repaired: z.int(), damaged: z.int() }),

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { KmsUnavailable } from '../../src/core/kms.ts';
 import { NodeName, Sha256 } from '../../src/core/names.ts';
 import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 const keep = z.int().min(1).max(10_000).optional();
@@ -32,7 +32,7 @@ const TruncatedNames = z.array(z.string()).max(100);
  */
 export const retainNode = defineStep({
   name: 'retain-node',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'SIGNING_KEY', 'NETWORK', 'RETENTION'],
+  env: [...LOCKING_VAULT_ENV, 'SIGNING_KEY', 'NETWORK', 'RETENTION'],
   input: z.strictObject({ node: NodeName }),
   output: z.strictObject({
     expired: TruncatedNames,

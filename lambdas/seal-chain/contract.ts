@@ -11,7 +11,7 @@ import { KmsUnavailable } from '../../src/core/kms.ts';
 import { Fence, Seq, Sha256 } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { StaleFence } from '../../src/core/sets/slot.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
@@ -20,7 +20,7 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
  */
 export const sealChain = defineStep({
   name: 'seal-chain',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'SIGNING_KEY', 'CHAINS', 'DELIVERIES'],
+  env: [...LOCKING_VAULT_ENV, 'SIGNING_KEY', 'CHAINS', 'DELIVERIES'],
   input: z.strictObject({ run: ChainRun, fence: Fence }),
   output: z.strictObject({
     seq: Seq,

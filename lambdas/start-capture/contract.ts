@@ -12,7 +12,7 @@ import { CaptureFailed, PredecessorNotEnded } from '../../src/core/sets/receipts
 import { Components, Ticket } from '../../src/core/sets/run.ts';
 import { StaleFence } from '../../src/core/sets/slot.ts';
 import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
@@ -22,16 +22,7 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
 export const startCapture = defineStep({
   name: 'start-capture',
   /** `COPIED_ELSEWHERE`: `yes` if snapshots are copied to another account, else `no`. */
-  env: [
-    'VAULT_BUCKET',
-    'VAULT_PREFIX',
-    'VAULT_ACCOUNT',
-    'VAULT_LOCK',
-    'CAPTURES',
-    'DUMP_PLACES',
-    'ENVELOPE_KEY',
-    'COPIED_ELSEWHERE',
-  ],
+  env: [...LOCKING_VAULT_ENV, 'CAPTURES', 'DUMP_PLACES', 'ENVELOPE_KEY', 'COPIED_ELSEWHERE'],
   /** `components`: all components of the run. With the protocol, they determine which captures must have ended. */
   input: z.strictObject({ ticket: Ticket, components: Components }),
   output: z.strictObject({ handle: z.string() }),

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { NodeName } from '../../src/core/names.ts';
 import { Run } from '../../src/core/sets/run.ts';
 import { CaptureSource } from '../../src/core/snapshots/capture-sources.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 
 /** A node with a schedule: the input of its runs without slot and reason, and its sources by component. */
 export const ScheduledNode = z.strictObject({
@@ -14,7 +14,7 @@ export type ScheduledNode = z.infer<typeof ScheduledNode>;
 /** Starts the backup workflow for each node that should not wait for its next scheduled time. */
 export const startMissingBackups = defineStep({
   name: 'start-missing-backups',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'SIGNING_KEY', 'BACKUP_MACHINE'],
+  env: [...VAULT_ENV, 'SIGNING_KEY', 'BACKUP_MACHINE'],
   input: z.strictObject({
     nodes: z.array(ScheduledNode),
     /** Whether the vault is older than this stack, so that the stack's databases may be new and empty. */

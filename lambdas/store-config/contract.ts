@@ -1,12 +1,12 @@
 import * as z from 'zod';
 import { NetworkName, NodeName } from '../../src/core/names.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Stores the deployment's config in the vault, if it has changed. */
 export const storeDeployedConfig = defineStep({
   name: 'store-config',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'SIGNING_KEY'],
+  env: [...LOCKING_VAULT_ENV, 'SIGNING_KEY'],
   input: z.strictObject({
     config: z.looseObject({ network: NetworkName, nodes: z.array(z.looseObject({ name: NodeName })) }),
     /** The paths of the values that were left out, because they may be secrets. */

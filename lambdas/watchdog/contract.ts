@@ -1,12 +1,12 @@
 import * as z from 'zod';
 import { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { NetworkName } from '../../src/core/names.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 
 /** Measures in the vault whether every node could be restored now, and writes metrics. */
 export const watchdog = defineStep({
   name: 'watchdog',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'SIGNING_KEY', 'ENVELOPE_KEY', 'BUCKET_KEY'],
+  env: [...VAULT_ENV, 'SIGNING_KEY', 'ENVELOPE_KEY', 'BUCKET_KEY'],
   /** The schedule passes the watched nodes as input, because they would not fit into the Lambda's environment. */
   input: z.strictObject({
     network: NetworkName,

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { PERIOD_UNITS } from '../../src/core/report/period.ts';
 import { Report, ReportPolicy } from '../../src/core/report/report.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** The `list.json` bundled with this Lambda. `second` is absent unless the second vault is deployed on AWS. */
@@ -16,7 +16,7 @@ export type ReportSettings = z.infer<typeof ReportSettings>;
 /** Stores a signed report about the last complete period in the vault. */
 export const writeReport = defineStep({
   name: 'write-report',
-  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'SIGNING_KEY'],
+  env: [...LOCKING_VAULT_ENV, 'SIGNING_KEY'],
   input: z.strictObject({ last: z.enum(PERIOD_UNITS) }),
   output: z.strictObject({ key: z.string(), outcome: Report.shape.result }),
   errors: [VaultUnavailable],

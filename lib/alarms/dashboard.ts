@@ -73,11 +73,11 @@ export class LedgerDashboard extends Construct {
 }
 
 /** A SEARCH expression finds the nodes that exist when the dashboard is opened, up to 500 series. */
-function buildMetricSearch(gauge: GaugeName, network: string, label: string, statistic = 'Maximum'): MathExpression {
+function buildMetricSearch(gauge: GaugeName, network: string, label: string): MathExpression {
   const { of } = GAUGES[gauge];
   const search = `{${NAMESPACE},${of.join(',')}} MetricName="${gauge}" network="${network}"`;
   return new MathExpression({
-    expression: `SEARCH('${search}', '${statistic}', 300)`,
+    expression: `SEARCH('${search}', 'Maximum', 300)`,
     usingMetrics: {},
     label,
     period: Duration.minutes(5),

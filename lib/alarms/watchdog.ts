@@ -94,8 +94,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
 
   /** Secrets Manager adds a hyphen and six characters to the name. */
   #buildSecretArnPattern(name: string): string {
-    const { partition, region, account } = Stack.of(this);
-    return `arn:${partition}:secretsmanager:${region}:${account}:secret:${name}-??????`;
+    return formatArn(this, 'secretsmanager', `secret:${name}-??????`);
   }
 }
 

@@ -1,28 +1,17 @@
 import { Duration } from 'aws-cdk-lib';
-import { type Chain, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
+import type { StateMachine, IChainable } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { type BlockRange, type ChainRun, type ChainRunRequest, NodeUnavailable } from '../../src/core/chain/chain.ts';
 import type { Fence } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildEqualsCondition, createStateRefs, executionId } from '../state-ref.ts';
-import {
-  buildCatchAllProps,
-  createFailStates,
-  createMapState,
-  createTracedStateMachine,
-  createYesNoChoiceBuilder,
-  type Failure,
-  KMS_RETRY,
-  VAULT_RETRY,
-} from '../workflow-parts.ts';
+import { createMapState, createTracedStateMachine, KMS_RETRY, VAULT_RETRY, buildRunFlow, type RunFailures } from '../workflow-parts.ts';
 import type { ChainSteps } from './steps.ts';
 
 type Steps = { readonly [Name in Exclude<keyof ChainSteps, keyof Construct | 'all'>]: ChainSteps[Name]['step'] };
 
-interface RunState extends OutputsOf<Steps['claimChainSlot' | 'agreeEnd' | 'planRanges' | 'sealChain']> {
-  readonly run: ChainRunRequest;
-  readonly failure: Failure;
-  readonly untold: Failure;
+interface RunState extends OutputsOf<Steps['claimChainSlot' | 'agreeEnd' | 'planRanges' | 'sealChain']>, RunFailures {
+readonly run: ChainRunRequest;
 }
 interface RangeState extends OutputsOf<Steps['exportRange']> {
   readonly range: BlockRange;
@@ -60,7 +49,7 @@ export class ChainWorkflow extends Construct {
   }
 }
 
-function createChainBackupStates(scope: Construct, steps: ChainSteps) {
+function buildChainBackupFlow(scope: Construct, steps: ChainSteps): IChainable {
   const { run: requestedRun, claimChainSlot, planRanges, failure } = runState;
   const { run, fence } = claimChainSlot;
   const claimed = { input: { run, fence }, retries: [VAULT_RETRY, NODE_RESTART_RETRY] } as const;
@@ -68,43 +57,25 @@ function createChainBackupStates(scope: Construct, steps: ChainSteps) {
     input: { run: rangeState.run, fence: rangeState.fence, range: rangeState.range },
     retries: [VAULT_RETRY, NODE_RESTART_RETRY],
   });
-  return {
-    claim: steps.claimChainSlot.task('LockRun', {
+  return buildRunFlow(scope, {
+claim: steps.claimChainSlot.task('LockRun', {
       input: { run: requestedRun, holder: executionId },
       retries: [VAULT_RETRY],
     }),
-    branchOnClaim: createYesNoChoiceBuilder(
-      scope,
-      'IsLockTaken',
-      buildEqualsCondition(claimChainSlot.outcome, 'taken'),
-    ),
-    agree: steps.agreeEnd.task('AgreeOnLastBlock', claimed),
-    plan: steps.planRanges.task('PlanFiles', { input: { run, fence }, retries: [VAULT_RETRY] }),
+    isTaken: buildEqualsCondition(claimChainSlot.outcome, 'taken'),
+work: [ steps.agreeEnd.task('AgreeOnLastBlock', claimed),
+    steps.planRanges.task('PlanFiles', { input: { run, fence }, retries: [VAULT_RETRY] }),
     // Sequential, because exporting two files at once would not be faster.
-    files: createMapState(scope, 'ForEachFile', {
+    createMapState(scope, 'ForEachFile', {
       items: planRanges.ranges,
       as: 'range',
       and: { run, fence },
       maxConcurrency: 1,
       body: exported,
     }),
-    seal: steps.sealChain.task('SignManifest', { ...claimed, retries: [...claimed.retries, KMS_RETRY] }),
-    done: new Succeed(scope, 'Done'),
+    steps.sealChain.task('SignManifest', { ...claimed, retries: [...claimed.retries, KMS_RETRY] }),
+    ],
     recordFailure: steps.failRun.task('RecordFailure', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
-    end: createFailStates(scope, failure),
-  };
+    });
 }
 
-function buildChainBackupFlow(scope: Construct, steps: ChainSteps): Chain {
-  const { claim, branchOnClaim, agree, plan, files, seal, done, recordFailure, end } = createChainBackupStates(
-    scope,
-    steps,
-  );
-  const backup = agree.next(plan).next(files).next(seal).next(done);
-  for (const each of [agree, plan, files, seal]) each.addCatch(recordFailure, buildCatchAllProps(runState.failure));
-  // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
-  // record it in.
-  recordFailure.addCatch(end, buildCatchAllProps(runState.untold)).next(end);
-  claim.addCatch(end, buildCatchAllProps(runState.failure));
-  return claim.next(branchOnClaim(backup, done));
-}

@@ -1,4 +1,4 @@
-import { ArnFormat, Duration, Stack } from 'aws-cdk-lib';
+import { Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { copySnapshots } from '../../lambdas/copy-snapshots/contract.ts';
@@ -9,7 +9,7 @@ import {
   getSnapshotSharingRoleName,
 } from '../../src/core/deployed-names.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, formatArn } from '../grants.ts';
 import { formatRoleArn } from '../roles.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { StepLambda } from '../step-lambda.ts';
@@ -63,10 +63,7 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
 }
 
 function allowSnapshotSharing(role: Role, network: string): void {
-  const createRdsArnBuilder = (resourceName: string) => (resource: string) =>
-    Stack.of(role).formatArn({ service: 'rds', resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
-  const buildNetworkSnapshotArn = createRdsArnBuilder(`${getSnapshotPrefix(network)}*`);
-  const buildWildcardArn = createRdsArnBuilder('*');
+  const buildNetworkSnapshotArn = (kind: string) => formatArn(role, 'rds', `${kind}:${getSnapshotPrefix(network)}*`);
   // Require the tag too, because others in this account could use the same snapshot names.
   const tagged = { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } };
   const describeReason = 'It checks whether a snapshot is still the sealed one. Names end in slot and attempt.';
@@ -74,12 +71,12 @@ function allowSnapshotSharing(role: Role, network: string): void {
   addRolePermission(role, {
     because: describeReason,
     actions: ['rds:DescribeDBSnapshots'],
-    resources: [buildWildcardArn('db'), buildNetworkSnapshotArn('snapshot')],
+    resources: [formatArn(role, 'rds', 'db:*'), buildNetworkSnapshotArn('snapshot')],
   });
   addRolePermission(role, {
     because: describeReason,
     actions: ['rds:DescribeDBClusterSnapshots'],
-    resources: [buildWildcardArn('cluster'), buildNetworkSnapshotArn('cluster-snapshot')],
+    resources: [formatArn(role, 'rds', 'cluster:*'), buildNetworkSnapshotArn('cluster-snapshot')],
   });
   addRolePermission(role, {
     because: shareReason,

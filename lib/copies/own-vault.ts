@@ -3,7 +3,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, listRdsArns } from '../grants.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 
 /** The second vault, as the Lambdas of its own stack see it. */
@@ -37,12 +37,9 @@ export function allowReadingDocuments(role: Role, { bucket, key, prefix }: OwnVa
 }
 
 export function allowListingCopies(role: Role): void {
-  const { partition, region, account } = Stack.of(role);
   addRolePermission(role, {
     because: 'It finds the network’s copies among all manual snapshots, because RDS cannot filter by tag or prefix.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: ['db', 'snapshot', 'cluster', 'cluster-snapshot'].map(
-      (kind) => `arn:${partition}:rds:${region}:${account}:${kind}:*`,
-    ),
+    resources: listRdsArns(role, ['db', 'snapshot', 'cluster', 'cluster-snapshot'], '*'),
   });
 }

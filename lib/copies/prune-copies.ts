@@ -1,10 +1,10 @@
-import { Duration, Lazy, Stack } from 'aws-cdk-lib';
+import { Duration, Lazy } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { type CopyRetention, pruneCopies } from '../../lambdas/prune-copies/contract.ts';
 import { getSnapshotCopyPattern } from '../../src/core/deployed-names.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, listRdsArns } from '../grants.ts';
 import { scheduleHourlyCall } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
 import { allowListingCopies, allowReadingDocuments, getOwnVaultEnvironment, type OwnVault } from './own-vault.ts';
@@ -53,12 +53,10 @@ export class PruneCopies extends StepLambda<typeof pruneCopies> {
 }
 
 function allowDeletingCopies(role: Role, network: string): void {
-  const { partition, region, account } = Stack.of(role);
-  const buildArn = (kind: string, name: string) => `arn:${partition}:rds:${region}:${account}:${kind}:${name}`;
   addRolePermission(role, {
     because: 'It deletes expired copies, only those with our name and this network’s tag.',
     actions: ['rds:DeleteDBSnapshot', 'rds:DeleteDBClusterSnapshot'],
-    resources: ['snapshot', 'cluster-snapshot'].map((kind) => buildArn(kind, getSnapshotCopyPattern(network))),
+    resources: listRdsArns(role, ['snapshot', 'cluster-snapshot'], getSnapshotCopyPattern(network)),
     conditions: { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } },
   });
 }

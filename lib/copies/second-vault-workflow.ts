@@ -1,11 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
-import { type IChainable, type StateMachine, Succeed, Wait, WaitTime } from 'aws-cdk-lib/aws-stepfunctions';
+import { type IChainable, type StateMachine, Succeed, Wait, Choice } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { buildIsTrueCondition, createStateRefs, getJsonPath } from '../state-ref.ts';
-import { createTracedStateMachine, createYesNoChoiceBuilder, RDS_RETRY, VAULT_RETRY } from '../workflow-parts.ts';
+import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
+import { createTracedStateMachine, RDS_RETRY, VAULT_RETRY, createWait } from '../workflow-parts.ts';
 import type { CopySnapshots } from './copy-snapshots.ts';
 import type { CopyVault } from './copy-vault.ts';
 
@@ -36,28 +36,19 @@ export class SecondVaultWorkflow extends Construct {
   }
 }
 
-function createSecondVaultCopyStates(scope: Construct, steps: SecondVaultSteps) {
-  const { snapshots, lookUntil } = copyVault;
-  return {
-    copy: steps.copyVault.task('CopyMissingFiles', { input: {}, retries: [VAULT_RETRY] }),
-    branchOnObjectsCopied: createYesNoChoiceBuilder(scope, 'AreFilesCopied', buildIsTrueCondition(copyVault.done)),
-    advanceCopies: steps.copySnapshots.task('CopySnapshots', {
-      input: { snapshots, lookUntil },
-      retries: [VAULT_RETRY, { ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }],
-    }),
-    branchOnSnapshotsCopied: createYesNoChoiceBuilder(
-      scope,
-      'AreSnapshotsCopied',
-      buildIsTrueCondition(copySnapshots.done),
-    ),
-    wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(getJsonPath(copySnapshots.waitSeconds)) }),
-    done: new Succeed(scope, 'Done'),
-  };
-}
 
 function buildSecondVaultCopyFlow(scope: Construct, steps: SecondVaultSteps): IChainable {
-  const { copy, branchOnObjectsCopied, advanceCopies, branchOnSnapshotsCopied, wait, done } =
-    createSecondVaultCopyStates(scope, steps);
-  const snapshots = advanceCopies.next(branchOnSnapshotsCopied(done, wait.next(advanceCopies)));
-  return copy.next(branchOnObjectsCopied(snapshots, copy));
+  const { snapshots, lookUntil } = copyVault;
+  const copy = steps.copyVault.task('CopyMissingFiles', { input: {}, retries: [VAULT_RETRY] });
+  const advanceCopies = steps.copySnapshots.task('CopySnapshots', {
+    input: { snapshots, lookUntil },
+    retries: [VAULT_RETRY, { ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }],
+  });
+  const areSnapshotsCopied = new Choice(scope, 'AreSnapshotsCopied')
+    .when(buildIsTrueCondition(copySnapshots.done), new Succeed(scope, 'Done'))
+    .otherwise(createWait(scope, 'Wait', copySnapshots.waitSeconds).next(advanceCopies));
+  const areFilesCopied = new Choice(scope, 'AreFilesCopied')
+    .when(buildIsTrueCondition(copyVault.done), advanceCopies.next(areSnapshotsCopied))
+    .otherwise(copy);
+  return copy.next(areFilesCopied);
 }

@@ -10,7 +10,7 @@ import {
 } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, listRdsArns } from '../grants.ts';
 import { formatRoleArn, requireFixedArn } from '../roles.ts';
 
 /** Where the snapshots come from. */
@@ -45,11 +45,9 @@ export function createSnapshotCopyRole(scope: Construct, key: Key, origin: Snaps
 }
 
 function allowSnapshotCopying(role: Role, { network, account, region }: SnapshotOrigin): void {
-  const { partition, account: secondAccount, region: secondRegion } = Stack.of(role);
+  const { partition, account: secondAccount } = Stack.of(role);
   const kinds = ['snapshot', 'cluster-snapshot'] as const;
-  const copies = kinds.map(
-    (kind) => `arn:${partition}:rds:${secondRegion}:${secondAccount}:${kind}:${getSnapshotCopyPattern(network)}`,
-  );
+  const copies = listRdsArns(role, kinds, getSnapshotCopyPattern(network));
   const sources = kinds.map(
     (kind) => `arn:${partition}:rds:${region}:${account}:${kind}:${getSnapshotPrefix(network)}*`,
   );
@@ -70,11 +68,10 @@ function allowSnapshotCopying(role: Role, { network, account, region }: Snapshot
     resources: [`arn:${partition}:iam::${secondAccount}:role/aws-service-role/rds.amazonaws.com/AWSServiceRoleForRDS`],
     conditions: { StringEquals: { 'iam:AWSServiceName': 'rds.amazonaws.com' } },
   });
-  const any = ['db', 'cluster'].map((kind) => `arn:${partition}:rds:${secondRegion}:${secondAccount}:${kind}:*`);
   addRolePermission(role, {
     because: 'It looks how far a copy is. RDS also needs the right to the database, which is not in this account.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: [...any, ...copies],
+    resources: [...listRdsArns(role, ['db', 'cluster'], '*'), ...copies],
   });
   addRolePermission(role, {
     because: 'It reads how many copies fit into the quota, which belongs to the account and has no ARN.',

@@ -1,18 +1,14 @@
-import { ArnFormat, Stack } from 'aws-cdk-lib';
+import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { DRILL_PREFIX, DRILL_TAG, type DrillNetwork } from '../../src/core/drills/copies.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, formatArn, listRdsArns } from '../grants.ts';
 
-const createRdsArnBuilder =
-  (role: Role) =>
-  (resource: string, resourceName: string): string =>
-    Stack.of(role).formatArn({ service: 'rds', resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
 
 /** The drill copies of all networks share one name prefix. Only their tags distinguish them. */
 const getDrillDatabaseArnPatterns = (role: Role): string[] =>
-  ['db', 'cluster'].map((kind) => createRdsArnBuilder(role)(kind, `${DRILL_PREFIX}*`));
+  listRdsArns(role, ['db', 'cluster'], `${DRILL_PREFIX}*`);
 const buildRequestTagCondition = (network: string) => ({
   StringEquals: { [`aws:RequestTag/${DRILL_TAG.network}`]: network },
 });
@@ -27,14 +23,14 @@ export function allowRestoringSnapshots(
   { subnetGroup }: DrillNetwork,
   prefix: string = getSnapshotPrefix(network),
 ): void {
-  const arn = createRdsArnBuilder(role);
-  const snapshots = ['snapshot', 'cluster-snapshot'].map((kind) => arn(kind, `${prefix}*`));
-  const defaults = ['pg', 'cluster-pg', 'og'].map((kind) => arn(kind, 'default*'));
+  const snapshots = listRdsArns(role, ['snapshot', 'cluster-snapshot'], `${prefix}*`);
+  const defaults = listRdsArns(role, ['pg', 'cluster-pg', 'og'], 'default*');
+ const subnets = formatArn(role, 'rds', `subgrp:${subnetGroup}`);
   addRolePermission(role, {
     because:
       'It restores snapshots as copies with our name and tag. The only subnet group that it may use is in the isolated network.',
     actions: ['rds:RestoreDBInstanceFromDBSnapshot', 'rds:RestoreDBClusterFromSnapshot', 'rds:CreateDBInstance'],
-    resources: [...getDrillDatabaseArnPatterns(role), ...snapshots, ...defaults, arn('subgrp', subnetGroup)],
+    resources: [...getDrillDatabaseArnPatterns(role), ...snapshots, ...defaults, subnets],
     conditions: buildRequestTagCondition(network),
   });
   addRolePermission(role, {
@@ -46,7 +42,7 @@ export function allowRestoringSnapshots(
   addRolePermission(role, {
     because: 'It checks whether a snapshot is the sealed one. Names end in slot and attempt.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: [arn('db', '*'), arn('cluster', '*'), ...snapshots],
+    resources: [...listRdsArns(role, ['db', 'cluster'], '*'), ...snapshots],
   });
   allowDescribingCopies(role);
   allowKmsKeyUseViaRds(role);
@@ -54,9 +50,8 @@ export function allowRestoringSnapshots(
 
 /** RDS uses a snapshot's KMS key with its caller's permissions. */
 function allowKmsKeyUseViaRds(role: Role): void {
-  const { partition, region, account } = Stack.of(role);
-  const keys = [`arn:${partition}:kms:${region}:${account}:key/*`];
-  const viaRds = { StringLike: { 'kms:ViaService': buildViaServicePattern('rds', region) } };
+  const keys = [formatArn(role, 'kms', 'key/*')];
+  const viaRds = { StringLike: { 'kms:ViaService': buildViaServicePattern('rds', Stack.of(role).region) } };
   addRolePermission(role, {
     because: 'RDS decrypts the snapshot with its key, which is known only at run time.',
     actions: ['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext'],
@@ -93,11 +88,10 @@ function allowDescribingCopies(role: Role): void {
 
 /** Allows finding and deleting drill copies, and no other databases. */
 export function allowDeletingCopies(role: Role, network: string): void {
-  const arn = createRdsArnBuilder(role);
   addRolePermission(role, {
     because: 'It finds copies by their tags among all databases, because RDS cannot list fewer.',
     actions: ['rds:DescribeDBInstances', 'rds:DescribeDBClusters'],
-    resources: [arn('db', '*'), arn('cluster', '*')],
+    resources: listRdsArns(role, ['db', 'cluster'], '*'),
   });
   addRolePermission(role, {
     because: 'It deletes copies of drills, which have our name and this network’s tag.',
@@ -111,7 +105,7 @@ export function allowFindingGroups(role: Role): void {
   addRolePermission(role, {
     because: 'It checks that the groups for a real recovery exist.',
     actions: ['DBSubnet', 'DBParameter', 'DBClusterParameter', 'Option'].map((each) => `rds:Describe${each}Groups`),
-    resources: ['subgrp', 'pg', 'cluster-pg', 'og'].map((kind) => createRdsArnBuilder(role)(kind, '*')),
+    resources: listRdsArns(role, ['subgrp', 'pg', 'cluster-pg', 'og'], '*'),
   });
   addRolePermission(role, {
     because: 'It checks that the security groups for a real recovery exist. EC2 allows this only for all of them.',

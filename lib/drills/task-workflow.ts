@@ -5,7 +5,7 @@ import { Construct } from 'constructs';
 import type { DrillTaskPlan, TaskNode } from '../../src/config/aws/drill-tasks.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import type { DrillOrder } from '../../src/core/drills/task.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, formatArn } from '../grants.ts';
 import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../tasks.ts';
 import { createTracedStateMachine } from '../workflow-parts.ts';
 import { scheduleDailyDrills } from './drills.ts';
@@ -81,12 +81,12 @@ export function createTaskWorkflow(scope: Construct, props: TaskWorkflowProps): 
   addRolePermission(role, {
     because: 'It waits for a task, and stops one that is late. ECS gives each an id when it starts.',
     actions: ['ecs:DescribeTasks', 'ecs:StopTask'],
-    resources: [stack.formatArn({ service: 'ecs', resource: `task/${cluster.ref}/*` })],
+    resources: [formatArn(scope, 'ecs', `task/${cluster.ref}/*`)],
   });
   addRolePermission(role, {
     because: 'Step Functions learns of a task’s end by this rule of its own.',
     actions: ['events:PutTargets', 'events:PutRule', 'events:DescribeRule'],
-    resources: [stack.formatArn({ service: 'events', resource: 'rule/StepFunctionsGetEventsForECSTaskRule' })],
+    resources: [formatArn(scope, 'events', 'rule/StepFunctionsGetEventsForECSTaskRule')],
   });
   scheduleDailyDrills(scope, machine, network, nodes);
   return machine;

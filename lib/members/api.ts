@@ -21,8 +21,7 @@ import { MEMBER_LOG_PATTERNS } from '../../src/core/vault-folders.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
-import { addRolePermission } from '../grants.ts';
-import { getStackMachineArn } from '../machine-arn.ts';
+import { addRolePermission, getStackMachineArn } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 

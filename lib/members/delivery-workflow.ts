@@ -1,11 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
-import { type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
+import { type IChainable, type StateMachine, Succeed, Choice } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
-import { createMapState, createTracedStateMachine, createYesNoChoiceBuilder, VAULT_RETRY } from '../workflow-parts.ts';
+import { createMapState, createTracedStateMachine, VAULT_RETRY } from '../workflow-parts.ts';
 import type { ListMembers } from './list-members.ts';
 import type { StartDeliveries } from './start-deliveries.ts';
 
@@ -56,16 +56,8 @@ function buildDeliveryFanOutFlow(scope: Construct, steps: DeliverySteps): IChain
     input: { page: pageState.page },
     retries: [STEP_FUNCTIONS_RETRY],
   });
-  const mapProps = {
-    items: runState.listMembers.pages,
-    as: 'page',
-    maxConcurrency: PAGE_CONCURRENCY,
-    body: start,
-  } as const;
-  const isThereMore = createYesNoChoiceBuilder(
-    scope,
-    'HasMoreMembers',
-    buildIsTrueCondition(runState.listMembers.more),
-  );
-  return list.next(createMapState(scope, 'ForEachPage', mapProps)).next(isThereMore(list, new Succeed(scope, 'Done')));
+  const pages = createMapState(scope, 'ForEachPage', {
+items: runState.listMembers.pages, as: 'page', maxConcurrency: PAGE_CONCURRENCY, body: start });
+const hasMore = new Choice(scope, 'HasMoreMembers').when(buildIsTrueCondition(runState.listMembers.more), list);
+return list.next(pages).next(hasMore.otherwise(new Succeed(scope, 'Done')));
 }

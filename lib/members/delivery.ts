@@ -1,3 +1,4 @@
+import { getStackMachineArn } from '../grants.ts';
 import { CfnOutput } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
@@ -8,7 +9,6 @@ import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
-import { getStackMachineArn } from '../machine-arn.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { DeliverMember } from './deliver-member.ts';

@@ -1,10 +1,10 @@
 import { Duration } from 'aws-cdk-lib';
-import { type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
+import { type IChainable, type StateMachine, Succeed, Choice } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
-import { createTracedStateMachine, createYesNoChoiceBuilder, VAULT_RETRY } from '../workflow-parts.ts';
+import { createTracedStateMachine, VAULT_RETRY } from '../workflow-parts.ts';
 import type { DeliverMember } from './deliver-member.ts';
 
 export interface MemberSteps {
@@ -38,6 +38,6 @@ export class MemberWorkflow extends Construct {
 function buildDeliverUntilDoneLoop(scope: Construct, { deliverMember }: MemberSteps): IChainable {
   const { member, deliverMember: delivered } = runState;
   const deliver = deliverMember.task('DeliverMissingFiles', { input: { member }, retries: [VAULT_RETRY] });
-  const isThereMore = createYesNoChoiceBuilder(scope, 'HasMoreFiles', buildIsTrueCondition(delivered.more));
-  return deliver.next(isThereMore(deliver, new Succeed(scope, 'Done')));
+  const hasMore = new Choice(scope, 'HasMoreFiles').when(buildIsTrueCondition(delivered.more), deliver);
+return deliver.next(hasMore.otherwise(new Succeed(scope, 'Done')));
 }

@@ -7,7 +7,6 @@ import { planWaves } from '../../lambdas/plan-waves/contract.ts';
 import { pollCapture } from '../../lambdas/poll-capture/contract.ts';
 import { promoteIdentities } from '../../lambdas/promote-identities/contract.ts';
 import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
-import type { VpcPlacement } from '../../src/config/nodes.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
 import { addRolePermission } from '../grants.ts';
@@ -20,16 +19,6 @@ import { Preflight } from './preflight.ts';
 import { allowDescribingSnapshots, buildRdsArns } from './rds-permissions.ts';
 import { StartCapture, type StartCaptureProps } from './start-capture.ts';
 
-export interface BackupStepsProps extends Pick<StartCaptureProps, 'snapshotTags' | 'recipients'> {
-  readonly captures: CaptureSources;
-  readonly secrets: IdentitiesSecrets;
-  /** The private network of the nodes. */
-  readonly vpc?: VpcPlacement | undefined;
-  /** The Fargate tasks that dump databases. Undefined if no node has `fargate` in the config. */
-  readonly dumps?: DumpTasks | undefined;
-  /** Whether snapshots are copied to the second vault. */
-  readonly copiedElsewhere?: boolean | undefined;
-}
 
 /** The Lambdas of the backup workflow, each with its own role. */
 export class BackupSteps extends Construct {
@@ -43,7 +32,7 @@ export class BackupSteps extends Construct {
   readonly promoteIdentities: PromoteIdentities;
   readonly failRun: FailRun;
 
-  constructor(scope: Construct, id: string, storage: Storage, props: BackupStepsProps) {
+  constructor(scope: Construct, id: string, storage: Storage, props: StartCaptureProps) {
     super(scope, id);
     const { captures, secrets, dumps, copiedElsewhere } = props;
     this.claimSlot = new ClaimSlot(this, storage);

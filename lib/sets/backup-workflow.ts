@@ -1,13 +1,5 @@
 import { Duration } from 'aws-cdk-lib';
-import {
-  type Chain,
-  type IChainable,
-  type Map as MapState,
-  type StateMachine,
-  Succeed,
-  Wait,
-  WaitTime,
-} from 'aws-cdk-lib/aws-stepfunctions';
+import { type IChainable, type Map as MapState, type StateMachine, Wait, Choice } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { EcsUnavailable } from '../../src/core/sets/dump-task.ts';
 import { SecretsUnavailable } from '../../src/core/sets/identities-secret.ts';
@@ -15,28 +7,15 @@ import type { Run, RunRequest, Ticket } from '../../src/core/sets/run.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId, getJsonPath } from '../state-ref.ts';
-import {
-  buildCatchAllProps,
-  createFailStates,
-  createMapState,
-  createTracedStateMachine,
-  createYesNoChoiceBuilder,
-  type Failure,
-  KMS_RETRY,
-  RDS_RETRY,
-  VAULT_RETRY,
-} from '../workflow-parts.ts';
+import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId } from '../state-ref.ts';
+import { createMapState, createTracedStateMachine, KMS_RETRY, RDS_RETRY, VAULT_RETRY, buildRunFlow, type RunFailures, createWait } from '../workflow-parts.ts';
 import type { BackupSteps } from './backup-steps.ts';
 
 type Steps = { readonly [Name in Exclude<keyof BackupSteps, keyof Construct | 'all'>]: BackupSteps[Name]['step'] };
 
 /** The state of a run: its input, the output of each step, and caught errors. */
-interface RunState extends OutputsOf<Steps['claimSlot' | 'planWaves' | 'sealManifest']> {
-  readonly run: RunRequest;
-  readonly failure: Failure;
-  /** Why the failure could not be written to the lease. */
-  readonly untold: Failure;
+interface RunState extends OutputsOf<Steps['claimSlot' | 'planWaves' | 'sealManifest']>, RunFailures {
+readonly run: RunRequest;
 }
 interface WaveState {
   readonly wave: readonly Ticket[];
@@ -90,81 +69,64 @@ export class BackupWorkflow extends Construct {
   }
 }
 
-function createBackupStates(scope: Construct, steps: BackupSteps) {
+function buildBackupFlow(scope: Construct, steps: BackupSteps): IChainable {
   const { run: requestedRun, claimSlot, sealManifest, failure } = runState;
   const { run, fence } = claimSlot;
-  const { ticket, components, startCapture, pollCapture } = captureState;
-  const { handle } = startCapture;
-  return {
+  return buildRunFlow(scope, {
     claim: steps.claimSlot.task('LockRun', {
       input: { run: requestedRun, holder: executionId },
       retries: [VAULT_RETRY],
     }),
-    branchOnClaim: createYesNoChoiceBuilder(scope, 'IsLockTaken', buildEqualsCondition(claimSlot.outcome, 'taken')),
-    preflight: steps.preflight.task('CheckCapacity', {
+    isTaken: buildEqualsCondition(claimSlot.outcome, 'taken'),
+    work: [
+    steps.preflight.task('CheckCapacity', {
       input: { run },
       retries: [{ ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }, KMS_RETRY],
     }),
-    plan: steps.planWaves.task('PlanStages', { input: { run, fence } }),
-    start: steps.startCapture.task('StartComponentBackup', {
-      input: { ticket, components },
-      retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY, BACKUP_WINDOW_RETRY, KMS_RETRY, SECRETS_RETRY],
-    }),
-    poll: steps.pollCapture.task('CheckComponentBackup', {
-      input: { ticket, handle },
-      retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY],
-    }),
-    branchOnEnded: createYesNoChoiceBuilder(scope, 'HasComponentEnded', buildIsTrueCondition(pollCapture.ended)),
-    wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(getJsonPath(pollCapture.waitSeconds)) }),
-    finish: steps.finishCapture.task('FinishComponentBackup', {
-      input: { ticket, handle },
-      retries: [VAULT_RETRY, RDS_RETRY],
-    }),
-    seal: steps.sealManifest.task('SignManifest', { input: { run, fence }, retries: [VAULT_RETRY, KMS_RETRY] }),
-    promote: steps.promoteIdentities.task('PromoteIdentities', {
+    steps.planWaves.task('PlanStages', { input: { run, fence } }),
+    buildWavesMap(scope, buildCaptureFlow(scope, steps)),
+    steps.sealManifest.task('SignManifest', { input: { run, fence }, retries: [VAULT_RETRY, KMS_RETRY] }),
+    steps.promoteIdentities.task('PromoteIdentities', {
       input: { node: run.node, seq: sealManifest.seq, manifest: sealManifest.manifest },
       retries: [VAULT_RETRY, SECRETS_RETRY],
     }),
-    done: new Succeed(scope, 'Done'),
+    ],
     recordFailure: steps.failRun.task('RecordFailure', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
-    failed: createFailStates(scope, failure),
-  };
+  });
+}
+
+function buildCaptureFlow(scope: Construct, steps: BackupSteps): IChainable {
+  const { ticket, components, startCapture, pollCapture } = captureState;
+  const { handle } = startCapture;
+  const start = steps.startCapture.task('StartComponentBackup', {
+    input: { ticket, components },
+    retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY, BACKUP_WINDOW_RETRY, KMS_RETRY, SECRETS_RETRY],
+  });
+  const poll = steps.pollCapture.task('CheckComponentBackup', {
+    input: { ticket, handle },
+    retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY],
+  });
+  const finish = steps.finishCapture.task('FinishComponentBackup', {
+    input: { ticket, handle },
+    retries: [VAULT_RETRY, RDS_RETRY],
+  });
+  const hasEnded = new Choice(scope, 'HasComponentEnded')
+    .when(buildIsTrueCondition(pollCapture.ended), finish)
+    .otherwise(createWait(scope, 'Wait', pollCapture.waitSeconds).next(poll));
+  return start.next(poll).next(hasEnded);
 }
 
 function buildWavesMap(scope: Construct, capture: IChainable): MapState {
   // The list of all components is passed only once, because a copy in every ticket would fill the state.
-  const runContext = { components: runState.claimSlot.run.components };
-  const waveContext = { components: waveState.components };
-  const mapProps = {
-    items: waveState.wave,
-    as: 'ticket',
-    and: waveContext,
-    maxConcurrency: CAPTURE_CONCURRENCY,
-    body: capture,
-  } as const;
-  const wave = createMapState(scope, 'ForEachComponent', mapProps);
-  const { waves } = runState.planWaves;
+  const { components } = runState.claimSlot.run;
+const wave = createMapState(scope, 'ForEachComponent', {
+items: waveState.wave, as: 'ticket', and: { components: waveState.components }, maxConcurrency: CAPTURE_CONCURRENCY, body: capture });
   return createMapState(scope, 'ForEachStage', {
-    items: waves,
+    items: runState.planWaves.waves,
     as: 'wave',
-    and: runContext,
+    and: { components },
     maxConcurrency: 1,
     body: wave,
   });
 }
 
-function buildBackupFlow(scope: Construct, steps: BackupSteps): Chain {
-  const { claim, branchOnClaim, preflight, plan, seal, promote, done, recordFailure, failed, ...capture } =
-    createBackupStates(scope, steps);
-  const { start, poll, branchOnEnded, wait, finish } = capture;
-
-  const captures = buildWavesMap(scope, start.next(poll.next(branchOnEnded(finish, wait.next(poll)))));
-  const backup = preflight.next(plan).next(captures).next(seal).next(promote).next(done);
-  for (const each of [preflight, plan, captures, seal, promote])
-    each.addCatch(recordFailure, buildCatchAllProps(runState.failure));
-  // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
-  // record it in.
-  recordFailure.addCatch(failed, buildCatchAllProps(runState.untold)).next(failed);
-  claim.addCatch(failed, buildCatchAllProps(runState.failure));
-  return claim.next(branchOnClaim(backup, done));
-}

@@ -1,4 +1,3 @@
-import { Stack } from 'aws-cdk-lib';
 import type { CfnCluster, ContainerImage, FargateTaskDefinition } from 'aws-cdk-lib/aws-ecs';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
@@ -6,7 +5,7 @@ import type { FargateNode } from '../../src/config/capture-sources.ts';
 import { DUMP_CONTAINER } from '../../src/core/sets/dump-task.ts';
 import type { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, formatArn } from '../grants.ts';
 import type { Storage } from '../storage.ts';
 import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../tasks.ts';
 
@@ -53,11 +52,10 @@ export class DumpTasks extends Construct {
 
   /** Allows describing the tasks in this cluster. */
   grantLook(role: Role): void {
-    const stack = Stack.of(this);
     addRolePermission(role, {
       because: 'It looks at dump tasks. ECS gives each an id when it starts.',
       actions: ['ecs:DescribeTasks'],
-      resources: [stack.formatArn({ service: 'ecs', resource: 'task', resourceName: `${this.cluster.ref}/*` })],
+      resources: [formatArn(this, 'ecs', `task/${this.cluster.ref}/*`)],
       conditions: { ArnEquals: { 'ecs:cluster': this.cluster.attrArn } },
     });
   }

@@ -1,10 +1,9 @@
-import { ArnFormat, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { getClusterSnapshotPrefix, getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, formatArn } from '../grants.ts';
 
 /** ARNs of the databases that are captured as snapshots, and of these snapshots. */
 export interface RdsResources {
@@ -15,13 +14,7 @@ export interface RdsResources {
 }
 
 export function buildRdsArns(scope: Construct, network: string, captures: CaptureSources): RdsResources {
-  const buildArn = (resourceType: string, resourceName: string) =>
-    Stack.of(scope).formatArn({
-      service: 'rds',
-      resource: resourceType,
-      resourceName,
-      arnFormat: ArnFormat.COLON_RESOURCE_NAME,
-    });
+  const buildArn = (kind: string, name: string) => formatArn(scope, 'rds', `${kind}:${name}`);
   const sources = Object.entries(captures).flatMap(([node, components]) =>
     listRdsSources(components).map((rds) => ({ node, ...rds })),
   );
@@ -89,7 +82,7 @@ export function allowDescribingSources(role: Role, { instances, clusters }: RdsR
     because: 'It checks a database before a snapshot: its kind, state and key, and that it is no replica.',
     actions: ['rds:DescribeDBInstances'],
     // The instances of a cluster are known only at run time.
-    resources: clusters.length > 0 ? [...instances, buildAnyInstanceArn(role)] : instances,
+    resources: clusters.length > 0 ? [...instances, formatArn(role, 'rds', 'db:*')] : instances,
   });
   addRolePermission(role, {
     because: 'It checks a cluster before a snapshot: its state and key, and that it is no replica.',
@@ -100,18 +93,10 @@ export function allowDescribingSources(role: Role, { instances, clusters }: RdsR
 
 /** Allows describing KMS keys, to detect the default RDS key, which other accounts cannot use. */
 export function allowDescribingKmsKeys(role: Role, { instances, clusters }: RdsResources): void {
-  const { partition, region, account } = Stack.of(role);
   addRolePermission(role, {
     because: 'It refuses a database whose key other accounts cannot use. The key is known only at run time.',
     actions: ['kms:DescribeKey'],
-    resources: instances.length + clusters.length === 0 ? [] : [`arn:${partition}:kms:${region}:${account}:key/*`],
+    resources: instances.length + clusters.length === 0 ? [] : [formatArn(role, 'kms', 'key/*')],
   });
 }
 
-const buildAnyInstanceArn = (scope: Construct): string =>
-  Stack.of(scope).formatArn({
-    service: 'rds',
-    resource: 'db',
-    resourceName: '*',
-    arnFormat: ArnFormat.COLON_RESOURCE_NAME,
-  });

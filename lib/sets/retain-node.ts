@@ -1,10 +1,10 @@
-import { Duration, Stack } from 'aws-cdk-lib';
+import { Duration } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contract.ts';
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, listRdsArns } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
@@ -37,18 +37,15 @@ export class RetainNode extends StepLambda<typeof retainNode> {
 }
 
 function allowDeletingSnapshots(role: Role, network: string): void {
-  const { partition, region, account } = Stack.of(role);
-  const buildRdsArn = (resourceType: string, resourceName: string) =>
-    `arn:${partition}:rds:${region}:${account}:${resourceType}:${resourceName}`;
   addRolePermission(role, {
     because: 'It finds the network’s snapshots among all manual ones, because RDS cannot filter by tag or prefix.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: ['db', 'snapshot', 'cluster', 'cluster-snapshot'].map((kind) => buildRdsArn(kind, '*')),
+    resources: listRdsArns(role, ['db', 'snapshot', 'cluster', 'cluster-snapshot'], '*'),
   });
   addRolePermission(role, {
     because: 'It deletes snapshots of expired sets, only those with our name and this network’s tag.',
     actions: ['rds:DeleteDBSnapshot', 'rds:DeleteDBClusterSnapshot'],
-    resources: ['snapshot', 'cluster-snapshot'].map((kind) => buildRdsArn(kind, `${getSnapshotPrefix(network)}*`)),
+    resources: listRdsArns(role, ['snapshot', 'cluster-snapshot'], `${getSnapshotPrefix(network)}*`),
     conditions: { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } },
   });
 }

@@ -14,7 +14,7 @@ import { Construct } from 'constructs';
 import { toCron } from '../../src/core/time/cron.ts';
 import { toRecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, formatArn } from '../grants.ts';
 
 /** A node with scheduled runs. `run` is their input without the slot. */
 export interface ScheduledNode {
@@ -92,8 +92,8 @@ function createDeadLetterQueue(scope: Construct): Queue {
 
 /** EventBridge's role, which can only start runs, and the step that starts missing ones. Schedules of others cannot use it. */
 function createSchedulerRole(scope: Construct, { stateMachineArn }: StateMachine, { queueArn }: Queue): Role {
-  const { account, region, partition } = Stack.of(scope);
-  const group = `arn:${partition}:scheduler:${region}:${account}:schedule-group/default`;
+  const { account } = Stack.of(scope);
+const group = formatArn(scope, 'scheduler', 'schedule-group/default');
   const role = new Role(scope, 'Role', {
     assumedBy: new ServicePrincipal('scheduler.amazonaws.com', {
       conditions: { StringEquals: { 'aws:SourceAccount': account, 'aws:SourceArn': group } },

@@ -1,3 +1,4 @@
+import { tryParseJson } from './json.ts';
 import { defineError, type ErrorKind, LedgerholdError } from './errors.ts';
 import { getRegionPartition } from './partitions.ts';
 
@@ -87,4 +88,10 @@ export class FailedOnAws extends LedgerholdError {
     this.name = name;
     this.kind = kind;
   }
+}
+
+/** The message in a failure's `Cause`. A Lambda's is JSON with `errorMessage`; any other is the message itself. */
+export function parseCauseMessage(cause: string): string {
+  const { errorMessage } = Object(tryParseJson(cause));
+  return typeof errorMessage === 'string' ? errorMessage : cause;
 }

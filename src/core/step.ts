@@ -21,6 +21,11 @@ export interface Step<
   readonly errors: Errors;
 }
 
+/** The variables with which a step finds the vault. */
+export const VAULT_ENV = ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT'] as const;
+/** Like `VAULT_ENV`, for a step that locks the objects that it writes. */
+export const LOCKING_VAULT_ENV = [...VAULT_ENV, 'VAULT_LOCK'] as const;
+
 export function defineStep<
   const Name extends string,
   const Env extends string,

@@ -1,13 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import * as z from 'zod';
-import {
-  buildExecutionName,
-  type Execution,
-  ExecutionAborted,
-  type Executions,
-  FailedOnAws,
-} from '../../core/executions.ts';
-import { tryParseJson } from '../../core/json.ts';
+import { buildExecutionName, type Execution, ExecutionAborted, type Executions, FailedOnAws, parseCauseMessage } from '../../core/executions.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { Interrupted } from '../shared/interrupted.ts';
 import { lookUpError } from './aws/error-docs.ts';
@@ -95,7 +87,3 @@ async function getOutputOrThrowFailure(
   throw new FailedOnAws(error.name, kind, parseCauseMessage(error.cause), remedy ?? seeHistory);
 }
 
-/** A Lambda reports its cause as JSON with a message. Step Functions reports the message itself. */
-function parseCauseMessage(cause: string): string {
-  return z.object({ errorMessage: z.string() }).safeParse(tryParseJson(cause)).data?.errorMessage ?? cause;
-}
