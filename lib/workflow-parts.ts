@@ -1,12 +1,36 @@
 import { Duration, Fn, Names, Stack } from 'aws-cdk-lib';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
-import { type CatchProps, Choice, type Condition, DefinitionBody, Fail, type IChainable, JsonPath, LogLevel, Map as MapState, ProcessorMode, StateMachine, Wait, WaitTime, Succeed, type TaskStateBase } from 'aws-cdk-lib/aws-stepfunctions';
+import {
+  type CatchProps,
+  Choice,
+  type Condition,
+  DefinitionBody,
+  Fail,
+  type IChainable,
+  JsonPath,
+  LogLevel,
+  Map as MapState,
+  ProcessorMode,
+  StateMachine,
+  Succeed,
+  type TaskStateBase,
+  Wait,
+  WaitTime,
+} from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
 import { KmsUnavailable } from '../src/core/kms.ts';
 import { RdsUnavailable } from '../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../src/core/vault.ts';
 import { recordStateMachinePermissionReasons } from './explain-state-machine.ts';
-import { buildEqualsCondition, buildJsonPathPayload, getCurrentMapItemRef, getJsonPath, type Ref, type Refs, createStateRefs } from './state-ref.ts';
+import {
+  buildEqualsCondition,
+  buildJsonPathPayload,
+  createStateRefs,
+  getCurrentMapItemRef,
+  getJsonPath,
+  type Ref,
+  type Refs,
+} from './state-ref.ts';
 
 /** Retries vault errors for 1 + 2 + 4 = 7 s after the SDK's own retries. A longer outage is left to the next run. */
 export const VAULT_RETRY = {
@@ -105,7 +129,6 @@ export function createMapState<Item, const Name extends string>(
     resultPath: results === undefined ? JsonPath.DISCARD : getJsonPath(results),
   }).itemProcessor(body, { mode: ProcessorMode.INLINE });
 }
-
 
 /** The error that a catcher writes into the state. */
 export interface Failure {

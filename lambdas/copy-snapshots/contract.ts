@@ -9,7 +9,15 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
 /** Starts or continues copying RDS snapshots for the second vault. The workflow calls it until `done`. */
 export const copySnapshots = defineStep({
   name: 'copy-snapshots',
-  env: [...LOCKING_VAULT_ENV, 'SECOND_BUCKET', 'SECOND_PREFIX', 'SECOND_ACCOUNT', 'SECOND_REGION', 'SECOND_ROLE', 'SECOND_KEY'],
+  env: [
+    ...LOCKING_VAULT_ENV,
+    'SECOND_BUCKET',
+    'SECOND_PREFIX',
+    'SECOND_ACCOUNT',
+    'SECOND_REGION',
+    'SECOND_ROLE',
+    'SECOND_KEY',
+  ],
   input: z.strictObject({
     snapshots: z.array(UncopiedSnapshot),
     /** Deadline for polling. Copies unfinished by then are left to the next run. */

@@ -1,7 +1,7 @@
-import { parseCauseMessage } from '../../src/core/executions.ts';
 import { type DrillNetwork, findEarliestRestoreRequestTime, hasTimeToRestore } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
 import { CopyBusy, type CopyReader } from '../../src/core/drills/ports.ts';
+import { parseCauseMessage } from '../../src/core/executions.ts';
 import { hasKind } from '../../src/core/kinds/kinds.ts';
 import { RDS } from '../../src/core/kinds/rds.ts';
 import { formatSetId, toInstant } from '../../src/core/names.ts';
@@ -156,4 +156,3 @@ const classifyRestoreError = ({ Error: name, Cause: cause }: DrillCheckInput['fa
   error: name,
   text: `${name}: ${parseCauseMessage(cause)}`,
 });
-

@@ -22,9 +22,8 @@ export async function run(request: InputOf<typeof drillRead>): Promise<OutputOf<
     });
   }
   // Only casts away `readonly`, because the contract's output type is mutable.
-return { databases } as OutputOf<typeof drillRead>;
+  return { databases } as OutputOf<typeof drillRead>;
 }
-
 
 type Login = Omit<InputOf<typeof drillRead>, 'queries' | 'only'>;
 

@@ -7,8 +7,8 @@ export async function run(
   { run, fence, failure: { Error: name, Cause: cause } }: InputOf<typeof failRun>,
   ports: LeasePorts,
 ): Promise<OutputOf<typeof failRun>> {
-  const message = cause === undefined ? `${name}, without a cause: a step that timed out gives none` : parseCauseMessage(cause);
+  const message =
+    cause === undefined ? `${name}, without a cause: a step that timed out gives none` : parseCauseMessage(cause);
   await endLeaseIfHeld(ports, { node: run.node, slot: run.slot, fence }, 'failed', { name, message });
-return { error: name, message };
+  return { error: name, message };
 }
-

@@ -19,8 +19,8 @@ export async function run(
   const sources = getSources(node).map(toRdsRef);
   if (sources.length === 0) return { snapshots: 0 };
   // Query sequentially, because the RDS API rate limit is shared by the whole account.
-// A busy database does not fail the preflight: `start-capture` waits for it.
-for (const { kind, id } of sources) await inspectSource(kind, id).catch(ignoreError(DatabaseBusy));
+  // A busy database does not fail the preflight: `start-capture` waits for it.
+  for (const { kind, id } of sources) await inspectSource(kind, id).catch(ignoreError(DatabaseBusy));
   const countSourcesOfKind = (wantedKind: SnapshotKind) => sources.filter(({ kind }) => kind === wantedKind).length;
   assertSnapshotQuotaAvailable(
     node,
@@ -29,4 +29,3 @@ for (const { kind, id } of sources) await inspectSource(kind, id).catch(ignoreEr
   );
   return { snapshots: sources.length };
 }
-

@@ -1,4 +1,3 @@
-import { getStackMachineArn } from '../grants.ts';
 import { CfnOutput, Stack } from 'aws-cdk-lib';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
@@ -11,6 +10,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, addStackOutput, applyAwsTarget } from '../aws-target.ts';
+import { getStackMachineArn } from '../grants.ts';
 import { listChainVpcEndpoints } from '../private-network.ts';
 import { Schedules } from '../sets/schedules.ts';
 import type { Storage } from '../storage.ts';

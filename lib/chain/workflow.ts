@@ -1,17 +1,24 @@
 import { Duration } from 'aws-cdk-lib';
-import type { StateMachine, IChainable } from 'aws-cdk-lib/aws-stepfunctions';
+import type { IChainable, StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { type BlockRange, type ChainRun, type ChainRunRequest, NodeUnavailable } from '../../src/core/chain/chain.ts';
 import type { Fence } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildEqualsCondition, createStateRefs, executionId } from '../state-ref.ts';
-import { createMapState, createTracedStateMachine, KMS_RETRY, VAULT_RETRY, buildRunFlow, type RunFailures } from '../workflow-parts.ts';
+import {
+  buildRunFlow,
+  createMapState,
+  createTracedStateMachine,
+  KMS_RETRY,
+  type RunFailures,
+  VAULT_RETRY,
+} from '../workflow-parts.ts';
 import type { ChainSteps } from './steps.ts';
 
 type Steps = { readonly [Name in Exclude<keyof ChainSteps, keyof Construct | 'all'>]: ChainSteps[Name]['step'] };
 
 interface RunState extends OutputsOf<Steps['claimChainSlot' | 'agreeEnd' | 'planRanges' | 'sealChain']>, RunFailures {
-readonly run: ChainRunRequest;
+  readonly run: ChainRunRequest;
 }
 interface RangeState extends OutputsOf<Steps['exportRange']> {
   readonly range: BlockRange;
@@ -58,24 +65,24 @@ function buildChainBackupFlow(scope: Construct, steps: ChainSteps): IChainable {
     retries: [VAULT_RETRY, NODE_RESTART_RETRY],
   });
   return buildRunFlow(scope, {
-claim: steps.claimChainSlot.task('LockRun', {
+    claim: steps.claimChainSlot.task('LockRun', {
       input: { run: requestedRun, holder: executionId },
       retries: [VAULT_RETRY],
     }),
     isTaken: buildEqualsCondition(claimChainSlot.outcome, 'taken'),
-work: [ steps.agreeEnd.task('AgreeOnLastBlock', claimed),
-    steps.planRanges.task('PlanFiles', { input: { run, fence }, retries: [VAULT_RETRY] }),
-    // Sequential, because exporting two files at once would not be faster.
-    createMapState(scope, 'ForEachFile', {
-      items: planRanges.ranges,
-      as: 'range',
-      and: { run, fence },
-      maxConcurrency: 1,
-      body: exported,
-    }),
-    steps.sealChain.task('SignManifest', { ...claimed, retries: [...claimed.retries, KMS_RETRY] }),
+    work: [
+      steps.agreeEnd.task('AgreeOnLastBlock', claimed),
+      steps.planRanges.task('PlanFiles', { input: { run, fence }, retries: [VAULT_RETRY] }),
+      // Sequential, because exporting two files at once would not be faster.
+      createMapState(scope, 'ForEachFile', {
+        items: planRanges.ranges,
+        as: 'range',
+        and: { run, fence },
+        maxConcurrency: 1,
+        body: exported,
+      }),
+      steps.sealChain.task('SignManifest', { ...claimed, retries: [...claimed.retries, KMS_RETRY] }),
     ],
     recordFailure: steps.failRun.task('RecordFailure', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
-    });
+  });
 }
-

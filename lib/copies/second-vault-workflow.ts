@@ -1,11 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
-import { type IChainable, type StateMachine, Succeed, Wait, Choice } from 'aws-cdk-lib/aws-stepfunctions';
+import { Choice, type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
-import { createTracedStateMachine, RDS_RETRY, VAULT_RETRY, createWait } from '../workflow-parts.ts';
+import { createTracedStateMachine, createWait, RDS_RETRY, VAULT_RETRY } from '../workflow-parts.ts';
 import type { CopySnapshots } from './copy-snapshots.ts';
 import type { CopyVault } from './copy-vault.ts';
 
@@ -35,7 +35,6 @@ export class SecondVaultWorkflow extends Construct {
     });
   }
 }
-
 
 function buildSecondVaultCopyFlow(scope: Construct, steps: SecondVaultSteps): IChainable {
   const { snapshots, lookUntil } = copyVault;

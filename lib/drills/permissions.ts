@@ -5,10 +5,8 @@ import { DRILL_PREFIX, DRILL_TAG, type DrillNetwork } from '../../src/core/drill
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { addRolePermission, formatArn, listRdsArns } from '../grants.ts';
 
-
 /** The drill copies of all networks share one name prefix. Only their tags distinguish them. */
-const getDrillDatabaseArnPatterns = (role: Role): string[] =>
-  listRdsArns(role, ['db', 'cluster'], `${DRILL_PREFIX}*`);
+const getDrillDatabaseArnPatterns = (role: Role): string[] => listRdsArns(role, ['db', 'cluster'], `${DRILL_PREFIX}*`);
 const buildRequestTagCondition = (network: string) => ({
   StringEquals: { [`aws:RequestTag/${DRILL_TAG.network}`]: network },
 });
@@ -25,7 +23,7 @@ export function allowRestoringSnapshots(
 ): void {
   const snapshots = listRdsArns(role, ['snapshot', 'cluster-snapshot'], `${prefix}*`);
   const defaults = listRdsArns(role, ['pg', 'cluster-pg', 'og'], 'default*');
- const subnets = formatArn(role, 'rds', `subgrp:${subnetGroup}`);
+  const subnets = formatArn(role, 'rds', `subgrp:${subnetGroup}`);
   addRolePermission(role, {
     because:
       'It restores snapshots as copies with our name and tag. The only subnet group that it may use is in the isolated network.',

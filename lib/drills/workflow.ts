@@ -1,5 +1,5 @@
 import { Duration } from 'aws-cdk-lib';
-import { type IChainable, type StateMachine, Succeed, Wait, Choice } from 'aws-cdk-lib/aws-stepfunctions';
+import { Choice, type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { DrillRequest } from '../../lambdas/drill-begin/contract.ts';
 import { MAX_DRILL_HOURS, MAX_RESTORE_HOURS } from '../../src/core/drills/copies.ts';
@@ -8,7 +8,17 @@ import { CopyBusy } from '../../src/core/drills/ports.ts';
 import type { ComponentName, NodeName } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId } from '../state-ref.ts';
-import { buildCatchAllProps, createFailStates, createMapState, createTracedStateMachine, type Failure, KMS_RETRY, RDS_RETRY, VAULT_RETRY, createWait } from '../workflow-parts.ts';
+import {
+  buildCatchAllProps,
+  createFailStates,
+  createMapState,
+  createTracedStateMachine,
+  createWait,
+  type Failure,
+  KMS_RETRY,
+  RDS_RETRY,
+  VAULT_RETRY,
+} from '../workflow-parts.ts';
 import type { DrillSteps } from './steps.ts';
 
 type CalledStep = DrillSteps['all'][number]['step'];
@@ -76,12 +86,14 @@ function buildDrillFlow(scope: Construct, steps: DrillSteps): IChainable {
   const buildCleanupLoop = (phaseLabel: string, next: IChainable) => {
     const task = clean.task(`RemoveCopies${phaseLabel}`, { input: { node }, retries: [RDS_RETRY] });
     const isClean = new Choice(scope, `IsClean${phaseLabel}`)
-.when(buildIsTrueCondition(drillClean.done), next)
-.otherwise(createWait(scope, `Wait${phaseLabel}`, drillClean.waitSeconds).next(task));
-return task.next(isClean);
+      .when(buildIsTrueCondition(drillClean.done), next)
+      .otherwise(createWait(scope, `Wait${phaseLabel}`, drillClean.waitSeconds).next(task));
+    return task.next(isClean);
   };
-  const isRecorded = new Choice(scope, 'IsResultRecorded').when(buildEqualsCondition(failures.record.Error, ''), done).otherwise(createFailStates(scope, failures.record));
-const after = buildCleanupLoop('AfterTest', isRecorded);
+  const isRecorded = new Choice(scope, 'IsResultRecorded')
+    .when(buildEqualsCondition(failures.record.Error, ''), done)
+    .otherwise(createFailStates(scope, failures.record));
+  const after = buildCleanupLoop('AfterTest', isRecorded);
 
   const record = check.task('CheckAndRecordResult', {
     input: { node, seq, began, opened, failure: failures.restore },
@@ -91,9 +103,11 @@ const after = buildCleanupLoop('AfterTest', isRecorded);
 
   const restoreTask = restore.task('Restore', { input: { node, seq, began }, retries: [VAULT_RETRY, RDS_RETRY] });
   restoreTask.addCatch(record, buildCatchAllProps(failures.restore));
-  const isRestored = new Choice(scope, 'IsRestoreDone').when(buildIsTrueCondition(drillRestore.done), record.next(after)).otherwise(createWait(scope, 'WaitForRestore', drillRestore.waitSeconds).next(restoreTask));
-const drill = buildOpenArtifactsMapState(scope, steps).next(restoreTask).next(isRestored);
-const isDue = new Choice(scope, 'IsTestDue').when(buildIsTrueCondition(drillBegin.wanted), drill).otherwise(done);
+  const isRestored = new Choice(scope, 'IsRestoreDone')
+    .when(buildIsTrueCondition(drillRestore.done), record.next(after))
+    .otherwise(createWait(scope, 'WaitForRestore', drillRestore.waitSeconds).next(restoreTask));
+  const drill = buildOpenArtifactsMapState(scope, steps).next(restoreTask).next(isRestored);
+  const isDue = new Choice(scope, 'IsTestDue').when(buildIsTrueCondition(drillBegin.wanted), drill).otherwise(done);
   return begin
     .task('PlanRestoreTest', { input: { asked, holder: executionId }, retries: [VAULT_RETRY, KMS_RETRY] })
     .next(buildCleanupLoop('BeforeTest', isDue));

@@ -1,5 +1,5 @@
 import { Duration } from 'aws-cdk-lib';
-import { type IChainable, type StateMachine, Succeed, Choice } from 'aws-cdk-lib/aws-stepfunctions';
+import { Choice, type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
@@ -57,7 +57,11 @@ function buildDeliveryFanOutFlow(scope: Construct, steps: DeliverySteps): IChain
     retries: [STEP_FUNCTIONS_RETRY],
   });
   const pages = createMapState(scope, 'ForEachPage', {
-items: runState.listMembers.pages, as: 'page', maxConcurrency: PAGE_CONCURRENCY, body: start });
-const hasMore = new Choice(scope, 'HasMoreMembers').when(buildIsTrueCondition(runState.listMembers.more), list);
-return list.next(pages).next(hasMore.otherwise(new Succeed(scope, 'Done')));
+    items: runState.listMembers.pages,
+    as: 'page',
+    maxConcurrency: PAGE_CONCURRENCY,
+    body: start,
+  });
+  const hasMore = new Choice(scope, 'HasMoreMembers').when(buildIsTrueCondition(runState.listMembers.more), list);
+  return list.next(pages).next(hasMore.otherwise(new Succeed(scope, 'Done')));
 }

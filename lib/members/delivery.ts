@@ -1,4 +1,3 @@
-import { getStackMachineArn } from '../grants.ts';
 import { CfnOutput } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
@@ -9,6 +8,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
+import { getStackMachineArn } from '../grants.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { DeliverMember } from './deliver-member.ts';

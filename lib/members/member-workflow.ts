@@ -1,5 +1,5 @@
 import { Duration } from 'aws-cdk-lib';
-import { type IChainable, type StateMachine, Succeed, Choice } from 'aws-cdk-lib/aws-stepfunctions';
+import { Choice, type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
@@ -39,5 +39,5 @@ function buildDeliverUntilDoneLoop(scope: Construct, { deliverMember }: MemberSt
   const { member, deliverMember: delivered } = runState;
   const deliver = deliverMember.task('DeliverMissingFiles', { input: { member }, retries: [VAULT_RETRY] });
   const hasMore = new Choice(scope, 'HasMoreFiles').when(buildIsTrueCondition(delivered.more), deliver);
-return deliver.next(hasMore.otherwise(new Succeed(scope, 'Done')));
+  return deliver.next(hasMore.otherwise(new Succeed(scope, 'Done')));
 }

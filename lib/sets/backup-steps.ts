@@ -19,7 +19,6 @@ import { Preflight } from './preflight.ts';
 import { allowDescribingSnapshots, buildRdsArns } from './rds-permissions.ts';
 import { StartCapture, type StartCaptureProps } from './start-capture.ts';
 
-
 /** The Lambdas of the backup workflow, each with its own role. */
 export class BackupSteps extends Construct {
   readonly claimSlot: ClaimSlot;

@@ -1,5 +1,5 @@
 import { Duration } from 'aws-cdk-lib';
-import { type IChainable, type Map as MapState, type StateMachine, Wait, Choice } from 'aws-cdk-lib/aws-stepfunctions';
+import { Choice, type IChainable, type Map as MapState, type StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { EcsUnavailable } from '../../src/core/sets/dump-task.ts';
 import { SecretsUnavailable } from '../../src/core/sets/identities-secret.ts';
@@ -8,14 +8,23 @@ import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId } from '../state-ref.ts';
-import { createMapState, createTracedStateMachine, KMS_RETRY, RDS_RETRY, VAULT_RETRY, buildRunFlow, type RunFailures, createWait } from '../workflow-parts.ts';
+import {
+  buildRunFlow,
+  createMapState,
+  createTracedStateMachine,
+  createWait,
+  KMS_RETRY,
+  RDS_RETRY,
+  type RunFailures,
+  VAULT_RETRY,
+} from '../workflow-parts.ts';
 import type { BackupSteps } from './backup-steps.ts';
 
 type Steps = { readonly [Name in Exclude<keyof BackupSteps, keyof Construct | 'all'>]: BackupSteps[Name]['step'] };
 
 /** The state of a run: its input, the output of each step, and caught errors. */
 interface RunState extends OutputsOf<Steps['claimSlot' | 'planWaves' | 'sealManifest']>, RunFailures {
-readonly run: RunRequest;
+  readonly run: RunRequest;
 }
 interface WaveState {
   readonly wave: readonly Ticket[];
@@ -79,17 +88,17 @@ function buildBackupFlow(scope: Construct, steps: BackupSteps): IChainable {
     }),
     isTaken: buildEqualsCondition(claimSlot.outcome, 'taken'),
     work: [
-    steps.preflight.task('CheckCapacity', {
-      input: { run },
-      retries: [{ ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }, KMS_RETRY],
-    }),
-    steps.planWaves.task('PlanStages', { input: { run, fence } }),
-    buildWavesMap(scope, buildCaptureFlow(scope, steps)),
-    steps.sealManifest.task('SignManifest', { input: { run, fence }, retries: [VAULT_RETRY, KMS_RETRY] }),
-    steps.promoteIdentities.task('PromoteIdentities', {
-      input: { node: run.node, seq: sealManifest.seq, manifest: sealManifest.manifest },
-      retries: [VAULT_RETRY, SECRETS_RETRY],
-    }),
+      steps.preflight.task('CheckCapacity', {
+        input: { run },
+        retries: [{ ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }, KMS_RETRY],
+      }),
+      steps.planWaves.task('PlanStages', { input: { run, fence } }),
+      buildWavesMap(scope, buildCaptureFlow(scope, steps)),
+      steps.sealManifest.task('SignManifest', { input: { run, fence }, retries: [VAULT_RETRY, KMS_RETRY] }),
+      steps.promoteIdentities.task('PromoteIdentities', {
+        input: { node: run.node, seq: sealManifest.seq, manifest: sealManifest.manifest },
+        retries: [VAULT_RETRY, SECRETS_RETRY],
+      }),
     ],
     recordFailure: steps.failRun.task('RecordFailure', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
   });
@@ -119,8 +128,13 @@ function buildCaptureFlow(scope: Construct, steps: BackupSteps): IChainable {
 function buildWavesMap(scope: Construct, capture: IChainable): MapState {
   // The list of all components is passed only once, because a copy in every ticket would fill the state.
   const { components } = runState.claimSlot.run;
-const wave = createMapState(scope, 'ForEachComponent', {
-items: waveState.wave, as: 'ticket', and: { components: waveState.components }, maxConcurrency: CAPTURE_CONCURRENCY, body: capture });
+  const wave = createMapState(scope, 'ForEachComponent', {
+    items: waveState.wave,
+    as: 'ticket',
+    and: { components: waveState.components },
+    maxConcurrency: CAPTURE_CONCURRENCY,
+    body: capture,
+  });
   return createMapState(scope, 'ForEachStage', {
     items: runState.planWaves.waves,
     as: 'wave',
@@ -129,4 +143,3 @@ items: waveState.wave, as: 'ticket', and: { components: waveState.components }, 
     body: wave,
   });
 }
-

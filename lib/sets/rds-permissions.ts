@@ -99,4 +99,3 @@ export function allowDescribingKmsKeys(role: Role, { instances, clusters }: RdsR
     resources: instances.length + clusters.length === 0 ? [] : [formatArn(role, 'kms', 'key/*')],
   });
 }
-

@@ -4,7 +4,14 @@ import { Construct } from 'constructs';
 import type { NodeName } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { createStateRefs } from '../state-ref.ts';
-import { buildCatchAllProps, createMapState, createTracedStateMachine, KMS_RETRY, VAULT_RETRY, type Failure } from '../workflow-parts.ts';
+import {
+  buildCatchAllProps,
+  createMapState,
+  createTracedStateMachine,
+  type Failure,
+  KMS_RETRY,
+  VAULT_RETRY,
+} from '../workflow-parts.ts';
 import type { RetentionSteps } from './retention-steps.ts';
 
 type ListNodesStep = RetentionSteps['listNodes']['step'];

@@ -93,7 +93,7 @@ function createDeadLetterQueue(scope: Construct): Queue {
 /** EventBridge's role, which can only start runs, and the step that starts missing ones. Schedules of others cannot use it. */
 function createSchedulerRole(scope: Construct, { stateMachineArn }: StateMachine, { queueArn }: Queue): Role {
   const { account } = Stack.of(scope);
-const group = formatArn(scope, 'scheduler', 'schedule-group/default');
+  const group = formatArn(scope, 'scheduler', 'schedule-group/default');
   const role = new Role(scope, 'Role', {
     assumedBy: new ServicePrincipal('scheduler.amazonaws.com', {
       conditions: { StringEquals: { 'aws:SourceAccount': account, 'aws:SourceArn': group } },

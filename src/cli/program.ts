@@ -9,7 +9,7 @@ import {
   type HandlerFactory,
 } from './command.ts';
 import { COMMAND_GROUPS, COMMANDS, isHarmless, OLD_COMMANDS } from './commands.ts';
-import { configureHelp } from './help/help.ts';
+import { configureHelp, getCommandPath } from './help/help.ts';
 import type { Streams } from './render/screen.ts';
 
 /** Runs a command's handler with the parsed global flags. */
@@ -75,10 +75,6 @@ export async function loadCommand(command: Command, runHandler: HandlerRunner): 
     (await withoutV8NewSpaceGrowth(subcommand.load)).define(command, createHandlerFactory(runHandler));
 }
 
-/** Such as `restore run`. */
-const getFullName = (command: Command): string =>
-  command.parent?.parent ? `${getFullName(command.parent)} ${command.name()}` : command.name();
-
 /** Commander calls an action with the arguments one by one, then options and command. */
 function createHandlerFactory(runHandler: HandlerRunner): HandlerFactory {
   return <Options>(run: (context: CliContext, options: Options, args: readonly string[]) => Promise<CommandResult>) =>
@@ -92,7 +88,7 @@ function createHandlerFactory(runHandler: HandlerRunner): HandlerFactory {
         quiet: quiet === true,
         verbose: verbose === true,
         ...(stack !== undefined && { stack }),
-        ...(!isHarmless(getFullName(command), options) && { changingCommand: getFullName(command) }),
+        ...(!isHarmless(getCommandPath(command), options) && { changingCommand: getCommandPath(command) }),
       };
       if (stack !== undefined && command.name() === 'init' && !('page' in options || 'retained' in options))
         command.error('init takes --stack only with --page or --retained');

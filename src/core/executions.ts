@@ -1,5 +1,5 @@
-import { tryParseJson } from './json.ts';
 import { defineError, type ErrorKind, LedgerholdError } from './errors.ts';
+import { tryParseJson } from './json.ts';
 import { getRegionPartition } from './partitions.ts';
 
 /** Where a network is deployed. */

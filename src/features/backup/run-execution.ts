@@ -1,5 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { buildExecutionName, type Execution, ExecutionAborted, type Executions, FailedOnAws, parseCauseMessage } from '../../core/executions.ts';
+import {
+  buildExecutionName,
+  type Execution,
+  ExecutionAborted,
+  type Executions,
+  FailedOnAws,
+  parseCauseMessage,
+} from '../../core/executions.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { Interrupted } from '../shared/interrupted.ts';
 import { lookUpError } from './aws/error-docs.ts';
@@ -86,4 +93,3 @@ async function getOutputOrThrowFailure(
   const seeHistory = `See the execution's history: aws stepfunctions get-execution-history --execution-arn ${id}`;
   throw new FailedOnAws(error.name, kind, parseCauseMessage(error.cause), remedy ?? seeHistory);
 }
-

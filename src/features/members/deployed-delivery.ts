@@ -1,4 +1,5 @@
 import { buildMemberExecutionName, getDeliveryDispatchMachineName } from '../../core/deployed-names.ts';
+import { ignoreError } from '../../core/errors.ts';
 import { buildExecutionArn, buildExecutionName, ExecutionNameTaken } from '../../core/executions.ts';
 import { isAwsBucketDestination } from '../../core/members/destination.ts';
 import type { Member } from '../../core/members/members.ts';
@@ -31,12 +32,8 @@ export async function openAwsDeliveryIfDeployed({
       const now = clock.now();
       if (changed === undefined) return executions.start(buildExecutionName('by', 'hand', now), {});
       const name = buildMemberExecutionName(changed.member, now, changed.n);
-      try {
-        return await executions.start(name, {});
-      } catch (error) {
-        if (!(error instanceof ExecutionNameTaken)) throw error;
-        return buildExecutionArn(aws, machine, name);
-      }
+      const started = await executions.start(name, {}).catch(ignoreError(ExecutionNameTaken));
+      return started ?? buildExecutionArn(aws, machine, name);
     },
   };
 }

@@ -1,5 +1,5 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
-import type { LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, type LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
@@ -65,11 +65,8 @@ async function findRunsOnlyInSecondVault({ vault, ctx }: OpenRegistry): Promise<
   const second = await openVault(secondVault, ctx);
   const chains = await listVaultSubfolderNames(vault, 'chain');
   const comparing = mapConcurrent(chains, (node) => compareLog(vault, second, getNodeLogs(node).chain));
-  const compared = await waitAtMost(comparing, SECOND_VAULT_TIMEOUT_MS, () => []).catch((error: unknown) => {
-    if (error instanceof VaultUnavailable) return [];
-    throw error;
-  });
-  const ahead = compared.find(isBehindOrForked);
+  const compared = await waitAtMost(comparing, SECOND_VAULT_TIMEOUT_MS, () => []).catch(ignoreError(VaultUnavailable));
+  const ahead = compared?.find(isBehindOrForked);
   return ahead && new VaultOutdated(second.url, ahead.key);
 }
 

@@ -1,5 +1,5 @@
 import type { VaultLocation } from '../../config/schema.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { isSameVault, type Vault } from '../../core/vault.ts';
@@ -45,9 +45,7 @@ function createWeeklyRecheck(ctx: ServeContext) {
   const store = createStateStore<{ readonly at: number }>(ctx, 'second-vault-recheck.json');
   let last: number | undefined;
   // Without a state folder, only a process that runs for a week rechecks.
-  const ignoreStateError = (error: unknown): undefined => {
-    if (!(error instanceof LedgerholdError)) throw error;
-  };
+  const ignoreStateError = ignoreError(LedgerholdError);
   return async <T>(work: (isRecheck: boolean) => Promise<T>): Promise<T> => {
     last ??= (await store.read().catch(ignoreStateError))?.at;
     const at = ctx.clock.now().getTime();
@@ -92,9 +90,7 @@ async function syncSecondVault(
       // Each node's tombstones come before its new files, so even a copy that fails brings them.
       const reserved = withReserveReleaseOnDiskFull(second, ctx.path(location.folder));
       for (const node of await listVaultSubfolderNames(ctx.vault))
-        await copy(reserved, [node]).catch((failure: unknown) => {
-          if (!(failure instanceof LedgerholdError)) throw failure;
-        });
+        await copy(reserved, [node]).catch(ignoreError(LedgerholdError));
       const freed = await expire(undefined, true);
       if (freed.length === 0) throw error;
       lines.push(...freed);

@@ -4,7 +4,7 @@ import { dirname, join, relative } from 'node:path';
 import { Document, isMap, visit } from 'yaml';
 import * as z from 'zod';
 import { parseConfig } from '../../config/parse.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { MAX_JSON_FILE_BYTES } from '../../core/input-limits.ts';
 import { NetworkName } from '../../core/names.ts';
 import { normalizeServerUrl } from '../../core/normalize-url.ts';
@@ -188,9 +188,7 @@ async function offerMissingPostgres(ctx: DiscoveryContext, versions: readonly nu
   if (missing.length === 0) return [];
   const question = `Backups and restore tests need PostgreSQL ${missing.join(', ')}. Download it? [Y/n] `;
   // The config is written, so Ctrl-D only means no.
-  const answer = await ctx.ask?.(question).catch((error: unknown) => {
-    if (!(error instanceof UsageError)) throw error;
-  });
+  const answer = await ctx.ask?.(question).catch(ignoreError(UsageError));
   if (answer === undefined || !/^(y|$)/i.test(answer)) return missing;
   try {
     await installPostgres(ctx, { versions: missing.map(String) });

@@ -40,8 +40,8 @@ export function parseGenesis(text: string, displayName = 'in the vault'): Genesi
 }
 
 /** Like `readGenesis`, for a file that only a client has to understand. */
-export async function readGenesisJson(file: string, displayName = file): Promise<unknown> {
-  return parseGenesisJson(await readGenesisText(file, displayName), displayName);
+export async function readGenesisJson(file: string): Promise<unknown> {
+  return parseGenesisJson(await readGenesisText(file, file), file);
 }
 
 const readGenesisText = (file: string, displayName: string): Promise<string> =>

@@ -4,8 +4,7 @@ import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
 import type { ApplyResult, DatabasesPreviewed, UndoPreviewed } from '../../../features/restore/contracts/results.ts';
-import type { RestoredDatabase } from '../../../features/restore/kinds/dump/load/restore.ts';
-import type { UndoneDatabase } from '../../../features/restore/kinds/dump/load/undo.ts';
+import type { RestoredDatabase, UndoneDatabase } from '../../../features/restore/shared/outcomes.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 export const formatSetValidNothingChangedLine = ({ set }: RestorePlan): string =>

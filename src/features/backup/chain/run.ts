@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { type BlockRange, ChainManifest, ChainRun, hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { withOutageWaits } from '../../../io/outages.ts';
@@ -112,10 +112,6 @@ export async function readSealedChainResult(
  */
 async function countRemainingBlocks(manifest: ChainManifest, source: ChainSource, signal: AbortSignal) {
   if (!hasReachedFilesPerRunLimit(manifest)) return 0;
-  try {
-    return Math.max(0, (await source.fetchHeight(signal)) - (manifest.head?.number ?? -1));
-  } catch (error) {
-    if (error instanceof LedgerholdError) return undefined;
-    throw error;
-  }
+  const height = await source.fetchHeight(signal).catch(ignoreError(LedgerholdError));
+  return height === undefined ? undefined : Math.max(0, height - (manifest.head?.number ?? -1));
 }

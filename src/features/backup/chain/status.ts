@@ -13,8 +13,8 @@ import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { type NodeBackupStatus, readNewestAttempts, readNewestDrillRecords } from '../node-status.ts';
 
 /** The state of a chain's backup, read from the vault. */
-export interface ChainBackupStatus extends Pick<NodeBackupStatus, 'drill' | 'laterDrill'> {
-  readonly node: string;
+export interface ChainBackupStatus
+  extends Pick<NodeBackupStatus, 'node' | 'running' | 'drill' | 'laterDrill' | 'damaged'> {
   /** The newest manifest of the chain's history. */
   readonly last: Document<ChainManifest> | undefined;
   readonly files: number;
@@ -27,13 +27,10 @@ export interface ChainBackupStatus extends Pick<NodeBackupStatus, 'drill' | 'lat
   readonly recoveryPoint: string | undefined;
   /** Backed-up final blocks that the chain later replaced, oldest first. */
   readonly replaced: readonly Replacement[];
-  readonly running: readonly Lease[];
   /** The newest attempt, if it failed after the newest manifest. */
   readonly failed: Lease | undefined;
   /** The newest attempt that failed after the newest manifest, even if a later attempt is running. */
   readonly lastFailure: Lease | undefined;
-  /** Documents that could not be read. */
-  readonly damaged: readonly Finding[];
 }
 
 export async function readChainBackupStatus(

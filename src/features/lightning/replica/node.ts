@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, statSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import { findInsertedNodeId, tryReadDatabaseVars } from '../database-vars.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
@@ -249,12 +249,8 @@ export class ReplicatedNode {
   /** Rejects with `WriteRefused` if the log has this version, with other rows than the uploaded database. */
   async #assertUploadMatchesLog(version: number): Promise<void> {
     if (!(this.#log instanceof WriteLog) || version !== this.#log.newest) return;
-    try {
-      const table = await this.maintenance.findDifferentTable(this.uploadPath);
-      if (table !== undefined) throw createRowMismatchError(version, table);
-    } catch (error) {
-      if (!(error instanceof RebuildFailed)) throw error;
-    }
+    const table = await this.maintenance.findDifferentTable(this.uploadPath).catch(ignoreError(RebuildFailed));
+    if (table !== undefined) throw createRowMismatchError(version, table);
   }
 
   async #resetLog(version: number): Promise<void> {

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
+import { ignoreError } from '../../../core/errors.ts';
 import { DestinationRequest, type HistoryPage, MemberChange, StatusView } from '../../../core/members/api.ts';
 import { MemberApiUnreachable, MemberNotRegistered } from '../../../core/members/api-client.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -19,10 +20,7 @@ export const OwnStatus = z.object({
 export type OwnStatus = z.infer<typeof OwnStatus>;
 
 export async function readOwnStatus({ member, api, call, clock }: MemberClient): Promise<OwnStatus> {
-  const status = await call('getMember').catch((error: unknown) => {
-    if (error instanceof MemberNotRegistered) return null;
-    throw error;
-  });
+  const status = (await call('getMember').catch(ignoreError(MemberNotRegistered))) ?? null;
   return { member, api, status, ...findNextStep(status, clock.now()) };
 }
 

@@ -1,85 +1,24 @@
 import * as z from 'zod';
 import { ChainRestorePlan, Conflict, Survivor } from '../../../core/restore/chain-plan.ts';
-import { LeftOut } from '../../../core/restore/left-out.ts';
 import { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import { Statement } from '../../../core/restore/takeover.ts';
-import { Reading } from '../../../core/sets/positions.ts';
-import { SnapshotKind } from '../../../core/snapshots/snapshots.ts';
 import type { Json } from '../../shared/json.ts';
 import type { ApplyResult } from '../contracts/results.ts';
+import {
+  CopyPreview,
+  DatabasePreview,
+  ReplacedInstanceClients,
+  RestoredCopy,
+  RestoredDatabase,
+  UndoneDatabase,
+  VolumeDatabase,
+} from '../shared/outcomes.ts';
 
 const Texts = z.array(z.string());
 
-/** The plan's target, with the names that the restore would use now. */
-const names = z.strictObject({
-  kind: z.literal('database').optional(),
-  server: z.string().optional(),
-  database: z.string(),
-  beside: z.string(),
-  keptAs: z.string(),
-});
+const DatabaseInPlace = RestoredDatabase.pick({ component: true, database: true, keptAs: true });
 
-const DatabasePreview = z.strictObject({
-  component: z.string(),
-  state: z.discriminatedUnion('next', [
-    z.strictObject({
-      next: z.literal('restore'),
-      beside: z.enum(['free', 'leftover', 'earlier', 'unmarked']),
-      isLoaded: z.literal(true).optional(),
-      names,
-    }),
-    z.strictObject({ next: z.enum(['switch', 'nothing']), old: z.boolean(), names }),
-    z.strictObject({ next: z.literal('stop'), taken: z.string(), why: z.string(), names }),
-  ]),
-  visitors: Texts,
-  bytes: z.number(),
-  doubts: z.array(LeftOut),
-  leftOut: z.array(LeftOut).nullable(),
-});
-
-const DatabaseInPlace = z.strictObject({ component: z.string(), database: z.string(), keptAs: z.string().nullable() });
-
-const RestoredDatabase = DatabaseInPlace.extend({
-  lost: Texts,
-  leftOut: z.array(LeftOut),
-  inPlaceSince: z.string().optional(),
-});
-
-const UndoneDatabase = z.strictObject({
-  component: z.string(),
-  outcome: z.enum(['back', 'set-aside', 'dropped', 'untouched']),
-  keptAs: z.string().nullable(),
-  takenBackAt: z.string().optional(),
-});
-
-const endpoint = z.strictObject({ host: z.string(), port: z.number() });
-
-const CopyPreview = z.strictObject({
-  component: z.string(),
-  identifier: z.string(),
-  step: z.discriminatedUnion('next', [
-    z.strictObject({ next: z.enum(['restore', 'add-instance', 'taken']) }),
-    z.strictObject({ next: z.enum(['wait', 'failed']), status: z.string() }),
-    z.strictObject({ next: z.literal('done'), endpoint }),
-  ]),
-});
-
-const Copy = z.strictObject({ component: z.string(), kind: SnapshotKind, identifier: z.string(), old: z.string() });
-
-const OldInstance = z.strictObject({
-  component: z.string(),
-  instance: z.string(),
-  database: z.string(),
-  clients: z.array(z.strictObject({ text: z.string(), mayWrite: z.boolean(), ours: z.boolean() })),
-  unknown: z.string().optional(),
-});
-
-const Volume = z.strictObject({
-  component: z.string(),
-  database: z.string(),
-  reading: Reading,
-  differs: z.string().optional(),
-});
+const Copy = RestoredCopy.omit({ endpoint: true });
 
 const Fence = z.strictObject({ state: z.enum(['fenced', 'unproved', 'active']), seen: Texts, missing: Texts });
 
@@ -93,11 +32,11 @@ export const ApplyJson = z.union([
   z.strictObject({
     plan: RestorePlan,
     copies: z.array(CopyPreview),
-    old: z.array(OldInstance),
+    old: z.array(ReplacedInstanceClients),
     databases: z.array(DatabasePreview),
   }),
   RestoredSet.extend({
-    copies: z.array(Copy.extend({ endpoint })),
+    copies: z.array(RestoredCopy),
     positionsUnknown: Texts,
     dropped: Texts,
     databases: z.array(RestoredDatabase),
@@ -109,7 +48,7 @@ export const ApplyJson = z.union([
     copies: z.array(Copy),
     databases: z.array(UndoneDatabase.extend({ visitors: Texts })),
   }),
-  z.strictObject({ plan: RestorePlan, databases: z.array(z.never()), volumes: z.array(Volume) }),
+  z.strictObject({ plan: RestorePlan, databases: z.array(z.never()), volumes: z.array(VolumeDatabase) }),
   RestoredSet.extend({ databases: z.array(DatabaseInPlace) }),
   z.strictObject({ plan: RestorePlan, fence: Fence, warnings: Texts }),
   RestoredSet.extend({

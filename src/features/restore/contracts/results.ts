@@ -1,14 +1,19 @@
 import type { ChainRestorePlan, Conflict, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { FenceEvidence, Statement } from '../../../core/restore/takeover.ts';
-import type { DatabasePreview } from '../kinds/dump/load/preview.ts';
-import type { RestoredDatabase } from '../kinds/dump/load/restore.ts';
-import type { UndoneDatabase, UndoPreview } from '../kinds/dump/load/undo.ts';
+import type { UndoPreview } from '../kinds/dump/load/undo.ts';
 import type { NodeImport } from '../kinds/node/running-node.ts';
-import type { ReplacedInstanceClients } from '../kinds/rds/old-clients.ts';
-import type { CopyPreview, RestoredCopy, SnapshotsRestored } from '../kinds/rds/snapshots.ts';
-import type { VolumeDatabase } from '../kinds/volume/restore.ts';
+import type { SnapshotsRestored } from '../kinds/rds/snapshots.ts';
 import type { RestoredChain } from '../ledgers/chain/restore.ts';
+import type {
+  CopyPreview,
+  DatabasePreview,
+  ReplacedInstanceClients,
+  RestoredCopy,
+  RestoredDatabase,
+  UndoneDatabase,
+  VolumeDatabase,
+} from '../shared/outcomes.ts';
 
 /** `blocked`: the old node is still active, so the restore would be refused. `uncertain`: the restore could fail. */
 export type PreviewStatus = 'previewed' | 'blocked' | 'uncertain';

@@ -4,10 +4,9 @@ import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import type { PreviewStatus, RestoredDumps, RestoreStatus } from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/set-job.ts';
+import type { DatabasePreview, RestoredDatabase, UndoneDatabase } from '../../shared/outcomes.ts';
 import { formatRemoveCommand } from '../../survey/leftover-databases.ts';
-import type { DatabasePreview } from './load/preview.ts';
-import type { ApplyOptions, RestoredDatabase } from './load/restore.ts';
-import type { UndoneDatabase } from './load/undo.ts';
+import type { ApplyOptions } from './load/restore.ts';
 
 /** The components that a plan restores from dumps. */
 export const listDumpComponents = ({ components }: RestorePlan): string[] =>

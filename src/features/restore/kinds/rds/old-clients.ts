@@ -8,15 +8,7 @@ import { createTargetInUseError, withDatabaseServer } from '../../../../io/postg
 import type { LoadedConfig } from '../../../shared/config.ts';
 import { type PreparedNode } from '../../../shared/nodes.ts';
 import { resolveLoginOrReason } from '../../../shared/rds-database.ts';
-
-/** The clients of an RDS instance or cluster that a restore replaces, or the reason why they are not known. */
-export interface ReplacedInstanceClients {
-  readonly component: string;
-  readonly instance: string;
-  readonly database: string;
-  readonly clients: readonly DatabaseClient[];
-  readonly unknown?: string;
-}
+import type { ReplacedInstanceClients } from '../../shared/outcomes.ts';
 
 type Replaced = Pick<RdsTarget, 'beside'> & { readonly snapshot: Pick<RdsTarget['snapshot'], 'source'> };
 

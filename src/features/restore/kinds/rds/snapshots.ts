@@ -23,6 +23,7 @@ import type { Reading } from '../../../../core/sets/positions.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { assertNotTooOld } from '../../shared/age.ts';
 import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from '../../shared/errors.ts';
+import type { CopyPreview, RestoredCopy } from '../../shared/outcomes.ts';
 import { assertNoNewerSet, verifyPlannedSet } from '../../shared/planned-set.ts';
 import {
   assertRestoredPositions,
@@ -54,16 +55,6 @@ export interface SnapshotRestoreOptions extends VerifySetOptions {
   readonly onBegin?: () => Promise<void>;
 }
 
-/** A component that was restored as a new instance or cluster, and its address. */
-export interface RestoredCopy {
-  readonly component: string;
-  readonly kind: RdsTarget['snapshot']['kind'];
-  /** The identifiers of the new instance and of the old one, which has not changed. */
-  readonly identifier: string;
-  readonly old: string;
-  readonly endpoint: RdsEndpoint;
-}
-
 export interface SnapshotsRestored {
   /** The new RDS instance of each component. Components that shared the old instance share the new one. */
   readonly copies: readonly RestoredCopy[];
@@ -73,13 +64,6 @@ export interface SnapshotsRestored {
   readonly positionsUnknown: readonly string[];
   /** By component name: the ledger positions that were read from its restored database. */
   readonly readings: ReadonlyMap<string, Reading>;
-}
-
-/** The next step for one component's new instance or cluster. */
-export interface CopyPreview {
-  readonly component: string;
-  readonly identifier: string;
-  readonly step: CopyStep;
 }
 
 /** A restore takes many minutes, and each poll costs a call for each component. */

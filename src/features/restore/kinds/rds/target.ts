@@ -7,6 +7,7 @@ import type { SetJob } from '../../contracts/set-job.ts';
 import type { RestoreTarget } from '../../contracts/target.ts';
 import { recordAddressesReplacedByRestore } from '../../records/moves.ts';
 import { tryRecordRestore } from '../../records/record.ts';
+import type { ReplacedInstanceClients, RestoredCopy, RestoredDatabase } from '../../shared/outcomes.ts';
 import {
   addFollowUpCommands,
   createWarningCallbacks,
@@ -16,7 +17,7 @@ import {
   toRestoredRecords,
 } from '../dump/dumps.ts';
 import { previewDatabaseRestores } from '../dump/load/preview.ts';
-import { type RestoredDatabase, restorePlannedDatabases } from '../dump/load/restore.ts';
+import { restorePlannedDatabases } from '../dump/load/restore.ts';
 import { listDumpAddressChanges } from '../dump/moves.ts';
 import { previewUndo } from '../dump/target.ts';
 import { listRdsAddressChanges } from './moves.ts';
@@ -25,11 +26,10 @@ import {
   describeFailedClientQueries,
   hasWriters,
   queryClientsOfReplacedInstances,
-  type ReplacedInstanceClients,
 } from './old-clients.ts';
 import { openRdsClientWithClasses } from './plan.ts';
 import { createSnapshotPorts } from './ports.ts';
-import { previewSnapshotRestores, type RestoredCopy, restoreSnapshots } from './snapshots.ts';
+import { previewSnapshotRestores, restoreSnapshots } from './snapshots.ts';
 import { requireUndoableRdsRestore, undoRdsRestore } from './undo.ts';
 
 /** Restores snapshots as new RDS instances first, because that leaves the databases in use alone. Dumps follow. */

@@ -1,6 +1,5 @@
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { parseRestoreMark } from '../../../../core/restore/state.ts';
-import type { Reading } from '../../../../core/sets/positions.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
 import { queryDatabaseFacts } from '../../../../io/postgres/restore.ts';
 import {
@@ -10,20 +9,12 @@ import {
 } from '../../../../io/postgres/servers/database-server.ts';
 import { assertNotTooOld } from '../../shared/age.ts';
 import { FenceMissing, PlanOutdated, VolumeNotBack } from '../../shared/errors.ts';
+import type { VolumeDatabase } from '../../shared/outcomes.ts';
 import { assertNoNewerSet, verifyPlannedSet } from '../../shared/planned-set.ts';
 import { describePositionMismatch, getAttestedPositions, parseReadingOrThrow } from '../../shared/reading.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
 import { formatMark } from '../dump/load/destination.ts';
 import type { ApplyOptions } from '../dump/load/restore.ts';
-
-export interface VolumeDatabase {
-  readonly component: string;
-  readonly database: string;
-  /** The database's current positions. */
-  readonly reading: Reading;
-  /** How the positions differ from the set's. Absent if they match. */
-  readonly differs?: string;
-}
 
 export const describeVolumePositionMatch = ({ component, differs }: VolumeDatabase): string =>
   differs === undefined

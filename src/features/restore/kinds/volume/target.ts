@@ -4,13 +4,9 @@ import type { ApplyResult } from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/set-job.ts';
 import type { RestoreTarget } from '../../contracts/target.ts';
 import { tryRecordRestore } from '../../records/record.ts';
+import type { VolumeDatabase } from '../../shared/outcomes.ts';
 import { databasesTarget } from '../dump/target.ts';
-import {
-  acceptRestoredVolumes,
-  compareVolumeDatabasesWithSet,
-  describeVolumePositionMatch,
-  type VolumeDatabase,
-} from './restore.ts';
+import { acceptRestoredVolumes, compareVolumeDatabasesWithSet, describeVolumePositionMatch } from './restore.ts';
 
 /** Verifies the databases whose volumes a person has created from snapshots. The plan's dumps follow. */
 export const volumesTarget: RestoreTarget<SetJob> = {

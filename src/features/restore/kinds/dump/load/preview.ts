@@ -1,27 +1,14 @@
-import type { LeftOut } from '../../../../../core/restore/left-out.ts';
 import type { RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { TargetState } from '../../../../../core/restore/state.ts';
 import { listUndumpedObjects } from '../../../../../io/postgres/restores/preflight.ts';
 import { assertNotTooOld } from '../../../shared/age.ts';
+import type { DatabasePreview } from '../../../shared/outcomes.ts';
 import { assertNoNewerSet, verifyPlannedSet } from '../../../shared/planned-set.ts';
 import { assertOwnership, queryNextRestoreStep, type TargetDatabase } from './destination.ts';
 import { openDestinations } from './destinations.ts';
 import { assertTargetNotForeignDatabase } from './other-node.ts';
 import { listPendingRestores, requireRestoreReadiness } from './readiness.ts';
 import type { ApplyOptions } from './restore.ts';
-
-/** The state of a database of a plan, and its connections. */
-export interface DatabasePreview {
-  readonly component: string;
-  readonly state: TargetState;
-  readonly visitors: readonly string[];
-  /** What would differ from the captured database; null if there is no identity to open the dump. */
-  readonly leftOut: readonly LeftOut[] | null;
-  /** The most disk space that the restore needs. */
-  readonly bytes: number;
-  /** Why the restore could fail. */
-  readonly doubts: readonly LeftOut[];
-}
 
 /** Does all checks of `restorePlannedDatabases`, and changes nothing. */
 export async function previewDatabaseRestores(plan: RestorePlan, options: ApplyOptions): Promise<DatabasePreview[]> {

@@ -15,6 +15,7 @@ import type { VerifiedSet, VerifySetOptions } from '../../../../../vault/verify/
 import { assertNotTooOld } from '../../../shared/age.ts';
 import { FenceMissing, PlanOutdated } from '../../../shared/errors.ts';
 import { openArtifactForRestore } from '../../../shared/open-artifact.ts';
+import type { RestoredDatabase } from '../../../shared/outcomes.ts';
 import {
   acceptsUnproven,
   assertNoNewerSet,
@@ -73,20 +74,6 @@ export interface ApplyOptions extends VerifySetOptions, ToolOptions, JobOptions,
 export type RestoreStep =
   | ({ readonly kind: 'restoring'; readonly component: string; readonly of: number } & LoadProgress)
   | { readonly kind: 'checked' | 'found-checked' | 'found-in-place' | 'in-place'; readonly component: string };
-
-/** A restored database. */
-export interface RestoredDatabase {
-  readonly component: string;
-  readonly database: string;
-  /** The new name of the old database; null if there was none. */
-  readonly keptAs: string | null;
-  /** Settings of the old database that were not copied, because they need another user, such as a superuser. */
-  readonly lost: readonly string[];
-  /** What differs from the captured database, and the statement that corrects it. */
-  readonly leftOut: readonly LeftOut[];
-  /** When an earlier call of `restorePlannedDatabases` put the database in place. Absent if this call did. */
-  readonly inPlaceSince?: string;
-}
 
 /**
  * Restores each database of the plan into a staging database, and checks that it matches the capture. Swaps the names

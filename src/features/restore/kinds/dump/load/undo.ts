@@ -3,6 +3,7 @@ import { getRestoreMarkIdentity, type RestorePlan } from '../../../../../core/re
 import { parseRestoreMark, type TargetState } from '../../../../../core/restore/state.ts';
 import type { DatabaseServer, Renaming } from '../../../../../io/postgres/servers/database-server.ts';
 import { FenceMissing, PartialUndo } from '../../../shared/errors.ts';
+import type { UndoneDatabase } from '../../../shared/outcomes.ts';
 import {
   assertNoClients,
   findLastMarkTime,
@@ -12,20 +13,6 @@ import {
   type TargetDatabase,
 } from './destination.ts';
 import { type DestinationOptions, openDestinations } from './destinations.ts';
-
-/** The result for one database. */
-export interface UndoneDatabase {
-  readonly component: string;
-  /**
-   * `back`: the old one is in use again. `set-aside`: there was no old one, so now there is none again. `dropped`: the unused
-   * copy is removed. `untouched`: there was nothing to undo.
-   */
-  readonly outcome: 'back' | 'set-aside' | 'dropped' | 'untouched';
-  /** The new name of the restored database, which the node may have written to; null if there is none. */
-  readonly keptAs: string | null;
-  /** If `untouched`: when an earlier call undid the restore. Absent if nothing shows an earlier undo. */
-  readonly takenBackAt?: string;
-}
 
 export interface UndoPreview extends UndoneDatabase {
   /** The connections that would block the undo. */
