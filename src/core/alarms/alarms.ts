@@ -459,10 +459,6 @@ export const getCloudWatchAlarmRule = (name: AwsAlarm): AwsRule & { readonly pag
   pages: ALARMS[name].level === 'page',
 });
 
-/** Whether only the stack with the drills has this alarm. */
-export const isDrillAlarm = (name: AwsAlarm): boolean =>
-  ['drilled node', 'drills'].includes(getCloudWatchAlarmRule(name).each);
-
 /** Path of the alarm's runbook, relative to the package root. */
 export const getRunbookPath = (alarm: AlarmName): string =>
   `docs/runbooks/${alarm.toLowerCase().replaceAll('_', '-')}.md`;
