@@ -164,7 +164,12 @@ export function createCheckRunner(
       maintenance,
       setup: detectSetup(base),
       skipped: [...applicable].filter(({ id }) => !hasRun.has(id)),
-      recovery: await mapConcurrent(selected, (node) => readRecoveryOrUnknown(node, inspector, results)),
+      recovery: await mapConcurrent(selected, async (node) => {
+        const recovery = await readRecoveryOrUnknown(node, inspector, results);
+        // Maintenance ends with a backup. A chain's backups go on meanwhile on AWS.
+        const { until } = maintenance.find((each) => each.node === node.name && node.kind === 'sets') ?? {};
+        return until === undefined || recovery.nextRunAt === undefined ? recovery : { ...recovery, nextRunAt: until };
+      }),
     };
   };
 }

@@ -258,6 +258,14 @@ describe('alarms that wait', () => {
     expect((await readLevels(8.3)).levels).toEqual({ RPO_EXCEEDED: 'page' });
   });
 
+  test('the next backup is at the end of maintenance, and the alarm then waits for that backup', async () => {
+    await backUp(0);
+    await announce(3, 7);
+    expect((await readLevels(3.5)).recovery).toMatchObject([{ nextRunAt: toTime(7) }]);
+    const { findings } = await readLevels(7.1, { isService: false });
+    expect(findings[0]?.waits?.for).toBe('the backup after the maintenance (new disks)');
+  });
+
   test('maintenance under an unknown key silences nothing', async () => {
     await backUp(0);
     await announce(3, 8, generateKeys());
