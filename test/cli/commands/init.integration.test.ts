@@ -199,6 +199,12 @@ test.each([
   await expect(answer).rejects.toThrow(message);
 });
 
+test('the systemd unit that `init` writes has the JAVA_HOME by which Besu finds its Java', async () => {
+  const ctx = createTestContext({ cwd, env: { JAVA_HOME: '/opt/java 25' } });
+  const unit = await writeServiceUnit(ctx, join(cwd, 'ledgerhold.yaml'), undefined);
+  expect(await readFile(unit ?? '', 'utf8')).toMatch(/^Environment="JAVA_HOME=\/opt\/java 25"$/m);
+});
+
 test('the systemd unit that `init` writes can reach a database socket in /tmp', async () => {
   // Outside /tmp, because a config there turns PrivateTmp off too.
   const folder = await mkdtemp('/dev/shm/ledgerhold-unit-');

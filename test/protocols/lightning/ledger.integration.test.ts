@@ -158,6 +158,15 @@ describe('a Core Lightning node', () => {
     ]);
   });
 
+  test('a Lightning wallet on this machine’s PostgreSQL is told to get a standby, which `lightning setup` cannot give it', async () => {
+    const before = { ...node.answers };
+    node.answers['listconfigs'] = { result: { configs: { wallet: { value_str: 'postgres://localhost/ln' } } } };
+    const { stdout } = await cli('status');
+    Object.assign(node.answers, before);
+    expect(stdout.replace(/\s+/g, ' ')).toContain('with a synchronous standby');
+    expect(stdout).not.toContain('lightning setup');
+  });
+
   test('an unencrypted Lightning backup names the replica without its key, and is not followed to a replaced one', async () => {
     await using own = await startLightningRpc({ ...node.answers });
     const config = (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8'))

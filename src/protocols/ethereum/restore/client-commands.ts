@@ -131,7 +131,8 @@ const isolateBesuArgs = (args: readonly string[], work: string): string[] => [
 const buildBesuIsolationArgs = ({ rpc, spare }: Isolation): string[] => [
   '--discovery-enabled=false',
   '--nat-method=NONE',
-  '--rpc-http-enabled',
+  // Without a value, a switch inverts what the config file says.
+  '--rpc-http-enabled=true',
   '--rpc-http-host=127.0.0.1',
   `--rpc-http-port=${rpc}`,
   '--rpc-http-api=ETH,WEB3',

@@ -115,6 +115,7 @@ test.each([
   ['outdated-genesis', /ImportRefused.*basefee should not be present.*shortly before block 11/s],
   ['gap', /ImportRefused.*Block 44 does not connect.*at block 44/s],
   ['privacy-option', /ClientFailed.*Unknown option/s],
+  ['clique', /ClientFailed.*Clique Block Production \(mining\) is no longer supported/s],
 ])('a restore gives Besu’s reason for a failed import: %s', async (name, expected) => {
   await init('qbft');
   await run('backup');

@@ -17,6 +17,13 @@ test('a Besu beside the live node has none of its ports and not its key, and get
   }
 });
 
+test('Besu gets a value with every option, because a bare switch turns off what its config file turns on', () => {
+  const paths = { binary: 'besu', datadir: 'data', genesis: 'g', args: besu.isolateArgs([], 'work') };
+  const serve = besu.serve(paths, { rpc: 1, spare: 2, config: '', work: 'work', mode: 'query' });
+  expect(serve).toContain('--rpc-http-enabled=true');
+  expect([...serve, ...besu.importFile(paths, 'blocks')].filter((arg) => /^--[^=]+$/.test(arg))).toEqual([]);
+});
+
 test('a geth beside the live node keeps only the options that open no port', () => {
   const given = '--ws --ws.port 8546 --cache 128 --port=30303 --metrics --state.scheme path';
   expect(geth.isolateArgs(given.split(' '), 'work').join(' ')).toBe('--cache 128 --state.scheme path');

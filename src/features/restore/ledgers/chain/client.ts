@@ -44,11 +44,13 @@ export async function initChain(chain: ChainClient): Promise<void> {
 }
 
 /** Errors of the machine, which say nothing about the blocks. */
-export const MACHINE_ERROR = /no space left|cannot allocate|out of memory/i;
+export const MACHINE_ERROR = /no space left|cannot allocate|out ?of ?memory/i;
 
-/** The client, its options or Java stand in the way, whatever the blocks are. */
-const SETUP_ERROR =
-  /Unknown option|Database format mismatch|already used by another process|err=interrupted|already in use|TOML|Java Virtual Machine|initialization of VM/;
+/** Another process stands in the way, whatever the blocks are. */
+const SETUP_ERROR = /already used by another process|err=interrupted|already in use/;
+
+/** Besu has opened the file. If it fails before that, the cause is its options, its version or Java. */
+const BESU_READS_BLOCKS = /Importing from|importing block|at block number/;
 
 /** Why Besu refuses a block is only in its log. */
 const BESU_REASON = /\| ((?:Invalid|Insufficient|Failed to process|Block \d+ does not connect)\b[^|]{0,300})/;
@@ -68,8 +70,10 @@ export async function importFile(chain: ChainClient, { file, first, last, onBloc
   let block: string | undefined;
   let reason: string | undefined;
   let loggedError: string | undefined;
+  let hasBegun = chain.client !== 'besu';
   const ended = await runImportCommand(chain, file, first > 0, (line) => {
     const text = stripVTControlCharacters(line);
+    hasBegun ||= BESU_READS_BLOCKS.test(text);
     reason ??= BESU_REASON.exec(text)?.[1];
     block ??= /\| (?:Invalid b|B)lock (\d+) (?:\(|does not)/.exec(text)?.[1];
     loggedError ??= /Import error.*/.exec(text)?.[0];
@@ -85,9 +89,8 @@ export async function importFile(chain: ChainClient, { file, first, last, onBloc
     (_, number) =>
       `${reason ?? 'it gives no reason'} (at ${block === undefined ? `or shortly before block ${number}` : `block ${block}`})`,
   );
-  const machine =
-    MACHINE_ERROR.test(output) || SETUP_ERROR.test(end.stderr) || end.signal !== null || end.status === 127;
-  throw machine
+  const machine = MACHINE_ERROR.test(output) || SETUP_ERROR.test(end.stderr) || end.signal !== null;
+  throw machine || !hasBegun || end.status === 127
     ? new ClientFailed(`${blockRangeLabel} were not imported`, output)
     : new ImportRefused(blockRangeLabel, output);
 }
