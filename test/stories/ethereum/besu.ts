@@ -1,3 +1,4 @@
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 import { createAccount } from '../../fakes/quorum/accounts.ts';
@@ -14,23 +15,24 @@ export function createBesuDriver(binary: string): Driver {
     keyFile: 'key',
     buildConfig: (transitions) => (transitions.length > 0 ? { transitions: { qbft: transitions } } : {}),
     buildInitArgs: () => undefined,
-    prepareStartArgs: async ({ datadir, genesis, ports }, { isolated = false }) => [
-      `--data-path=${datadir}`,
-      `--genesis-file=${genesis}`,
-      '--sync-mode=FULL',
-      '--sync-min-peers=1',
-      `--p2p-enabled=${!isolated}`,
-      '--p2p-interface=127.0.0.1',
-      '--p2p-host=127.0.0.1',
-      `--p2p-port=${ports.p2p}`,
-      '--discovery-enabled=false',
-      '--nat-method=NONE',
-      '--min-gas-price=0',
-      '--rpc-http-enabled',
-      '--rpc-http-host=127.0.0.1',
-      `--rpc-http-port=${ports.rpc}`,
-      '--rpc-http-api=ETH,WEB3,NET,DEBUG,ADMIN,QBFT',
-    ],
+    async prepareStartArgs({ datadir, genesis, ports }, { isolated = false }) {
+      const options = {
+        'data-path': datadir,
+        'genesis-file': genesis,
+        'sync-min-peers': 1,
+        'p2p-interface': '127.0.0.1',
+        'p2p-port': ports.p2p,
+        'discovery-enabled': false,
+        'nat-method': 'NONE',
+        'min-gas-price': 0,
+        'rpc-http-enabled': true,
+        'rpc-http-port': ports.rpc,
+        'rpc-http-api': ['ETH', 'WEB3', 'NET', 'DEBUG', 'ADMIN', 'QBFT'],
+      };
+      const lines = Object.entries(options).map(([name, value]) => `${name}=${JSON.stringify(value)}\n`);
+      await writeFile(`${datadir}.toml`, lines.join(''));
+      return [`--config-file=${datadir}.toml`, ...(isolated ? ['--p2p-enabled=false'] : [])];
+    },
   };
 }
 

@@ -24,7 +24,7 @@ const BFT_MIX_HASH = toHex(Buffer.from('ctical byzantine fault tolerance'));
 const VANITY = new Uint8Array(32);
 const BY_CONTRACT = { validatorselectionmode: 'contract', validatorcontractaddress: VALIDATOR_CONTRACT };
 
-export function buildGenesis(spec: GenesisSpec, driver: Driver): object {
+export function buildGenesis(spec: GenesisSpec, driver: Driver): { readonly config: object } & Record<string, unknown> {
   const transitions = [
     ...(spec.contract === 'transition' ? [{ block: TRANSITION_BLOCK, ...BY_CONTRACT }] : []),
     ...(spec.laterValidators ? [{ block: TRANSITION_BLOCK, validators: spec.laterValidators }] : []),
