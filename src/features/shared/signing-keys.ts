@@ -83,7 +83,10 @@ export async function findSigningKeyMismatch(ctx: LoadedConfig, vault: Vault): P
   if (stored.length === 0) return undefined;
   const signer = await openSigner(ctx);
   const own = await signer.fingerprint();
-  const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(ctx, signer));
+  const configured = await readConfigPublicKeys(ctx, signer);
+  // With one key in all there is no endorsement to follow, which spares a second listing.
+  if (configured.length === 1 && stored.every((key) => key === own)) return undefined;
+  const trust = await resolveTrustedKeys(vault, configured);
   const untrusted = stored.filter((key) => !trust.has(key));
   const isNew = !stored.includes(own);
   if (isNew && untrusted.length > 0) {
