@@ -1,11 +1,19 @@
-import type { Vault } from '../../core/vault.ts';
+import type { StoredObject, Vault } from '../../core/vault.ts';
 import { forwardVault } from '../forward.ts';
 
-/** Wraps a vault so that each small object is read only once. For short-lived use: later changes are not seen. */
+/**
+ * Wraps a vault so that each small object is read, and the public keys are listed, only once. For short-lived
+ * use: later changes are not seen.
+ */
 export function withReadCache(vault: Vault): Vault {
   const read = new Map<string, Promise<Uint8Array | undefined>>();
+  let keys: readonly StoredObject[] | undefined;
   return {
     ...forwardVault(vault),
+    async *list(prefix, ...range) {
+      if (prefix !== 'keys/' || range.length > 0) yield* vault.list(prefix, ...range);
+      else yield* (keys ??= await Array.fromAsync(vault.list(prefix)));
+    },
     get: (key, limit) => {
       if (limit !== undefined) return vault.get(key, limit);
       const known = read.get(key);

@@ -1,3 +1,4 @@
+import { isChainNode } from '../../../config/order.ts';
 import { defineError } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
@@ -39,12 +40,15 @@ export async function assertNewestSignerKnown(ctx: VaultContext, choice: Choice)
   const { node, lost, set = 'latest', to = choice.at ?? 'latest' } = choice;
   if (choice.older === true || set !== 'latest') return;
   const vault = await ctx.openVault();
-  const trust = await resolveTrustedKeys(vault, await ctx.readTrustedKeys());
   const config = findValidConfig(ctx)?.config;
   const limit = to === 'latest' ? undefined : parseRequestTime(to, config?.timeZone ?? 'UTC');
   // The loss of one node may take others back too.
   const listAll = async () => config?.nodes.map(({ name }) => name) ?? listVaultSubfolderNames(vault);
-  for (const name of trust.size === 0 ? [] : node === undefined ? await listAll() : [node]) {
+  const isChain = (name: string) => config?.nodes.some((each) => each.name === name && isChainNode(each)) === true;
+  const names = (node === undefined ? await listAll() : [node]).filter((name) => !isChain(name));
+  if (names.length === 0) return;
+  const trust = await resolveTrustedKeys(vault, await ctx.readTrustedKeys());
+  for (const name of trust.size === 0 ? [] : names) {
     const [newest, older] = (await findFallback(vault, trust, name, limit)) ?? [];
     if (newest === undefined || older === undefined) continue;
     const option = (lost ?? choice.at ?? choice.to) === undefined ? `--set ${formatSetId(name, older.seq)}` : '--older';
