@@ -55,7 +55,8 @@ describeWithPostgres('a recovery that a release left open', () => {
     await once(stack.adopt(forwarder, (each) => void each.close()).listen(PORT, '127.0.0.1'), 'listening');
     const url = server.url('participant');
     const { cwd, run } = await unpack(release, folder.path, url.replace(`:${server.port}/`, `:${PORT}/`));
-    const event = `INSERT INTO common_sequenced_events VALUES (1, ${getTimeAfterReleases().getTime() + 1}000)`;
+    const at = `${getTimeAfterReleases().getTime() + 1}000`;
+    const event = `INSERT INTO common_sequenced_events VALUES (1, ${at}); UPDATE lapi_ledger_end_synchronizer_index SET record_time = ${at}`;
     for (const [verb, command] of Object.entries(formatToyNodeCommands(url, event, join(server.tools, 'psql'))))
       await writeFile(join(cwd, `${verb}-node`), `#!/bin/sh\necho ${verb} >> calls\n${command}\n`, { mode: 0o755 });
 

@@ -97,7 +97,7 @@ export const canton: Protocol = {
       'stated policy: synchronizers usually prune their sequencers after 30 days, and a node that is further behind cannot ' +
       'catch up (no API shows the real limit)',
     loses: [
-      'transactions since the backup that the synchronizer can no longer send to the node. If all its sequencers go back, that is every transaction after their restored state',
+      'transactions that the synchronizer can no longer send. If all its sequencers go back, that is every transaction after their restored state',
       'local configuration since the backup: synchronizer connections, users, uploaded packages, repairs, party replication',
       'the errors of rejected commands that no app has read yet',
     ],

@@ -50,6 +50,8 @@ export interface Database {
   /** The time of its newest event. */
   at: number;
   hasDar: boolean;
+  /** The time after which it has only received events, and processed none. */
+  stuckAt?: number;
 }
 
 export type Address = Record<'host' | 'database', string>;
@@ -391,14 +393,14 @@ export class CantonWorld implements World {
     };
   }
 
-  #readParticipant({ identity, at, hasDar }: Database): Record<string, FactRow[]> {
+  #readParticipant({ identity, at, hasDar, stuckAt = at }: Database): Record<string, FactRow[]> {
     this.connect();
     return {
       common_node_id: [{ identifier: identity, namespace: HASH }],
       lapi_parameters: [{ participant_id: `${identity}::${HASH}`, ledger_end: '1' }],
       common_static_strings: [{ id: '1', string: SYNCHRONIZER }],
       common_sequenced_events: [{ physical_synchronizer_idx: '1', ts: `${at}000` }],
-      lapi_ledger_end_synchronizer_index: [{ synchronizer_id: '1', record_time: `${at}000` }],
+      lapi_ledger_end_synchronizer_index: [{ synchronizer_id: '1', record_time: `${stuckAt}000` }],
       par_daml_packages: hasDar ? [{ package_id: DAR }] : [],
     };
   }

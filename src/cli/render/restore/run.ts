@@ -36,7 +36,7 @@ const formatDirectionsIfDue = (
   isVerbose: boolean,
 ): string[] =>
   step.title.startsWith('If ') && !isVerbose
-    ? ['  Only if it has: do not start it yet, and run this again with --verbose, which says what to do.']
+    ? ['  If it did, do not start it yet: run this again with --verbose to see how.']
     : formatDirections(step);
 
 export function formatStepEvent(event: StepEvent, isVerbose = false): string[] {

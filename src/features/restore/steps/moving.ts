@@ -1,6 +1,7 @@
 import { formatIsoSeconds } from '../../../core/names.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
+import { RECORD_TIME_QUERY, readRecordTime } from '../../../protocols/canton/relations.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';
@@ -18,24 +19,25 @@ export interface Position {
   readonly counters: number;
   /** Of all counters, so it grows whenever one does. */
   readonly sum: bigint;
-  /** Of the newest event, in milliseconds since 1970. Undefined if the database has no times. */
+  /** Of the newest event that it has processed, in milliseconds since 1970. Undefined if the database has no times. */
   readonly time: number | undefined;
 }
 
 export async function readPositions(ctx: Context, node: RecoveredNode): Promise<Position[]> {
-  const { queries } = node.protocol.positions;
+  const queries = [...new Set([...node.protocol.positions.queries, RECORD_TIME_QUERY])];
   const positions: Position[] = [];
   const databases = await reachDatabases(ctx, node);
   const own = databases.filter(isCantonNode);
   // An app also advances by reading what its participant had before the loss.
   for (const { component, role, source } of own.length > 0 ? own : databases) {
-    const reading = node.protocol.positions.read(
-      role,
-      await withDatabaseSnapshot(source, ctx.childEnv, (query) => query(queries)),
-    );
+    const facts = await withDatabaseSnapshot(source, ctx.childEnv, (query) => query(queries));
+    const reading = node.protocol.positions.read(role, facts);
     if (reading.status !== 'known') continue;
-    const { counters, eventTime = [] } = reading;
-    const times = counters.flatMap(({ unit, value }) => (unit === 'microseconds' ? value : [])).concat(eventTime);
+    const { counters } = reading;
+    const received = counters.flatMap(({ unit, value }) => (unit === 'microseconds' ? value : []));
+    // A participant that lacks a package goes on receiving events, and calls itself healthy, but processes none.
+    const { eventTime } = role === 'participant' && received.length > 0 ? readRecordTime(facts) : reading;
+    const times = eventTime === undefined ? received : [eventTime];
     positions.push({
       id: `${node.name}/${component}`,
       role,
@@ -89,7 +91,7 @@ async function checkMoving(run: RunState, node: RecoveredNode, all: readonly Rec
     }
     if (sum <= BigInt(before)) return notDone(`${id} has nothing new since the restore`);
     if (time !== undefined)
-      return { ...notDone(`${id} is catching up, and has reached ${formatIsoSeconds(time)}`), progress: String(sum) };
+      return { ...notDone(`${id} is catching up, and has reached ${formatIsoSeconds(time)}`), progress: String(time) };
   }
   return DONE;
 }
@@ -106,9 +108,7 @@ export function buildMovingSteps(node: RecoveredNode, all: readonly RecoveredNod
       id: `moving-${node.name}`,
       title: `Wait until the ledger of ${node.name} moves`,
       action: 'wait',
-      directions: [
-        byHand('see that it is connected, and then send a transaction', 'health.ping in Canton’s console is one'),
-      ],
+      directions: [byHand('if it stands still, read its log', 'it may not be connected, or may lack a DAR or key')],
       check: (run) => checkMoving(run, node, all),
       endsOutage: true,
       isSkippable: true,

@@ -85,8 +85,8 @@ async function checkRunning(
   return [idle.length === 0 ? DONE : notDone(`nothing is connected to the database of ${idle.join(', ')}`), idle];
 }
 
-/** At each start Canton connects for a moment, and then lets go of its database: for up to 11 s on a busy machine. */
-const START_GAP_MS = 30_000;
+/** At each start Canton connects for a moment, and then lets go of its database: for half as long as it took to connect. */
+const START_GAP_MS = { min: 30_000, max: 120_000 };
 
 const getGapNote = ({ name }: RecoveredNode): string => `gap ${name}`;
 
@@ -100,11 +100,12 @@ export async function checkStarted(run: RunState, node: RecoveredNode, withApps:
 async function mayBeStarting(run: RunState, node: RecoveredNode, idle: readonly string[]): Promise<boolean> {
   if (!node.parts.some(isCantonNode)) return false;
   const now = run.ctx.clock.now();
-  const began = (run.notes[getGapNote(node)] ??= now.toISOString());
-  if (now.getTime() - Date.parse(began) > START_GAP_MS) return false;
+  const since = getStartTime(run, node);
+  const began = Date.parse((run.notes[getGapNote(node)] ??= now.toISOString()));
+  const limit = began - since > START_GAP_MS.min ? Math.min(began - since, START_GAP_MS.max) : START_GAP_MS.min;
+  if (now.getTime() - began > limit) return false;
   if (!run.done?.includes(`start-${node.name}`) && (await checkDeploymentDown(run.ctx, node.name))?.state === 'done')
     return false;
-  const since = getStartTime(run, node);
   return !(await readPositions(run.ctx, node)).some(
     ({ id, time = 0 }) => time > since && idle.some((component) => id === `${node.name}/${component}`),
   );

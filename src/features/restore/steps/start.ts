@@ -179,7 +179,7 @@ function buildAdditionsStep(
   if (changed.length === 0)
     return {
       ...step,
-      title: `If ${node.name} has got a ${mayLackDars ? 'DAR or ' : ''}key since the restored state, add it again`,
+      title: `If ${node.name} got a ${mayLackDars ? 'DAR or ' : ''}key after the backup, add it again`,
     };
   const check = async ({ ctx }: RunState) => {
     const databases = await reachDatabases(ctx, node);

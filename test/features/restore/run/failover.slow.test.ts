@@ -12,7 +12,7 @@ import { formatToyNodeCommands } from '../../../support/restore/toy-node.ts';
 import { SCHEMA } from '../../../support/restore/toy-synchronizer.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
-const EVENT = 'INSERT INTO common_sequenced_events VALUES (1, extract(epoch FROM now()) * 1e6)';
+const EVENT = `INSERT INTO common_sequenced_events VALUES (1, extract(epoch FROM now()) * 1e6); UPDATE lapi_ledger_end_synchronizer_index SET record_time = extract(epoch FROM now()) * 1e6`;
 
 async function query(url: string, sql: string): Promise<unknown[]> {
   const client = await connectPostgres(url);

@@ -32,6 +32,38 @@ test('a Canton node that lets go of its database while it starts is not stopped'
   expect(world.acts).toEqual(['stop-bank', 'restore', 'start-bank', 'backup']);
 });
 
+test('a node whose start is slow may stay away for longer', async () => {
+  await using world = await World.create();
+  world.staysOffline = true;
+  const onStep = ({ type, step }: StepEvent) => {
+    if (type === 'acting' && step.id === 'start-bank') world.now += 90_000;
+    if (type === 'ended' && step.id === 'start-bank') world.isInStartGap = true;
+    if (type === 'waiting' && step.id === 'moving-bank') world.doByHand('connect-bank');
+    if (type !== 'waiting' || step.id !== 'up-bank') return;
+    world.now += 45_000;
+    // The run looks once more before the node is back.
+    const listServices = world.listServices.bind(world);
+    world.listServices = () => {
+      world.listServices = listServices;
+      world.isInStartGap = false;
+      return listServices();
+    };
+  };
+  expect((await world.run({ onStep, timeoutSeconds: 600 })).status).toBe('RECOVERED');
+  expect(world.acts).toEqual(['stop-bank', 'restore', 'start-bank', 'backup']);
+});
+
+test('a participant that receives new events, but processes none, is not recovered and not backed up', async () => {
+  await using world = await World.create();
+  const onStep = ({ type, step }: StepEvent) => {
+    if (type === 'acting' && step.id === 'start-bank') world.database.stuckAt = world.database.at;
+  };
+  expect(await world.run({ onStep })).toMatchObject({ status: 'WAITING', pending: { step: { id: 'moving-bank' } } });
+  expect(world.acts).not.toContain('backup');
+  delete world.database.stuckAt;
+  expect((await world.run()).status).toBe('RECOVERED');
+});
+
 test('a node that never comes back from that gap is started again, and then named', async () => {
   await using world = await World.create();
   await expect(runWithGap(world, () => (world.now += 31_000))).rejects.toMatchObject({ name: 'ConditionFailed' });
