@@ -1,6 +1,5 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -8,15 +7,7 @@ import { PROGRAM } from '../../support/cli/fixture.ts';
 import { CHAIN, type Driver, type Machine } from './driver.ts';
 
 /** By default a node listens on every address, looks for its own ones, and asks DNS for peers. */
-const LOOPBACK_ONLY = [
-  '-bind=127.0.0.1',
-  '-rpcbind=127.0.0.1',
-  '-rpcallowip=127.0.0.1',
-  '-discover=0',
-  '-dnsseed=0',
-  '-dns=0',
-  '-upnp=0',
-];
+const LOOPBACK_ONLY = ['-bind=127.0.0.1', '-discover=0', '-dnsseed=0', '-dns=0', '-upnp=0'];
 
 /** The shortest block time that MultiChain takes, and empty blocks without end, so that time shows in the height. */
 const FAST_CHAIN = ['-target-block-time=2', '-setup-first-blocks=2', '-mine-empty-rounds=-1'];
@@ -33,13 +24,16 @@ const runProgram: Driver['ledgerhold'] = (args, options) =>
 export function openRealDriver(multichaind: string): Driver {
   const running = new Map<Machine, ChildProcess>();
   let passes = 0;
-  const locateData = ({ home }: Machine): string => join(home, '.multichain');
+  /** It has the chain's default ports, so the others need options. */
+  let founder: Machine | undefined;
+  const listPorts = (machine: Machine): string[] =>
+    machine === founder ? [] : [`-port=${machine.peerPort}`, `-rpcport=${machine.rpcPort}`];
+  const atHome = ({ home }: Machine) => ({ env: { ...process.env, HOME: home } });
   const run = async (program: string, machine: Machine, args: readonly string[]): Promise<string> => {
     const path = join(dirname(multichaind), program);
-    return (await promisify(execFile)(path, [`-datadir=${locateData(machine)}`, ...args])).stdout;
+    return (await promisify(execFile)(path, args, atHome(machine))).stdout;
   };
-  const cli: Driver['cli'] = (machine, args) =>
-    run('multichain-cli', machine, [`-rpcport=${machine.rpcPort}`, ...args]);
+  const cli: Driver['cli'] = (machine, args) => run('multichain-cli', machine, [...listPorts(machine), ...args]);
   const isResponding = (machine: Machine): Promise<boolean> =>
     cli(machine, [CHAIN, 'getblockcount']).then(
       () => true,
@@ -58,10 +52,9 @@ export function openRealDriver(multichaind: string): Driver {
   }
 
   async function start(machine: Machine, args: readonly string[]): Promise<string> {
-    await mkdir(locateData(machine), { recursive: true });
-    const place = [`-datadir=${locateData(machine)}`, `-port=${machine.peerPort}`, `-rpcport=${machine.rpcPort}`];
     // Without -daemon, so that it stays a child of the test.
-    const child = spawn(multichaind, [...args.filter((arg) => arg !== '-daemon'), ...place, ...LOOPBACK_ONLY]);
+    const all = [...args.filter((arg) => arg !== '-daemon'), ...listPorts(machine), ...LOOPBACK_ONLY];
+    const child = spawn(multichaind, all, atHome(machine));
     running.set(machine, child);
     child.once('close', () => running.get(machine) === child && running.delete(machine));
     let output = '';
@@ -76,8 +69,10 @@ export function openRealDriver(multichaind: string): Driver {
     cli,
     ledgerhold: runProgram,
     create: async (machine, miningDiversity) => {
-      await mkdir(locateData(machine), { recursive: true });
-      await run('multichain-util', machine, ['create', CHAIN, ...FAST_CHAIN, `-mining-diversity=${miningDiversity}`]);
+      founder = machine;
+      const ports = [`-default-network-port=${machine.peerPort}`, `-default-rpc-port=${machine.rpcPort}`];
+      const rules = [...FAST_CHAIN, `-mining-diversity=${miningDiversity}`];
+      await run('multichain-util', machine, ['create', CHAIN, ...ports, ...rules]);
     },
     stop: async (machine, signal) => {
       const child = running.get(machine);

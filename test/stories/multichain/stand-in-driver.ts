@@ -22,6 +22,8 @@ export function openMockDriver(): Driver {
   const { parameters } = makeNetwork(0, CHAIN).chain;
   let mesh = makeMesh(parameters, 0);
   let genesis: Disk['blocks'] = [];
+  /** It has the chain's default ports. The others are given theirs at every start. */
+  let founder: Machine | undefined;
   /** Disks by the unique first line of `params.dat`, so that a copied or moved folder keeps its disk. */
   const disks = new Map<string, Disk>();
   const running = new Map<Machine, { readonly member: Member; readonly lock: DatabaseSync }>();
@@ -81,6 +83,8 @@ export function openMockDriver(): Driver {
     );
     if (isRefused) return `multichain-cli ${CHAIN} grant ${[...disk.wallet.keys()][0]} connect`;
     const options = await readOptions();
+    if (isNew && machine === founder && readOption(options, 'rpcport') === undefined)
+      throw new Error('without the chain’s parameters or `rpcport`, a node listens on 8570');
     const encryptwallet = (passphrase: unknown): string => {
       disk.passphrase = String(passphrase);
       return 'wallet encrypted; server stopping';
@@ -125,6 +129,7 @@ export function openMockDriver(): Driver {
     start,
     stop,
     create: async (machine, miningDiversity) => {
+      founder = machine;
       const key = deriveKey(randomBytes(32), parameters);
       const grant = { kind: 'grant', address: key.address, types: ALL_PERMISSIONS, txid: makeId() } as const;
       genesis = [{ hash: makeId(), miner: key.address, transactions: [grant] }];

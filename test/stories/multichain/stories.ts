@@ -385,6 +385,7 @@ async function followExample(lab: Lab): Promise<void> {
   await lab.pay(master, 45);
   const values = {
     '192.0.2.10:6447': `127.0.0.1:${standby.peerPort}`,
+    '-rpcport=6446': `-rpcport=${master.rpcPort}`,
     'rpcpassword of the standby': await lab.readPassword(standby),
   };
   const text = await readFile(join(import.meta.dirname, '../../../examples/multichain/README.md'), 'utf8');

@@ -92,7 +92,6 @@ export async function prepareFolder(run: RunState, folder: string, { live, set, 
     'multichain.conf': [...login, ...(port === '' ? [] : [`rpcport=${port}`]), ''].join('\n'),
     ...files,
   });
-  if (isNew() && !existsSync(join(folder, 'seed.dat'))) await writeSeed(run, folder, seeds, live !== undefined);
   // Without the chain's parameters, a node opens its RPC on a built-in port, and stays there.
   const lacksPort = isNew() && readOption((await readNodeFiles(folder, CONF_FILES)).files, 'rpcport') === undefined;
   const firstPort = lacksPort ? port || keys.parameters['default-rpc-port']?.toString() : undefined;
@@ -104,6 +103,8 @@ export async function prepareFolder(run: RunState, folder: string, { live, set, 
     const isCurrent = password === undefined || password === readOption(text, 'rpcpassword');
     return addFirstStartOptions(isCurrent ? text : [...login, text].join('\n'), key, firstPort);
   });
+  // Last, because a supervisor may start the node at any time, and with a peer it makes its wallet.
+  if (isNew() && !existsSync(join(folder, 'seed.dat'))) await writeSeed(run, folder, seeds, live !== undefined);
 }
 
 /** A start without a peer ends at once. It leaves a login of its own and an empty database, but no wallet. */

@@ -39,7 +39,7 @@ export const buildMultiChainSteps: WalletRecovery = (source, set, { name, prepar
   const onlyMaster = requireOnlyMaster(node, source.vault);
   const keys = requireKeys(node, data.id);
   const mining = [keys, onlyMaster, requireMining(node)];
-  const seed = folder === undefined ? '@PEER:PORT' : '';
+  const seed = folder === undefined ? '@PEER:PORT -rpcport=RPC_PORT' : '';
   const start: Step = {
     id: `start-${name}`,
     title: `Start ${name} with its mining paused`,
