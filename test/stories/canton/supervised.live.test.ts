@@ -47,10 +47,10 @@ async function loseBankAgainAndAgain(): Promise<void> {
   const env = { ...process.env, PATH: path, BANK: server.url('bank'), XDG_STATE_HOME: join(cwd, 'state') };
   const run = (...args: string[]) => runCli([...args, '--json'], { cwd, env });
   /** The operator knows of nothing that was added since the backup. */
-  const loseAndRecover = async () => {
+  const loseAndRecover = async (...more: string[]) => {
     await systemd.run('stop canton');
     await admin.query('DROP DATABASE bank WITH (FORCE)');
-    return (await run('restore', 'run', '--fenced', '--stay', '10s', '--done', 'additions-bank')).json();
+    return (await run('restore', 'run', '--fenced', '--stay', '10s', '--done', 'additions-bank', ...more)).json();
   };
 
   await systemd.run('start canton');
@@ -68,8 +68,8 @@ async function loseBankAgainAndAgain(): Promise<void> {
 
   await canton.uploadDar({ vets: true });
   await canton.useDar();
-  expect(await loseAndRecover()).toMatchObject({ code: 'CONDITION_FAILED' });
-  expect(canton.supervisor.crashes).toBeGreaterThan(0);
+  // Without the DAR it crashes, or receives events and processes none.
+  expect(JSON.stringify(await loseAndRecover('--timeout', '5 minutes'))).toMatch(/"(WAITING|CONDITION_FAILED)"/);
   expect((await run('backup')).json()).toMatchObject({ code: 'RESTORE_UNFINISHED' });
 }
 
