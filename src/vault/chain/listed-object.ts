@@ -1,14 +1,17 @@
 import { HistoryDamaged } from '../../core/chain/chain.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import type { CitedObject } from '../copies/cited-objects.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey, getSignatureKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { isChainKey } from '../uncited.ts';
 import { HISTORY, readCitedRecord } from './history.ts';
 
 /** An object with the size and digest that it was sealed with. */
-export type ObjectSizeAndDigest = Required<CitedObject>;
+export interface ObjectSizeAndDigest {
+  readonly key: string;
+  readonly size: number;
+  readonly sha256: string;
+}
 
 /**
  * Finds an object that manifest `seq` of a chain lists: a chain file, its record, the agreement, the manifest itself or

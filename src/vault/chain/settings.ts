@@ -1,9 +1,9 @@
 import { type ChainSettings, type CurrentSettings, StoredSettings } from '../../core/chain/settings.ts';
-import { NodeName, toInstant } from '../../core/names.ts';
+import { type NetworkName, NodeName, toInstant } from '../../core/names.ts';
+import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getSettingsKey, getSettingsPrefix } from '../layout.ts';
-import type { RegistryPorts } from '../members/members.ts';
 import { findNewestNumber, toLog } from '../numbered.ts';
 
 /** The newest version of a chain's settings. Undefined if nobody has set any. Rejects with `NotADocument`. */
@@ -35,12 +35,20 @@ export async function readStoredOrDefaultSettings(
   return { enabled, timesADay, since: stored?.value.at ?? null };
 }
 
+interface SettingsPorts {
+  readonly vault: Vault;
+  readonly clock: Clock;
+  readonly network: NetworkName;
+  /** Who makes the change. */
+  readonly by: string;
+}
+
 /**
  * Writes a new version with the change. Concurrent changes build on each other. A change that changes nothing is not
  * written. Resolves to the newest version.
  */
 export async function updateChainSettings(
-  { vault, clock, network, by }: RegistryPorts,
+  { vault, clock, network, by }: SettingsPorts,
   node: string,
   defaults: ChainSettings,
   change: { readonly [Field in keyof ChainSettings]?: ChainSettings[Field] | undefined },
