@@ -51,4 +51,4 @@ export async function fetchValidatorVersion(
 const MIN_ROLL_FORWARD_VERSION = '0.6.2';
 
 export const supportsRollForwardRecovery = (version: string): boolean =>
-  !isOlderVersion(version, MIN_ROLL_FORWARD_VERSION);
+  /^\d/.test(version) && !isOlderVersion(version, MIN_ROLL_FORWARD_VERSION);
