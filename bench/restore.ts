@@ -86,7 +86,9 @@ const formatSeconds = (values: readonly number[]): string => `${values.map((each
 
 /** Resolves to the path of the stored dump. */
 async function backUp(server: ThrowawayPostgres, cwd: string): Promise<string> {
-  const event = 'INSERT INTO common_sequenced_events VALUES (1, extract(epoch FROM now()) * 1e6)';
+  const now = 'extract(epoch FROM now()) * 1e6';
+  const event = `INSERT INTO common_sequenced_events VALUES (1, ${now});
+    UPDATE lapi_ledger_end_synchronizer_index SET record_time = ${now}`;
   // It holds its connection until the server stops.
   const toy = `PGAPPNAME=toy ${join(server.tools, 'psql')} -Xq -d "$(cat url.txt)" -c '${event}'`;
   const node = {
