@@ -117,7 +117,12 @@ export async function readNewestLeases(vault: Vault, node: string, now: Date, da
 export const PROCESS_GONE = 'ProcessGone';
 
 /** Corrects a lease that is still marked as held: its run may have sealed the slot already, or been killed. */
-async function correctStaleHeldLease(vault: Vault, node: string, lease: Lease, damaged: Finding[]): Promise<Lease> {
+export async function correctStaleHeldLease(
+  vault: Vault,
+  node: string,
+  lease: Lease,
+  damaged: Finding[],
+): Promise<Lease> {
   const { state, slot, head, holder } = lease;
   if (state !== 'held') return lease;
   const findSealedManifest = async () =>

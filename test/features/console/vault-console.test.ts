@@ -5,7 +5,7 @@ import { toSlot } from '../../../src/core/time/schedule.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { countBackupsByDay } from '../../../src/features/console/views/days.ts';
 import { recordResults } from '../../../src/vault/evidence.ts';
-import { recordRefusalAsFailedLease } from '../../../src/vault/leases.ts';
+import { claimSlotLease, recordRefusalAsFailedLease } from '../../../src/vault/leases.ts';
 import { SETS } from '../../../src/vault/manifest-log.ts';
 import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
@@ -80,6 +80,16 @@ describe('the console’s views', () => {
     await writeToyBackups({ vault, keys, ...NODE }, listTimesUpTo(new Date(NOW.getTime() + 60_000), 9, 0.001));
     wait(3600);
     expect(await readFailures()).toEqual([2, 0, 1]);
+  });
+
+  test('the console counts a killed run as failed once its lease has expired', async () => {
+    const { read, wait, vault } = await openCopy();
+    const readFailures = async () => (await read('days'))[0]?.days.at(-1)?.failures;
+    const ports = { vault, clock: { now: () => NOW }, isHolderGone: () => false };
+    await claimSlotLease(ports, SETS, 'elsewhere', { ...NODE, slot: toSlot(new Date(NOW.getTime() - 60_000)) });
+    expect(await readFailures()).toBe(0);
+    wait(3600);
+    expect(await readFailures()).toBe(1);
   });
 
   test('the web console counts backups per day by reading fewer than 350 of 10,000 manifests', async () => {

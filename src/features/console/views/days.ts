@@ -1,3 +1,4 @@
+import { isLeaseValid } from '../../../core/sets/slot.ts';
 import type { StoredObject, Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { HISTORY } from '../../../vault/chain/history.ts';
@@ -7,6 +8,7 @@ import { readLease } from '../../../vault/leases.ts';
 import { SETS } from '../../../vault/manifest-log.ts';
 import { DAY_MS, listSlotObjectsSince } from '../../../vault/sets/slots.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
+import { correctStaleHeldLease } from '../../backup/node-status.ts';
 import type { NodeActivityJson, ViewData } from '../contract.ts';
 import type { VaultReader } from '../vault-reader.ts';
 
@@ -37,19 +39,18 @@ export function createDaysReader(): (reader: VaultReader) => Promise<ViewData<'d
     const doubtful = [...Map.groupBy(leases, ({ modifiedAt }) => toDay(modifiedAt))]
       .filter(([day, runs]) => runs.length !== days.find((each) => each.day === day)?.backups)
       .flatMap(([, runs]) => runs);
-    const failedOn = await mapConcurrent(doubtful, ({ key }) =>
-      remember(key, async () => {
-        const lease = (await readLease(vault, key))?.value;
-        return lease?.state === 'failed' ? lease.at : undefined;
-      }),
-    );
+    const failedOn = await mapConcurrent(doubtful, async ({ key }) => {
+      const day = await remember(key, () => readFailureTime(vault, key, now));
+      if (day === RUNNING) dayByKey.delete(key);
+      return day;
+    });
     return days.map((each) => ({ ...each, failures: failedOn.filter((day) => day === each.day).length }));
   }
 
   return ({ ctx, vault, nodes }) =>
     mapConcurrent(nodes, async (node) => {
       const now = ctx.clock.now();
-      const version = `${toDay(now)} ${node.newest} ${node.lastFailure?.at}`;
+      const version = `${toDay(now)} ${node.newest} ${node.lastFailure?.at} ${node.run?.slot}`;
       const last = known.get(node.name);
       const days = last?.version === version ? last.days : await readDays(vault, node, now);
       known.set(node.name, { version, days });
@@ -58,6 +59,17 @@ export function createDaysReader(): (reader: VaultReader) => Promise<ViewData<'d
 }
 
 const toDay = (time: Date): string => time.toISOString().slice(0, 10);
+
+/** Stands in place of a time for a run that may still fail. */
+const RUNNING = 'running';
+
+/** A run that was killed has left its lease held. */
+async function readFailureTime(vault: Vault, key: string, now: Date): Promise<string | undefined> {
+  const stored = (await readLease(vault, key))?.value;
+  const lease = stored && (await correctStaleHeldLease(vault, stored.node, stored, []));
+  if (lease === undefined || lease.state === 'sealed') return undefined;
+  return lease.state === 'held' && isLeaseValid(lease, now) ? RUNNING : lease.at;
+}
 
 /** The last lease of each slot that was worked on since then. */
 async function listCurrentLeases(vault: Vault, node: string, since: Date): Promise<StoredObject[]> {
