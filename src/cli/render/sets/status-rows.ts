@@ -62,13 +62,15 @@ export function buildDrillRows(
 export function formatSummary(
   status: Pick<NodeStatus, 'node' | 'recovery' | 'enabled' | 'overdue' | 'lastFailure' | 'catchUpUntil'>,
   now: Date,
+  isPaused = false,
 ): string {
   const { node, recovery, enabled, catchUpUntil } = status;
+  const next = recovery?.nextRunAt === undefined ? [] : [`next backup ${formatTimeUntil(recovery.nextRunAt, now)}`];
   const parts = [
     `restorable: ${recovery === undefined ? 'unknown' : formatRecovery(recovery)}${formatOverdueSuffix(status)}`,
     ...(recovery?.restoreTested === undefined ? [] : [recovery.restoreTested.text]),
     ...[recovery?.read, recovery?.copied].flatMap((each) => (each?.isImpossible === true ? each.text : [])),
-    ...(recovery?.nextRunAt === undefined ? [] : [`next backup ${formatTimeUntil(recovery.nextRunAt, now)}`]),
+    ...(isPaused ? ['backups are paused'] : next),
     ...(enabled ? [] : ['scheduled backups are off']),
     ...(catchUpUntil === undefined || recovery?.restorable === 'no'
       ? []

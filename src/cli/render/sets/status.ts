@@ -31,8 +31,10 @@ export function formatNetworkStatus(result: NetworkStatus, isVerbose: boolean): 
   const current = result.members.filter(({ status }) => isVerbose || status.member.state !== 'left');
   const members = current.filter((member) => isVerbose || result.unknownProgress.length > 0 || !isUpToDate(member));
   const upToDate = current.length - members.length;
+  const isPaused = ({ node }: NodeStatus) =>
+    assessment.findings.some(({ subject, code }) => subject === node && code === 'RestoreUnfinished');
   const sections = [
-    ...result.nodes.map((node) => formatNodeStatus(node, now, isVerbose)),
+    ...result.nodes.map((node) => formatNodeStatus(node, now, isVerbose, isPaused(node))),
     ...result.chains.map((chain) => formatChainStatus(chain, now, isVerbose)),
     ...members.map(({ status, isDisabled }) => formatMemberDeliverySummary(status, now, isDisabled)),
     ...result.unreadableMembers.map((member) => formatUnreadableMember(member)),
@@ -59,8 +61,8 @@ function formatIdleSchedules({ recovery }: NetworkStatus['assessment']): string[
 
 const MORE = 'Add --verbose for details. `ledgerhold doctor` also tests logins and keys.';
 
-export const formatNodeStatus = (node: NodeStatus, now: Date, isVerbose: boolean): string[] => [
-  isVerbose ? `${node.node}  ${formatSchedule(node)}` : formatSummary(node, now),
+export const formatNodeStatus = (node: NodeStatus, now: Date, isVerbose: boolean, isPaused = false): string[] => [
+  isVerbose ? `${node.node}  ${formatSchedule(node)}` : formatSummary(node, now, isPaused),
   ...formatRowsThatHaveText([
     ...(isVerbose ? [...buildRecoveryRows(node, now), ...buildLastBackupRows(node, now)] : []),
     ...buildWarningRows(node),

@@ -190,6 +190,9 @@ describe('during a restore of several nodes', () => {
       remedy: expect.stringMatching(/restore check.*restore resume --node bank/),
     });
     expect(await network.backUp('other')).toMatchObject({ set: 'other/1' });
+    const lines = (await network.cli('status')).stdout.split('\n');
+    const paused = lines.filter((line) => line.includes('; backups are paused'));
+    expect(paused.map((line) => line.split(' ')[0])).toEqual(['bank', 'sync']);
     await check(network);
     await expect(network.backUp('bank')).rejects.toMatchObject(unfinished);
 
