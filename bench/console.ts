@@ -81,6 +81,8 @@ async function reportManyNodes(page: Page): Promise<void> {
   if (!status.stdout.includes('validator-1')) throw new Error(`status has failed: ${status.stderr}`);
   await report('status');
   await using program = await startConsoleProgram(args, { cwd, env });
+  // The page asks for the strip of 30 days after it has shown the verdict.
+  await page.route('**/api/views/days*', (route) => route.abort());
   await page.goto(await program.takeLink(), { waitUntil: 'commit' });
   await measureUntilShown(page, 'nodes restorable');
   await program.stop();
