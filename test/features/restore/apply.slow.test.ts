@@ -9,7 +9,6 @@ import { applyRestore } from '../../../src/features/restore/apply/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../src/features/restore/apply/json.ts';
 import { dropNamedLeftoverDatabases, RemoveJson } from '../../../src/features/restore/apply/remove.ts';
 import type { ApplyRequest } from '../../../src/features/restore/contracts/target.ts';
-import { querySwapNames } from '../../../src/features/restore/kinds/dump/current-names.ts';
 import { previewDatabaseRestores } from '../../../src/features/restore/kinds/dump/load/preview.ts';
 import {
   type ApplyOptions,
@@ -17,6 +16,7 @@ import {
   restorePlannedDatabases,
 } from '../../../src/features/restore/kinds/dump/load/restore.ts';
 import { undoDatabaseRestores } from '../../../src/features/restore/kinds/dump/load/undo.ts';
+import { querySwapNames } from '../../../src/features/restore/kinds/dump/plan.ts';
 import { dropLeftoverDatabases } from '../../../src/features/restore/shared/leftover-databases.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/age.ts';

@@ -7,8 +7,6 @@ import type { Recovery, Step } from '../contracts/recovery.ts';
 import { DeploymentUnreadable } from './deployment.ts';
 import { listDeploymentObstacles, openDeployment } from './open.ts';
 
-export { resolveDeployment } from './open.ts';
-
 export const DeploymentUnusable = defineError('DeploymentUnusable', 'refused');
 
 /** The action of a step: the deployment's commands, or else a person's work. */

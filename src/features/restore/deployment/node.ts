@@ -1,13 +1,10 @@
 import { isChainNode } from '../../../config/order.ts';
 import { getChainCompanionNode } from '../../../config/payloads.ts';
 import type { ComponentName, NodeName } from '../../../core/names.ts';
-import type { Deployment, NodeControl } from '../../../core/restore/deployments.ts';
-import { buildNodeControl } from '../../../core/restore/deployments.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { getDatabaseNamesByComponent } from '../../../core/restore/plan.ts';
+import { buildNodeControl, type Deployment, type NodeControl } from '../../../core/restore/deployments.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
 import type { Vault } from '../../../core/vault.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import { parseConnection } from '../../../io/postgres/connection.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
 import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { SetNode } from '../../../protocols/node-schema.ts';
@@ -16,14 +13,13 @@ import { getProtocol } from '../../../protocols/registry.ts';
 import { readManifest } from '../../../vault/manifests.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
-import type { PreparedNode } from '../../shared/nodes.ts';
-import { prepareSetNode } from '../../shared/nodes.ts';
+import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { resolveRdsDatabaseOrReason } from '../../shared/rds-database.ts';
 import type { PlannedSet, StepSource } from '../contracts/recovery.ts';
 import { findConfiguredContext } from '../shared/configured-context.ts';
 import { PlanOutdated } from '../shared/errors.ts';
 import { listConfiguredDatabasesWithInvariants, prepareNodeWithNewestSetFallback } from '../survey/parts.ts';
-import { resolveDeployment } from './control.ts';
+import { resolveDeployment } from './open.ts';
 import { readComposeSettings } from './query-deployment.ts';
 
 /** A node that a recovery stops, restores and starts. */
@@ -126,7 +122,10 @@ export async function reachDatabases(ctx: Context, node: RecoveredNode): Promise
 export const findSetOf = ({ sets }: RecoveredNode, name: string): PlannedSet | undefined =>
   sets.find(({ plan }) => plan.components.some(({ component }) => component === name));
 
-export const listClients = ({ childEnv }: Context, source: PostgresSource): Promise<DatabaseClient[]> =>
+export const listClients = (
+  { childEnv }: Pick<Context, 'childEnv'>,
+  source: PostgresSource,
+): Promise<DatabaseClient[]> =>
   withDatabaseServer(source, { environment: childEnv }, (server) =>
     server.listClients(parseConnection(source).database),
   );

@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { parseEnv } from 'node:util';
-import type { Deployment } from '../../../core/restore/deployments.ts';
-import { formatKubectl } from '../../../core/restore/deployments.ts';
+import { type Deployment, formatKubectl } from '../../../core/restore/deployments.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import { splitShellWords } from '../../../io/postgres/shell-words.ts';
 import { runProgram } from '../../../io/process/program.ts';

@@ -18,6 +18,7 @@ import {
 import { findMembersOutsideFailover, listManualStepsForLostCommits, listPostRollbackWaits } from './follow-ups.ts';
 import {
   hasStandby,
+  NAME_STANDBY,
   planStandbyMoves,
   type StandbyMove,
   type SurvivingComponent,
@@ -139,10 +140,7 @@ function selectLostParts(parts: readonly ConfiguredPart[], names: readonly strin
   const named = names && resolvePartIds(parts, names);
   const lost = parts.filter((part) => named?.has(part.id) ?? hasStandby(part));
   if (lost.length > 0) return lost;
-  throw new UsageError(
-    'the config names no standby',
-    'Write its address into the component: replication: { standby: { url: … } }. RDS and Aurora fail over by themselves.',
-  );
+  throw new UsageError('the config names no standby', NAME_STANDBY);
 }
 
 /** Lists one promotion for each server, and the settings that must change afterwards. */

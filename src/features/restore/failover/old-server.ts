@@ -35,8 +35,8 @@ export async function checkOldPrimaryCannotWrite(
   const where = formatSourceWithoutCredentials(source);
   try {
     const connection = parseConnection(source);
-    const clients = await listConnectedClients(source, options);
-    if (clients.length > 0) return { why: `${where} is in use by ${clients.join(', ')}` };
+    const clients = await withDatabaseServer(source, options, (server) => server.listClients(connection.database));
+    if (clients.length > 0) return { why: `${where} is in use by ${clients.map(({ text }) => text).join(', ')}` };
     return { gone: { kind: 'idle' }, idle: await queryIdlePrimary(connection, options) };
   } catch (error) {
     if (!(error instanceof CaptureFailed)) throw error;
@@ -48,8 +48,3 @@ export async function checkOldPrimaryCannotWrite(
     return { why: `${where} does not answer, and may still run behind a cut network` };
   }
 }
-
-const listConnectedClients = (source: PostgresSource, options: ToolOptions): Promise<string[]> =>
-  withDatabaseServer(source, options, async (server) =>
-    (await server.listClients(parseConnection(source).database)).map(({ text }) => text),
-  );

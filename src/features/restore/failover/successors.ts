@@ -30,7 +30,10 @@ export interface StandbyMove extends PostFailoverComponent {
 }
 
 export const getComponentConfig = ({ config, component }: ConfiguredPart): ComponentConfig | undefined =>
-  new Map(Object.entries(config.components)).get(component);
+  config.components[component];
+
+export const NAME_STANDBY =
+  'Write its address into the component: replication: { standby: { url: … } }. RDS and Aurora fail over by themselves.';
 
 export const hasStandby = (part: ConfiguredPart): boolean =>
   getComponentConfig(part)?.replication?.standby !== undefined;
@@ -69,22 +72,9 @@ export async function planStandbyMoves(
         `${to} still receives from ${from}, or has not noticed its end, which takes a minute`,
       ]);
     }
-    const at = ctx.clock.now().getTime();
+    const known = { id, node, role, reads, at: ctx.clock.now().getTime(), reading };
     const superuser = (await readConfiguredSuperuserName(ctx, part, source)) ?? state.superuser ?? 'postgres';
-    moved.push({
-      id,
-      node,
-      role,
-      reads,
-      at,
-      reading: reading,
-      standby: state,
-      source,
-      superuser,
-      from,
-      to,
-      gone: found.gone,
-    });
+    moved.push({ ...known, standby: state, source, superuser, from, to, gone: found.gone });
   }
   return moved;
 }
@@ -113,10 +103,7 @@ async function resolveFailoverPair(
 ): Promise<{ readonly old: PostgresSource; readonly source: PostgresSource }> {
   const { postgres, replication: { standby } = {} } = getComponentConfig(part) ?? {};
   if (standby === undefined || postgres === undefined) {
-    throw new UsageError(
-      `the config has no standby for ${part.id}`,
-      'Write its address into the component: replication: { standby: { url: … } }. RDS and Aurora fail over by themselves.',
-    );
+    throw new UsageError(`the config has no standby for ${part.id}`, NAME_STANDBY);
   }
   const source = await resolvePostgresSource(ctx, standby);
   // Take the old database's name from the standby, which has the same databases: a lost node cannot be asked.

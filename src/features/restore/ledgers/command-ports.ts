@@ -3,9 +3,8 @@ import type { SetNode } from '../../../config/nodes.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { readDatabaseRows, readDumpRows } from '../../../io/postgres/dumped-rows.ts';
-import { openSnapshotWithoutNotes } from '../../../io/postgres/sessions/snapshot.ts';
 import type { DumpCommandPorts, LedgerCommandPorts } from '../../../protocols/ledger-command.ts';
 import { createLedgerRecords, type Deletion } from '../../../vault/ledger-records.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
@@ -21,6 +20,7 @@ import { openJanitor, openVault } from '../../shared/vaults.ts';
 import { formatActorWithHostname } from '../shared/fence-statement.ts';
 import { assertPathFree, writeSecretFile } from '../shared/secret-files.ts';
 import { openComponentArtifact } from '../survey/open-component.ts';
+import { withDatabaseSnapshot } from '../survey/parts.ts';
 
 /** Creates the ports that a ledger's own commands use. Each resource is opened at its first use. */
 export function createLedgerCommandPorts(
@@ -127,12 +127,7 @@ async function tryQueryFactsByRole(
   try {
     const source = await findDatabaseByRole(ctx, node, role);
     if (source === undefined) return { unknown: describeMissingAddress(role) };
-    const snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment: ctx.childEnv });
-    try {
-      return { facts: await snapshot.queryFacts(queries) };
-    } finally {
-      await snapshot.close();
-    }
+    return { facts: await withDatabaseSnapshot(source, ctx.childEnv, (query) => query(queries)) };
   } catch (error) {
     if (error instanceof LedgerholdError)
       return { unknown: `the ${role}’s database cannot be queried: ${error.message}` };

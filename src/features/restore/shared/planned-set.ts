@@ -1,11 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ignoreError } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
+import type { Clock } from '../../../core/ports.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
 import { NotADocument } from '../../../vault/documents.ts';
 import { listManifestSeqsNewestFirst, readManifest } from '../../../vault/manifests.ts';
 import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+import type { VaultContext } from '../../shared/context.ts';
+import { assertNotTooOld } from './age.ts';
 import { PlanOutdated } from './errors.ts';
 import type { RestoreProtocol } from './reading.ts';
 import { requireProtocolOfValidSet } from './valid-set.ts';
@@ -23,6 +27,21 @@ export async function verifyPlannedSet(plan: RestorePlan, options: VerifySetOpti
   }
   return { ...set, protocol };
 }
+
+/** Like `verifyPlannedSet`, and rejects if a newer set exists or this one has become too old. */
+export async function verifyCurrentSet(
+  plan: RestorePlan,
+  options: VerifySetOptions & { readonly clock: Clock },
+): Promise<RestorableSet> {
+  const set = await verifyPlannedSet(plan, options);
+  await assertNoNewerSet(plan, options);
+  assertNotTooOld(plan, set, options.clock.now());
+  return set;
+}
+
+/** For a step that only reads the set's receipts. An earlier one has verified the plan. */
+export const loadSetOfPlan = async (ctx: VaultContext, vault: Vault, plan: RestorePlan): Promise<VerifiedSet> =>
+  loadCheckedSet(plan.node, plan.seq, { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol });
 
 export const acceptsUnproven = ({ accepted }: RestorePlan): boolean =>
   accepted.some(({ hazard }) => hazard === 'unproven');

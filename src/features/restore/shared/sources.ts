@@ -1,7 +1,8 @@
 import { readSecret } from '../../../config/secrets.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import type { LoadedConfig } from '../../shared/config.ts';
-import type { PreparedNode } from '../../shared/nodes.ts';
+import { type LoadedConfig, requireNamedOrOnlyNode } from '../../shared/config.ts';
+import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 
 /** The databases of a node, with the superuser if the config names one. */
 export async function resolveSourcesWithSuperuserLogin(
@@ -17,6 +18,15 @@ export async function resolveSourcesWithSuperuserLogin(
     sources.set(component, { ...source, url: withCredentials(source.url, url) });
   }
   return sources;
+}
+
+/** The same for a plan's node, which may be stopped: the names of the databases come from the plan. */
+export async function resolvePlanSources(
+  ctx: LoadedConfig,
+  plan: RestorePlan,
+): Promise<ReadonlyMap<string, PostgresSource>> {
+  const node = requireNamedOrOnlyNode(ctx.config, plan.node);
+  return resolveSourcesWithSuperuserLogin(ctx, await prepareSetNode(ctx, node, getDatabaseNamesByComponent(plan)));
 }
 
 const USER = /^([a-z]+:\/\/)(?:([^@/]*)@)?/;

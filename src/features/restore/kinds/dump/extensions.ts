@@ -1,19 +1,19 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { parseRestoreMark } from '../../../../core/restore/state.ts';
 import { openDumpForRestore, type RestoreOptions, restoreOpenedDump } from '../../../../io/postgres/restore.ts';
-import type { TargetDatabase } from './load/destination.ts';
+import { readMark, type TargetDatabase } from './load/destination.ts';
 
 /**
  * Some extensions, such as pg_cron, can be created only under the database's real name. So after the swap, tries once
  * more what was left out with them. `marked` is the database whose comment lists that. After a failure the list stays.
  */
 export async function retryRefusedExtensions(
-  { component, target, source, server }: TargetDatabase,
+  destination: TargetDatabase,
   marked: string,
   openDump: () => AsyncIterable<Uint8Array>,
   options: RestoreOptions,
 ): Promise<void> {
-  const mark = parseRestoreMark((await server.listDatabases()).find(({ name }) => name === marked)?.comment);
+  const { component, target, source, server } = destination;
+  const mark = await readMark(destination, marked);
   const before = mark?.leftOut ?? [];
   if (!before.some(({ what, required }) => required === true && what.startsWith('EXTENSION '))) return;
   try {

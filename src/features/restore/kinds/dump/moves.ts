@@ -19,12 +19,11 @@ export function listDumpAddressChanges(
     const at = configured.get(component);
     if (target.kind !== 'database' || at === undefined) return [];
     const returnsFrom = findMoveReplacingAddress(guard, component, at)?.at;
-    const replaced = [returnsFrom, isDeployed ? captured.get(component) : undefined];
-    const replaces = replaced.flatMap((each) =>
-      each !== undefined && areAddressesKnownToDiffer(each, at) ? [each] : [],
-    );
-    return returnsFrom === undefined && replaces.length === 0
-      ? []
-      : [{ component, at, replaces: [...new Set(replaces)] }];
+    const replaces = listOtherAddresses([returnsFrom, isDeployed ? captured.get(component) : undefined], at);
+    return returnsFrom === undefined && replaces.length === 0 ? [] : [{ component, at, replaces }];
   });
 }
+
+/** Those of `addresses` that certainly are not `at`, each once. */
+export const listOtherAddresses = (addresses: readonly (string | undefined)[], at: string): string[] =>
+  [...new Set(addresses)].filter((each) => each !== undefined).filter((each) => areAddressesKnownToDiffer(each, at));

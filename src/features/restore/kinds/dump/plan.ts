@@ -1,7 +1,9 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { NoTarget, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { parseRestoreMark } from '../../../../core/restore/state.ts';
+import type { CurrentNames } from '../../../../core/restore/targets.ts';
 import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
+import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import { ForeignDatabase } from '../../../backup/capture/positions.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { Context } from '../../../shared/context.ts';
@@ -9,9 +11,9 @@ import type { PreparedNode } from '../../../shared/nodes.ts';
 import type { RestoreKind } from '../../contracts/kind.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
 import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
-import { querySwapNames } from './current-names.ts';
 import { queryNextRestoreStep } from './load/destination.ts';
 import { type DestinationOptions, openDestinations } from './load/destinations.ts';
+import { assertTargetNotForeignDatabase } from './load/other-node.ts';
 import { predictMissingObjects } from './preflight.ts';
 
 export const dumpPlanner: RestoreKind['plan'] = {
@@ -49,6 +51,23 @@ async function resolveDestinationOptions(ctx: Context, node: PreparedNode): Prom
   return { source: requireComponentSource, environment: ctx.childEnv };
 }
 
+/** The names for each component. Rejects like `openDestinations`, and with `ForeignDatabase`. */
+export async function querySwapNames(
+  plan: RestorePlan,
+  set: VerifiedSet,
+  options: DestinationOptions,
+): Promise<ReadonlyMap<string, CurrentNames>> {
+  await using destinations = await openDestinations(plan, options);
+  const all = new Map<string, CurrentNames>();
+  for (const destination of destinations.all) {
+    await assertTargetNotForeignDatabase(destination, set);
+    const { beside, keptAs, database } = (await queryNextRestoreStep(destination)).names;
+    const isOld = (await destination.server.queryOwnership(database)) !== undefined;
+    all.set(destination.component.component, { beside, keptAs: isOld ? keptAs : null });
+  }
+  return all;
+}
+
 /**
  * Looks for an earlier plan that put all databases in place except one component's, and returns `plan` with its id. So
  * `apply` continues from there, and refuses the plan if those databases have changed since. Undefined: there is none.
@@ -58,25 +77,21 @@ async function findEarlierPlanMissingOnlyComponent(
   missingComponent: string,
   options: DestinationOptions,
 ): Promise<RestorePlan | undefined> {
-  const destinations = await openDestinations(plan, options);
-  try {
-    const ids = new Set<string>();
-    for (const server of destinations.groupByServer().keys()) {
-      for (const { comment } of await server.listDatabases()) {
-        const mark = parseRestoreMark(comment);
-        if (mark?.manifest === plan.manifest && mark.plan !== undefined) ids.add(mark.plan);
-      }
+  await using destinations = await openDestinations(plan, options);
+  const ids = new Set<string>();
+  for (const server of destinations.groupByServer().keys()) {
+    for (const { comment } of await server.listDatabases()) {
+      const mark = parseRestoreMark(comment);
+      if (mark?.manifest === plan.manifest && mark.plan !== undefined) ids.add(mark.plan);
     }
-    for (const id of ids) {
-      const missing: string[] = [];
-      for (const destination of destinations.all) {
-        const { next } = await queryNextRestoreStep({ ...destination, plan: { ...plan, id } });
-        if (next !== 'nothing') missing.push(destination.component.component);
-      }
-      if (missing.join() === missingComponent) return { ...plan, id };
-    }
-    return undefined;
-  } finally {
-    await destinations.close();
   }
+  for (const id of ids) {
+    const missing: string[] = [];
+    for (const destination of destinations.all) {
+      const { next } = await queryNextRestoreStep({ ...destination, plan: { ...plan, id } });
+      if (next !== 'nothing') missing.push(destination.component.component);
+    }
+    if (missing.join() === missingComponent) return { ...plan, id };
+  }
+  return undefined;
 }

@@ -1,22 +1,19 @@
-import { getDatabaseNamesByComponent, type RestorePlan } from '../../../../core/restore/plan.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { parseRestoreMark } from '../../../../core/restore/state.ts';
 import { DONE } from '../../../../core/restore/steps.ts';
 import { CaptureFailed } from '../../../../core/sets/receipts.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import { LoginRefused, WrongPassword } from '../../../../io/postgres/errors.ts';
-import { getProtocol } from '../../../../protocols/registry.ts';
-import { loadCheckedSet } from '../../../../vault/verify/verified-set.ts';
-import { requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
-import { prepareSetNode } from '../../../shared/nodes.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import type { PlannedSet, RunCondition, RunState } from '../../contracts/recovery.ts';
 import { NotReadyToRestore } from '../../shared/errors.ts';
+import { loadSetOfPlan } from '../../shared/planned-set.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
-import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
+import { resolvePlanSources } from '../../shared/sources.ts';
 import { formatRemoveCommand } from '../../survey/leftover-databases.ts';
 import { assertOwnership, queryNextStepOrThrow } from './load/destination.ts';
 import { type Destinations, openDestinations } from './load/destinations.ts';
@@ -44,12 +41,7 @@ export const requireRoomAndRights = (sets: readonly PlannedSet[]): RunCondition 
 async function* openAnsweringServers(ctx: Context, plan: RestorePlan): AsyncGenerator<Destinations> {
   const loaded = plan.components.filter(({ target }) => target.kind === 'database');
   if (loaded.length === 0) return;
-  const node = await prepareSetNode(
-    ctx,
-    requireNamedOrOnlyNode(ctx.config, plan.node),
-    getDatabaseNamesByComponent(plan),
-  );
-  const sources = await resolveSourcesWithSuperuserLogin(ctx, node);
+  const sources = await resolvePlanSources(ctx, plan);
   // The check of the plan has refused a component that the config lacks.
   const source = (component: string) => sources.get(component) as PostgresSource;
   for (const components of Map.groupBy(loaded, ({ component }) => formatServerAddress(source(component))).values()) {
@@ -68,13 +60,8 @@ async function* openAnsweringServers(ctx: Context, plan: RestorePlan): AsyncGene
 }
 
 async function listPending(ctx: Context, { plan, all }: Destinations): Promise<PendingRestore[]> {
-  const trust = {
-    vault: await openPlanVault(ctx, plan),
-    publicKeys: await ctx.readTrustedKeys(),
-    lookupProtocol: getProtocol,
-  };
   const states = await mapConcurrent(all, async (each) => [each, await queryNextStepOrThrow(each)] as const, 1);
-  return listPendingRestores(states, await loadCheckedSet(plan.node, plan.seq, trust));
+  return listPendingRestores(states, await loadSetOfPlan(ctx, await openPlanVault(ctx, plan), plan));
 }
 
 /** The nodes of a network may share a server. */

@@ -1,6 +1,6 @@
-import { LedgerholdError } from '../../../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../../../core/errors.ts';
 import type { LeftOut } from '../../../../core/restore/left-out.ts';
-import { getDatabaseNamesByComponent, type RestorePlan } from '../../../../core/restore/plan.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
 import { formatPasswordHintIfLoginRole, parseCreatedRole } from '../../../../io/postgres/dumps/entry-sql.ts';
@@ -9,10 +9,8 @@ import { listManualRestoreSteps, listMissingReplacePermission } from '../../../.
 import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
 import type { ServerFacts } from '../../../../io/postgres/servers/facts.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
-import { type LoadedConfig, requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
-import { prepareSetNode } from '../../../shared/nodes.ts';
-import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
+import { resolvePlanSources } from '../../shared/sources.ts';
 
 type PreflightItems = NonNullable<RestorePlan['foreseen']>;
 
@@ -25,7 +23,8 @@ export async function predictMissingObjects(
   { proof }: VerifiedSet,
 ): Promise<PreflightItems> {
   const placed = plan.components.filter(({ target }) => target.kind === 'database');
-  const sources = ctx === undefined || placed.length === 0 ? undefined : await tryResolvePlanDatabaseSources(ctx, plan);
+  const sources =
+    ctx && placed.length > 0 ? await resolvePlanSources(ctx, plan).catch(ignoreError(LedgerholdError)) : undefined;
   // Query concurrently, because each server may hang until the connection times out.
   const all = await mapConcurrent(placed, async ({ component, target }): Promise<PreflightItems> => {
     const source = sources?.get(component);
@@ -99,22 +98,6 @@ function listRoleStatementsForFileTargets(
       make: makeCreateRoleIdempotent(each.make),
     }));
   });
-}
-
-async function tryResolvePlanDatabaseSources(
-  ctx: LoadedConfig,
-  plan: RestorePlan,
-): Promise<ReadonlyMap<string, PostgresSource> | undefined> {
-  try {
-    const node = requireNamedOrOnlyNode(ctx.config, plan.node);
-    return await resolveSourcesWithSuperuserLogin(
-      ctx,
-      await prepareSetNode(ctx, node, getDatabaseNamesByComponent(plan)),
-    );
-  } catch (error) {
-    if (error instanceof LedgerholdError) return undefined;
-    throw error;
-  }
 }
 
 const NEW_SERVER = 'If the server is lost, start a new server at this address, with the same or a newer PostgreSQL.';

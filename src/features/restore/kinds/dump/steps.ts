@@ -1,11 +1,10 @@
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { DONE, notDone } from '../../../../core/restore/steps.ts';
-import { getProtocol } from '../../../../protocols/registry.ts';
-import { loadCheckedSet } from '../../../../vault/verify/verified-set.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import type { PlannedSet, RunState, Step } from '../../contracts/recovery.ts';
 import { toSqlDirection } from '../../shared/foreseen.ts';
+import { loadSetOfPlan } from '../../shared/planned-set.ts';
 import { predictMissingObjects } from './preflight.ts';
 
 /** The servers, roles and permissions that the plan has found missing. */
@@ -15,12 +14,8 @@ export function buildSqlSteps({ foreseen = [] }: RestorePlan | NetworkPlan, sets
   const check = async ({ ctx }: RunState) => {
     const missing: string[] = [];
     for (const { plan } of sets) {
-      const trust = {
-        vault: await openPlanVault(ctx, plan),
-        publicKeys: await ctx.readTrustedKeys(),
-        lookupProtocol: getProtocol,
-      };
-      const found = await predictMissingObjects(ctx, plan, await loadCheckedSet(plan.node, plan.seq, trust));
+      const set = await loadSetOfPlan(ctx, await openPlanVault(ctx, plan), plan);
+      const found = await predictMissingObjects(ctx, plan, set);
       missing.push(
         ...found.filter(({ when }) => when === 'before').map(({ what, why }) => `${what} is missing: ${why}`),
       );

@@ -17,7 +17,8 @@ import {
   toRestoredRecords,
   toUndoneRecords,
 } from './dumps.ts';
-import { listDatabasesOfUnfinishedRestore, type PartialDatabase } from './load/partial-restore.ts';
+import { queryNextRestoreStep } from './load/destination.ts';
+import { openDestinations } from './load/destinations.ts';
 import { previewDatabaseRestores } from './load/preview.ts';
 import { restorePlannedDatabases } from './load/restore.ts';
 import { previewDatabaseUndo, undoDatabaseRestores } from './load/undo.ts';
@@ -70,26 +71,27 @@ async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
   }
 }
 
-const PARTIAL_STATES: Readonly<Record<PartialDatabase['state'], string>> = {
-  partial: 'half restored, next to the database in use',
-  complete: 'restored, next to the database in use',
-  'in-place': 'in place',
-};
-
 /** Warns of the databases that a failed restore has left. Reports nothing if the server does not answer. */
 async function warnOfPartialRestore(job: SetJob): Promise<void> {
-  const { answer: leftovers } = await queryWithFallback(
-    () => listDatabasesOfUnfinishedRestore(job.plan, job.options),
-    [],
-  );
+  const { answer: leftovers } = await queryWithFallback(() => describeLeftovers(job), []);
   if (leftovers.length === 0) return;
-  const messages = [
-    ...leftovers.map(
-      ({ component, database, state }) => `${component}: database ${database} is ${PARTIAL_STATES[state]}`,
-    ),
-    `apply the same plan again to continue, or undo it: ${formatUndoCommand(job)}`,
-  ];
-  for (const message of messages) job.ctx.report({ type: 'warning', message });
+  for (const message of [...leftovers, `apply the same plan again to continue, or undo it: ${formatUndoCommand(job)}`])
+    job.ctx.report({ type: 'warning', message });
+}
+
+async function describeLeftovers({ plan, options }: SetJob): Promise<string[]> {
+  await using destinations = await openDestinations(plan, options);
+  const found: string[] = [];
+  for (const destination of destinations.all) {
+    const add = (name: string, how: string) =>
+      found.push(`${destination.component.component}: database ${name} is ${how}`);
+    const { names, ...state } = await queryNextRestoreStep(destination);
+    if (state.next === 'nothing') add(names.database, 'in place');
+    if (state.next === 'switch') add(names.beside, 'restored, next to the database in use');
+    if (state.next === 'restore' && state.beside === 'leftover')
+      add(names.beside, `${state.isLoaded ? 'restored' : 'half restored'}, next to the database in use`);
+  }
+  return found;
 }
 
 /** `copies`: the databases in RDS that go back together with the dumps. */

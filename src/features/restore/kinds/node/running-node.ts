@@ -9,9 +9,8 @@ import { getTakeoversPrefix } from '../../../../vault/layout.ts';
 import { readTakeoversNewestFirst } from '../../../../vault/takeovers.ts';
 import type { VerifiedSet, VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { readOrAddFinding } from '../../../../vault/verify-log.ts';
-import { assertNotTooOld } from '../../shared/age.ts';
 import { FenceMissing, OldNodeActive } from '../../shared/errors.ts';
-import { assertNoNewerSet, verifyPlannedSet } from '../../shared/planned-set.ts';
+import { verifyCurrentSet } from '../../shared/planned-set.ts';
 
 export interface RunningNodeOptions extends VerifySetOptions {
   /** Absent if nothing is encrypted. */
@@ -41,22 +40,9 @@ export interface NodeImport {
   readonly result: Readonly<Record<string, string>>;
 }
 
-export const hasImportWithMissingItems = (imports: readonly NodeImport[]): boolean =>
-  imports.some(({ result }) => 'missing' in result);
-
-export type VerifyNodePlanOptions = Pick<RunningNodeOptions, 'clock' | 'fence'> & VerifySetOptions;
-
 interface VerifiedNodePlan {
   readonly evidence: FenceEvidence;
   readonly old: OldNode | undefined;
-}
-
-/** Verifies that a plan is still valid, and inspects the old node. Rejects like `restorePlannedDatabases`. */
-export async function verifyNodePlan(plan: RestorePlan, options: VerifyNodePlanOptions): Promise<VerifiedNodePlan> {
-  const set = await verifyPlannedSet(plan, options);
-  await assertNoNewerSet(plan, options);
-  assertNotTooOld(plan, set, options.clock.now());
-  return inspectOldNode(plan, set, options);
 }
 
 /** Whether the captured node, or one that has got its keys since, can still act. Changes nothing. */
@@ -129,17 +115,22 @@ export async function restoreIntoNode(
   plan: RestorePlan,
   options: RunningNodeOptions,
 ): Promise<{ readonly imports: readonly NodeImport[]; readonly fence: FenceEvidence }> {
-  const { evidence: fence, old } = await verifyNodePlan(plan, options);
-  const refusal = findFenceError(plan.node, fence, options.statement);
+  const { evidence: fence, old } = await inspectOldNode(plan, await verifyCurrentSet(plan, options), options);
+  const { node, seq } = plan;
+  const { statement, clock } = options;
+  const refusal = findFenceError(node, fence, statement);
   if (refusal !== undefined) {
     if (old !== undefined) await options.fence?.pauseNewNode(old);
     throw refusal;
   }
   const imports: NodeImport[] = [];
-  await forEachDecryptedNodeComponent(plan, options, async (component, nodeAddress, bytes) => {
+  await forEachDecryptedNodeComponent(plan, options, async (component, to, bytes) => {
     await options.preflight(component, bytes);
-    if (imports.length === 0) await options.record(buildTakeoverRecord(plan, nodeAddress, fence, options));
-    imports.push({ component, at: nodeAddress, result: await options.importComponent(component, bytes) });
+    if (imports.length === 0) {
+      const at = toInstant(clock.now());
+      await options.record({ node, seq, to, at, seen: [...fence.seen], ...(statement && { statement }) });
+    }
+    imports.push({ component, at: to, result: await options.importComponent(component, bytes) });
   });
   return { imports, fence };
 }
@@ -179,17 +170,3 @@ function findFenceError(node: string, { state, seen, missing }: FenceEvidence, s
   if (state === 'active') return new OldNodeActive(node, seen);
   return state === 'unproved' && statement === undefined ? new FenceMissing(node, missing) : undefined;
 }
-
-const buildTakeoverRecord = (
-  { node, seq }: RestorePlan,
-  newNodeAddress: string,
-  { seen }: FenceEvidence,
-  { statement, clock }: RunningNodeOptions,
-): Omit<Takeover, 'format' | 'n'> => ({
-  node,
-  seq,
-  to: newNodeAddress,
-  at: toInstant(clock.now()),
-  seen: [...seen],
-  ...(statement && { statement }),
-});

@@ -13,12 +13,12 @@ import { UsageError } from '../../../shared/usage-error.ts';
 import type { NodePreviewed, NodeRestored } from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/set-job.ts';
 import type { RestoreTarget } from '../../contracts/target.ts';
+import { verifyCurrentSet } from '../../shared/planned-set.ts';
 import {
-  hasImportWithMissingItems,
+  inspectOldNode,
   preflightComponentsIfDecryptable,
   type RunningNodeOptions,
   restoreIntoNode,
-  verifyNodePlan,
 } from './running-node.ts';
 
 /** Restores a set into a running node, such as private keys into its wallet. */
@@ -34,7 +34,7 @@ export const nodeTarget: RestoreTarget<SetJob> = {
 async function previewNode(job: SetJob): Promise<NodePreviewed> {
   const { plan } = job;
   const { options, warnings, warn } = buildSafetyChecks(job);
-  const { evidence: fence } = await verifyNodePlan(plan, options);
+  const { evidence: fence } = await inspectOldNode(plan, await verifyCurrentSet(plan, options), options);
   const status = fence.state === 'active' ? 'blocked' : 'previewed';
   if (status === 'previewed' && !(await preflightComponentsIfDecryptable(plan, options))) {
     warn('without --identity, the node’s blocks and wallet are not compared with the backup');
@@ -50,29 +50,23 @@ async function applyNode(job: SetJob): Promise<NodeRestored> {
   // A killed restore may have left the node's gate service (stopped during imports) down, so restart it.
   if (gate !== undefined)
     await restartStoppedNodesOrWarn(ctx, ctx.clock, (message) => ctx.report({ type: 'warning', message }));
-  const withGateServiceStopped = async <T>(work: () => Promise<T>): Promise<T> => {
-    if (gate === undefined) return await work();
+  const importComponent = async (component: string, bytes: Uint8Array) => {
+    const restore = findFetchedComponent(node, component)?.restoreIntoNode;
+    if (restore === undefined)
+      throw new UsageError(
+        `the node in the config does not accept ${component}, which the plan restores`,
+        'Make a new plan.',
+      );
+    const work = () => restore(bytes, ports);
+    if (gate === undefined) return work();
     const halted = { node: node.name, component: GATE };
     return (await withServiceStopped(halted, gate, createHaltPorts(ctx, ctx.clock), ctx.signal, work)).value;
   };
-  const importComponentIntoRunningNode = async (component: string, bytes: Uint8Array) => {
-    const restore = findFetchedComponent(node, component)?.restoreIntoNode;
-    if (restore !== undefined) return await withGateServiceStopped(() => restore(bytes, ports));
-    throw new UsageError(
-      `the node in the config does not accept ${component}, which the plan restores`,
-      'Make a new plan.',
-    );
-  };
-  const recordTakeoverInVault = (takeover: Omit<Takeover, 'format' | 'n'>) => tryRecordTakeover(job, takeover);
+  const record = (takeover: Omit<Takeover, 'format' | 'n'>) => tryRecordTakeover(job, takeover);
   const { imports: components, fence } = await withSetProtectedFromRetention(ctx, options.vault, plan, 'restore', () =>
-    restoreIntoNode(plan, {
-      ...options,
-      importComponent: importComponentIntoRunningNode,
-      record: recordTakeoverInVault,
-      ...(statement && { statement }),
-    }),
+    restoreIntoNode(plan, { ...options, importComponent, record, ...(statement && { statement }) }),
   );
-  const status = hasImportWithMissingItems(components) ? 'incomplete' : 'restored';
+  const status = components.some(({ result }) => 'missing' in result) ? 'incomplete' : 'restored';
   return { kind: 'node-restored', status, plan, components, fence, statement, warnings };
 }
 
@@ -81,21 +75,15 @@ function buildSafetyChecks({ ctx, plan, prepared: { node }, options }: SetJob) {
   assertNodeAddressMatchesPlan(plan, node);
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
   const warnings: string[] = [];
-  const addWarning = (message: string) => {
+  const warn = (message: string) => {
     warnings.push(message);
     ctx.report({ type: 'warning', message });
   };
-  const reportImportPreflightWarnings = async (component: string, bytes: Uint8Array) => {
-    for (const message of (await findFetchedComponent(node, component)?.preflight?.(bytes, ports)) ?? [])
-      addWarning(message);
+  const preflight = async (component: string, bytes: Uint8Array) => {
+    for (const message of (await findFetchedComponent(node, component)?.preflight?.(bytes, ports)) ?? []) warn(message);
   };
   const fence = createFenceCallbacks(node, ports, (message) => ctx.report({ type: 'warning', message }));
-  return {
-    options: { ...options, preflight: reportImportPreflightWarnings, ...(fence && { fence }) },
-    ports,
-    warnings,
-    warn: addWarning,
-  };
+  return { options: { ...options, preflight, ...(fence && { fence }) }, ports, warnings, warn };
 }
 
 const findFetchedComponent = (node: SetNode, component: string) =>

@@ -1,12 +1,13 @@
 import { PGBACKREST } from '../../../../core/kinds/pgbackrest.ts';
-import type { RestoreKind } from '../../contracts/kind.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { findPgBackRestReference } from '../../../../core/sets/pgbackrest.ts';
+import type { Planning, RestoreKind } from '../../contracts/kind.ts';
 import { chooseServerTargets } from '../volume/kind.ts';
 import { volumesTarget } from '../volume/target.ts';
 import { addMissingStanza } from './needs.ts';
 import { readArchivedLog } from './plan/log.ts';
 import { findPgBackRestConfig, getServerKey } from './plan/servers.ts';
 import { readSoundArchive } from './plan/sound-archive.ts';
-import { describeUnusedLog } from './plan/unused-log.ts';
 import { buildServerSteps } from './recovery.ts';
 import { openPgBackRestTest, readRepositoryBack } from './test.ts';
 
@@ -15,12 +16,7 @@ export const pgBackRestKind: RestoreKind = {
   target: 'volume',
   plan: {
     chooseTargets: (planning) => chooseServerTargets(planning, PGBACKREST),
-    listLosses: (plan, { ctx, set, node, usesLogs }) => {
-      const unused = usesLogs ? undefined : describeUnusedLog(plan, set.manifest.value, node?.node);
-      if (unused === undefined) return [];
-      ctx.report({ type: 'warning', message: `the plan for ${plan.node} leaves out ${unused}` });
-      return [unused];
-    },
+    listLosses: listUnusedLog,
   },
   findLog: (node, component) => {
     const server = findPgBackRestConfig(node.components, component);
@@ -41,3 +37,17 @@ export const pgBackRestKind: RestoreKind = {
   test: { of: PGBACKREST, open: openPgBackRestTest },
   readBack: readRepositoryBack,
 };
+
+/**
+ * Says that a plan leaves out commits which pgBackRest may have. Asks no archive: the plan from a backup must work
+ * when that does not answer.
+ */
+function listUnusedLog(plan: RestorePlan, { ctx, set, node, usesLogs }: Planning): string[] {
+  const isArchived = (name: string) =>
+    findPgBackRestConfig(node?.node.components ?? {}, name) ?? findPgBackRestReference(set.manifest.value, name);
+  const archived = plan.components.map(({ component }) => component).filter(isArchived);
+  if (usesLogs || archived.length === 0) return [];
+  const unused = `the commits of ${archived.join(', ')} that pgBackRest has archived since the backup. To keep them, plan with ${node === undefined ? 'the config and ' : ''}\`--at latest\` instead`;
+  ctx.report({ type: 'warning', message: `the plan for ${plan.node} leaves out ${unused}` });
+  return [unused];
+}

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path/posix';
+import { ignoreError, LedgerholdError } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { ServiceControl } from '../../../../core/restore/deployments.ts';
 import { formatRecoveryOptions, type LoggedServer } from '../../../../core/restore/server-steps.ts';
@@ -17,7 +18,6 @@ import { LONG_TIMEOUT_SECONDS, PgBackRestFailed } from '../../../../io/postgres/
 import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import { openServerShell, readServerFiles, ServerCommandFailed } from '../../../../io/postgres/wal/server-shell.ts';
 import { pause } from '../../../../local/timers.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { Run, RunState, TestCopy } from '../../contracts/recovery.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
 import { addMissingStanza, getServerOptions, readStoredNeeds, type ServerPart } from './needs.ts';
@@ -58,10 +58,8 @@ async function readLayout(server: Server, run: RunState) {
 
 /** What the data folder shows. pgBackRest writes `pg_control` last, and then deletes its manifest. */
 export async function readFolderState(server: Server, run: RunState) {
-  const found = await openShell(
-    server,
-    run,
-  )(`if cd ${quote(server.data)} 2>/dev/null; then
+  const shell = openShell(server, run);
+  const found = await shell(`if cd ${quote(server.data)} 2>/dev/null; then
   ls -d backup.manifest global/pg_control recovery.signal 2>/dev/null || true
   if grep -qsF ${quote(`${RESTORE_PLAN} = '${server.plannedAt}'`)} postgresql.auto.conf; then echo planned; fi
   if grep -qsx "archive_mode = 'off'" postgresql.auto.conf; then echo unarchived; fi
@@ -82,14 +80,8 @@ fi`);
 export const isPromoted = async (server: Server, run: RunState): Promise<boolean> =>
   ((await tryReadStatus(server, run))?.since ?? 0) >= Date.parse(server.plannedAt);
 
-async function tryReadStatus({ source, at }: Server, { ctx }: RunState) {
-  if (source === undefined) return undefined;
-  const { answer } = await queryWithFallback(
-    () => readRecoveryStatus(source, formatIsoSeconds(at), ctx.childEnv),
-    undefined,
-  );
-  return answer;
-}
+const tryReadStatus = async ({ source, at }: Server, { ctx }: RunState) =>
+  source && readRecoveryStatus(source, formatIsoSeconds(at), ctx.childEnv).catch(ignoreError(LedgerholdError));
 
 /** Rejects if the restored server could not start. Resolves to the reason if only a person can restore it. */
 export async function prepareServer(server: Server, run: RunState): Promise<string | undefined> {
@@ -217,10 +209,8 @@ export async function waitForPromotion(server: Server, run: Run): Promise<void> 
 
 /** Later restores need the new timeline's history, and a new standby would promote itself at the recovery target. */
 export async function resumeArchiving(server: Server, run: Run): Promise<void> {
-  await openShell(
-    server,
-    run,
-  )(`cd ${quote(server.data)}
+  const shell = openShell(server, run);
+  await shell(`cd ${quote(server.data)}
 for file in pg_wal/*.history; do ${formatPgBackRest(server)} --no-archive-async archive-push "$PWD/$file" >&2; done
 umask 077; grep -Ev "^(recovery_target|restore_command|archive_mode = 'off')" postgresql.auto.conf > postgresql.auto.conf.tmp
 mv postgresql.auto.conf.tmp postgresql.auto.conf`);

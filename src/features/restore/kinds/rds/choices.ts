@@ -27,6 +27,9 @@ export const listRdsComponents = (config: Config | undefined) =>
     .filter(isSetNode)
     .flatMap((node) => listSnapshotSources(node).map((source) => ({ ...source, node: node.name })));
 
+export const findRdsComponent = (config: Config, node: string, component: string) =>
+  listRdsComponents(config).find((each) => each.node === node && each.component === component);
+
 /** The names by which `--use` can mean the database that has these components. */
 export const listChoiceNames = (node: string, components: readonly string[]): string[] =>
   components.flatMap((each) => [each, `${node}/${each}`]);

@@ -42,8 +42,8 @@ async function chooseSnapshots({ configured, vault, set }: Planning): Promise<Pl
   const parts: PlannedPart[] = [];
   for (const { component, artifact } of set.proof.artifacts) {
     if (getKindOfArtifact(artifact) !== RDS) continue;
-    const snapshot = copies?.snapshots.get(component) ?? (await readSnapshotReference(vault, artifact));
-    parts.push({ component, target: { snapshot }, notes: copies?.notes[component] });
+    const { snapshot = await readSnapshotReference(vault, artifact), notes } = copies?.get(component) ?? {};
+    parts.push({ component, target: { snapshot }, notes });
   }
   return parts;
 }

@@ -1,12 +1,9 @@
-import {
-  areAddressesKnownToDiffer,
-  findMoveReplacingAddress,
-  type Move,
-} from '../../../../core/restore/backup-guard.ts';
+import { findMoveReplacingAddress, type Move } from '../../../../core/restore/backup-guard.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
 import type { PreviousAddresses } from '../../records/moves.ts';
+import { listOtherAddresses } from '../dump/moves.ts';
 
 /**
  * Lists the RDS instances that a restore replaces, the one in use first. The set may be older than that instance, so
@@ -20,9 +17,6 @@ export function listRdsAddressChanges(plan: RestorePlan, { guard, configured, ca
     const named = configured.get(component);
     const isNamedInUse = named !== undefined && findMoveReplacingAddress(guard, component, named) === undefined;
     const replaced = [isNamedInUse ? named : undefined, earlier, captured.get(component), source];
-    const replaces = replaced.flatMap((each) =>
-      each !== undefined && areAddressesKnownToDiffer(each, at) ? [each] : [],
-    );
-    return { component, at, replaces: [...new Set(replaces)] };
+    return { component, at, replaces: listOtherAddresses(replaced, at) };
   });
 }

@@ -14,8 +14,7 @@ import {
 } from '../../../../core/restore/rds.ts';
 import { chooseGroups } from '../../../../core/restore/rds-groups.ts';
 import { buildNewName, buildOldName, RenameBlocked } from '../../../../core/restore/rds-names.ts';
-import type { SourceSettings } from '../../../../core/snapshots/snapshots.ts';
-import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
+import { formatRdsAddress, type SourceSettings } from '../../../../core/snapshots/snapshots.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';

@@ -1,13 +1,14 @@
 import { omitSecretVariables } from '../../../../config/secrets.ts';
-import { LedgerholdError } from '../../../../core/errors.ts';
 import { ComponentName } from '../../../../core/names.ts';
 import type { RdsTarget } from '../../../../core/restore/rds.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
 import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
-import { createTargetInUseError, withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
+import { createTargetInUseError } from '../../../../io/postgres/servers/database-server.ts';
+import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
-import { type PreparedNode } from '../../../shared/nodes.ts';
+import type { PreparedNode } from '../../../shared/nodes.ts';
 import { resolveLoginOrReason } from '../../../shared/rds-database.ts';
+import { listClients } from '../../deployment/node.ts';
 import type { ReplacedInstanceClients } from '../../shared/outcomes.ts';
 
 type Replaced = Pick<RdsTarget, 'beside'> & { readonly snapshot: Pick<RdsTarget['snapshot'], 'source'> };
@@ -30,14 +31,9 @@ export async function queryClientsOfReplacedInstances(
     const { host, database } = parseConnection(source);
     // Skip the restored instance (named `beside`): after a restore the config may already point to it.
     if (host.startsWith(`${beside}.`)) continue;
-    try {
-      const environment = omitSecretVariables(ctx.secrets.env, ctx.config);
-      const clients = await withDatabaseServer(source, { environment }, (server) => server.listClients(database));
-      all.push({ ...about, database, clients });
-    } catch (error) {
-      if (!(error instanceof LedgerholdError)) throw error;
-      all.push({ ...about, database, unknown: error.message });
-    }
+    const childEnv = omitSecretVariables(ctx.secrets.env, ctx.config);
+    const { answer: clients, unasked } = await queryWithFallback(() => listClients({ childEnv }, source), []);
+    all.push({ ...about, database, clients, ...(unasked !== undefined && { unknown: unasked }) });
   }
   return all;
 }

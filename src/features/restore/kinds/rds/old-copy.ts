@@ -6,10 +6,10 @@ import { withEndpoint } from '../../../shared/rds-database.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { isInUse } from '../../deployment/clients.ts';
 import { type RecoveredNode, reachDatabases } from '../../deployment/node.ts';
-import { listRdsComponents } from './choices.ts';
+import { findRdsComponent } from './choices.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';
 
-interface Copy {
+export interface Copy {
   readonly plan: RestorePlan;
   readonly component: string;
   readonly target: RdsTarget;
@@ -32,10 +32,8 @@ export const requireNoOldCopy = (node: RecoveredNode, copies: readonly Copy[]): 
 async function isOldInUse(run: RunState, node: RecoveredNode, { plan, component, target }: Copy): Promise<boolean> {
   const { source } = (await reachDatabases(run.ctx, node)).find((each) => each.component === component) ?? {};
   if (source === undefined) return false;
-  const { id = target.snapshot.source } =
-    listRdsComponents(run.ctx.config).find(
-      (each) => each.node === node.name && each.component === component && each.id !== target.beside,
-    ) ?? {};
+  const named = findRdsComponent(run.ctx.config, node.name, component)?.id;
+  const id = named === undefined || named === target.beside ? target.snapshot.source : named;
   const old = await (await openRdsClientInPlanRegion(plan)).find({ beside: id, snapshot: target.snapshot });
   const url = old?.endpoint && withEndpoint(source.url, old.endpoint);
   return url !== undefined && url !== source.url && isInUse(run, { source: { ...source, url } });

@@ -1,8 +1,9 @@
 import type { Config } from '../../../../config/schema.ts';
 import { mapSettingsToRegion, NamesMissing } from '../../../../core/restore/other-region.ts';
 import type { SnapshotCopy } from '../../../../core/snapshots/copies.ts';
-import type { SnapshotReference, SourceSettings } from '../../../../core/snapshots/snapshots.ts';
+import type { SnapshotReference } from '../../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import {
   findSnapshotsRestorableInLocation,
   readSnapshotCopyRecord,
@@ -11,56 +12,40 @@ import {
 import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../../vault/manifests.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
-import { listRdsComponents } from './choices.ts';
-
-/** The snapshots that a plan restores from copies, and notes for the operator, by component. */
-export interface RegionCopies {
-  readonly snapshots: ReadonlyMap<string, SnapshotReference>;
-  readonly notes: Readonly<Record<string, string[]>>;
-}
+import { findRdsComponent } from './choices.ts';
 
 /**
  * Finds the copies for databases that were in another account or Region than `aws` of the config, with the settings for
- * this one. Rejects with `NamesMissing`, which lists the names for all nodes.
+ * this one, and notes for the operator, by component. Rejects with `NamesMissing`, which lists the names for all nodes.
  */
 export async function findCrossRegionSnapshotCopies(
   { config }: LoadedConfig,
   vault: Vault,
   manifest: StoredManifest,
   chooseSettings: typeof placeCopy = placeCopy,
-): Promise<RegionCopies> {
+): Promise<ReadonlyMap<string, { readonly snapshot: SnapshotReference; readonly notes: string[] }>> {
   const { aws } = config;
-  if (aws === undefined) return { snapshots: new Map(), notes: {} };
-  const listCopies = async (set: StoredManifest): Promise<UsableSnapshot[]> =>
-    (await findSnapshotsRestorableInLocation(vault, set, aws)).snapshots.filter(({ isCopy }) => isCopy);
-  const { snapshots } = await findSnapshotsRestorableInLocation(vault, manifest, aws);
-  const copies = snapshots.filter(({ isCopy }) => isCopy);
-  const settingsOf = new Map<string, SourceSettings>();
-  const listUnmappedResourceNames = async (snapshotCopies: readonly UsableSnapshot[]) =>
-    (await Promise.all(snapshotCopies.map(({ snapshot }) => chooseSettings(config, aws.region, snapshot)))).flatMap(
-      ({ unnamed }) => unnamed,
-    );
-  for (const { component, snapshot } of copies) {
-    const { settings, unnamed } = await chooseSettings(config, aws.region, snapshot);
-    if (unnamed.length === 0) settingsOf.set(component, settings);
-  }
-  if (settingsOf.size < copies.length) {
-    const all = [...copies];
+  if (aws === undefined) return new Map();
+  const place = async (set: StoredManifest) =>
+    mapConcurrent((await findSnapshotsRestorableInLocation(vault, set, aws)).snapshots, async (each) => {
+      if (!each.isCopy) return { ...each, unnamed: [] };
+      const { settings, unnamed } = await chooseSettings(config, aws.region, each.snapshot);
+      return { ...each, snapshot: { ...each.snapshot, settings }, unnamed };
+    });
+  const placed = await place(manifest);
+  if (placed.some(({ unnamed }) => unnamed.length > 0)) {
     for (const { name } of config.nodes) {
       const newest = await readManifest(vault, name, await findNewestSetSeq(vault, name));
-      if (newest !== undefined) all.push(...(await listCopies(newest)));
+      if (newest !== undefined) placed.push(...(await place(newest)));
     }
-    throw new NamesMissing(aws.region, await listUnmappedResourceNames(all));
+    const missing = placed.flatMap(({ unnamed }) => unnamed);
+    throw new NamesMissing(aws.region, missing);
   }
-  const notes: Record<string, string[]> = {};
-  const placed = new Map<string, SnapshotReference>();
-  for (const each of snapshots) {
-    const { component, snapshot } = each;
-    placed.set(component, { ...snapshot, settings: settingsOf.get(component) ?? snapshot.settings });
-    const copy = await readSnapshotCopyRecord(vault, manifest, component);
-    notes[component] = listSnapshotCopyNotes(each, copy, aws.region);
-  }
-  return { snapshots: placed, notes };
+  const noted = await mapConcurrent(placed, async (each) => {
+    const copy = await readSnapshotCopyRecord(vault, manifest, each.component);
+    return [each.component, { snapshot: each.snapshot, notes: listSnapshotCopyNotes(each, copy, aws.region) }] as const;
+  });
+  return new Map(noted);
 }
 
 /** The groups of `restore.otherRegion`. If that lacks one, those of the database that was deployed here for the component. */
@@ -70,9 +55,7 @@ export async function placeCopy(
   snapshot: SnapshotReference,
 ): Promise<ReturnType<typeof mapSettingsToRegion>> {
   const mapped = mapSettingsToRegion(snapshot.settings, config.restore?.otherRegion);
-  const own = listRdsComponents(config).find(
-    (each) => each.node === snapshot.node && each.component === snapshot.component,
-  );
+  const own = findRdsComponent(config, snapshot.node, snapshot.component);
   if (mapped.unnamed.length === 0 || own?.kind !== snapshot.kind) return mapped;
   const { openRestoreNeeds } = await import('../../../../aws/snapshots/open.ts');
   const { facts } = (await queryWithFallback(() => openRestoreNeeds(region, own.kind, own.id), undefined)).answer ?? {};

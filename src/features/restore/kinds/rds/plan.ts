@@ -1,8 +1,7 @@
 import type { Config } from '../../../../config/schema.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { ReadLogWindow } from '../../../../core/restore/points.ts';
-import type { RdsTarget, SnapshotCopies } from '../../../../core/restore/rds.ts';
-import { listRdsTargets } from '../../../../core/restore/rds.ts';
+import { listRdsTargets, type RdsTarget, type SnapshotCopies } from '../../../../core/restore/rds.ts';
 import { listChoiceNames, parseRdsChoices } from './choices.ts';
 
 /** Opens RDS in the Region of the plan's snapshots. */

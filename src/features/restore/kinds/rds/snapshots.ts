@@ -2,7 +2,6 @@ import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { Clock } from '../../../../core/ports.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { OutsideLog, type ReadLogWindow } from '../../../../core/restore/points.ts';
-import type { SnapshotCopies } from '../../../../core/restore/rds.ts';
 import {
   buildRestoreTags,
   type CopyStep,
@@ -12,6 +11,7 @@ import {
   matchesSnapshotReferenceTags,
   type RdsEndpoint,
   type RdsTarget,
+  type SnapshotCopies,
 } from '../../../../core/restore/rds.ts';
 import {
   describeRequestedSettings,
@@ -21,10 +21,9 @@ import {
 import type { Facts } from '../../../../core/sets/facts.ts';
 import type { Reading } from '../../../../core/sets/positions.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
-import { assertNotTooOld } from '../../shared/age.ts';
 import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from '../../shared/errors.ts';
 import type { CopyPreview, RestoredCopy } from '../../shared/outcomes.ts';
-import { assertNoNewerSet, verifyPlannedSet } from '../../shared/planned-set.ts';
+import { type RestorableSet, verifyCurrentSet } from '../../shared/planned-set.ts';
 import {
   assertRestoredPositions,
   parseReadingOrThrow,
@@ -77,9 +76,7 @@ const MAX_WAIT_HOURS = 4;
  * class of `errors.ts`, `NoSafeSet`, or like `SnapshotCopies`.
  */
 export async function restoreSnapshots(plan: RestorePlan, options: SnapshotRestoreOptions): Promise<SnapshotsRestored> {
-  const set = await verifyPlannedSet(plan, options);
-  await assertNoNewerSet(plan, options);
-  assertNotTooOld(plan, set, options.clock.now());
+  const set = await verifyCurrentSet(plan, options);
   if (options.fencedBy === undefined) throw new FenceMissing(plan.node);
   const endpoints = await provisionInstances(plan, options);
   const dropped: string[] = [];
@@ -102,9 +99,7 @@ export async function previewSnapshotRestores(
   plan: RestorePlan,
   options: Omit<SnapshotRestoreOptions, 'pause' | 'queryPositions'>,
 ): Promise<CopyPreview[]> {
-  const set = await verifyPlannedSet(plan, options);
-  assertNotTooOld(plan, set, options.clock.now());
-  await assertNoNewerSet(plan, options);
+  await verifyCurrentSet(plan, options);
   return checkTargets(plan, listRdsTargets(plan), options);
 }
 
@@ -192,11 +187,7 @@ async function queryNextCopyStepOrThrow(
   return step;
 }
 
-type ProvisionOptions = Sources &
-  Pick<
-    SnapshotRestoreOptions,
-    'tags' | 'clock' | 'pause' | 'signal' | 'readPassword' | 'onStep' | 'onBegin' | 'assertNoFork'
-  >;
+type ProvisionOptions = Omit<SnapshotRestoreOptions, 'vault' | 'publicKeys' | 'lookupProtocol' | 'queryPositions'>;
 
 /** Checks all targets before it creates the first. Resolves to the endpoints, by the names of the new instances. */
 export async function provisionInstances(
@@ -218,8 +209,9 @@ export async function provisionInstances(
         withPassword.add(target);
         step = await queryNextCopyStepOrThrow(plan, component, target, options);
       }
-      const endpoint = await runCopyStep(plan, component, target, step, options);
-      if (endpoint !== undefined) done.set(target.beside, endpoint);
+      const text = await runCopyStep(plan, target, step, options);
+      options.onStep?.(component, text);
+      if (step.next === 'done') done.set(target.beside, step.endpoint);
     }
     if (done.size === targets.length) return done;
     const open = targets.filter(([, { beside }]) => !done.has(beside));
@@ -244,39 +236,33 @@ async function setMasterPassword(
   return password === undefined || copies.modify(target.snapshot.kind, id, { password });
 }
 
+/** Resolves to a line of progress. */
 async function runCopyStep(
   plan: RestorePlan,
-  component: string,
   target: RdsTarget,
   step: CopyStep,
-  { copies, onStep, tags = buildRestoreTags(plan, target) }: ProvisionOptions,
-): Promise<RdsEndpoint | undefined> {
+  { copies, tags = buildRestoreTags(plan, target) }: ProvisionOptions,
+): Promise<string> {
+  const { snapshot, log, beside } = target;
   switch (step.next) {
     case 'restore':
       await copies.restore(target, tags);
-      onStep?.(component, `restoring ${describeRdsOrigin(target)} as ${target.beside}`);
-      return undefined;
+      return `restoring ${log === undefined ? snapshot.id : `${log.source} to ${log.to}`} as ${beside}`;
     case 'add-instance':
       await copies.addInstance(target, tags);
-      onStep?.(component, `adding an instance to ${target.beside}`);
-      return undefined;
+      return `adding an instance to ${beside}`;
     case 'done':
-      onStep?.(component, `${target.beside} is available`);
-      return step.endpoint;
+      return `${beside} is available`;
     default:
-      onStep?.(component, `${target.beside} is ${'status' in step ? step.status : step.next}`);
-      return undefined;
+      return `${beside} is ${'status' in step ? step.status : step.next}`;
   }
 }
-
-const describeRdsOrigin = ({ snapshot, log }: RdsTarget): string =>
-  log === undefined ? snapshot.id : `${log.source} to ${log.to}`;
 
 /** Checks the readings of the restored databases against the ledger's invariants. Returns the components without a reading. */
 async function checkRestoredPositions(
   plan: RestorePlan,
   copies: readonly RestoredCopy[],
-  { protocol, proof }: Awaited<ReturnType<typeof verifyPlannedSet>>,
+  { protocol, proof }: RestorableSet,
   { queryPositions }: SnapshotRestoreOptions,
 ): Promise<Pick<SnapshotsRestored, 'positionsUnknown' | 'readings'>> {
   const restored: RestoredReading[] = [];

@@ -1,6 +1,5 @@
 import { ComponentName } from '../../../../core/names.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { listRdsTargets, type RdsTarget, RESTORED_FROM_TAG, STACK_TAG } from '../../../../core/restore/rds.ts';
+import { listRdsTargets, RESTORED_FROM_TAG, STACK_TAG } from '../../../../core/restore/rds.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { describeTarget } from '../../../../core/restore/targets.ts';
 import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
@@ -13,23 +12,19 @@ import { resolveLoginOrReason, selectLogin, withEndpoint } from '../../../shared
 import { openPlanVault } from '../../../shared/vaults.ts';
 import type { KindSteps, Recovering } from '../../contracts/kind.ts';
 import type { PlannedSet, Recovery, RunCondition, RunState, Step, StepSource } from '../../contracts/recovery.ts';
-import type { RecoveredNode } from '../../deployment/node.ts';
-import { listClients } from '../../deployment/node.ts';
+import { listClients, type RecoveredNode } from '../../deployment/node.ts';
 import { appendSignedBackupGuardEntry, warnOnFailure } from '../../records/entries.ts';
 import { requireStillDone } from '../../shared/conditions.ts';
 import { findConfiguredContext } from '../../shared/configured-context.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
 import { getDataStepId } from '../../shared/step-ids.ts';
-import { listRdsComponents } from './choices.ts';
+import { findRdsComponent } from './choices.ts';
 import { swapRdsNames } from './names.ts';
 import { assertNoWriters, hasWriters, queryClientsOfReplacedInstances } from './old-clients.ts';
-import { requireNoOldCopy } from './old-copy.ts';
+import { type Copy, requireNoOldCopy } from './old-copy.ts';
 import { openRdsClientInPlanRegion, openRdsClientWithClasses } from './plan.ts';
 
-interface Restored {
-  readonly plan: RestorePlan;
-  readonly component: string;
-  readonly target: RdsTarget;
+interface Restored extends Copy {
   /** The name that it has in the end. */
   readonly id: string;
 }
@@ -152,7 +147,7 @@ async function compareNames(
       : await (await import('../../../shared/stack-config.ts')).refreshStackConfig(ctx.stack, ctx.configFile);
   const { config } = await loadConfig(ctx.configFile, { cwd: ctx.resolvePath('.'), env: ctx.secrets.env });
   const [other] = restored.flatMap(({ plan, component, id }) => {
-    const named = listRdsComponents(config).find((each) => each.node === plan.node && each.component === component)?.id;
+    const named = findRdsComponent(config, plan.node, component)?.id;
     return named === id ? [] : `the config names ${named ?? 'nothing'} for ${component}, not ${id}`;
   });
   return { busy: stack?.status.endsWith('_IN_PROGRESS') ? `${ctx.stack} is ${stack.status}` : undefined, other };
@@ -273,11 +268,11 @@ async function renameDatabases(
 
 /** CloudFormation deletes what leaves an app by the policy of the template that was deployed before. */
 function buildRetainStep(stack: string, { name }: RecoveredNode, restored: readonly Restored[]): Step {
-  const check = async (ctx: Context): Promise<StepCheck> => {
+  const check = async ({ ctx }: RunState): Promise<StepCheck> => {
     const stacks = new Set([stack]);
     const unplaced: string[] = [];
     for (const { plan, component } of restored) {
-      const old = listRdsComponents(ctx.config).find((each) => each.node === name && each.component === component);
+      const old = findRdsComponent(ctx.config, name, component);
       const found = old && (await (await openRdsClientInPlanRegion(plan)).find({ beside: old.id, snapshot: old }));
       const owner = found?.tags[STACK_TAG];
       if (owner === undefined) unplaced.push(component);
@@ -310,6 +305,6 @@ function buildRetainStep(stack: string, { name }: RecoveredNode, restored: reado
         'docs/restore-rds.md says how that tool gets the restored one',
       ),
     ],
-    check: ({ ctx }) => check(ctx),
+    check,
   };
 }

@@ -90,7 +90,7 @@ async function planCopies(ctx: Context, { set, plan, options }: SetTest, second:
   };
   const found = await findCrossRegionSnapshotCopies({ ...ctx, config }, options.vault, set.manifest, chooseSettings);
   const components = plan.components.flatMap((part) => {
-    const snapshot = found.snapshots.get(part.component);
+    const snapshot = found.get(part.component)?.snapshot;
     if (snapshot === undefined) return [];
     return { ...part, target: { kind: 'rds', beside: getDrillCopyName(snapshot, sha256), snapshot } as const };
   });

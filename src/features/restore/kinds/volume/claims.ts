@@ -1,8 +1,7 @@
 import { json } from 'node:stream/consumers';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { createKubectl } from '../../../../io/volumes/kubectl.ts';
-import type { ClaimReplacement } from '../../../../io/volumes/replace-claim.ts';
-import { prepareClaimReplacement } from '../../../../io/volumes/replace-claim.ts';
+import { type ClaimReplacement, prepareClaimReplacement } from '../../../../io/volumes/replace-claim.ts';
 import { RestoringClaim, VOLUME_CLAIM } from '../../../../io/volumes/snapshot.ts';
 import type { SetNode } from '../../../../protocols/node-schema.ts';
 import { formatVolumeLocation } from '../../../../protocols/volumes.ts';

@@ -1,4 +1,5 @@
 import type { Command } from '../../../../core/restore/plan.ts';
+import { byHand } from '../../../../core/restore/steps.ts';
 import type { EbsVolume } from '../../../../core/sets/volumes-ebs.ts';
 import { quoteShellArg } from '../../../../core/shell-quote.ts';
 
@@ -48,10 +49,10 @@ export function buildEbsVolumeReplacementCommands({
     '--query VolumeId --output text',
   ].join(' ');
   return [
-    {
-      run: `# stop every program that uses ${old} on ${instance}, and unmount it`,
-      why: `this volume has ${components.join(' and ')}`,
-    },
+    byHand(
+      `stop every program that uses ${old} on ${instance}, and unmount it`,
+      `this volume has ${components.join(' and ')}`,
+    ),
     ...(key === undefined
       ? []
       : [
@@ -82,15 +83,13 @@ export function buildEbsVolumeReplacementCommands({
       why: `if ${instance} is gone, name its successor, which must be in ${zone}`,
     },
     { run: formatEc2Command(`wait volume-in-use --volume-ids ${made}`), why: 'wait until it is attached' },
-    {
-      run: `# in the config, replace ${old} by the id in ${quoteShellArg(file)}`,
-      why: 'the next backups must take the new volume, and refuse the old one',
-    },
-    {
-      run: isServer
-        ? '# mount it where the old one was, and start the PostgreSQL that uses it'
-        : '# mount it where the old one was',
-      why: 'the node itself must wait',
-    },
+    byHand(
+      `in the config, replace ${old} by the id in ${quoteShellArg(file)}`,
+      'the next backups must take the new volume, and refuse the old one',
+    ),
+    byHand(
+      `mount it where the old one was${isServer ? ', and start the PostgreSQL that uses it' : ''}`,
+      'the node itself must wait',
+    ),
   ];
 }

@@ -3,9 +3,8 @@ import { DatabaseUnavailable } from '../../../../io/postgres/errors.ts';
 import { openSession } from '../../../../io/postgres/sessions/session.ts';
 import { pause } from '../../../../local/timers.ts';
 import type { SetJob } from '../../contracts/set-job.ts';
-import { assertNotTooOld } from '../../shared/age.ts';
 import { FenceMissing } from '../../shared/errors.ts';
-import { assertNoNewerSet, verifyPlannedSet } from '../../shared/planned-set.ts';
+import { verifyCurrentSet } from '../../shared/planned-set.ts';
 import { prepareReplacements } from './claims.ts';
 import { listVolumeComponents } from './restore.ts';
 
@@ -20,9 +19,7 @@ const WAIT_SECONDS = 3600;
 export async function replaceClaims(job: SetJob): Promise<void> {
   const { ctx, plan, request, options } = job;
   const report = (message: string) => ctx.report({ type: 'progress', message });
-  const set = await verifyPlannedSet(plan, options);
-  await assertNoNewerSet(plan, options);
-  assertNotTooOld(plan, set, options.clock.now());
+  await verifyCurrentSet(plan, options);
   const replacements = await prepareReplacements(ctx, plan, job.prepared.node, options);
   if (request.dryRun === true) return replacements.forEach((_, claim) => report(`Would replace the claim ${claim}.`));
   if (options.fencedBy === undefined) throw new FenceMissing(plan.node);

@@ -2,15 +2,10 @@ import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { parseRestoreMark } from '../../../../core/restore/state.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
 import { queryDatabaseFacts } from '../../../../io/postgres/restore.ts';
-import {
-  createTargetInUseError,
-  type DatabaseServer,
-  withDatabaseServer,
-} from '../../../../io/postgres/servers/database-server.ts';
-import { assertNotTooOld } from '../../shared/age.ts';
+import { createTargetInUseError, withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
 import { FenceMissing, PlanOutdated, VolumeNotBack } from '../../shared/errors.ts';
 import type { VolumeDatabase } from '../../shared/outcomes.ts';
-import { assertNoNewerSet, verifyPlannedSet } from '../../shared/planned-set.ts';
+import { verifyCurrentSet } from '../../shared/planned-set.ts';
 import { describePositionMismatch, getAttestedPositions, parseReadingOrThrow } from '../../shared/reading.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
 import { formatMark } from '../dump/load/destination.ts';
@@ -31,10 +26,7 @@ export async function compareVolumeDatabasesWithSet(
   plan: RestorePlan,
   options: ApplyOptions,
 ): Promise<VolumeDatabase[]> {
-  const set = await verifyPlannedSet(plan, options);
-  const { protocol, proof } = set;
-  await assertNoNewerSet(plan, options);
-  assertNotTooOld(plan, set, options.clock.now());
+  const { protocol, proof } = await verifyCurrentSet(plan, options);
   const found: VolumeDatabase[] = [];
   for (const { component, role, target } of listVolumeComponents(plan)) {
     const source = options.source(component);
@@ -60,31 +52,22 @@ export async function compareVolumeDatabasesWithSet(
  * `FenceMissing`, `VolumeNotBack`, `TargetInUse`, or an error of the set.
  */
 export async function acceptRestoredVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
-  const { fencedBy } = options;
+  const { fencedBy, clock } = options;
   if (fencedBy === undefined) throw new FenceMissing(plan.node);
   const databases = await compareVolumeDatabasesWithSet(plan, options);
   const wrong = databases.find(({ differs }) => differs !== undefined);
   if (wrong?.differs !== undefined) throw new VolumeNotBack(wrong.component, plan.set, wrong.differs);
   await options.assertNoFork?.();
   for (const each of listVolumeComponents(plan)) {
+    const { database } = each.target;
     await withDatabaseServer(options.source(each.component), options, async (server) => {
-      const clients = await server.listClients(each.target.database);
-      if (clients.length > 0) throw createTargetInUseError(each.target.database, clients);
-      await writeRestoreMarkUnlessCommented(server, plan, each, { clock: options.clock, fencedBy });
+      const clients = await server.listClients(database);
+      if (clients.length > 0) throw createTargetInUseError(database, clients);
+      // Writes the mark that `restore check` looks for, unless the database has a comment of its own.
+      const comment = (await server.listDatabases()).find(({ name }) => name === database)?.comment ?? null;
+      if (comment !== null && parseRestoreMark(comment) === undefined) return;
+      await server.comment(database, formatMark({ plan, component: each }, 'in-place', { clock, fencedBy }));
     });
   }
   return databases;
-}
-
-/** Writes the mark that `restore check` looks for, unless the database has a comment of its own. */
-async function writeRestoreMarkUnlessCommented(
-  server: DatabaseServer,
-  plan: RestorePlan,
-  component: VolumeComponent,
-  { clock, fencedBy }: Pick<ApplyOptions, 'clock'> & { readonly fencedBy: string },
-): Promise<void> {
-  const { database } = component.target;
-  const comment = (await server.listDatabases()).find(({ name }) => name === database)?.comment ?? null;
-  if (comment !== null && parseRestoreMark(comment) === undefined) return;
-  await server.comment(database, formatMark({ plan, component }, 'in-place', { clock, fencedBy }));
 }

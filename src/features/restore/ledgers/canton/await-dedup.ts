@@ -4,7 +4,7 @@ import { parseUserTime } from '../../../../core/time/parse-time.ts';
 import { HostUnreachable, RequestTimedOut } from '../../../../io/http-errors.ts';
 import { RpcUnavailable } from '../../../../io/json-rpc-errors.ts';
 import { deduplicationWaits } from '../../../../protocols/canton/waits.ts';
-import { createLedgerApi, type LedgerApi } from '../../../../protocols/canton-users/ledger-api.ts';
+import { createLedgerApi } from '../../../../protocols/canton-users/ledger-api.ts';
 import { fetchSynchronizerTimes, type SynchronizerTime } from '../../../../protocols/canton-users/times.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { Json } from '../../../shared/json.ts';
@@ -45,7 +45,11 @@ export async function waitUntilDeduplicationWorks(ctx: Context, request: Dedupli
   const tolerance = request.toleranceSeconds;
   const api = createLedgerApi(node, createNodePorts(ctx, getCurrentTime, ctx.signal));
   const read = async () => {
-    const times = await fetchSynchronizerTimesIfReachable(api);
+    // An unreachable participant is not an error, because it may still be starting.
+    const times = await fetchSynchronizerTimes(api).catch((error: unknown) => {
+      if (![HostUnreachable, RequestTimedOut, RpcUnavailable].some((each) => error instanceof each)) throw error;
+      return 'unreachable' as const;
+    });
     if (times === undefined) throw new TimesNotShown(ledgerApi);
     const synchronizers = times === 'unreachable' ? [] : times;
     const connected = synchronizers.filter(({ isConnected }) => isConnected);
@@ -59,19 +63,6 @@ export async function waitUntilDeduplicationWorks(ctx: Context, request: Dedupli
   const notConnected = listLaggingDisconnectedSynchronizers(synchronizers, waits);
   for (const source of notConnected) ctx.report({ type: 'warning', message: `${source}: ${NOT_CONNECTED}` });
   return { ledgerApi, stoppedBy: stoppedBy.toISOString(), notConnected, waits };
-}
-
-/** An unreachable participant is not an error, because it may still be starting. */
-async function fetchSynchronizerTimesIfReachable(
-  api: LedgerApi,
-): Promise<Awaited<ReturnType<typeof fetchSynchronizerTimes>> | 'unreachable'> {
-  try {
-    return await fetchSynchronizerTimes(api);
-  } catch (error) {
-    const mayBeStarting = [HostUnreachable, RequestTimedOut, RpcUnavailable].some((each) => error instanceof each);
-    if (mayBeStarting) return 'unreachable';
-    throw error;
-  }
 }
 
 const NOT_CONNECTED =

@@ -44,14 +44,13 @@ export async function restoreUsers(ctx: Context, request: RestoreUsersRequest): 
       : (await requireSetBySelector(vault, request.set, node.name)).manifest.value;
   const set = await loadCheckedSet(capture.node, capture.seq, options);
   const read = async (each: Context) => readVerifiedUsers(each, set, await each.openVault(), request.identity);
-  const users = await (request.dryRun === true ? read(ctx) : withRecording(ctx, 'restore users', read));
-  const getCurrentTime = () => ctx.clock.now();
-  const api = createLedgerApi(node, createNodePorts(ctx, getCurrentTime, ctx.signal));
-  const dryRun = request.dryRun === true;
-  const result = await restoreMissingResources(api, users, {
+  const { dryRun = false, caughtUp = false } = request;
+  const users = await (dryRun ? read(ctx) : withRecording(ctx, 'restore users', read));
+  const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
+  const result = await restoreMissingResources(createLedgerApi(node, ports), users, {
     dryRun,
-    caughtUp: request.caughtUp === true,
-    now: getCurrentTime,
+    caughtUp,
+    now: ports.now,
   });
   const status = dryRun ? 'PREVIEWED' : result.failed.length === 0 ? 'USERS_RESTORED' : 'USERS_MISSING';
   return { status, ...result, set: set.report.set, capturedAt: users.at, ledgerApi: node.ledgerApi, dryRun };

@@ -4,15 +4,15 @@ import type { ChainRecord } from '../../../../core/chain/chain.ts';
 import { getErrorCode, getErrorMessage } from '../../../../core/errors.ts';
 import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { getStepLabel } from '../../../../core/sets/drill-step-labels.ts';
-import { type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
+import type { RunStep } from '../../shared/drill-steps.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
 import { type InstalledClient, requireCompatibleClientBinary } from './compatible-client.ts';
 import { allowDamageInRestore } from './covered-damage.ts';
 import { assertDatadirUsable, forgetEmptiedDatadir, giveFilesToOwner, markRestored, WORK_FOLDER } from './datadir.ts';
 import { withDatadirLock } from './datadir-lock.ts';
 import { NoRoomForChain } from './errors.ts';
-import type { ChainRestore, RestoreStepRunner } from './import-job.ts';
+import type { ChainRestore } from './import-job.ts';
 import { assertTesseraConfiguredOrWaived } from './private-state.ts';
 import { type RestoredChain, restoreChain } from './restore.ts';
 import { explainLackOfRoom } from './room.ts';
@@ -20,12 +20,8 @@ import { assertHistoryVerified, type HistoryOptions, readSoundHistory, type Vali
 
 export interface ChainApplyOptions
   extends HistoryOptions,
-    Pick<ChainRestore, 'saved' | 'hasTessera' | 'acceptsNoPrivateState' | 'states' | 'report'> {
+    Omit<ChainRestore, 'client' | 'version' | 'work' | 'records'> {
   readonly now: Date;
-  readonly places: ClientPaths;
-  /** The environment of the client's programs. */
-  readonly environment: NodeJS.ProcessEnv;
-  readonly batchBytes?: number;
 }
 
 /** The result of `checkChainPlan` for a valid plan. */
@@ -117,7 +113,7 @@ function doesPlanMatchHistory(
 
 /** Reports each step when it begins and ends. The first failure ends the restore. */
 const createReportingStepRunner =
-  (report: (text: string) => void): RestoreStepRunner =>
+  (report: (text: string) => void): RunStep =>
   async (name, work) => {
     const label = getStepLabel(name);
     report(label);

@@ -5,6 +5,7 @@ import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { CheckedStep } from '../../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { pause } from '../../../../local/timers.ts';
+import { ignoreNodeFailure } from '../../../../protocols/ethereum/nodes/backlog.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { findChainConfig, listNamedNodes, type NamedNode, toNamedNode } from './survey.ts';
@@ -41,14 +42,8 @@ const POLL_INTERVAL_SECONDS = 2;
 export async function checkRestoredChain(ctx: VaultContext, request: ChainCheckRequest): Promise<ChainCheck> {
   const { plan, wait } = request;
   const nodes = listCheckedNodes(ctx, request);
-  const heads = await mapConcurrent(nodes, async ({ open }) => {
-    return open()
-      .then((node) => node.readHead())
-      .catch((error: unknown) => {
-        if (!(error instanceof LedgerholdError)) throw error;
-        return 0;
-      });
-  });
+  const readHead = async ({ open }: NamedNode) => (await open()).readHead();
+  const heads = await mapConcurrent(nodes, async (node) => (await readHead(node).catch(ignoreNodeFailure)) ?? 0);
   const surviving = (plan.survivors ?? []).map(({ state, head = 0 }) => (state === 'ahead' ? head : 0));
   // Fixed once, so that the nodes of a growing chain can reach it.
   const block = Math.max(plan.head.number, plan.saved?.last.number ?? 0, ...surviving, ...heads);

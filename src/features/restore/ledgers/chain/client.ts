@@ -1,3 +1,4 @@
+import { addAbortListener } from 'node:events';
 import { access, constants } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
@@ -20,6 +21,7 @@ export interface ChainClient {
   readonly places: ClientPaths;
   /** A folder for temporary files. */
   readonly work: string;
+  /** The environment of the client's programs. */
   readonly environment: NodeJS.ProcessEnv;
   readonly signal?: AbortSignal;
   readonly report?: BaseContext['report'];
@@ -125,15 +127,10 @@ async function runClientUntilExit(
   const { signal } = chain;
   signal?.throwIfAborted();
   const program = startClient(argv, chain, onLine);
-  const terminateClientProcess = () => void program.stop();
-  signal?.addEventListener('abort', terminateClientProcess, { once: true });
-  try {
-    const end = await program.ended;
-    signal?.throwIfAborted();
-    return end;
-  } finally {
-    signal?.removeEventListener('abort', terminateClientProcess);
-  }
+  using _ = signal && addAbortListener(signal, () => void program.stop());
+  const end = await program.ended;
+  signal?.throwIfAborted();
+  return end;
 }
 
 export const isolatePlaces = ({ client, places, work }: ChainClient): ClientPaths => ({

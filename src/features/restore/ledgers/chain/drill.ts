@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isChainNode } from '../../../../config/order.ts';
 import type { ChainRecord } from '../../../../core/chain/chain.ts';
 import { UNPACK_STEP } from '../../../../core/chain/recovery-time.ts';
 import type { DrillOrder } from '../../../../core/drills/task.ts';
@@ -42,26 +41,29 @@ import type { Job } from './job.ts';
 import { buildPlanFieldsFromHistory } from './plan.ts';
 import { isTesseraConnected } from './private-state.ts';
 import { restoreChain } from './restore.ts';
-import { type ClientSettings, requireGenesis } from './settings.ts';
-import { type FoundState, findRestoreConfig, findStates, type StateSource } from './state-source.ts';
+import { type ClientSettings, findChainNode, requireGenesis } from './settings.ts';
+import { type FoundState, findStates, type StateSource } from './state-source.ts';
 import { listChainSteps } from './steps.ts';
 import { createStateWriter, type StateStore, type StateWriter } from './store-state.ts';
 import { GENESIS_NEED, locateTestedFiles, requireStoredGenesis } from './test-needs.ts';
 import { assertHistoryVerified, hasPayloadSets, readValidHistory, type ValidHistory } from './valid-history.ts';
 
-export interface ChainDrillOptions extends TestOptions {
+export interface ChainDrillOptions extends TestOptions, StateOptions {
   readonly client: Client;
   readonly places: Pick<ClientSettings, 'binary' | 'args' | 'genesis'> & Partial<Pick<ClientSettings, 'storedGenesis'>>;
   /** A person has named the file, as they can for a recovery. */
   readonly isGenesisGiven?: boolean;
   /** `decrypt` is a person's key, so it must open the node's files. */
   readonly mustOpen?: boolean;
-  /** `decrypt` opens the private state that this test stores, and no later test has it. */
-  readonly hasPassingKey?: boolean;
   /** The number of the manifest up to which the chain's history is restored; default: the newest. */
   readonly seq?: number;
   readonly batchBytes?: number;
+}
+
+interface StateOptions {
   readonly states?: StateSource;
+  /** `decrypt` opens the private state that this test stores, and no later test has it. */
+  readonly hasPassingKey?: boolean;
   /** Absent if the test stores no state. */
   readonly openStateStore?: () => Promise<StateStore>;
   /** In seconds. A new state is stored once the blocks since the last one take this long to import. */
@@ -84,21 +86,13 @@ export async function openStateOptions(
   node: string,
   decrypt: Decryption | undefined,
   recipient?: string,
-): Promise<
-  Pick<
-    ChainDrillOptions,
-    'states' | 'openStateStore' | 'importBudget' | 'maxSeconds' | 'storageArgs' | 'report' | 'hasPassingKey'
-  >
-> {
+): Promise<StateOptions> {
   const vault = await ctx.openVault();
   const states = { found: await findStates(ctx, vault, node), decrypt };
   const options = { states, report: ctx.report, ...ctx.stateTask };
   const loaded = ctx.findConfig();
-  const {
-    stateFolder: folder,
-    storeState = ctx.stateTask !== undefined,
-    importBudget,
-  } = findRestoreConfig(ctx, node) ?? {};
+  const { restore } = findChainNode(loaded?.config, node) ?? {};
+  const { stateFolder: folder, storeState = ctx.stateTask !== undefined, importBudget } = restore ?? {};
   const isReadOnly =
     ctx.isRehearsal === true ||
     (folder === undefined && (ctx.access.vault !== undefined || ctx.access.record === false));
@@ -159,7 +153,7 @@ async function testRecovery(
     );
   const { config, stored, need } = await readTestedConfig(history.head.value, options);
   const [own, restored] = [options.local?.config, config].map((each) =>
-    each?.network === network ? each.nodes.filter(isChainNode).find(({ name }) => name === node) : undefined,
+    each?.network === network ? findChainNode(each, node) : undefined,
   );
   // The stored config may be older than the files that this machine's names.
   const chain = own !== undefined && listOwnFiles(own).length > 0 ? own : restored;

@@ -16,10 +16,11 @@ import { isFileContentError } from '../../../../protocols/ethereum/verify-file.t
 import { reportIfDamaged } from '../../../../vault/artifact.ts';
 import { createDamagedChainFileError, openChainFile } from '../../../../vault/chain/file.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
+import type { RunStep } from '../../shared/drill-steps.ts';
 import type { ExpectedHead } from './check-head.ts';
 import { type BlockImport, importFile } from './client.ts';
 import { updateMark } from './datadir.ts';
-import type { ChainRestore, PreparedImport, RestoreStepRunner } from './import-job.ts';
+import type { ChainRestore, PreparedImport } from './import-job.ts';
 import { importIntoRunningClient } from './import-running.ts';
 import { notePrivateTransactions } from './private-state.ts';
 import { createImportProgress } from './progress.ts';
@@ -46,7 +47,7 @@ interface Batch {
 export async function importBlocks(
   job: PreparedImport,
   from: number,
-  runStep: RestoreStepRunner,
+  runStep: RunStep,
   betweenBatches?: BetweenBatches,
 ): Promise<ExpectedHead | undefined> {
   const to = job.target.number;
@@ -111,7 +112,7 @@ async function writeBatch(
   path: string,
   readers: readonly { push(bytes: Uint8Array): void }[],
 ): Promise<void> {
-  const target = await open(path, 'w', 0o600);
+  await using target = await open(path, 'w', 0o600);
   const skipKnown = createBlockSkipper(first - (files[0]?.start.number ?? saved?.first ?? first));
   const write = async (chunk: Uint8Array) => {
     job.signal?.throwIfAborted();
@@ -119,20 +120,16 @@ async function writeBatch(
     for (const reader of readers) reader.push(bytes);
     await target.writeFile(bytes);
   };
-  try {
-    for (const record of files) {
-      const file = getChainFileKey(record.node, record.file.name);
-      await readVerifiedBlocks(record, job, write).catch((error: unknown) => {
-        reportIfDamaged(job.vault, file, error);
-        throw error;
-      });
-      job.vault.onFileCheck?.({ file, outcome: 'whole' });
-    }
-    // The client checks their seals, and the check of the head their hashes.
-    for await (const bytes of saved === undefined ? [] : createReadStream(saved.file)) await write(bytes);
-  } finally {
-    await target.close();
+  for (const record of files) {
+    const file = getChainFileKey(record.node, record.file.name);
+    await readVerifiedBlocks(record, job, write).catch((error: unknown) => {
+      reportIfDamaged(job.vault, file, error);
+      throw error;
+    });
+    job.vault.onFileCheck?.({ file, outcome: 'whole' });
   }
+  // The client checks their seals, and the check of the head their hashes.
+  for await (const bytes of saved === undefined ? [] : createReadStream(saved.file)) await write(bytes);
 }
 
 /** Returns a function that takes a stream chunk by chunk, and returns the bytes after its first `count` blocks. */

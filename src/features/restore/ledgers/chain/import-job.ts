@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { type BlockRef, type ChainRecord, getEndBlock } from '../../../../core/chain/chain.ts';
 import { decodeText } from '../../../../core/decode-text.ts';
 import type { SavedBlocks } from '../../../../core/restore/chain-plan.ts';
-import type { StepKind } from '../../../../core/sets/drill.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import {
@@ -32,13 +31,6 @@ export interface ChainRestore extends ChainClient {
   readonly acceptsNoPrivateState: boolean;
   readonly states?: StateSource | undefined;
 }
-
-/** Runs one step. The result's `text` is for display. Resolves to undefined if this step or an earlier one failed. */
-export type RestoreStepRunner = <T>(
-  name: string,
-  work: () => Promise<{ readonly value: T; readonly text: string }>,
-  about?: { readonly kind: StepKind },
-) => Promise<T | undefined>;
 
 export interface PreparedImport extends ChainRestore {
   /** The parsed genesis file of the network. It is read only if the client is GoQuorum. */

@@ -15,7 +15,7 @@ import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
 import type { StepSource } from '../../contracts/recovery.ts';
-import { resolveDeployment } from '../../deployment/control.ts';
+import { resolveDeployment } from '../../deployment/open.ts';
 import { readRestoredHead } from './datadir.ts';
 import { locateNodeFiles, type NodeIdentity } from './node-files.ts';
 import { getSavedFileName } from './saved-blocks.ts';

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type ChainRecord, getEndBlock } from '../../../../core/chain/chain.ts';
 import { toPublicGenesis } from '../../../../core/chain/public-genesis.ts';
 import { isOlderVersion } from '../../../../core/chain/stored-state.ts';
+import { ignoreError } from '../../../../core/errors.ts';
 import { tryParseJson } from '../../../../core/json.ts';
 import { formatSetId, toInstant } from '../../../../core/names.ts';
 import type { ChainRestorePlan, PlannedChainFile } from '../../../../core/restore/chain-plan.ts';
@@ -183,11 +184,8 @@ export async function planChainRestore(
  */
 async function readGenesisIfUsable({ client, genesis }: ClientSettings, overrides: ClientOverrides): Promise<unknown> {
   if (genesis === undefined) return undefined;
-  return client === 'quorum' || overrides.genesis === undefined
-    ? await readGenesisJson(genesis)
-    : await readGenesisJson(genesis).catch((error: unknown) => {
-        if (!(error instanceof UsageError)) throw error;
-      });
+  const mustRead = client === 'quorum' || overrides.genesis === undefined;
+  return mustRead ? readGenesisJson(genesis) : readGenesisJson(genesis).catch(ignoreError(UsageError));
 }
 
 /** If the import needs a modified genesis, writes it to `outputPath` and resolves to that path. */

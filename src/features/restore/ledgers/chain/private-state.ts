@@ -4,10 +4,11 @@ import {
   MAX_HASHES,
   type PrivateScanner,
 } from '../../../../protocols/ethereum/restore/private-state.ts';
+import type { RunStep } from '../../shared/drill-steps.ts';
 import { isTesseraMissingAllPayloads } from './check-payloads.ts';
 import { discardUnfinishedDatabase, readMark, updateMark } from './datadir.ts';
 import { PrivateStateMissing } from './errors.ts';
-import type { ChainRestore, PreparedImport, RestoreStepRunner } from './import-job.ts';
+import type { ChainRestore, PreparedImport } from './import-job.ts';
 
 /** Whether private contract state was restored. `none`: nothing shows that the chain has private state. */
 export type PrivateState = 'none' | 'restored' | 'left-out';
@@ -50,7 +51,7 @@ export async function notePrivateTransactions(job: ChainRestore, scanner: Privat
   });
 }
 
-export async function checkPrivateState(job: PreparedImport, runStep: RestoreStepRunner): Promise<PrivateState> {
+export async function checkPrivateState(job: PreparedImport, runStep: RunStep): Promise<PrivateState> {
   const { privateTransactions, lacksPrivateState = false } = await readMark(job.places.datadir);
   if (privateTransactions === undefined && !job.hasTessera) return 'none';
   if (lacksPrivateState || !isTesseraConnected(job)) return 'left-out';

@@ -1,9 +1,10 @@
 import { mkdir } from 'node:fs/promises';
 import { CHECK_HEAD_STEP } from '../../../../core/chain/recovery-time.ts';
+import type { RunStep } from '../../shared/drill-steps.ts';
 import { type RestoredHead, verifyHeadWithClient } from './check-head.ts';
 import { withTemporaryNodeKey } from './datadir.ts';
 import { type BetweenBatches, importBlocks } from './import-blocks.ts';
-import { applyGenesis, type ChainRestore, prepareImport, type RestoreStepRunner } from './import-job.ts';
+import { applyGenesis, type ChainRestore, prepareImport } from './import-job.ts';
 import { checkPrivateState, type PrivateState } from './private-state.ts';
 import { prepareStartingPoint } from './start-point.ts';
 
@@ -19,7 +20,7 @@ export interface RestoredChain {
  */
 export async function restoreChain(
   request: ChainRestore,
-  runStep: RestoreStepRunner,
+  runStep: RunStep,
   betweenBatches?: BetweenBatches,
 ): Promise<RestoredChain | undefined> {
   await mkdir(request.work, { recursive: true });

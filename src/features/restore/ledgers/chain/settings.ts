@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { EthereumNode } from '../../../../config/nodes.ts';
 import { isChainNode } from '../../../../config/order.ts';
+import type { Config } from '../../../../config/schema.ts';
 import type { ChainRecord } from '../../../../core/chain/chain.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { sha256 } from '../../../../io/digest.ts';
@@ -37,6 +39,9 @@ export interface ClientSettings {
   readonly args: readonly string[];
 }
 
+export const findChainNode = (config: Config | undefined, node: string): EthereumNode | undefined =>
+  config?.nodes.filter(isChainNode).find(({ name }) => name === node);
+
 /**
  * The chain to use: the named node if it is a chain, or the only chain of a vault without sets of other nodes. Undefined:
  * use sets. Rejects with `UsageError` if there are several chains.
@@ -67,7 +72,7 @@ export async function resolveClientSettings(
   readNewestRecord: () => Promise<Pick<ChainRecord, 'client'> | undefined>,
 ): Promise<ClientSettings> {
   const configured = ctx.findConfig();
-  const node = configured?.config.nodes.filter(isChainNode).find((each) => each.name === chainName);
+  const node = findChainNode(configured?.config, chainName);
   const client = overrides.client ?? node?.client ?? findSupportedClientByName((await readNewestRecord())?.client);
   if (client === undefined) {
     throw new UsageError(`the client for ${chainName} is unknown`, `Name it with --client: ${CLIENTS.join(', ')}.`);

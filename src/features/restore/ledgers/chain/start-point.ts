@@ -1,19 +1,17 @@
 import { UNPACK_STEP } from '../../../../core/chain/recovery-time.ts';
 import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
+import type { RunStep } from '../../shared/drill-steps.ts';
 import { openBlockFile } from './block-file.ts';
 import { readHeadWithClient } from './check-head.ts';
 import { discardUnfinishedDatabase, readMark, setUnknownDatabaseAside, updateMark } from './datadir.ts';
 import { ClientFailed, DatadirNotEmpty } from './errors.ts';
-import { applyGenesis, type PreparedImport, type RestoreStepRunner } from './import-job.ts';
+import { applyGenesis, type PreparedImport } from './import-job.ts';
 import { assertTesseraFitsDatadir, isTesseraConnected } from './private-state.ts';
 import { openHistoryBranch } from './survivors.ts';
 import { finishMovingState, unpackBestState } from './unpack-state.ts';
 
 /** Makes the directory ready for an import. Resolves to the first block that it lacks, unless a step has failed. */
-export async function prepareStartingPoint(
-  job: PreparedImport,
-  runStep: RestoreStepRunner,
-): Promise<number | undefined> {
+export async function prepareStartingPoint(job: PreparedImport, runStep: RunStep): Promise<number | undefined> {
   const { datadir, binary } = job.places;
   await finishMovingState(job);
   const { database, plan } = await readMark(datadir);

@@ -1,5 +1,3 @@
-import type { EthereumNode } from '../../../../config/nodes.ts';
-import { isChainNode } from '../../../../config/order.ts';
 import type { ChainRecord } from '../../../../core/chain/chain.ts';
 import { explainStateUnfit, type StateNeeds, type StoredState } from '../../../../core/chain/stored-state.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
@@ -10,6 +8,7 @@ import { listTrustedStates } from '../../../../vault/chain/stored-states.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { readConfigPublicKeys } from '../../../shared/signing-keys.ts';
 import { openVault } from '../../../shared/vaults.ts';
+import { findChainNode } from './settings.ts';
 
 export interface FoundState {
   readonly vault: Vault;
@@ -26,12 +25,6 @@ export interface StateSource {
   readonly onTried?: (state: FoundState, outcome: 'used' | 'unusable') => void;
 }
 
-export const findRestoreConfig = (ctx: VaultContext, node: string): EthereumNode['restore'] =>
-  ctx
-    .findConfig()
-    ?.config.nodes.filter(isChainNode)
-    .find(({ name }) => name === node)?.restore;
-
 /** Looks in the vault and in the config's `stateFolder`, unless `storeState` is false. What cannot be read is only a warning. */
 export async function findStates(ctx: VaultContext, vault: Vault, node: string): Promise<FoundState[]> {
   const found: FoundState[] = [];
@@ -43,10 +36,10 @@ export async function findStates(ctx: VaultContext, vault: Vault, node: string):
       else found.push({ vault: place, key, state: document.value });
   };
   try {
-    const { storeState, stateFolder: folder } = findRestoreConfig(ctx, node) ?? {};
+    const loaded = ctx.findConfig();
+    const { storeState, stateFolder: folder } = findChainNode(loaded?.config, node)?.restore ?? {};
     if (storeState === false) return [];
     await search(vault, await ctx.readTrustedKeys());
-    const loaded = ctx.findConfig();
     if (loaded !== undefined && folder !== undefined)
       await search(await openVault({ folder }, loaded), await readConfigPublicKeys(loaded));
   } catch (error) {

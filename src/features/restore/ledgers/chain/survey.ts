@@ -1,15 +1,14 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { EthereumNode } from '../../../../config/nodes.ts';
-import { isChainNode } from '../../../../config/order.ts';
 import type { ChainRecord } from '../../../../core/chain/chain.ts';
-import { LedgerholdError } from '../../../../core/errors.ts';
 import { isSubscribedToChain, wantsChainFiles } from '../../../../core/members/delivery.ts';
 import type { Conflict, SavedBlocks, Survivor } from '../../../../core/restore/chain-plan.ts';
 import { isSameVault, type Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { createFolderVault } from '../../../../local/folder-vault.ts';
 import { toRpcEndpoint } from '../../../../protocols/ethereum/nodes/address.ts';
+import { ignoreNodeFailure } from '../../../../protocols/ethereum/nodes/backlog.ts';
 import { type LiveNode, openLiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
 import { findLiveRulesDifferingFromGenesis } from '../../../../protocols/ethereum/restore/rules.ts';
 import { readMembers } from '../../../../vault/members/members.ts';
@@ -20,6 +19,7 @@ import { UsageError } from '../../../shared/usage-error.ts';
 import { openVault, openVaultAt } from '../../../shared/vaults.ts';
 import { openBlockFile } from './block-file.ts';
 import { listSavedBlockFiles, saveSurvivorBlocks } from './saved-blocks.ts';
+import { findChainNode } from './settings.ts';
 import {
   type BlockHashSource,
   compareSurvivorWithBackup,
@@ -68,8 +68,7 @@ export function findChainConfig(
   configured: LoadedConfig | undefined,
   { network, node }: Pick<SurveyedChain, 'network' | 'node'>,
 ): EthereumNode | undefined {
-  if (configured?.config.network !== network) return undefined;
-  return configured.config.nodes.filter(isChainNode).find(({ name }) => name === node);
+  return configured?.config.network === network ? findChainNode(configured.config, node) : undefined;
 }
 
 export interface ChainSurveyOptions {
@@ -152,9 +151,7 @@ export async function compareGenesisWithNodeRules(
   genesis: unknown,
 ): Promise<{ readonly compared: number; readonly problem: string | undefined }> {
   const reports = await mapConcurrent(nodes, async ({ name, open }) => {
-    const node = await open().catch((error: unknown) => {
-      if (!(error instanceof LedgerholdError)) throw error;
-    });
+    const node = await open().catch(ignoreNodeFailure);
     return { name, config: await node?.readConfig() };
   });
   const shown = reports.filter(({ config }) => config !== undefined);

@@ -3,6 +3,7 @@ import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Survivor } from '../../../../core/restore/chain-plan.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
+import { ignoreNodeFailure } from '../../../../protocols/ethereum/nodes/backlog.ts';
 import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
 import { findStoredBlockHash } from '../../../../vault/chain/replaced-blocks.ts';
 
@@ -84,19 +85,13 @@ export async function markSurvivorsOffHighestBranch(
   const [highest] = survivors
     .filter(({ state }) => state === 'ahead')
     .toSorted((a, b) => (b.head ?? 0) - (a.head ?? 0));
-  const tryReadBlockHash = async (survivor: Survivor, blockNumber: number) => {
-    try {
-      return await (await openSurvivorBranch(survivors.indexOf(survivor)))?.readHash(blockNumber);
-    } catch (error) {
-      if (!(error instanceof LedgerholdError)) throw error;
-      return undefined;
-    }
-  };
+  const readHash = async (survivor: Survivor, blockNumber: number) =>
+    (await openSurvivorBranch(survivors.indexOf(survivor)))?.readHash(blockNumber);
   return mapConcurrent(survivors, async (each): Promise<Survivor> => {
     const { name, state, head = 0 } = each;
     if (highest === undefined || each === highest || state !== 'ahead') return each;
-    const own = await tryReadBlockHash(each, head);
-    const other = await tryReadBlockHash(highest, head);
+    const own = await readHash(each, head).catch(ignoreNodeFailure);
+    const other = await readHash(highest, head).catch(ignoreNodeFailure);
     if (own === undefined || other === undefined || own === other) return each;
     const text = `${name} and ${highest.name} are both ahead of the backup, on different branches: their block ${head} differs`;
     return { ...each, state: 'other-branch', text };

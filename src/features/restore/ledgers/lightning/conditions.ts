@@ -7,13 +7,11 @@ import { tryReadDatabaseVars } from '../../../lightning/database-vars.ts';
 import { isNodeRunning } from '../../../lightning/node-running.ts';
 import { readSettings, SETTINGS_FILE } from '../../../lightning/plugin/settings.ts';
 import { findProcessUsing } from '../../../lightning/start/local-database.ts';
-import { loadConfiguredNode } from '../../../lightning/use-cases/local-node.ts';
-import { readStatusOnce } from '../../../lightning/use-cases/replica-copy.ts';
 import { compareHsmSecretWithNodeId } from '../../../lightning/use-cases/secret.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { checkDeploymentDown } from '../../deployment/control.ts';
 import { checkReplica, RESTORED_ELSEWHERE_REMEDY } from './files.ts';
-import { getArgs, getNodeId, hasDatabase, type LightningTarget, openRpc, readConfig } from './target.ts';
+import { getNodeId, hasDatabase, type LightningTarget, openRpc, readConfig, readReplica } from './target.ts';
 
 export const LOST_AGAIN_REMEDY = 'Give the node a folder that nothing else changes, and run this again.';
 
@@ -83,11 +81,6 @@ export const requireDatabase = (target: LightningTarget): RunCondition => ({
   remedy: LOST_AGAIN_REMEDY,
   restoredBy: ['database'],
 });
-
-async function readReplica(run: RunState, target: LightningTarget) {
-  const node = await loadConfiguredNode(run.ctx, getArgs(run, target));
-  return { ...node, status: await readStatusOnce(await node.connect()) };
-}
 
 /** Never restored: two recoveries would take the lease from each other. */
 export const requireOnlyWriter = (target: LightningTarget): RunCondition => ({

@@ -22,7 +22,7 @@ import { FileExists } from '../../../shared/new-file.ts';
 import type { Run, RunState } from '../../contracts/recovery.ts';
 import { hasPart, readPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';
 import { confirmFreshFiles } from './fresh-identity.ts';
-import { getArgs, hasDatabase, type LightningTarget, readConfig } from './target.ts';
+import { getArgs, hasDatabase, type LightningTarget, readConfig, readReplica } from './target.ts';
 
 export const CLOSE_CHANNELS = 'close-channels';
 
@@ -127,10 +127,9 @@ export async function fetchDatabase(run: RunState, target: LightningTarget): Pro
 
 /** Resolves to the new lease. The old machine may still have this database, so it is locked out here too. */
 async function adoptDatabase(run: RunState, target: LightningTarget): Promise<number> {
-  const args = getArgs(run, target);
-  const { connect, settings, folder } = await loadConfiguredNode(run.ctx, args);
-  const isSuperseded = (await readStatusOnce(await connect())).lease > settings.lease;
-  await assertStartIsGuarded(run.ctx, args, isSuperseded ? RESTORED_ELSEWHERE_REMEDY : undefined);
+  const { connect, settings, folder, status } = await readReplica(run, target);
+  const isSuperseded = status.lease > settings.lease;
+  await assertStartIsGuarded(run.ctx, getArgs(run, target), isSuperseded ? RESTORED_ELSEWHERE_REMEDY : undefined);
   const replica = await connect();
   try {
     const lease = await replica.takeOver();
@@ -190,7 +189,7 @@ export async function prepareClosing(run: RunState, target: LightningTarget): Pr
 /** Only a person can know that a replica which does not answer will not come back. */
 export async function checkReplicaSilence(run: RunState, target: LightningTarget): Promise<StepCheck> {
   try {
-    await readStatusOnce(await (await loadConfiguredNode(run.ctx, getArgs(run, target))).connect());
+    await readReplica(run, target);
     return DONE;
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
@@ -201,8 +200,7 @@ export async function checkReplicaSilence(run: RunState, target: LightningTarget
 /** Only a person can know that a replica which looks whole has an old state. */
 export async function checkReplicaLost(run: RunState, target: LightningTarget): Promise<StepCheck> {
   try {
-    const { connect } = await loadConfiguredNode(run.ctx, getArgs(run, target));
-    const { version, failure } = await readStatusOnce(await connect());
+    const { version, failure } = (await readReplica(run, target)).status;
     if (version === undefined || failure !== undefined) return DONE;
     return cannotTell(`the replica answers, and has version ${version}. Go on only if you know that this is old`);
   } catch (error) {

@@ -1,7 +1,8 @@
 import { statSync } from 'node:fs';
 import { createLightningRpc, type LightningRpc } from '../../../../protocols/lightning/rpc.ts';
 import { getDatabasePath, type LightningdConfig } from '../../../lightning/plugin/lightningd-config.ts';
-import { listFolderArgs, loadLightningdConfig } from '../../../lightning/use-cases/local-node.ts';
+import { listFolderArgs, loadConfiguredNode, loadLightningdConfig } from '../../../lightning/use-cases/local-node.ts';
+import { readStatusOnce } from '../../../lightning/use-cases/replica-copy.ts';
 import type { PlannedSet, RunState } from '../../contracts/recovery.ts';
 
 /** A backup, and the network folder that it is restored into. */
@@ -27,3 +28,8 @@ export const hasDatabase = async (run: RunState, target: LightningTarget): Promi
 
 export const openRpc = ({ ctx }: RunState, target: LightningTarget): LightningRpc =>
   createLightningRpc(target, ctx.signal);
+
+export async function readReplica(run: RunState, target: LightningTarget) {
+  const node = await loadConfiguredNode(run.ctx, getArgs(run, target));
+  return { ...node, status: await readStatusOnce(await node.connect()) };
+}

@@ -8,12 +8,12 @@ import { multichainFence } from '../../../../protocols/multichain/fence/fence.ts
 import { readNodeState } from '../../../../protocols/multichain/fence/other-nodes.ts';
 import { findOwnAddressUsedByOtherActiveNode } from '../../../../protocols/multichain/fence/twin.ts';
 import { listWalletAddresses } from '../../../../protocols/multichain/wallet.ts';
-import { getProtocol } from '../../../../protocols/registry.ts';
-import { loadCheckedSet, type VerifiedSet } from '../../../../vault/verify/verified-set.ts';
+import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { checkDeploymentDown } from '../../deployment/control.ts';
 import { inspectOldNode } from '../../kinds/node/running-node.ts';
 import { OldNodeActive } from '../../shared/errors.ts';
+import { loadSetOfPlan } from '../../shared/planned-set.ts';
 import { checkFolderPrepared, NEW_WALLET_NOTE } from './folder.ts';
 import type { NewNode } from './node.ts';
 
@@ -126,11 +126,7 @@ export function requireOnlyMaster(node: NewNode, vault: Vault): RunCondition {
   let set: VerifiedSet | undefined;
   const read = async (run: RunState): Promise<StepCheck> => {
     const { node: config, ports } = node.connect(run);
-    set ??= await loadCheckedSet(plan.node, plan.seq, {
-      vault,
-      publicKeys: await run.ctx.readTrustedKeys(),
-      lookupProtocol: getProtocol,
-    });
+    set ??= await loadSetOfPlan(run.ctx, vault, plan);
     const inspect = (old: OldNode) => multichainFence.inspect(config, old, ports);
     const { evidence } = await inspectOldNode(plan, set, { vault, fence: { inspect } });
     if (evidence.state === 'active') return notDone(evidence.seen.join('; '));

@@ -151,7 +151,7 @@ export async function finishStagingDatabase(
   options: MarkOptions,
 ) {
   await destination.server.copyProperties(database, beside);
-  const leftOut = await readOmissionsFromMark(destination, beside);
+  const { leftOut = [] } = (await readMark(destination, beside)) ?? {};
   await destination.server.comment(beside, formatMark(destination, 'checked', options, { leftOut }));
 }
 
@@ -191,19 +191,13 @@ export async function planUndoRenames(
 ): Promise<Renaming[]> {
   const moved = { from: database, to: beside, comment: formatMark(destination, 'taken-back', options) };
   if (!old) return [moved];
-  const kept = (await destination.server.listDatabases()).find(({ name }) => name === keptAs);
-  const was = parseRestoreMark(kept?.comment)?.was;
+  const was = (await readMark(destination, keptAs))?.was;
   return [moved, { from: keptAs, to: database, ...(was === undefined ? {} : { comment: was }) }];
 }
 
-/** What a restore has left out, from the mark in a database's comment. */
-export async function readOmissionsFromMark(
-  { server }: TargetDatabase,
-  markedDatabase: string,
-): Promise<readonly LeftOut[]> {
-  const found = (await server.listDatabases()).find(({ name }) => name === markedDatabase);
-  return parseRestoreMark(found?.comment)?.leftOut ?? [];
-}
+/** The mark in a database's comment. */
+export const readMark = async ({ server }: TargetDatabase, database: string): Promise<RestoreMark | undefined> =>
+  parseRestoreMark((await server.listDatabases()).find(({ name }) => name === database)?.comment);
 
 /** When this plan last recorded one of these states in a database comment of the target. ISO 8601, UTC. */
 export async function findLastMarkTime(

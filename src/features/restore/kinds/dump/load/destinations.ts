@@ -7,7 +7,7 @@ import { assertSameDatabase, getConnectionKey } from '../../../shared/server-add
 import { queryNextRestoreStep, type TargetDatabase } from './destination.ts';
 
 /** The databases of a plan, with a connection to each of their servers. */
-export interface Destinations {
+export interface Destinations extends AsyncDisposable {
   readonly plan: RestorePlan;
   /** In the plan's order. */
   readonly all: readonly TargetDatabase[];
@@ -18,6 +18,7 @@ export interface Destinations {
 }
 
 export interface DestinationOptions extends ToolOptions {
+  /** The config's database for a component, with its password. */
   readonly source: (component: string) => PostgresSource;
 }
 
@@ -55,6 +56,7 @@ export async function openDestinations(plan: RestorePlan, options: DestinationOp
         }
       },
       close,
+      [Symbol.asyncDispose]: close,
     };
   } catch (error) {
     await close();

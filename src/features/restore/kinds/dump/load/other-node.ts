@@ -1,4 +1,4 @@
-import { ignoreError } from '../../../../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { Facts } from '../../../../../core/sets/facts.ts';
 import { getReadingIfKnown } from '../../../../../core/sets/positions.ts';
@@ -9,7 +9,6 @@ import { listVaultSubfolderNames } from '../../../../../vault/manifests.ts';
 import { findNewestManifest } from '../../../../../vault/sets/newest.ts';
 import type { VerifiedSet } from '../../../../../vault/verify/verified-set.ts';
 import { ForeignDatabase } from '../../../../backup/capture/positions.ts';
-import { queryWithFallback } from '../../../../backup/in-progress.ts';
 import { type AskSetAside, assertMaySetAside } from '../../../shared/fresh-identity.ts';
 import type { TargetDatabase } from './destination.ts';
 import { type DestinationOptions, openDestinations } from './destinations.ts';
@@ -65,12 +64,8 @@ export async function assertNoForeignDatabases(
   set: VerifiedSet,
   options: DestinationOptions & SetAsideOptions,
 ): Promise<void> {
-  const { answer: destinations } = await queryWithFallback(() => openDestinations(plan, options), undefined);
-  try {
-    for (const destination of destinations?.all ?? []) await assertTargetNotForeignDatabase(destination, set, options);
-  } finally {
-    await destinations?.close();
-  }
+  await using destinations = await openDestinations(plan, options).catch(ignoreError(LedgerholdError));
+  for (const destination of destinations?.all ?? []) await assertTargetNotForeignDatabase(destination, set, options);
 }
 
 const toList = (id: string | null | undefined): string[] | undefined => (typeof id === 'string' ? [id] : undefined);

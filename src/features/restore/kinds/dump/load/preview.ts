@@ -1,9 +1,8 @@
 import type { RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { TargetState } from '../../../../../core/restore/state.ts';
 import { listUndumpedObjects } from '../../../../../io/postgres/restores/preflight.ts';
-import { assertNotTooOld } from '../../../shared/age.ts';
 import type { DatabasePreview } from '../../../shared/outcomes.ts';
-import { assertNoNewerSet, verifyPlannedSet } from '../../../shared/planned-set.ts';
+import { verifyCurrentSet } from '../../../shared/planned-set.ts';
 import { assertOwnership, queryNextRestoreStep, type TargetDatabase } from './destination.ts';
 import { openDestinations } from './destinations.ts';
 import { assertTargetNotForeignDatabase } from './other-node.ts';
@@ -12,35 +11,29 @@ import type { ApplyOptions } from './restore.ts';
 
 /** Does all checks of `restorePlannedDatabases`, and changes nothing. */
 export async function previewDatabaseRestores(plan: RestorePlan, options: ApplyOptions): Promise<DatabasePreview[]> {
-  const set = await verifyPlannedSet(plan, options);
-  assertNotTooOld(plan, set, options.clock.now());
-  await assertNoNewerSet(plan, options);
-  const destinations = await openDestinations(plan, options);
-  try {
-    const states = new Map<TargetDatabase, TargetState>();
-    for (const destination of destinations.all) {
-      await assertOwnership(destination);
-      await assertTargetNotForeignDatabase(destination, set, options);
-      states.set(destination, await queryNextRestoreStep(destination));
-    }
-    const ready = await requireRestoreReadiness(listPendingRestores(states, set), options);
-    const previews: DatabasePreview[] = [];
-    for (const [destination, state] of states) {
-      const { component } = destination.component;
-      const clients = (await destination.server.listClients(destination.target.database)).map(({ text }) => text);
-      const { leftOut, ...needs } = ready.get(component) ?? { leftOut: [], bytes: 0, doubts: [] };
-      const absent =
-        state.next === 'restore' ? listUndumpedObjects(set.proof.receipts.get(component)?.end?.value.notes) : [];
-      previews.push({
-        component,
-        state,
-        visitors: clients,
-        ...needs,
-        leftOut: leftOut === undefined ? null : [...leftOut, ...absent],
-      });
-    }
-    return previews;
-  } finally {
-    await destinations.close();
+  const set = await verifyCurrentSet(plan, options);
+  await using destinations = await openDestinations(plan, options);
+  const states = new Map<TargetDatabase, TargetState>();
+  for (const destination of destinations.all) {
+    await assertOwnership(destination);
+    await assertTargetNotForeignDatabase(destination, set, options);
+    states.set(destination, await queryNextRestoreStep(destination));
   }
+  const ready = await requireRestoreReadiness(listPendingRestores(states, set), options);
+  const previews: DatabasePreview[] = [];
+  for (const [destination, state] of states) {
+    const { component } = destination.component;
+    const clients = (await destination.server.listClients(destination.target.database)).map(({ text }) => text);
+    const { leftOut, ...needs } = ready.get(component) ?? { leftOut: [], bytes: 0, doubts: [] };
+    const absent =
+      state.next === 'restore' ? listUndumpedObjects(set.proof.receipts.get(component)?.end?.value.notes) : [];
+    previews.push({
+      component,
+      state,
+      visitors: clients,
+      ...needs,
+      leftOut: leftOut === undefined ? null : [...leftOut, ...absent],
+    });
+  }
+  return previews;
 }

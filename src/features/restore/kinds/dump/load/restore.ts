@@ -4,12 +4,10 @@ import type { LeftOut } from '../../../../../core/restore/left-out.ts';
 import type { RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { LoadProgress } from '../../../../../core/restore/progress.ts';
 import type { Reading } from '../../../../../core/sets/positions.ts';
-import type { PostgresSource } from '../../../../../io/postgres/connection.ts';
 import { DatabaseUnavailable } from '../../../../../io/postgres/errors.ts';
 import { queryDatabaseFacts } from '../../../../../io/postgres/restore.ts';
 import { listUndumpedObjects } from '../../../../../io/postgres/restores/preflight.ts';
 import type { Renaming } from '../../../../../io/postgres/servers/database-server.ts';
-import type { ToolOptions } from '../../../../../io/postgres/tools.ts';
 import { toRecordedPosition } from '../../../../../vault/manifests.ts';
 import type { VerifiedSet, VerifySetOptions } from '../../../../../vault/verify/verified-set.ts';
 import { assertNotTooOld } from '../../../shared/age.ts';
@@ -37,23 +35,21 @@ import {
   formatMark,
   planSwapRenames,
   queryNextStepOrThrow,
-  readOmissionsFromMark,
+  readMark,
   restoreStagingDatabase,
   type StagingOptions,
   type TargetDatabase,
   type UsableState,
 } from './destination.ts';
-import { type Destinations, openDestinations } from './destinations.ts';
+import { type DestinationOptions, type Destinations, openDestinations } from './destinations.ts';
 import { type JobOptions, runSideBySide } from './jobs.ts';
 import { assertTargetNotForeignDatabase, type SetAsideOptions } from './other-node.ts';
 import { listPendingRestores, requireRestoreReadiness } from './readiness.ts';
 import { type WatchOptions, type WriterWatch, watchWriters } from './watch-writers.ts';
 
-export interface ApplyOptions extends VerifySetOptions, ToolOptions, JobOptions, SetAsideOptions {
+export interface ApplyOptions extends VerifySetOptions, DestinationOptions, JobOptions, SetAsideOptions {
   /** Decrypts the set's artifacts. Absent if none is encrypted. */
   readonly decrypt?: ByteFilter;
-  /** The config's database for a component, with its password. */
-  readonly source: (component: string) => PostgresSource;
   /** Who confirmed that the node is stopped; absent if nobody did. */
   readonly fencedBy?: string;
   readonly clock: Clock;
@@ -92,40 +88,29 @@ export async function restoreDatabasesOfSet(
   set: RestorableSet,
   options: ApplyOptions,
 ): Promise<RestoredDatabase[]> {
-  const { fencedBy, ...rest } = options;
+  const { fencedBy } = options;
   if (fencedBy === undefined) throw new FenceMissing(plan.node);
-  const destinations = await openDestinations(plan, options);
-  try {
-    await destinations.lock();
-    const open = await listUnfinishedTargets(destinations);
-    for (const [destination, { names }] of open) {
-      await assertOwnership(destination);
-      await assertTargetNotForeignDatabase(destination, set, options);
-      await assertNoClients(destination, names);
-    }
-    for (const [component, { doubts: warnings }] of await requireRestoreReadiness(
-      listPendingRestores(open, set),
-      options,
-    )) {
-      for (const warning of warnings) options.onWarning?.(component, warning);
-    }
-    // With no database left to restore, skips the content checks: the node may already run and have changed them.
-    if (open.length === 0) return await swapInRestoredDatabases(destinations, { ...rest, fencedBy });
-    assertNotTooOld(plan, set, options.clock.now());
-    await options.assertNoFork?.();
-    await options.onBegin?.();
-    const watch = await watchWriters(destinations.all, options);
-    try {
-      await prepareStagingDatabases(destinations, set, { ...rest, fencedBy });
-      const applied = await swapInRestoredDatabases(destinations, { ...rest, fencedBy }, watch);
-      await watch.poll();
-      return applied;
-    } finally {
-      await watch.end();
-    }
-  } finally {
-    await destinations.close();
+  const fenced = { ...options, fencedBy };
+  await using destinations = await openDestinations(plan, options);
+  await destinations.lock();
+  const open = await listUnfinishedTargets(destinations);
+  for (const [destination, { names }] of open) {
+    await assertOwnership(destination);
+    await assertTargetNotForeignDatabase(destination, set, options);
+    await assertNoClients(destination, names);
   }
+  const readiness = await requireRestoreReadiness(listPendingRestores(open, set), options);
+  for (const [component, { doubts }] of readiness) for (const doubt of doubts) options.onWarning?.(component, doubt);
+  // With no database left to restore, skips the content checks: the node may already run and have changed them.
+  if (open.length === 0) return await swapInRestoredDatabases(destinations, fenced);
+  assertNotTooOld(plan, set, options.clock.now());
+  await options.assertNoFork?.();
+  await options.onBegin?.();
+  await using watch = await watchWriters(destinations.all, options);
+  await prepareStagingDatabases(destinations, set, fenced);
+  const applied = await swapInRestoredDatabases(destinations, fenced, watch);
+  await watch.poll();
+  return applied;
 }
 
 async function listUnfinishedTargets({ all }: Destinations): Promise<[TargetDatabase, UsableState][]> {
@@ -272,7 +257,7 @@ async function finishRestore(
   const lost = keptAs === null ? [] : await server.listLostSettings(keptAs, target.database);
   const openDump = () => openArtifactForRestore(options, component.artifact);
   if (!wasSwappedByEarlierRun) await retryRefusedExtensions(destination, keptAs ?? target.database, openDump, options);
-  const leftOut = await readOmissionsFromMark(destination, keptAs ?? target.database);
+  const { leftOut = [] } = (await readMark(destination, keptAs ?? target.database)) ?? {};
   const applied = { component: component.component, database: target.database, keptAs, lost, leftOut };
   const since = wasSwappedByEarlierRun ? await findLastMarkTime(destination, ['replaced', 'in-place']) : undefined;
   return since === undefined ? applied : { ...applied, inPlaceSince: since };

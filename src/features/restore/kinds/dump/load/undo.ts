@@ -1,4 +1,3 @@
-import type { Clock } from '../../../../../core/ports.ts';
 import { getRestoreMarkIdentity, type RestorePlan } from '../../../../../core/restore/plan.ts';
 import { parseRestoreMark, type TargetState } from '../../../../../core/restore/state.ts';
 import type { DatabaseServer, Renaming } from '../../../../../io/postgres/servers/database-server.ts';
@@ -13,17 +12,14 @@ import {
   type TargetDatabase,
 } from './destination.ts';
 import { type DestinationOptions, openDestinations } from './destinations.ts';
+import type { ApplyOptions } from './restore.ts';
 
 export interface UndoPreview extends UndoneDatabase {
   /** The connections that would block the undo. */
   readonly visitors: readonly string[];
 }
 
-export interface UndoOptions extends DestinationOptions {
-  readonly clock: Clock;
-  readonly fencedBy?: string;
-  readonly signal?: AbortSignal;
-}
+type UndoOptions = DestinationOptions & Pick<ApplyOptions, 'clock' | 'fencedBy' | 'signal'>;
 
 interface DestinationState {
   readonly destination: TargetDatabase;
@@ -38,38 +34,30 @@ interface DestinationState {
 export async function undoDatabaseRestores(plan: RestorePlan, options: UndoOptions): Promise<UndoneDatabase[]> {
   const { fencedBy, clock } = options;
   if (fencedBy === undefined) throw new FenceMissing(plan.node);
-  const destinations = await openDestinations(plan, options);
-  try {
-    await destinations.lock();
-    const all = await requireUndoableStates(destinations.all);
-    for (const { destination, state } of all)
-      if (state.next === 'nothing') await assertNoClients(destination, state.names);
-    const undone: UndoneDatabase[] = [];
-    for (const [server, ours] of Map.groupBy(all, ({ destination }) => destination.server)) {
-      options.signal?.throwIfAborted();
-      undone.push(...(await undoServerDatabases(server, ours, { fencedBy, clock })));
-    }
-    return undone;
-  } finally {
-    await destinations.close();
+  await using destinations = await openDestinations(plan, options);
+  await destinations.lock();
+  const all = await requireUndoableStates(destinations.all);
+  for (const { destination, state } of all)
+    if (state.next === 'nothing') await assertNoClients(destination, state.names);
+  const undone: UndoneDatabase[] = [];
+  for (const [server, ours] of Map.groupBy(all, ({ destination }) => destination.server)) {
+    options.signal?.throwIfAborted();
+    undone.push(...(await undoServerDatabases(server, ours, { fencedBy, clock })));
   }
+  return undone;
 }
 
 /** What `undoDatabaseRestores` would do. Changes nothing, and lists the connections instead of rejecting for them. */
 export async function previewDatabaseUndo(plan: RestorePlan, options: DestinationOptions): Promise<UndoPreview[]> {
-  const destinations = await openDestinations(plan, options);
-  try {
-    const previews: UndoPreview[] = [];
-    for (const { destination, state } of await requireUndoableStates(destinations.all)) {
-      const visitors: string[] = [];
-      for (const name of state.next === 'nothing' ? [state.names.database, state.names.beside] : [])
-        visitors.push(...(await destination.server.listClients(name)).map(({ text }) => text));
-      previews.push({ ...(await queryUndoOutcome(destination, state)), visitors });
-    }
-    return previews;
-  } finally {
-    await destinations.close();
+  await using destinations = await openDestinations(plan, options);
+  const previews: UndoPreview[] = [];
+  for (const { destination, state } of await requireUndoableStates(destinations.all)) {
+    const visitors: string[] = [];
+    for (const name of state.next === 'nothing' ? [state.names.database, state.names.beside] : [])
+      visitors.push(...(await destination.server.listClients(name)).map(({ text }) => text));
+    previews.push({ ...(await queryUndoOutcome(destination, state)), visitors });
   }
+  return previews;
 }
 
 async function requireUndoableStates(destinations: readonly TargetDatabase[]): Promise<DestinationState[]> {

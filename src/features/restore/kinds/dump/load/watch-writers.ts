@@ -8,8 +8,8 @@ import {
 import { pause } from '../../../../../local/timers.ts';
 import type { TargetDatabase } from './destination.ts';
 
-/** Watches the databases that a restore replaces, until `end`. */
-export interface WriterWatch {
+/** Watches the databases that a restore replaces, until it is disposed of. That never rejects. */
+export interface WriterWatch extends AsyncDisposable {
   /**
    * Rejects with `TargetInUse` if a client that may write has connected since the watch began. `unreplaced`: the
    * targets whose old database still has its name.
@@ -19,8 +19,6 @@ export interface WriterWatch {
   poll(): Promise<void>;
   /** Runs `work` between two polls: a poll may connect to a database, which blocks its rename. */
   whilePaused(work: () => Promise<void>): Promise<void>;
-  /** Never rejects. */
-  end(): Promise<void>;
 }
 
 export interface WatchOptions {
@@ -93,7 +91,7 @@ export async function watchWriters(
             throw new TargetInUse(name, [`a program that has changed ${formatCount(more, 'row')} since ${since}`]);
         }
       },
-      end: async () => {
+      [Symbol.asyncDispose]: async () => {
         ended.abort();
         // First, because a poll may be waiting for its server.
         await closeServerConnections();

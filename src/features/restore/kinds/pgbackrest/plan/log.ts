@@ -1,4 +1,4 @@
-import { LedgerholdError } from '../../../../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../../../../core/errors.ts';
 import type { ClockRange } from '../../../../../core/restore/points.ts';
 import { memoize } from '../../../../../io/async/memoize.ts';
 import { measureClockOffset } from '../../../../../io/postgres/wal/clock.ts';
@@ -22,7 +22,8 @@ export async function readArchivedLog(
   const read = (timeline?: number) => readSoundArchive(ctx, part.node, server, { timeline, findsVanished: true, warn });
   const [archive, clock] = await Promise.all([
     chosenTimeline === undefined ? followLiveTimeline(ctx, part, time, read) : read(chosenTimeline),
-    measureServerClockOffset(ctx, part),
+    // A lost server does not answer.
+    measureServerClockOffset(ctx, part).catch(ignoreError(LedgerholdError)),
   ]);
   for (const repo of archive.unusable) warn(`${part.id}: pgBackRest cannot restore from ${repo}, so it is left out`);
   const isClosed = 'isClosed' in archive && archive.isClosed === true;
@@ -46,15 +47,9 @@ export async function readArchivedLog(
   };
 }
 
-/** Measures the clock offset of a self-hosted server. Undefined if it is unreachable, as when it is lost. */
+/** Measures the clock offset of a self-hosted server. */
 async function measureServerClockOffset(ctx: Context, part: ConfiguredPart): Promise<ClockRange | undefined> {
   const postgres = part.config.components[part.component]?.postgres;
   if (postgres === undefined) return undefined;
-  try {
-    const source = await resolvePostgresSource(ctx, postgres);
-    return await measureClockOffset(source, () => ctx.clock.now().getTime(), ctx.childEnv);
-  } catch (error) {
-    if (error instanceof LedgerholdError) return undefined;
-    throw error;
-  }
+  return measureClockOffset(await resolvePostgresSource(ctx, postgres), () => ctx.clock.now().getTime(), ctx.childEnv);
 }

@@ -29,41 +29,26 @@ import {
  */
 export async function describeUsersAddedSinceSet(
   ctx: Context,
-  plan: PlannedSet,
+  { node, seq, components }: Pick<RestorePlan, 'node' | 'seq' | 'components'>,
   vault: Vault,
   identity: string | undefined,
 ): Promise<string[]> {
   const nodes = ctx.config.nodes.filter(({ protocol }) => protocol === 'canton-users');
+  if (nodes.length === 0) return [];
+  const lines: string[] = [];
   try {
-    return nodes.length === 0 ? [] : await describeAddedUsersPerParticipant(ctx, plan, nodes, vault, identity);
+    for (const state of await listParticipantCaptures(vault, node, seq)) {
+      if (!components.some(({ component }) => component === state.component)) continue;
+      const until = (await findFirstRestoreTimeAfterCapture(vault, node, state)) ?? ctx.clock.now().toISOString();
+      const captures = await findCapturesToCompare(vault, nodes, state, until);
+      if (captures !== undefined) lines.push(...(await describeAddedUsers(ctx, captures, vault, identity)));
+    }
+    return lines;
   } catch (error) {
     // Report an expected error as text instead of failing the plan: a restore does not need the list of added users.
     if (!(error instanceof LedgerholdError)) throw error;
     return [`It is not known which users were added since the backup: ${error.message}`];
   }
-}
-
-type PlannedSet = Pick<RestorePlan, 'node' | 'seq' | 'components'>;
-
-async function describeAddedUsersPerParticipant(
-  ctx: BaseContext,
-  { node, seq, components }: PlannedSet,
-  nodes: readonly AnyNode[],
-  vault: Vault,
-  identity: string | undefined,
-): Promise<string[]> {
-  const lines: string[] = [];
-  for (const state of await listParticipantCaptures(vault, node, seq)) {
-    if (!components.some(({ component }) => component === state.component)) continue;
-    const until = (await findFirstRestoreTimeAfterCapture(vault, node, state)) ?? ctx.clock.now().toISOString();
-    const captures = await findCapturesToCompare(vault, nodes, state, until);
-    if (captures === undefined) continue;
-    const { newest } = captures;
-    const argv = ['restore', 'users', '--node', newest.node, '--set', formatSetId(newest.node, newest.seq)];
-    const command = ctx.formatCommand(argv, { ...(identity !== undefined && { identity }) });
-    lines.push(...(await describeAddedUsers(captures, command, vault, () => openDecryption(ctx, identity))));
-  }
-  return lines;
 }
 
 interface Captures {
@@ -87,20 +72,23 @@ async function findCapturesToCompare(
 }
 
 async function describeAddedUsers(
+  ctx: BaseContext,
   { newest, before }: Captures,
-  command: string,
   vault: Vault,
-  decryption: () => Promise<ByteFilter | undefined>,
+  identity: string | undefined,
 ): Promise<string[]> {
+  const set = formatSetId(newest.node, newest.seq);
+  const argv = ['restore', 'users', '--node', newest.node, '--set', set];
+  const command = ctx.formatCommand(argv, { ...(identity !== undefined && { identity }) });
   const run = `Run \`${command}\` when the participant runs`;
   const fallback = `${run}: it creates the users and rights that were added since.`;
   if (before === undefined) return [fallback];
   if (before.seq === newest.seq) {
-    const last = `${newest.sealedAt} (${formatSetId(newest.node, newest.seq)})`;
+    const last = `${newest.sealedAt} (${set})`;
     return [`It is not known which users were added since the backup: they were last backed up before it, at ${last}.`];
   }
   try {
-    const decrypt = await decryption();
+    const decrypt = await openDecryption(ctx, identity);
     const then = await readCapturedUsers(vault, before, decrypt);
     const now = await readCapturedUsers(vault, newest, decrypt);
     const missing = findMissingResources(then, now);

@@ -1,5 +1,6 @@
 import type { Config } from '../../../../../config/schema.ts';
 import type { Manifest } from '../../../../../core/sets/manifest.ts';
+import { getReadingIfKnown } from '../../../../../core/sets/positions.ts';
 import type { Vault } from '../../../../../core/vault.ts';
 import { getManifestKey } from '../../../../../vault/layout.ts';
 import { listManifestSeqs, readManifest, readReceipts, readTombstone } from '../../../../../vault/manifests.ts';
@@ -34,8 +35,7 @@ export async function readCapturedParticipantId(
 ): Promise<string | undefined> {
   if (captured === undefined) return undefined;
   const { end } = await readReceipts(vault, { start: captured.start.key, end: captured.end.key });
-  const reading = end?.value.reading;
-  return reading?.status === 'known' ? (reading.identity ?? undefined) : undefined;
+  return getReadingIfKnown(end?.value.reading)?.identity ?? undefined;
 }
 
 /**
