@@ -35,7 +35,7 @@ const { assertRestoredPositions } = await import('../../../src/features/restore/
 const { recordTakeover } = await import('../../../src/vault/takeovers.ts');
 const { VOLUME_CLAIM } = await import('../../../src/io/volumes/snapshot.ts');
 const { addAdoptionMark, readAdoptionMarks } = await import('../../../src/vault/sets/adoptions.ts');
-const { buildBackupGuardFromRestoreLog } = await import('../../../src/vault/sets/backup-guard.ts');
+const { buildBackupGuardFromRestoreLog, readRestoreLog } = await import('../../../src/vault/sets/backup-guard.ts');
 
 type Request = Partial<ApplyRequest>;
 type Case = [event: string, error: string, happen: () => unknown];
@@ -312,6 +312,15 @@ describe('after a restore of dumps', () => {
     expect(await remove(KEPT)).toContain(error);
     expect(lab.server.find(KEPT)).toBeDefined();
   });
+});
+
+test('a restore of a volume and a dump records both', async () => {
+  const [dump] = plan.components;
+  plan = planRoute('volume');
+  Object.assign(plan.components[0] ?? {}, dump);
+  expect(await apply(plan)).toMatchObject({ kind: 'databases-restored' });
+  const records = (await readRestoreLog(lab.vault, 'bank')).flatMap(({ databases = [] }) => databases);
+  expect(records.map(({ component }) => component).toSorted()).toEqual(['app', 'participant']);
 });
 
 describe('a claim', () => {

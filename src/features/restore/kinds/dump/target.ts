@@ -1,6 +1,12 @@
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
-import type { DatabasesPreviewed, DatabasesRestored, DatabasesUndone, UndoPreviewed } from '../../contracts/results.ts';
+import type {
+  DatabasesPreviewed,
+  DatabasesRestored,
+  DatabasesUndone,
+  UndoPreviewed,
+  VolumesRestored,
+} from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/set-job.ts';
 import type { RestoreTarget } from '../../contracts/target.ts';
 import { unblockBackupsIfAllUndone } from '../../records/markers.ts';
@@ -42,7 +48,11 @@ async function previewDatabases(job: SetJob): Promise<DatabasesPreviewed> {
   return { kind: 'databases-previewed', status: getPreviewStatus(job, databases), plan, databases };
 }
 
-async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
+/** `others`: the databases that have come back with their server. They go into the same record. */
+export async function applyDatabases(
+  job: SetJob,
+  others: VolumesRestored['databases'] = [],
+): Promise<DatabasesRestored> {
   const { ctx, plan, options } = job;
   const progress = await job.request.openProgress?.(listDumpComponents(plan));
   try {
@@ -56,7 +66,7 @@ async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
     await tryRecordRestore(ctx, options.vault, plan, {
       act: 'restored',
       by: options.fencedBy,
-      databases: toRestoredRecords(databases),
+      databases: [...others, ...toRestoredRecords(databases)],
     });
     await recordAddressesReplacedByRestore(job.guard, plan, job.prepared, [listDumpAddressChanges]);
     const status = getRestoreStatus(databases);

@@ -5,7 +5,7 @@ import type { SetJob } from '../../contracts/set-job.ts';
 import type { RestoreTarget } from '../../contracts/target.ts';
 import { tryRecordRestore } from '../../records/record.ts';
 import type { VolumeDatabase } from '../../shared/outcomes.ts';
-import { databasesTarget } from '../dump/target.ts';
+import { applyDatabases, databasesTarget } from '../dump/target.ts';
 import { acceptRestoredVolumes, compareVolumeDatabasesWithSet, describeVolumePositionMatch } from './restore.ts';
 
 /** Verifies the databases whose volumes a person has created from snapshots. The plan's dumps follow. */
@@ -23,7 +23,7 @@ async function previewVolumes(job: SetJob): Promise<ApplyResult> {
   const volumes = await compareVolumeDatabasesWithSet(plan, options);
   await options.assertNoFork?.();
   if (hasOnlyVolumeOrFileTargets(plan)) return { kind: 'volumes-previewed', status: 'previewed', plan, volumes };
-  return continueWithDumps(job, volumes, databasesTarget.preview);
+  return databasesTarget.preview(prepareDumpJob(job, volumes));
 }
 
 async function finishVolumeRestore(job: SetJob): Promise<ApplyResult> {
@@ -33,8 +33,8 @@ async function finishVolumeRestore(job: SetJob): Promise<ApplyResult> {
   const volumes = await withSetProtectedFromRetention(ctx, options.vault, plan, 'restore', () =>
     acceptRestoredVolumes(plan, options),
   );
-  if (!hasOnlyVolumeOrFileTargets(plan)) return continueWithDumps(job, volumes, databasesTarget.apply);
   const databases = volumes.map(({ component, database }) => ({ component, database, keptAs: null }));
+  if (!hasOnlyVolumeOrFileTargets(plan)) return applyDatabases(prepareDumpJob(job, volumes), databases);
   await tryRecordRestore(ctx, options.vault, plan, { act: 'restored', databases, by: options.fencedBy });
   return { kind: 'volumes-restored', status: 'restored', plan, databases };
 }
@@ -43,13 +43,9 @@ const hasOnlyVolumeOrFileTargets = ({ components }: RestorePlan): boolean =>
   components.every(({ target }) => target.kind === 'volume' || target.kind === 'file');
 
 /** Reports the volumes' databases, and passes their readings on so that the dumps are checked against them. */
-function continueWithDumps(
-  job: SetJob,
-  volumes: readonly VolumeDatabase[],
-  processDumps: (job: SetJob) => Promise<ApplyResult>,
-): Promise<ApplyResult> {
+function prepareDumpJob(job: SetJob, volumes: readonly VolumeDatabase[]): SetJob {
   for (const volume of volumes)
     job.ctx.report({ type: 'progress', message: `  ${describeVolumePositionMatch(volume)}` });
   const readings = new Map(volumes.map(({ component, reading }) => [component, reading]));
-  return processDumps({ ...job, options: { ...job.options, readings } });
+  return { ...job, options: { ...job.options, readings } };
 }
