@@ -1,11 +1,16 @@
+import { expandLostComponents } from '../../../core/restore/logged-servers.ts';
 import { addTransitiveReaders } from '../../../core/restore/network-plan.ts';
 import type { PassedOver } from '../../../core/restore/objections.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { getTargetForm } from '../../../core/restore/targets.ts';
+import { getTargetForm, listPlacedComponents } from '../../../core/restore/targets.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
+import type { Context } from '../../shared/context.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+import { resolveRdsDatabaseOrReason } from '../../shared/rds-database.ts';
 import type { Planning } from '../contracts/kind.ts';
 import {
+  type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,
   listInvariants,
   readCurrentPosition,
@@ -22,28 +27,48 @@ export function describeNewerBackups(passedOver: readonly PassedOver[]): string[
 
 /** If only some of a node's databases are lost, offers the plan that keeps the others. */
 export async function describeSurvivors(planning: Planning, plan: RestorePlan): Promise<string[]> {
-  const { ctx, configured, node } = planning;
-  const all = configured === undefined ? [] : listConfiguredDatabasesWithInvariants(configured);
-  // A volume or a server goes back as a whole.
-  const separate = plan.components.filter(({ target }) => getTargetForm(target).isUndoable);
-  const parts = all.filter((part) => separate.some(({ component }) => part.id === `${plan.node}/${component}`));
-  if (node === undefined || parts.length < 2) return [];
-  const answers = await mapConcurrent(parts, async (part) => {
-    const source = node.databases.get(part.component);
-    if (source === undefined) return 'unasked';
-    const read = () => withDatabaseSnapshot(source, ctx.childEnv, (query) => readCurrentPosition(part, node, query));
-    return (await queryWithFallback(read, undefined)).answer?.status === 'known' ? 'alive' : 'lost';
-  });
+  const { ctx, configured, node, usesLogs } = planning;
+  if (configured === undefined || node === undefined || usesLogs) return [];
+  const all = listConfiguredDatabasesWithInvariants(configured);
+  const targets = new Map(listPlacedComponents(plan).map((each) => [`${plan.node}/${each.component}`, each.target]));
+  const parts = all.filter(({ id }) => targets.has(id));
+  // What a restore cannot undo, such as a volume, takes its whole server back.
+  const onServers = [...targets].flatMap(([id, target]) => ('server' in target ? { id, target } : []));
+  const whole = onServers.flatMap(({ target }) => (getTargetForm(target).isUndoable ? [] : target.server));
+  const servers = new Map(
+    onServers.flatMap(({ id, target: { server } }) => (whole.includes(server) ? [[id, server]] : [])),
+  );
+  if (new Set(parts.map(({ id }) => servers.get(id) ?? id)).size < 2) return [];
+  const answers = await mapConcurrent(parts, (part) => askDatabase(configured, node, part));
   const lost = parts.flatMap(({ id }, at) => (answers[at] === 'lost' ? id : []));
   // What has read from a lost database may have to go back with it.
-  const affected = addTransitiveReaders(all, listInvariants(all), new Set(lost));
+  const affected = expandLostComponents(new Set(lost), servers, (ids) =>
+    addTransitiveReaders(all, listInvariants(all), ids),
+  );
   const kept = parts.flatMap(({ id, component }, at) =>
     answers[at] === 'alive' && !affected.has(id) ? component : [],
   );
   if (lost.length === 0 || kept.length === 0) return [];
+  const named = [...targets.keys()].filter((id) => lost.includes(id) || (servers.has(id) && affected.has(id)));
   const options = { ...ctx.access, ...(planning.identity !== undefined && { identity: planning.identity }) };
-  const command = ctx.formatCommand(['restore', 'run', '--lost', ...lost], options);
+  const command = ctx.formatCommand(['restore', 'run', '--lost', ...named], options);
   return [
     `what ${kept.join(' and ')} stored since the backup, though that is not lost. To keep it, run instead \`${command}\``,
   ];
+}
+
+/** A database in RDS can be asked only with the login of `positions`. */
+async function askDatabase(
+  ctx: Context,
+  node: PreparedNode,
+  part: ConfiguredPart,
+): Promise<'alive' | 'lost' | 'unasked'> {
+  const source = node.databases.get(part.component);
+  if (source === undefined && part.config.components[part.component]?.positions === undefined) return 'unasked';
+  const read = async () => {
+    const found = source === undefined ? await resolveRdsDatabaseOrReason(ctx, part, undefined) : { source };
+    if (typeof found === 'string') return undefined;
+    return withDatabaseSnapshot(found.source, ctx.childEnv, (query) => readCurrentPosition(part, node, query));
+  };
+  return (await queryWithFallback(read, undefined)).answer?.status === 'known' ? 'alive' : 'lost';
 }

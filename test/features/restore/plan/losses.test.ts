@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import type { Planning } from '../../../../src/features/restore/contracts/kind.ts';
+import type { ConfiguredPart } from '../../../../src/features/restore/survey/parts.ts';
 import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
 import { replaceExports } from '../../../support/restore/replace-exports.ts';
 
@@ -11,16 +12,33 @@ await replaceExports('features/restore/survey/parts', {
     return { status: state === 'empty' ? 'unknown' : 'known' };
   },
 });
+await replaceExports('features/shared/rds-database', {
+  resolveRdsDatabaseOrReason: async (_ctx: unknown, { component, config }: ConfiguredPart) => {
+    const state = config.components[component]?.positions?.url;
+    return state === 'deleted' ? 'it has no address in RDS' : { source: { state } };
+  },
+});
 const { describeSurvivors } = await import('../../../../src/features/restore/plan/losses.ts');
 
-function describe(states: Record<string, string>, kind = 'database'): Promise<string[]> {
-  const components = Object.fromEntries(ROLES.map((role) => [role, {}]));
+interface Setup {
+  /** The server of each database that is on a volume. */
+  readonly volumes?: Record<string, string>;
+  readonly rds?: 'with logins' | 'without logins';
+  readonly usesLogs?: boolean;
+}
+
+function describe(states: Record<string, string>, { volumes = {}, rds, usesLogs }: Setup = {}): Promise<string[]> {
+  const toConfig = (role: string) => (rds === 'with logins' ? { positions: { url: states[role] } } : {});
+  const components = Object.fromEntries(ROLES.map((role) => [role, toConfig(role)]));
   const planning = {
     ctx: { formatCommand: (words: string[]) => words.join(' ') },
     configured: { config: { nodes: [{ name: 'net', protocol: 'canton', components }] } },
-    node: { databases: new Map(ROLES.map((role) => [role, { state: states[role] }])) },
+    node: { databases: new Map(rds ? [] : ROLES.map((role) => [role, { state: states[role] }])) },
+    usesLogs,
   };
-  const plan = { node: 'net', components: ROLES.map((component) => ({ component, target: { kind } })) };
+  const toTarget = (role: string) =>
+    rds ? { kind: 'rds' } : { kind: role in volumes ? 'volume' : 'database', server: volumes[role] ?? 'main' };
+  const plan = { node: 'net', components: ROLES.map((component) => ({ component, target: toTarget(component) })) };
   return describeSurvivors(planning as unknown as Planning, plan as unknown as RestorePlan);
 }
 
@@ -33,8 +51,27 @@ test.each(['away', 'empty'])(
   },
 );
 
-test('nothing is offered if no database is lost, if all must go back, or on a volume', async () => {
+test.each(['away', 'deleted'])('the same holds in RDS if it is %s', async (state) => {
+  expect(await describe({ participant: state }, { rds: 'with logins' })).toEqual([
+    expect.stringMatching(/^what mediator and sequencer stored .*`restore run --lost net\/participant`$/),
+  ]);
+});
+
+test('the offer names all databases on the volumes that go back, and keeps those on others', async () => {
+  const volumes = { app: 'a', participant: 'b', mediator: 'a', sequencer: 'c' };
+  expect(await describe({ participant: 'away' }, { volumes })).toEqual([
+    expect.stringMatching(/^what sequencer stored .*`restore run --lost net\/app net\/participant net\/mediator`$/),
+  ]);
+});
+
+test('nothing is offered if no database is lost, or if all must go back', async () => {
   expect(await describe({})).toEqual([]);
   expect(await describe({ sequencer: 'away' })).toEqual([]);
-  expect(await describe({ participant: 'away' }, 'volume')).toEqual([]);
+  const volumes = Object.fromEntries(ROLES.map((role) => [role, 'main']));
+  expect(await describe({ participant: 'away' }, { volumes })).toEqual([]);
+});
+
+test('nothing is offered for databases in RDS that cannot be asked, or that come back by their logs', async () => {
+  expect(await describe({ participant: 'away' }, { rds: 'without logins' })).toEqual([]);
+  expect(await describe({ participant: 'away' }, { rds: 'with logins', usesLogs: true })).toEqual([]);
 });
