@@ -1,5 +1,4 @@
 import { statfs } from 'node:fs/promises';
-import { networkInterfaces } from 'node:os';
 import { writesUnencrypted } from '../../config/from-aws.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
@@ -7,6 +6,7 @@ import type { Config, VaultLocation } from '../../config/schema.ts';
 import { getTopologyWarnings } from '../../config/topology.ts';
 import type { Vault } from '../../core/vault.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
+import { isThisMachine } from '../../io/system/local-host.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/volumes.ts';
 import { getBucketSettings } from '../../stores/kinds.ts';
@@ -30,12 +30,12 @@ export async function listBackupWarnings(ctx: LoadedConfig, prepared: PreparedNo
 export async function listNodeConfigRisks(
   ctx: LoadedConfig,
   prepared: PreparedNode,
-  addresses: readonly string[] = listLocalAddresses(),
+  addresses?: readonly string[],
 ): Promise<string[]> {
   const { vault } = ctx.config;
   const { node } = prepared;
   const volumes = [...getDatabaseVolumes(node).keys()];
-  const isLocalHost = (host: string) => LOOPBACK.test(host) || addresses.includes(host);
+  const isLocalHost = (host: string) => isThisMachine(host, addresses);
   const isVaultOnThisMachine = (location: VaultLocation) => isLocalVault(location, ctx, isLocalHost);
   const { secondVault } = ctx.config;
   const secondElsewhere = secondVault !== undefined && !(await isVaultOnThisMachine(secondVault));
@@ -69,11 +69,6 @@ function listSharedVolumeWarnings({ nodes }: Config, node: SetNode): string[] {
   });
 }
 
-const LOOPBACK = /^(localhost|.*\.localhost|127\.\d+\.\d+\.\d+|::1)$/;
-
-const listLocalAddresses = (): string[] =>
-  Object.values(networkInterfaces()).flatMap((each) => each?.map(({ address }) => address) ?? []);
-
 /** Whether the node runs on this machine, judged by its address, folder, socket or local container. */
 function isLocalNode({ node, databases }: PreparedNode, isLocalHost: (host: string) => boolean): boolean {
   const locations = listNonDatabaseComponents(node).map(({ source }) => source.at);
@@ -93,9 +88,7 @@ async function isLocalVault(
   isLocalHost: (host: string) => boolean,
 ): Promise<boolean> {
   if (location.folder !== undefined) return !(await isNetworkMount(path(location.folder)));
-  return isLocalHost(
-    URL.parse(getBucketSettings(location)?.endpoint ?? '')?.hostname.replace(/^\[(.*)\]$/, '$1') ?? '',
-  );
+  return isLocalHost(URL.parse(getBucketSettings(location)?.endpoint ?? '')?.hostname ?? '');
 }
 
 /** Magic numbers of Linux (`statfs(2)`): NFS, SMB (three of them), Ceph. */

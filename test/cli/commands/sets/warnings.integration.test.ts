@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { listNodeConfigRisks } from '../../../../src/features/backup/warnings.ts';
@@ -27,6 +28,19 @@ describe('a vault on the node’s own host', () => {
     for (const host of ['localhost', '127.0.0.1', '192.0.2.7', '[2001:db8::7]']) expect(await warned(host)).toBe(true);
     expect(await warned('192.0.2.8')).toBe(false);
     expect(await warned('192.0.2.8', loaded({ vault: { folder: '/tmp' } }))).toBe(false);
+  });
+
+  test('doctor warns if the node has this machine’s name, or an IPv6 address of it', async () => {
+    expect(await warned(hostname())).toBe(true);
+    const node = {
+      protocol: 'splice',
+      components: {},
+      identities: { url: 'http://[::1]:5003/api/validator', auth: { unsafe: {} } },
+    };
+    const prepared = { ...nodeAt('192.0.2.8'), node } as unknown as PreparedNode;
+    expect(await listNodeConfigRisks(folder, prepared, own)).toContainEqual(
+      expect.stringMatching(/on the node’s own host/),
+    );
   });
 
   test('doctor warns if the only vault is an S3 server on the database’s host', async () => {
