@@ -1,8 +1,6 @@
 import { isAbsolute } from 'node:path';
-import { quoteShellArg } from '../../core/shell-quote.ts';
+import { createStackSetup, renderRemedy } from '../../core/checks/remedy.ts';
 
-/** A quoted command that reads a config, and names no source for it. */
-const COMMAND = /`ledgerhold (?!member |demo|init(?! --page| --retained))(?![^`]*--(?:stack|config|vault)\b)/g;
 /** Advice to choose another config. */
 const CHOICE = /\b([Nn]ame (?:the|another)) config\b([^.]*)/g;
 /** Every other mention of ours. A node's own is "the config of lightningd", or "the config files". */
@@ -14,8 +12,8 @@ const MENTION = /\b([Tt]he|this|your)( changed)? config\b(?! file| of lightningd
  */
 export function adaptToStack(text: string, stack: string | undefined, file = ''): string {
   if (stack === undefined) return text;
-  return (isAbsolute(file) ? text.replaceAll(file, 'the config') : text)
-    .replace(COMMAND, (start) => `${start}--stack ${quoteShellArg(stack)} `)
-    .replace(CHOICE, (_, verb, rest: string) => `${verb} stack${rest.replace(/--config( FILE)?/, '--stack')}`)
+  // The network decides only how a setting is named, and a plain text has none.
+  return renderRemedy(isAbsolute(file) ? text.replaceAll(file, 'the config') : text, createStackSetup(stack, ''))
+    .remedy.replace(CHOICE, (_, verb, rest: string) => `${verb} stack${rest.replace(/--config( FILE)?/, '--stack')}`)
     .replace(MENTION, '$1$2 CDK app');
 }

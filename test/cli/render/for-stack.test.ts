@@ -3,7 +3,7 @@ import { adaptToStack } from '../../../src/cli/render/for-stack.ts';
 
 test('with `--stack`, a remedy names the stack and the CDK app', () => {
   expect(adaptToStack('Name it in the config, and run `ledgerhold members list`.', 'Mine')).toBe(
-    'Name it in the CDK app, and run `ledgerhold --stack Mine members list`.',
+    'Name it in the CDK app, and run `ledgerhold members list --stack Mine`.',
   );
 });
 
