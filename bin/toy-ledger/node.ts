@@ -31,7 +31,7 @@ export async function handler({ rawPath, headers, body, isBase64Encoded }: UrlEv
   }
   if (rawPath === '/api/validator/v0/admin/participant/identities') {
     return headers.authorization === `Bearer ${token}`
-      ? respond(200, buildIdentitiesDump(deriveParticipant(), 'plaintext'))
+      ? respond(200, buildIdentitiesDump(deriveParticipant()))
       : respond(401, { error: 'Authorization failed' });
   }
   const calls = tryParseJson(text) as RpcRequest | RpcRequest[] | null | undefined;

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { EndpointFault } from '../../src/cli/demo/network/validator-endpoint.ts';
 import { type CliFixture, type ProgramResult, startCliFixture } from '../support/cli/fixture.ts';
 import { readVaultState, type VaultState } from '../support/cli/vault-state.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
+import { FAULTS, type FaultName } from '../support/sets/endpoint-faults.ts';
 
 /** As the table of spec/ledgers/splice.md has them. */
-const FAULTS: readonly (readonly [fault: EndpointFault, name: string])[] = [
+const CASES: readonly (readonly [fault: FaultName, name: string])[] = [
   // The whole call has 30 s, in which the others are tried.
   ['stall', 'RequestTimedOut'],
   ['withheld', 'KeysNotGivenOut'],
@@ -39,9 +39,9 @@ describeWithPostgres('a validator with a faulty endpoint', () => {
   afterAll(() => fixture.stop());
 
   /** Starts a backup, and resolves once the endpoint has answered it with `fault`. */
-  async function failing(fault: EndpointFault, slot: string, config = 'ledgerhold.yaml') {
+  async function failing(fault: FaultName, slot: string, config = 'ledgerhold.yaml') {
     const { requestCount } = fixture.validator;
-    fixture.validator.fail(fault);
+    fixture.validator.fail(FAULTS[fault]);
     const result = fixture.run(['backup', '--slot', slot, '--config', config]);
     try {
       await pollUntilDefined(
@@ -69,16 +69,16 @@ describeWithPostgres('a validator with a faulty endpoint', () => {
 
   test('databases are still backed up if fetching the validator’s identities fails', async () => {
     const runs: Promise<ProgramResult>[] = [];
-    for (const [fault] of FAULTS) {
+    for (const [fault] of CASES) {
       const { result } = await failing(fault, fault);
       runs.push(result);
       if (fault !== 'stall') await result;
     }
     const outcomes = (await Promise.all(runs)).map(outcome);
-    expect(FAULTS.map(([fault], n) => [fault, outcomes[n]])).toEqual(
-      FAULTS.map(([fault, name]) => [fault, withoutIdentities(name)]),
+    expect(CASES.map(([fault], n) => [fault, outcomes[n]])).toEqual(
+      CASES.map(([fault, name]) => [fault, withoutIdentities(name)]),
     );
-    await expectDatabasesOf(FAULTS.length);
+    await expectDatabasesOf(CASES.length);
   });
 
   test('databases are still backed up if the validator returns another participant’s identities', async () => {

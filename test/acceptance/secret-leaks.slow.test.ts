@@ -16,6 +16,7 @@ import { describeWithPostgres } from '../support/postgres.ts';
 import { listProcesses } from '../support/processes.ts';
 import { createSecretFinder, createSentinel, readAllFiles } from '../support/secret-finder.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
+import { FAULTS } from '../support/sets/endpoint-faults.ts';
 
 const KEYS = ['namespace', 'signing', 'encryption'] as const;
 
@@ -110,7 +111,7 @@ describeWithPostgres('secrets', () => {
     const registered = `protocol: splice\n    participant: ${fixture.network.who.id}`;
     await fixture.config('registered.yaml', fixture.yaml.replace('protocol: splice', registered));
     for (const fault of ['foreign', 'truncated', 'server-error'] as const) {
-      fixture.validator.fail(fault);
+      fixture.validator.fail(FAULTS[fault]);
       outcome.push(await failing(fault));
     }
     fixture.validator.fail(undefined);

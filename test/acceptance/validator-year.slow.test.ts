@@ -11,6 +11,7 @@ import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { type Operator, recover } from '../support/restore/recover.ts';
 import { connectPostgres, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
+import { FAULTS } from '../support/sets/endpoint-faults.ts';
 
 const KEYS = 'wallet_gateway_signing_store';
 const IDENTITY = ['--identity', 'identity.txt'];
@@ -68,7 +69,7 @@ describeWithPostgres('a year of a validator with other apps', () => {
     const accepts = (token: string) =>
       String(Buffer.from(token.split('.')[1] ?? '', 'base64url')).includes('https://validator.example.com');
     const api = stack.adopt(await startValidatorEndpoint({ participant: network.who, accepts }), (each) => each.stop());
-    api.fail('withheld');
+    api.fail(FAULTS.withheld);
     for (const name of ['pqs', KEYS, 'backend', 'grafana']) sql('postgres', `CREATE DATABASE ${name}`);
     sql('pqs', 'CREATE TABLE __watermark AS SELECT 1::bigint AS "offset"');
     sql(KEYS, `CREATE TABLE signing_keys AS SELECT 'first' AS id`);

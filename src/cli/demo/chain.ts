@@ -17,20 +17,23 @@ import { FailureJson } from './json.ts';
 import { runCatchUpDemo } from './members.ts';
 import { CHAIN_NODE } from './network/config.ts';
 import { formatChainDrillSkipped, formatChainSkipped } from './render.ts';
-import type { ChainResults, RunDemoStep } from './results.ts';
+import type { AddRow, RunDemoStep } from './results.ts';
 import { DEMO_FILES, type DemoSetup } from './setup.ts';
+import { formatChainRows, formatRow } from './summary.ts';
 
 /** The chain's height at today's first and second backup: low, so that the demo is quick. */
 const HEIGHTS = { first: 100, second: 150 };
 
-/** Runs the chain part of the demo. Prints a note and returns undefined if anvil is not installed. */
+/** Runs the chain part of the demo. Resolves to its JSON, or to null after a note if anvil is not installed. */
 export async function runChainBackupDemo(
   { cli, chain }: DemoSetup,
   runStep: RunDemoStep,
-): Promise<ChainResults | undefined> {
+  addRow: AddRow,
+): Promise<object | null> {
   if (chain === undefined) {
     for (const line of formatChainSkipped()) cli.note(line);
-    return undefined;
+    addRow(formatRow('chain', 'left out: it needs anvil, which only a checkout installs'));
+    return null;
   }
   const runChainBackupForSlot = (slot: string) => runBackupCommand(cli, { node: CHAIN_NODE, slot, reason: 'manual' });
   await chain.grow(HEIGHTS.first);
@@ -52,7 +55,9 @@ export async function runChainBackupDemo(
   const verify = await runStep('verify --deep: every position, every block', 0, () =>
     runVerify(cli, { ...verifyFlags, all: true, deep: true }, []),
   );
-  return { first, stalled, second, members, verify, drill: await runChainDrillIfGethFound(cli, runStep) };
+  const drill = (await runChainDrillIfGethFound(cli, runStep))?.data ?? null;
+  for (const row of formatChainRows(second, drill !== null, Object.keys(members.verified).length)) addRow(row);
+  return { first: first.data, stalled: stalled.data, second: second.data, verify: verify.data, drill, members };
 }
 
 /** Runs a backup that is expected to stall, and returns `ConsensusStalled` as a result. Rethrows other errors. */

@@ -9,12 +9,12 @@ import { runChainBackupDemo } from './chain.ts';
 import { demonstrateBitFlip, demonstrateWrongOrder } from './damage.ts';
 import { prepareForConsole } from './finish.ts';
 import { runPastDays } from './history.ts';
-import { DemoJson, toDemoJson } from './json.ts';
+import { DemoJson } from './json.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
 import { createPasteFormat } from './pasted-command.ts';
 import { formatDemoDamage, formatDemoSetup } from './render.ts';
 import { runRestoreDemo } from './restore.ts';
-import type { DemoDamage, DemoResults } from './results.ts';
+import { type AddRow, type DemoDamage, listViolations } from './results.ts';
 import { DEMO_FILES, type DemoSetup, HISTORY_DAYS, startDemo } from './setup.ts';
 import { assertExitCode, createPrintingStepRunner, silenceProgress } from './steps.ts';
 import * as summary from './summary.ts';
@@ -44,7 +44,7 @@ export async function runDemo(cli: CliContext, { pglite = false }: DemoFlags): P
     return {
       exit: 0,
       code: 'DEMO_DONE',
-      data: toDemoJson({ ...parts, milliseconds }),
+      data: { ...parts, files: DEMO_FILES, milliseconds: Math.round(milliseconds) },
       schema: DemoJson,
       text: verbose ? ['', ...heldRows, ...end] : end,
     };
@@ -53,17 +53,15 @@ export async function runDemo(cli: CliContext, { pglite = false }: DemoFlags): P
   }
 }
 
-async function runDemoParts(
-  setup: DemoSetup,
-  addRow: (row: string) => void,
-): Promise<Omit<DemoResults, 'milliseconds'>> {
+/** Resolves to the JSON of each part. */
+async function runDemoParts(setup: DemoSetup, addRow: AddRow): Promise<object> {
   const { cli, dumper } = setup;
   const show = createPrintingStepRunner(cli);
   const parts = dumper === undefined ? {} : { dumper };
   cli.note('');
   cli.note(`— history: the backups of the last ${HISTORY_DAYS} days`);
   const history = await runPastDays(setup);
-  addRow(summary.formatHistoryRow(history));
+  addRow(summary.formatHistoryRow(history.days, history.backups));
   await show('plan: the order, and the reason', 0, () => runBackupPlanCommand(cli, { node: VALIDATOR_NODE }, parts));
   const request = { node: VALIDATOR_NODE, reason: 'manual' } as const;
   const backup = await show('backup: dump the databases in that order, encrypt, sign', 0, () =>
@@ -73,35 +71,26 @@ async function runDemoParts(
   const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], all: true };
   const verify = await show('verify: every byte, only with the public key', 0, () => runVerify(cli, verifyFlags, []));
   addRow(summary.formatVerifyRow());
-  const flipped = await runDamageStepExpectingFailure('a copy of the vault with one wrong bit', cli, () =>
-    demonstrateBitFlip(setup),
-  );
-  addRow(summary.formatDamageRow('one wrong bit', flipped));
-  const reversed = await runDamageStepExpectingFailure('a backup taken in the wrong order', cli, () =>
-    demonstrateWrongOrder(setup),
-  );
-  addRow(summary.formatDamageRow('wrong order', reversed));
+  const showDamage = async (
+    label: string,
+    title: string,
+    damageAndVerify: (setup: DemoSetup) => Promise<DemoDamage>,
+  ) => {
+    cli.note('');
+    cli.note(`— ${title}`);
+    const damage = await damageAndVerify(setup);
+    for (const line of formatDemoDamage(damage)) cli.note(`  ${line}`);
+    assertExitCode(title, 1, damage.found);
+    addRow(summary.formatDamageRow(label, damage));
+    return { what: damage.what, violations: listViolations(damage.found) };
+  };
+  const flipped = await showDamage('one wrong bit', 'a copy of the vault with one wrong bit', demonstrateBitFlip);
+  const reversed = await showDamage('wrong order', 'a backup taken in the wrong order', demonstrateWrongOrder);
   const drillFlags = { node: VALIDATOR_NODE, identity: DEMO_FILES.identity };
   const drill = await show('restore test: restore it in isolation', 0, () => runDrillCommand(cli, drillFlags));
   addRow(summary.formatDrillRow(drill));
-  const chain = await runChainBackupDemo(setup, show);
-  for (const row of summary.formatChainRows(chain)) addRow(row);
-  const restore = await runRestoreDemo(setup, show);
-  addRow(summary.formatRestoreRow(restore));
-  for (const step of restore?.steps ?? []) addRow(`  ${step}`);
+  const chain = await runChainBackupDemo(setup, show, addRow);
+  const restore = await runRestoreDemo(setup, show, addRow);
   await prepareForConsole(setup);
-  return { history, backup, verify, flipped, reversed, drill, chain, restore };
-}
-
-async function runDamageStepExpectingFailure(
-  title: string,
-  cli: CliContext,
-  damageAndVerify: () => Promise<DemoDamage>,
-): Promise<DemoDamage> {
-  cli.note('');
-  cli.note(`— ${title}`);
-  const damage = await damageAndVerify();
-  for (const line of formatDemoDamage(damage)) cli.note(`  ${line}`);
-  assertExitCode(title, 1, damage.found);
-  return damage;
+  return { history, backup: backup.data, verify: verify.data, drill: drill.data, flipped, reversed, chain, restore };
 }

@@ -72,11 +72,7 @@ async function withTemporaryVaultPath<T>(work: (vault: string) => Promise<T>): P
 }
 
 async function flipBit(path: string, byteOffset: number): Promise<void> {
-  const file = await open(path, 'r+');
-  try {
-    const { buffer } = await file.read(Buffer.alloc(1), 0, 1, byteOffset);
-    await file.write(Buffer.from([(buffer[0] ?? 0) ^ 1]), 0, 1, byteOffset);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, 'r+');
+  const { buffer } = await file.read(Buffer.alloc(1), 0, 1, byteOffset);
+  await file.write(Buffer.from([(buffer[0] ?? 0) ^ 1]), 0, 1, byteOffset);
 }

@@ -2,7 +2,7 @@ import { runDeliver } from '../commands/members/deliver.ts';
 import { runBackupCommand } from '../commands/sets/backup.ts';
 import { registerFirstMembers } from './members.ts';
 import { CHAIN_NODE, VALIDATOR_NODE } from './network/config.ts';
-import type { HistoryResults, RunDemoStep } from './results.ts';
+import type { RunDemoStep } from './results.ts';
 import { type DemoSetup, HISTORY_DAYS } from './setup.ts';
 import { assertExitCode, silenceProgress } from './steps.ts';
 
@@ -11,7 +11,7 @@ const BLOCKS_PER_DAY = 12;
 const DAYS_BETWEEN_BACKUPS = { postgres: 1, pglite: HISTORY_DAYS };
 
 /** Fills the vault with the past week: it runs the real commands once a day, on a clock that is set back. */
-export async function runPastDays(setup: DemoSetup): Promise<HistoryResults> {
+export async function runPastDays(setup: DemoSetup): Promise<{ days: number; backups: number }> {
   const { network, chain, dumper } = setup;
   const cli = silenceProgress(setup.cli);
   const overrides = dumper === undefined ? {} : { dumper };

@@ -6,8 +6,6 @@ import { DrillJson } from '../../features/restore/drill/json.ts';
 import { RestorePlanJson } from '../../features/restore/plan/json.ts';
 import { ErrorJson } from '../../features/shared/error-json.ts';
 import { VerifyJson } from '../../features/verify/backups-json.ts';
-import { type ChainResults, type DemoResults, listViolations, type RestoreResults } from './results.ts';
-import { DEMO_FILES } from './setup.ts';
 
 export const FailureJson = z.object({ error: ErrorJson.omit({ problems: true }) });
 
@@ -34,49 +32,4 @@ export const DemoJson = z.object({
   restore: z.object({ damage: z.string(), plan: RestorePlanJson, apply: ApplyJson, offsets: Strings }).nullable(),
   files: Strings,
   milliseconds: z.int(),
-});
-
-export function toDemoJson({
-  history,
-  backup,
-  verify,
-  flipped,
-  reversed,
-  drill,
-  chain,
-  restore,
-  milliseconds,
-}: DemoResults): Record<string, unknown> {
-  return {
-    history,
-    backup: backup.data,
-    verify: verify.data,
-    drill: drill.data,
-    flipped: { what: flipped.what, violations: listViolations(flipped.found) },
-    reversed: { what: reversed.what, violations: listViolations(reversed.found) },
-    chain: chain === undefined ? null : toChainJson(chain),
-    restore: restore === undefined ? null : toRestoreJson(restore),
-    files: DEMO_FILES,
-    milliseconds: Math.round(milliseconds),
-  };
-}
-
-const toChainJson = ({ first, stalled, second, members, verify, drill }: ChainResults): Record<string, unknown> => ({
-  first: first.data,
-  stalled: stalled.data,
-  second: second.data,
-  verify: verify.data,
-  drill: drill?.data ?? null,
-  members: {
-    away: members.away.data,
-    whole: members.whole.data,
-    verified: Object.fromEntries(Object.entries(members.verified).map(([member, { code }]) => [member, code])),
-  },
-});
-
-const toRestoreJson = ({ plan, apply, damage, offsets }: RestoreResults): Record<string, unknown> => ({
-  damage,
-  plan: plan.data,
-  apply,
-  offsets: Object.fromEntries(Object.entries(offsets).map(([name, offset]) => [name, String(offset)])),
 });

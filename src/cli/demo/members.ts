@@ -1,11 +1,18 @@
 import { mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { CliContext, CommandResult } from '../command.ts';
+import type { CliContext } from '../command.ts';
 import { runDeliver } from '../commands/members/deliver.ts';
 import { runAddMember, runResumeMember } from '../commands/members/members.ts';
 import { runVerify } from '../commands/verify-vault.ts';
-import type { MemberResults, RunDemoStep } from './results.ts';
+import type { RunDemoStep } from './results.ts';
 import { DEMO_FILES, getMemberFolder, getMemberVaultFolder } from './setup.ts';
+
+/** The JSON of the delivery while a member is away and of the next one, and each member's code of `verify`. */
+interface MemberResults {
+  readonly away: object;
+  readonly whole: object;
+  readonly verified: Readonly<Record<string, string>>;
+}
 
 const FIRST = ['bank-a', 'bank-b'] as const;
 const LATE = 'bank-c';
@@ -37,12 +44,13 @@ export async function runCatchUpDemo(cli: CliContext, runStep: RunDemoStep): Pro
   const whole = await runStep(`deliver: ${failing} catches up, and ${LATE} gets all files`, 0, () =>
     runDeliver(cli, {}),
   );
-  const verified: Record<string, CommandResult> = {};
+  const verified: Record<string, string> = {};
   for (const member of [...FIRST, LATE]) {
     const share = { vault: getMemberVaultFolder(member), publicKey: [DEMO_FILES.publicKey], all: true };
-    verified[member] = await runStep(`verify: ${member} verifies its own files, only with the public key`, 0, () =>
+    const { code } = await runStep(`verify: ${member} verifies its own files, only with the public key`, 0, () =>
       runVerify(cli, share, []),
     );
+    verified[member] = code;
   }
-  return { away: failed, whole, verified };
+  return { away: failed.data, whole: whole.data, verified };
 }

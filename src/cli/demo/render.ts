@@ -1,8 +1,7 @@
 import { formatTable } from '../../features/shared/format.ts';
 import { ANVIL_PACKAGE } from './network/anvil.ts';
 import { CHAIN_NODE } from './network/config.ts';
-import type { DemoDamage, RestoreResults } from './results.ts';
-import { listViolations } from './results.ts';
+import { type DemoDamage, listViolations } from './results.ts';
 import { DEMO_FILES, type DemoSetup } from './setup.ts';
 
 export function formatDemoSetup({ network: { engine, who, oauth, endpoint }, chain }: DemoSetup): string[] {
@@ -55,7 +54,12 @@ export const formatDroppedTablesNotice = (queryErrorMessage: string): string[] =
   `  a query of the node now fails with: ${queryErrorMessage}`,
 ];
 
-export const formatOffsetsAfterRestart = ({ lost, restored, reached }: RestoreResults['offsets']): string[] => [
+/** The participant's ledger end: before the damage, after the restore, and after more work. */
+export const formatOffsetsAfterRestart = ({
+  lost,
+  restored,
+  reached,
+}: Record<'lost' | 'restored' | 'reached', string>): string[] => [
   '',
   '— the node is started again',
   `  it is at offset ${restored}, as in the backup, and works again: it has reached ${reached}`,

@@ -5,21 +5,24 @@ import { runRestore } from '../commands/restore/run.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
 import { PARTICIPANT_DATABASE, type PostgresEngine } from './network/engines.ts';
 import { formatDroppedTablesNotice, formatOffsetsAfterRestart, formatRestoreSkipped } from './render.ts';
-import type { RestoreResults, RunDemoStep } from './results.ts';
+import type { AddRow, RunDemoStep } from './results.ts';
 import { DEMO_FILES, DEMO_FOLDER, type DemoSetup } from './setup.ts';
+import { formatRow } from './summary.ts';
 
 /** The node counts as working again once it has processed this many updates after the restore. */
 const ENOUGH_UPDATES = 5n;
 
-/** Drops the node's tables, restores the newest set, and restarts the node. Skipped with a note on PGlite. */
+/** Drops the node's tables, restores the newest set, and restarts the node. Resolves to its JSON: null on PGlite. */
 export async function runRestoreDemo(
   { cli, network }: DemoSetup,
   runStep: RunDemoStep,
-): Promise<RestoreResults | undefined> {
+  addRow: AddRow,
+): Promise<object | null> {
   const { engine } = network;
   if (engine.kind === 'pglite') {
     for (const line of formatRestoreSkipped()) cli.note(line);
-    return undefined;
+    addRow(formatRow('restore', 'left out: it needs PostgreSQL'));
+    return null;
   }
   await network.halt();
   const lost = network.load.ledgerEnd;
@@ -43,9 +46,11 @@ export async function runRestoreDemo(
   await network.load.waitForOffset(restored + ENOUGH_UPDATES);
   await runStep('restore run: until the ledger moves, and has a new backup', 0, recover);
   const [apply] = RecoveryRunJson.parse(first.data).applied;
-  const offsets = { lost, restored, reached: network.load.ingested };
+  const offsets = { lost: String(lost), restored: String(restored), reached: String(network.load.ingested) };
   for (const line of formatOffsetsAfterRestart(offsets)) cli.note(line);
-  return { plan, apply, steps, damage, offsets };
+  addRow(formatRow('restore', `tables dropped; restored to offset ${restored}, and running again`));
+  for (const step of steps) addRow(`  ${step}`);
+  return { damage, plan: plan.data, apply, offsets };
 }
 
 /** Drops the participant's tables. Resolves to the error that the node's next query gets. */

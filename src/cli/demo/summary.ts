@@ -3,19 +3,13 @@ import { formatCount } from '../../core/format-count.ts';
 import { formatMilliseconds } from '../../features/shared/format.ts';
 import type { CommandResult } from '../command.ts';
 import type { PasteFormat } from './pasted-command.ts';
-import {
-  type ChainResults,
-  type DemoDamage,
-  type HistoryResults,
-  listViolations,
-  type RestoreResults,
-} from './results.ts';
+import { type DemoDamage, listViolations } from './results.ts';
 import { DEMO_FILES } from './setup.ts';
 
 /** One row of the summary. It must fit into 80 columns. */
 export const formatRow = (label: string, text: string): string => `  ${label.padEnd(15)}${text}`;
 
-export const formatHistoryRow = ({ days, backups }: HistoryResults): string =>
+export const formatHistoryRow = (days: number, backups: number): string =>
   formatRow('history', `${formatCount(backups, 'backup')} of the last ${days} days, made with the clock set back`);
 
 export function formatBackupRow({ data }: CommandResult): string {
@@ -33,27 +27,15 @@ export function formatDrillRow({ data }: CommandResult): string {
   return formatRow('restore test', `passed in ${formatMilliseconds(rtoMilliseconds)}`);
 }
 
-export function formatChainRows(chain: ChainResults | undefined): string[] {
-  if (chain === undefined) return [formatRow('chain', 'left out: it needs anvil, which only a checkout installs')];
-  const { head, historyFiles } = chain.second.data as { head: { number: number }; historyFiles: number };
-  const members = Object.keys(chain.members.verified).length;
+export function formatChainRows({ data }: CommandResult, isTested: boolean, members: number): string[] {
+  const { head, historyFiles } = data as { head: { number: number }; historyFiles: number };
+
   return [
     formatRow('chain', `blocks 0 to ${head.number} in ${historyFiles} files; a stopped validator was found`),
-    formatRow(
-      '',
-      chain.drill === undefined ? 'no restore test: it needs geth' : 'geth imported them, and reached the same state',
-    ),
+    formatRow('', isTested ? 'geth imported them, and reached the same state' : 'no restore test: it needs geth'),
     formatRow('members', `${members} verified their own copies; one was away, one joined late`),
   ];
 }
-
-export const formatRestoreRow = (restore: RestoreResults | undefined): string =>
-  formatRow(
-    'restore',
-    restore === undefined
-      ? 'left out: it needs PostgreSQL'
-      : `tables dropped; restored to offset ${restore.offsets.restored}, and running again`,
-  );
 
 /** The nodes have stopped, so the console must not ask them. */
 export const formatDemoEnd = (milliseconds: number, { program, formatPath }: PasteFormat): string[] => [

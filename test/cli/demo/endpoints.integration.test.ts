@@ -1,8 +1,8 @@
-import { createPublicKey, type JsonWebKey, verify } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type OAuthServer, startOAuthServer } from '../../../src/cli/demo/network/oauth-server.ts';
 import { createDemoParticipant } from '../../../src/cli/demo/network/participant.ts';
 import { startValidatorEndpoint, type ValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
+import { FAULTS } from '../../support/sets/endpoint-faults.ts';
 
 const who = createDemoParticipant('demo-validator');
 const client = { clientId: 'backup', clientSecret: 'a secret: of+many %signs', audience: 'https://validator.example' };
@@ -33,18 +33,8 @@ const identities = (token: string) =>
   });
 
 describe('the mock OAuth2 server', () => {
-  test('the mock OAuth2 server issues a token that its published key verifies', async () => {
-    const discovery = (await (await fetch(`${oauth.issuer}/.well-known/openid-configuration`)).json()) as {
-      jwks_uri: string;
-      token_endpoint: string;
-    };
-    expect(discovery.token_endpoint).toBe(oauth.tokenUrl);
-    const { keys } = (await (await fetch(discovery.jwks_uri)).json()) as { keys: JsonWebKey[] };
-    const [header, claims, signature] = (await goodToken()).split('.');
-    const key = createPublicKey({ key: keys[0] as JsonWebKey, format: 'jwk' });
-    expect(verify('sha256', Buffer.from(`${header}.${claims}`), key, Buffer.from(`${signature}`, 'base64url'))).toBe(
-      true,
-    );
+  test('the mock OAuth2 server issues a token for its client and audience', async () => {
+    const [, claims] = (await goodToken()).split('.');
     expect(JSON.parse(Buffer.from(`${claims}`, 'base64url').toString())).toMatchObject({
       sub: 'backup@clients',
       aud: client.audience,
@@ -87,20 +77,6 @@ describe('the mock validator', () => {
     );
   });
 
-  test('the mock validator returns no private keys if its keys are kept in KMS', async () => {
-    const kms = await startValidatorEndpoint({ participant: who, keys: 'kms', accepts: () => true });
-    try {
-      const response = await fetch(`${kms.url}/v0/admin/participant/identities`, {
-        headers: { authorization: 'Bearer x' },
-      });
-      const { keys } = (await response.json()) as { keys: { type: string }[] };
-      expect(keys.map(({ type }) => type)).toEqual(['signing', 'signing', 'encryption']);
-      expect(JSON.stringify(keys)).not.toContain('keyPair');
-    } finally {
-      await kms.stop();
-    }
-  });
-
   test.each([
     ['html', 200],
     ['redirect', 302],
@@ -109,20 +85,20 @@ describe('the mock validator', () => {
     ['not-found', 404],
     ['server-error', 500],
   ] as const)('the mock validator can be configured to answer with %s', async (fault, status) => {
-    endpoint.fail(fault);
+    endpoint.fail(FAULTS[fault]);
     const response = await identities(await goodToken());
     await response.text();
     expect(response.status).toBe(status);
   });
 
   test('the mock validator can cut its response short', async () => {
-    endpoint.fail('truncated');
+    endpoint.fail(FAULTS.truncated);
     const token = await goodToken();
     await expect(identities(token).then((response) => response.text())).rejects.toThrow();
   });
 
   test('the mock validator shuts down even while a response is stalled', async () => {
-    endpoint.fail('stall');
+    endpoint.fail(FAULTS.stall);
     const response = await identities(await goodToken());
     await endpoint.stop();
     await expect(response.text()).rejects.toThrow();

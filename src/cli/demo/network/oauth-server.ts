@@ -6,10 +6,6 @@ interface OAuthOptions {
   readonly clientId: string;
   readonly clientSecret: string;
   readonly audience: string;
-  /** The ledger user in the tokens. Default: `<clientId>@clients`, the usual subject of a machine client. */
-  readonly subject?: string;
-  /** Default: `jwt`, signed with RS256. */
-  readonly tokens?: 'jwt' | 'opaque';
   readonly now: () => Date;
   readonly tls?: TlsFiles;
 }
@@ -20,7 +16,6 @@ export interface OAuthServer {
   readonly tokenUrl: string;
   /** Whether this server issued `token` and it has not expired. */
   accepts(token: string): boolean;
-  readonly issued: number;
   stop(): Promise<void>;
 }
 
@@ -30,75 +25,51 @@ interface Client {
 }
 
 export async function startOAuthServer(options: OAuthOptions): Promise<OAuthServer> {
-  const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
-  const keyId = randomUUID();
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const expiryByToken = new Map<string, number>();
-  const issueToken = (issuer: string) => {
+  const issueToken = () => {
     const seconds = Math.floor(options.now().getTime() / 1000);
     const expiresIn = 3600;
-    const subject = options.subject ?? `${options.clientId}@clients`;
-    const claims = { iss: issuer, sub: subject, aud: options.audience, iat: seconds, exp: seconds + expiresIn };
-    const token =
-      options.tokens === 'opaque' ? randomUUID() : signJwt(privateKey, keyId, { ...claims, jti: randomUUID() });
+    // The usual subject of a machine client.
+    const subject = `${options.clientId}@clients`;
+    const claims = { iss: server.origin, sub: subject, aud: options.audience, iat: seconds, exp: seconds + expiresIn };
+    const token = signJwt(privateKey, { ...claims, jti: randomUUID() });
     expiryByToken.set(token, (seconds + expiresIn) * 1000);
     return { access_token: token, token_type: 'Bearer', expires_in: expiresIn };
   };
 
   const server = await listenOnLoopback((request, response) => {
-    const jwks = { keys: [{ ...publicKey.export({ format: 'jwk' }), kid: keyId, use: 'sig', alg: 'RS256' }] };
-    handleOAuthRequest(request, response, { issuer: server.origin, jwks, options, issue: issueToken }).catch(() =>
-      response.destroy(),
-    );
+    handleTokenRequest(request, response, options, issueToken).catch(() => response.destroy());
   }, options.tls);
   return {
     issuer: server.origin,
     tokenUrl: `${server.origin}/oauth/token`,
     accepts: (token) => (expiryByToken.get(token) ?? 0) > options.now().getTime(),
-    get issued() {
-      return expiryByToken.size;
-    },
     stop: server.stop,
   };
 }
 
-interface OAuthContext {
-  readonly issuer: string;
-  readonly jwks: unknown;
-  readonly options: OAuthOptions;
-  readonly issue: (issuer: string) => unknown;
-}
-
-async function handleOAuthRequest(
+async function handleTokenRequest(
   request: IncomingMessage,
   response: ServerResponse,
-  context: OAuthContext,
+  options: OAuthOptions,
+  issueToken: () => object,
 ): Promise<void> {
-  const route = `${request.method} ${request.url}`;
-  if (route === 'GET /.well-known/jwks.json') return sendJson(response, 200, context.jwks);
-  if (/^GET \/\.well-known\/(openid-configuration|oauth-authorization-server)$/.test(route)) {
-    return sendJson(response, 200, {
-      issuer: context.issuer,
-      token_endpoint: `${context.issuer}/oauth/token`,
-      jwks_uri: `${context.issuer}/.well-known/jwks.json`,
-      grant_types_supported: ['client_credentials'],
-      token_endpoint_auth_methods_supported: ['client_secret_basic', 'client_secret_post'],
-    });
-  }
-  if (route !== 'POST /oauth/token') return sendJson(response, 404, { error: 'not_found' });
+  if (`${request.method} ${request.url}` !== 'POST /oauth/token')
+    return sendJson(response, 404, { error: 'not_found' });
   const form = new URLSearchParams(await readRequestBody(request));
   const client = parseClientCredentials(request.headers.authorization, form);
   if (
-    !isEqualInConstantTime(client.id, context.options.clientId) ||
-    !isEqualInConstantTime(client.secret, context.options.clientSecret)
+    !isEqualInConstantTime(client.id, options.clientId) ||
+    !isEqualInConstantTime(client.secret, options.clientSecret)
   ) {
     return sendJson(response, 401, { error: 'invalid_client' });
   }
   if (form.get('grant_type') !== 'client_credentials')
     return sendJson(response, 400, { error: 'unsupported_grant_type' });
   const audience = form.get('audience');
-  if (audience !== null && audience !== context.options.audience)
-    return sendJson(response, 403, { error: 'access_denied' });
-  sendJson(response, 200, context.issue(context.issuer));
+  if (audience !== null && audience !== options.audience) return sendJson(response, 403, { error: 'access_denied' });
+  sendJson(response, 200, issueToken());
 }
 
 /** RFC 6749, 2.3.1: a form-encoded pair in a Basic header, or two fields of the form. */
@@ -116,8 +87,8 @@ function isEqualInConstantTime(a: string, b: string): boolean {
   return left.length === right.length && timingSafeEqual(left, right);
 }
 
-function signJwt(key: KeyObject, kid: string, claims: object): string {
+function signJwt(key: KeyObject, claims: object): string {
   const encodeBase64UrlJson = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
-  const signed = `${encodeBase64UrlJson({ alg: 'RS256', typ: 'JWT', kid })}.${encodeBase64UrlJson(claims)}`;
+  const signed = `${encodeBase64UrlJson({ alg: 'RS256', typ: 'JWT' })}.${encodeBase64UrlJson(claims)}`;
   return `${signed}.${sign('sha256', Buffer.from(signed), key).toString('base64url')}`;
 }

@@ -3,11 +3,11 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { EndpointFault } from '../../../../src/cli/demo/network/validator-endpoint.ts';
 import { type CliFixture, startCliFixture, waitForResult } from '../../../support/cli/fixture.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { FAULTS, type FaultName } from '../../../support/sets/endpoint-faults.ts';
 
 const built = existsSync(join(import.meta.dirname, '../../../../dist/ledgerhold.js'));
 const describeHere = built
@@ -70,13 +70,13 @@ describeHere('backup of a running validator', () => {
     expect(await setsNow()).toBe(before + 1);
   });
 
-  test.each<[EndpointFault, string]>([
+  test.each<[FaultName, string]>([
     ['withheld', 'KeysNotGivenOut'],
     ['not-found', 'IdentitiesNotServed'],
     ['unauthorized', 'NotAnAdministrator'],
   ])('if fetching a validator’s identity keys fails (%s), its databases are still backed up', async (fault, name) => {
     const before = await setsNow();
-    fixture.validator.fail(fault);
+    fixture.validator.fail(FAULTS[fault]);
     const result = await cli(['backup', '--slot', `fault-${fault}`]).finally(() => fixture.validator.fail(undefined));
     const reported = { name, message: expect.any(String), remedy: expect.any(String) };
     expect(result.json).toMatchObject({
