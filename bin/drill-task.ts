@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { DrillOrder } from '../src/core/drills/task.ts';
 import { runDrillTask } from '../src/features/restore/drill/fargate-task.ts';
 import type { BaseContext } from '../src/features/shared/context.ts';
-import { toErrorJson } from '../src/features/shared/error-json.ts';
+import { describeError } from '../src/features/shared/describe-error.ts';
 import { Interrupted } from '../src/features/shared/interrupted.ts';
 import { createFlushableOutput } from '../src/io/output.ts';
 import { endProcess } from '../src/io/stuck-calls.ts';
@@ -24,7 +24,7 @@ const base: BaseContext = {
 };
 const { DRILL_ORDER = '{}', DRILL_BY } = process.env;
 const result = await runDrillTask(base, DrillOrder.parse(JSON.parse(DRILL_ORDER)), DRILL_BY === 'person').catch(
-  (error: unknown) => ({ ok: false, error: toErrorJson(error) }),
+  (error: unknown) => ({ ok: false, error: describeError(error) }),
 );
 log(result);
 await stdout.flush();

@@ -4,8 +4,8 @@ import type { Sha256 } from '../core/names.ts';
 
 export const sha256: Digest = (bytes) => createHash('sha256').update(bytes).digest('hex') as Sha256;
 
-export async function computeStreamSha256(bytes: AsyncIterable<Uint8Array>): Promise<string> {
+export async function computeStreamSha256(bytes: AsyncIterable<Uint8Array>): Promise<Sha256> {
   const hash = createHash('sha256');
   for await (const chunk of bytes) hash.update(chunk);
-  return hash.digest('hex');
+  return hash.digest('hex') as Sha256;
 }

@@ -68,3 +68,8 @@ export const WindowTooLarge = defineError('WindowTooLarge', 'unknown', (window: 
 export const getFileErrorCodeOrFallback = (error: unknown): string => getErrorCode(error) ?? 'it cannot be read';
 
 const describeCause = (cause: unknown): string => (types.isNativeError(cause) ? cause.message : String(cause));
+
+/** For `catch`: gives undefined if the file does not exist, and throws any other error. */
+export function ignoreMissingFile(error: unknown): undefined {
+  if (getErrorCode(error) !== 'ENOENT') throw error;
+}

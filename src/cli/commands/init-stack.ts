@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { findRetainedProp } from '../../features/setup/adopt-retained.ts';
 import { RecoveryPageJson, RetainedJson } from '../../features/setup/json.ts';
 import { writeRecoveryPage } from '../../features/setup/write-page.ts';
+import type { PageSource } from '../../features/shared/recovery-page.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { loadContext } from '../context.ts';
 
@@ -14,13 +15,17 @@ export async function runInitForConstruct(
 ): Promise<CommandResult> {
   if (page === true) {
     const { config, resolvePath: path } = await loadContext(cli);
-    const data = { page: await writeRecoveryPage({ config, path, configFile: config.network }) };
-    const text = [`Wrote ${data.page}. Keep a copy offline.`];
-    return { exit: 0, code: 'WRITTEN', data, schema: RecoveryPageJson, text };
+    return writePage({ config, path, configFile: config.network });
   }
   const config = network === undefined ? (await loadContext(cli)).config : { network, aws: undefined };
   const retained = await findRetainedProp(config.network, config.aws?.region);
   cli.note('Add this to the props of Ledgerhold, leave it there, and deploy:');
   const text = `retained: ${JSON.stringify(retained, undefined, 2)},`.split('\n');
   return { exit: 0, code: 'FOUND', data: { retained }, schema: RetainedPropJson, text, isDocument: true };
+}
+
+export async function writePage(source: PageSource): Promise<CommandResult> {
+  const page = await writeRecoveryPage(source);
+  const text = [`Wrote ${page}. Keep a copy offline.`];
+  return { exit: 0, code: 'WRITTEN', data: { page }, schema: RecoveryPageJson, text };
 }

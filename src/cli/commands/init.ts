@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander';
-import { toAdoptedResourcesJson, writeRetainedResourcesIntoConfig } from '../../features/setup/adopt-retained.ts';
+import { writeRetainedResourcesIntoConfig } from '../../features/setup/adopt-retained.ts';
 import { PROTOCOLS_WITH_EXAMPLE, toNewConfigJson, writeExampleProject } from '../../features/setup/create-config.ts';
 import type { WorkingConfigRequest } from '../../features/setup/create-working-config.ts';
-import { toStackOutputsJson, writeStackOutputsIntoConfig } from '../../features/setup/import-outputs.ts';
+import { writeStackOutputsIntoConfig } from '../../features/setup/import-outputs.ts';
 import {
   AdoptedResourcesJson,
   NewConfigJson,
@@ -13,7 +13,6 @@ import {
 } from '../../features/setup/json.ts';
 import { type RecoverRequest, recoverConfig } from '../../features/setup/recover-config.ts';
 import { takeOverForConstruct, takeOverSecondVault } from '../../features/setup/take-over.ts';
-import { writeRecoveryPage } from '../../features/setup/write-page.ts';
 import { formatRecoveryPage } from '../../features/shared/recovery-page.ts';
 import { detectSetup } from '../../features/shared/setup.ts';
 import { refuseOptions, UsageError } from '../../features/shared/usage-error.ts';
@@ -30,7 +29,7 @@ import {
 import { createConfigFromAddresses } from './init-address.ts';
 import { createAwsConfig } from './init-aws.ts';
 import { createConfigFromNamespace } from './init-namespace.ts';
-import { runInitForConstruct } from './init-stack.ts';
+import { runInitForConstruct, writePage } from './init-stack.ts';
 
 interface Flags
   extends Partial<Omit<RecoverRequest, 'configFile'>>,
@@ -196,14 +195,7 @@ async function runInitWithoutAddress(
         isDocument: true,
       };
     }
-    const data = { page: await writeRecoveryPage(ctx) };
-    return {
-      exit: 0,
-      code: 'WRITTEN',
-      data,
-      schema: RecoveryPageJson,
-      text: [`Wrote ${data.page}. Keep a copy offline.`],
-    };
+    return writePage(ctx);
   }
   if (takeOver === true) {
     const data = await takeOverSecondVault(await loadContext(cli));
@@ -213,12 +205,13 @@ async function runInitWithoutAddress(
   if (retained === true) {
     const result = await writeRetainedResourcesIntoConfig(await loadContext(cli));
     const text = formatAdoptedResources(result, configFile);
-    return { exit: 0, code: 'WRITTEN', data: toAdoptedResourcesJson(result), schema: AdoptedResourcesJson, text };
+    const data = { file: result.file, retained: result.retained };
+    return { exit: 0, code: 'WRITTEN', data, schema: AdoptedResourcesJson, text };
   }
   if (outputs !== undefined) {
-    const result = await writeStackOutputsIntoConfig(createBaseContext(cli), { configFile, outputs });
-    const text = formatImportedOutputs(result, configFile);
-    return { exit: 0, code: 'WRITTEN', data: toStackOutputsJson(result), schema: StackOutputsJson, text };
+    const { isChanged, ...data } = await writeStackOutputsIntoConfig(createBaseContext(cli), { configFile, outputs });
+    const text = formatImportedOutputs(isChanged, configFile);
+    return { exit: 0, code: 'WRITTEN', data, schema: StackOutputsJson, text };
   }
   const ctx = createBaseContext(cli);
   const result = await writeExampleProject(ctx, { configFile, protocol });

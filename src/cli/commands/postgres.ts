@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { installPostgres, toPostgresInstallJson } from '../../features/setup/install-postgres.ts';
+import { installPostgres } from '../../features/setup/install-postgres.ts';
 import { PostgresInstallJson } from '../../features/setup/json.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
@@ -16,5 +16,5 @@ export function define(command: Command, act: HandlerFactory): void {
 async function runInstall(cli: CliContext, _: object, versions: readonly string[]): Promise<CommandResult> {
   const result = await installPostgres(createBaseContext(cli), { versions });
   const text = formatPostgresInstall(result);
-  return { exit: 0, code: 'INSTALLED', data: toPostgresInstallJson(result), schema: PostgresInstallJson, text };
+  return { exit: 0, code: 'INSTALLED', data: { installed: result.installed }, schema: PostgresInstallJson, text };
 }

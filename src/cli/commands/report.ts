@@ -4,7 +4,6 @@ import { PERIOD_UNITS } from '../../core/report/period.ts';
 import { type WriteReportRequest, WrittenReport, writeReport } from '../../features/report/report.ts';
 import { VerifiedReport, verifyReportOffline, verifyReportWithVault } from '../../features/report/verify-report.ts';
 import type { VaultAccess } from '../../features/shared/context.ts';
-import { UsageError } from '../../features/shared/usage-error.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadVaultContext } from '../context.ts';
@@ -49,28 +48,11 @@ function askForPublicKey(error: unknown): never {
 }
 
 /** `verify --report`. With `--public-key` and no `--vault`, it reads only the report's files. */
-export async function runVerifyReport(
-  cli: CliContext,
-  file: string,
-  { vault, publicKey, ...others }: VaultAccess,
-  sets: readonly string[],
-): Promise<CommandResult> {
-  // Commander sets these two if their `--no-` options are absent.
-  const isGiven = ([name, value]: [string, unknown]) =>
-    !(['chainFiles', 'checkpoint'].includes(name) && value === true);
-  if (sets.length > 0 || Object.entries(others).some(isGiven))
-    throw new UsageError(
-      '--report cannot be used with backups or these options',
-      'Give only --public-key and --vault.',
-    );
+export async function runVerifyReport(cli: CliContext, file: string, access: VaultAccess): Promise<CommandResult> {
+  const { vault, publicKey } = access;
   const data =
     vault === undefined && publicKey !== undefined
       ? await verifyReportOffline(createBaseContext(cli), { file, publicKey })
-      : await verifyReportWithVault(
-          await loadVaultContext(cli, { ...(vault !== undefined && { vault }), ...(publicKey && { publicKey }) }).catch(
-            askForPublicKey,
-          ),
-          file,
-        );
+      : await verifyReportWithVault(await loadVaultContext(cli, access).catch(askForPublicKey), file);
   return { ...STATUS_CODES[data.status], data, schema: VerifiedReport, text: formatVerifiedReport(data) };
 }

@@ -1,12 +1,7 @@
 import type { Command } from 'commander';
 import { type BeginRotationRequest, beginRotation, parseFingerprint } from '../../features/keys/begin.ts';
 import type { RotationCheck } from '../../features/keys/check-rotation.ts';
-import {
-  RotationBeginJson,
-  RotationStatusJson,
-  toRotationBeginJson,
-  toRotationStatusJson,
-} from '../../features/keys/json.ts';
+import { RotationBeginJson, RotationStatusJson, toRotationCheckJson } from '../../features/keys/json.ts';
 import { type RotationStatusRequest, recheckNewestRotationSet } from '../../features/keys/status.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
@@ -41,18 +36,18 @@ async function runBeginKeyRotation(cli: CliContext, flags: BeginFlags): Promise<
   });
   return {
     ...toRotationOutcome(result.check),
-    data: toRotationBeginJson(result),
+    data: { ...toRotationCheckJson(result.check), key: result.key },
     schema: RotationBeginJson,
     text: formatRotationCheck(result.check, result.key),
   };
 }
 
 async function runKeyRotationStatus(cli: CliContext, flags: RotationStatusRequest): Promise<CommandResult> {
-  const result = await recheckNewestRotationSet(await loadContext(cli), flags);
-  const json = { data: toRotationStatusJson(result), schema: RotationStatusJson };
-  if (result.check === undefined)
-    return { exit: 1, code: 'NO_ROTATION', ...json, text: formatNoRotationBackupWarning(result.node) };
-  return { ...toRotationOutcome(result.check), ...json, text: formatRotationCheck(result.check) };
+  const { node, check } = await recheckNewestRotationSet(await loadContext(cli), flags);
+  const schema = RotationStatusJson;
+  if (check === undefined)
+    return { exit: 1, code: 'NO_ROTATION', data: { node }, schema, text: formatNoRotationBackupWarning(node) };
+  return { ...toRotationOutcome(check), data: toRotationCheckJson(check), schema, text: formatRotationCheck(check) };
 }
 
 const toRotationOutcome = (check: RotationCheck): Pick<CommandResult, 'exit' | 'code' | 'details'> => ({

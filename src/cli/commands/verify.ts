@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { UsageError } from '../../features/shared/usage-error.ts';
 import { withoutV8NewSpaceGrowth } from '../../io/new-space.ts';
 import type { HandlerFactory } from '../command.ts';
 import { IDENTITY_OPTION, NO_RECORD_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
@@ -35,14 +36,29 @@ export function define(command: Command, act: HandlerFactory): void {
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
     .action(
-      act<VerifyFlags & FileFlags>(async (cli, { dumps, ...flags }, sets) => {
-        if (dumps === undefined && flags.report !== undefined) {
-          const { report, ...others } = flags;
-          return (await import('./report.ts')).runVerifyReport(cli, report, others, sets);
+      act<VerifyFlags & FileFlags>(async (cli, { dumps, report, ...flags }, sets) => {
+        if (dumps !== undefined) {
+          const message = '--dumps cannot be used with backups or other options of verify';
+          if (hasOtherInput({ ...flags, report }, sets)) throw new UsageError(message, 'Give only the files.');
+          return (await import('./verify-dumps.ts')).runVerifyDumps(cli, dumps);
         }
-        if (dumps !== undefined) return (await import('./verify-dumps.ts')).runVerifyDumps(cli, dumps, flags, sets);
+        if (report !== undefined) {
+          const { vault: _, publicKey: __, ...others } = flags;
+          const message = '--report cannot be used with backups or these options';
+          if (hasOtherInput(others, sets)) throw new UsageError(message, 'Give only --public-key and --vault.');
+          return (await import('./report.ts')).runVerifyReport(cli, report, flags);
+        }
         const handler = await withoutV8NewSpaceGrowth(() => import('./verify-vault.ts'));
         return handler.runVerify(cli, flags, sets);
       }),
     );
 }
+
+/** Commander may set these to true if their `--no-` options are absent. */
+const NEGATED_FLAGS = ['chainFiles', 'checkpoint', 'record'];
+
+const hasOtherInput = (flags: object, sets: readonly string[]): boolean =>
+  sets.length > 0 ||
+  Object.entries(flags).some(
+    ([name, value]) => value !== undefined && !(NEGATED_FLAGS.includes(name) && value === true),
+  );

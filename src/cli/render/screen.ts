@@ -4,7 +4,7 @@ import type { CliContext, CommandResult, GlobalFlags, LogFormat } from '../comma
 import { colorStateWords, paint, shouldUseColor } from './color.ts';
 import { formatFailure, toFailureJson } from './failure.ts';
 import { adaptToStack } from './for-stack.ts';
-import { createLineBasedProgressView, type ProgressView } from './progress.ts';
+import { createLineBasedProgressView } from './progress.ts';
 import { wrapLines } from './wrap.ts';
 
 /** The part of a process stream that the screen needs. */
@@ -29,12 +29,7 @@ export interface Streams {
  * that a message cannot span several lines. On a terminal, lines are wrapped, states are colored, and pages of the manual
  * get their full path.
  */
-export interface Screen {
-  note(line: string): void;
-  warn(line: string): void;
-  /** Resolves to false if stdout is closed. */
-  redraw(lines: readonly string[]): Promise<boolean>;
-  progress(names: readonly string[]): Promise<ProgressView>;
+export interface Screen extends Pick<CliContext, 'note' | 'warn' | 'redraw' | 'progress'> {
   result(outcome: CommandResult): void;
   failure(error: unknown, exit: number): void;
 }

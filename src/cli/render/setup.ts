@@ -2,7 +2,6 @@ import { basename } from 'node:path';
 import { formatCount } from '../../core/format-count.ts';
 import type { AdoptedResources } from '../../features/setup/adopt-retained.ts';
 import type { NewConfig } from '../../features/setup/create-config.ts';
-import type { ImportedOutputs } from '../../features/setup/import-outputs.ts';
 import { FIRST_WITH_ICU, type PostgresInstall } from '../../features/setup/install-postgres.ts';
 import type { RecoveredConfig } from '../../features/setup/recover-config.ts';
 import type { TakeOver } from '../../features/setup/take-over.ts';
@@ -139,7 +138,7 @@ function formatStepsAfterTakeOver({ isAdopted, adoptedVault }: Pick<TakeOver, 'i
   ];
 }
 
-export const formatImportedOutputs = ({ isChanged }: ImportedOutputs, configFile: string): string[] => [
+export const formatImportedOutputs = (isChanged: boolean, configFile: string): string[] => [
   `${isChanged ? 'Written' : 'Already there'} in ${configFile}: vault, signing and encryption of the deployed stack.`,
   'Now run `ledgerhold doctor`, and `ledgerhold init --page` for the page to keep offline.',
 ];

@@ -30,12 +30,14 @@ function findHaltNoteFolders(ctx: LoadedConfig): Required<Pick<HaltPorts, 'folde
   return { folder: join(current, 'halted'), otherFolders: others.map((folder) => join(folder, 'halted')) };
 }
 
+/** Whether a backup stops the node, or a service of it. */
+export const isEverStopped = (node: SetNode): boolean =>
+  getSetLedger(node.protocol).writers?.(node) !== undefined ||
+  listNonDatabaseComponents(node).some(({ halts }) => halts !== undefined);
+
 /** Says that this user cannot see which nodes a service has stopped. Undefined if it can, or if no node is ever stopped. */
 export function describeUnreadableServiceState(ctx: LoadedConfig): string | undefined {
   const { unreadable } = findConfigStateFolders(ctx);
-  const isEverStopped = (node: SetNode) =>
-    getSetLedger(node.protocol).writers?.(node) !== undefined ||
-    listNonDatabaseComponents(node).some(({ halts }) => halts !== undefined);
   if (unreadable === undefined || !ctx.config.nodes.filter(isSetNode).some(isEverStopped)) return undefined;
   return `this user may not read ${unreadable}, and cannot see whether the service has stopped a node. Run this as the service’s user`;
 }

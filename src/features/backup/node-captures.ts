@@ -166,13 +166,9 @@ async function tryReadIdentityFromDatabase(
   const source = part && databases.get(part.component);
   if (part === undefined || source === undefined) return undefined;
   try {
-    const snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment: env });
-    try {
-      const reading = await createValidatingPositionReader(protocol, part, undefined)(snapshot.queryFacts);
-      return reading.status === 'known' ? (reading.identity ?? undefined) : undefined;
-    } finally {
-      await snapshot.close();
-    }
+    await using snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment: env });
+    const reading = await createValidatingPositionReader(protocol, part, undefined)(snapshot.queryFacts);
+    return reading.status === 'known' ? (reading.identity ?? undefined) : undefined;
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
     throw error;

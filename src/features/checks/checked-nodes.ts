@@ -15,7 +15,7 @@ import type { SetNode } from '../../protocols/node-schema.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { CheckedNode, ConfiguredSchedule } from '../../vault/checks/ports.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
-import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
+import { isBackedUpOnAws } from '../backup/chain/on-aws.ts';
 import { listAllSourceAddresses, listDeployedSourceAddresses } from '../backup/source-addresses.ts';
 import type { Context } from '../shared/context.ts';
 import { readHeartbeat } from '../shared/schedules.ts';
@@ -36,7 +36,7 @@ export async function listConfiguredCheckedNodes(
   const heartbeat = await readHeartbeat(ctx);
   const toSchedule = (node: AnyNode): ConfiguredSchedule => ({
     ...getConfiguredSchedule(config, node),
-    isOnAws: isChainNode(node) ? getDeploymentIfChainRunsOnAws(config, node) !== undefined : runsOnAws(config, node),
+    isOnAws: isBackedUpOnAws(ctx, node),
     since,
     ...(heartbeat?.nodes.includes(node.name) === true && { heartbeat: { ...heartbeat, at: new Date(heartbeat.at) } }),
   });

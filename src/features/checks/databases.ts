@@ -61,49 +61,40 @@ async function checkDatabase(
   const { node, protocol } = prepared;
   const connection = parseConnection(source);
   const environment = ctx.childEnv;
-  const snapshot = await openSnapshotWithoutNotes(connection, { environment });
-  try {
-    const registered = getSetLedger(node.protocol).getIdentity?.(node);
-    const reading = await createValidatingPositionReader(protocol, part, registered)(snapshot.queryFacts);
-    const restoreSource = (await resolveSourcesWithSuperuserLogin(ctx, prepared)).get(part.component) ?? source;
-    const server = `${part.component}: ${formatSourceWithoutCredentials(source)}, PostgreSQL ${snapshot.serverVersion}`;
-    const about = `${server}, ${formatBytes(snapshot.bytes)}`;
-    const volume = getDatabaseVolumes(node).get(part.component);
-    if (volume !== undefined) {
-      const { isWalUnchecked, risks } = await checkDatabaseVolume(part.component, source, volume, {
-        environment,
-        signal: ctx.signal,
-      });
-      const unchecked = `${part.component}: this login cannot see whether \`pg_wal\` is on the volume`;
-      return [
-        toOkFinding(`${about}, backed up by snapshots of its volume ${formatVolumeLocation(volume)}`),
-        ...(isWalUnchecked ? [toWarnFinding(unchecked, CONFIRM_WAL)] : []),
-        ...risks,
-        toPositionFinding(part.component, reading),
-        ...checkRemoteTlsVerification(part.component, source),
-      ];
-    }
-    const repository = getDatabaseRepositories(node).get(part.component);
-    if (repository !== undefined) {
-      await assertStanzaFitsServer(repository, source, { environment, signal: ctx.signal });
-      return [
-        toOkFinding(`${about}, backed up by pgBackRest as ${repository.stanza}`),
-        toPositionFinding(part.component, reading),
-        ...checkRemoteTlsVerification(part.component, source),
-      ];
-    }
-    const outgrown = describeOutgrownDump(part.component, snapshot.bytes, getIntervalSeconds(node));
-    const tool = await requireCompatiblePgDump(connection, snapshot.serverVersion, { environment });
+  await using snapshot = await openSnapshotWithoutNotes(connection, { environment });
+  const registered = getSetLedger(node.protocol).getIdentity?.(node);
+  const reading = await createValidatingPositionReader(protocol, part, registered)(snapshot.queryFacts);
+  const restoreSource = (await resolveSourcesWithSuperuserLogin(ctx, prepared)).get(part.component) ?? source;
+  const server = `${part.component}: ${formatSourceWithoutCredentials(source)}, PostgreSQL ${snapshot.serverVersion}`;
+  const about = `${server}, ${formatBytes(snapshot.bytes)}`;
+  const common = [toPositionFinding(part.component, reading), ...checkRemoteTlsVerification(part.component, source)];
+  const volume = getDatabaseVolumes(node).get(part.component);
+  if (volume !== undefined) {
+    const { isWalUnchecked, risks } = await checkDatabaseVolume(part.component, source, volume, {
+      environment,
+      signal: ctx.signal,
+    });
+    const unchecked = `${part.component}: this login cannot see whether \`pg_wal\` is on the volume`;
     return [
-      toOkFinding(`${about}, dumped by pg_dump ${tool.version}`),
-      ...(outgrown === undefined ? [] : [toWarnFinding(outgrown, OUTGROWN_REMEDY)]),
-      toPositionFinding(part.component, reading),
-      ...checkRemoteTlsVerification(part.component, source),
-      ...(await checkPermissions(part.component, source, restoreSource, { environment })),
+      toOkFinding(`${about}, backed up by snapshots of its volume ${formatVolumeLocation(volume)}`),
+      ...(isWalUnchecked ? [toWarnFinding(unchecked, CONFIRM_WAL)] : []),
+      ...risks,
+      ...common,
     ];
-  } finally {
-    await snapshot.close();
   }
+  const repository = getDatabaseRepositories(node).get(part.component);
+  if (repository !== undefined) {
+    await assertStanzaFitsServer(repository, source, { environment, signal: ctx.signal });
+    return [toOkFinding(`${about}, backed up by pgBackRest as ${repository.stanza}`), ...common];
+  }
+  const outgrown = describeOutgrownDump(part.component, snapshot.bytes, getIntervalSeconds(node));
+  const tool = await requireCompatiblePgDump(connection, snapshot.serverVersion, { environment });
+  return [
+    toOkFinding(`${about}, dumped by pg_dump ${tool.version}`),
+    ...(outgrown === undefined ? [] : [toWarnFinding(outgrown, OUTGROWN_REMEDY)]),
+    ...common,
+    ...(await checkPermissions(part.component, source, restoreSource, { environment })),
+  ];
 }
 
 function toPositionFinding(component: string, reading: Reading): CheckFinding {

@@ -9,10 +9,10 @@ import {
   toOkFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
-import { LedgerholdError } from '../../core/errors.ts';
 import { MAX_JSON_FILE_BYTES } from '../../core/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../core/json.ts';
 import { readTextFile } from '../../io/text-file.ts';
+import { ignoreNodeError } from '../../protocols/answers.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
 import {
@@ -87,12 +87,8 @@ export async function checkGenesis(
 
 /** Other checks report a vault or a key that cannot be read. */
 async function tryReadStoredGenesis(ctx: CheckContext, node: string): Promise<string | undefined> {
-  try {
-    return (await readStoredGenesis(ctx.vault, node, await ctx.readTrustedKeys()))?.value.text;
-  } catch (error) {
-    if (!(error instanceof LedgerholdError)) throw error;
-    return undefined;
-  }
+  const reading = ctx.readTrustedKeys().then((keys) => readStoredGenesis(ctx.vault, node, keys));
+  return (await ignoreNodeError(reading))?.value.text;
 }
 
 function describeRuleComparisonSuffix(client: EthereumNode['client'], comparedNodeCount: number): string {

@@ -146,10 +146,8 @@ async function findSmallestEncryptedArtifact({ vault }: CheckContext, { value }:
 async function readNewestManifests({ vault, setNodes, chains }: CheckContext): Promise<StoredManifest[]> {
   const manifests: StoredManifest[] = [];
   for (const node of [...setNodes, ...listChainCompanionNodes({ nodes: chains })]) {
-    for await (const manifest of readManifestsNewestFirst(vault, node.name)) {
-      manifests.push(manifest);
-      break;
-    }
+    const { value: newest } = await readManifestsNewestFirst(vault, node.name).next();
+    if (newest !== undefined) manifests.push(newest);
   }
   return manifests;
 }

@@ -1,8 +1,7 @@
 import { dirname } from 'node:path';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { findAgeIdentityFiles } from '../../local/identity-files.ts';
-import type { SetNode } from '../../protocols/node-schema.ts';
-import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
+import { isEverStopped } from '../backup/halted-nodes.ts';
 import { listNodeConfigRisks } from '../backup/warnings.ts';
 import { probeStateFolder } from '../shared/state.ts';
 import type { Check, CheckContext } from './check.ts';
@@ -62,9 +61,6 @@ export const stateFolderCheck: Check = {
   run: async (ctx) => {
     const error = await probeStateFolder(ctx);
     if (error === undefined) return [];
-    const stopsNode = (node: SetNode) =>
-      getSetLedger(node.protocol).writers?.(node) !== undefined ||
-      listNonDatabaseComponents(node).some(({ halts }) => halts);
-    return [(ctx.setNodes.some(stopsNode) ? toFailFinding : toWarnFinding)(error.message, error.remedy)];
+    return [(ctx.setNodes.some(isEverStopped) ? toFailFinding : toWarnFinding)(error.message, error.remedy)];
   },
 };

@@ -96,7 +96,7 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
       },
       async template({ kind, bucket }) {
         const { template } = await buildOwnTemplate(client, { kind, ...(bucket !== undefined && { bucket }) });
-        return { name: TEMPLATE_FILES[kind], text: `${template.join('\n')}\n` };
+        return { name: TEMPLATE_FILES[kind], text: `${template}\n` };
       },
       runbook: readRunbook,
     },

@@ -1,9 +1,7 @@
 import * as z from 'zod';
 import { formatSetId, Instant, Sha256 } from '../../core/names.ts';
 import type { Json } from '../shared/json.ts';
-import type { BegunRotation } from './begin.ts';
 import type { RotationCheck } from './check-rotation.ts';
-import type { RotationStatus } from './status.ts';
 
 const CheckJson = z.object({
   node: z.string(),
@@ -14,7 +12,11 @@ const CheckJson = z.object({
   missing: z.array(z.object({ what: z.string(), remedy: z.string() })),
 });
 
-const toCheckJson = ({ set: { value, sha256 }, verifiedIn, blockers }: RotationCheck): Json<typeof CheckJson> => ({
+export const toRotationCheckJson = ({
+  set: { value, sha256 },
+  verifiedIn,
+  blockers,
+}: RotationCheck): Json<typeof CheckJson> => ({
   node: value.node,
   set: formatSetId(value.node, value.seq),
   sealedAt: value.sealedAt,
@@ -25,13 +27,5 @@ const toCheckJson = ({ set: { value, sha256 }, verifiedIn, blockers }: RotationC
 
 export const RotationBeginJson = CheckJson.extend({ key: z.string() });
 
-export const toRotationBeginJson = ({ check, key }: BegunRotation): Json<typeof RotationBeginJson> => ({
-  ...toCheckJson(check),
-  key,
-});
-
 /** The JSON output of the rotation status: the check's result, or only `node` if no backup was made for a rotation. */
 export const RotationStatusJson = z.union([CheckJson, z.strictObject({ node: z.string() })]);
-
-export const toRotationStatusJson = ({ node, check }: RotationStatus): Json<typeof RotationStatusJson> =>
-  check === undefined ? { node } : toCheckJson(check);

@@ -27,7 +27,7 @@ export interface ReplicaOptions extends ReplicaAddress {
 }
 
 /** A connection to a replica. Once it has ended, every call rejects with `TargetAway`: connect again. */
-export interface Replica extends WriteTarget {
+export interface Replica extends WriteTarget, AsyncDisposable {
   /** Resolves when either side has closed the connection. */
   readonly ended: Promise<void>;
   status(): Promise<ReplicaStatus>;
@@ -88,6 +88,7 @@ export async function connectReplica(options: ReplicaOptions): Promise<Replica> 
     download: (file) => downloadDatabase(channel, file),
     upload: (file) => uploadDatabase(channel, file),
     close: () => channel.close(),
+    [Symbol.asyncDispose]: () => channel.close(),
   };
 }
 

@@ -1,5 +1,6 @@
 import { detachChunkBuffer } from '../../io/chunks.ts';
 import { BadLength } from './errors.ts';
+import { sumLengths } from './log/write-all.ts';
 
 /**
  * Version of the protocol between plugin and replica: frames of a length, a kind and a body, over TLS. The replica
@@ -73,9 +74,7 @@ export function encodeFrameInSlices(kind: number, ...parts: readonly Buffer[]): 
 
 function encodeFrameHeader(kind: number, parts: readonly Buffer[]): Buffer {
   const header = Buffer.allocUnsafe(FRAME_HEADER_BYTES);
-  let length = 1;
-  for (const part of parts) length += part.length;
-  header.writeUInt32BE(length);
+  header.writeUInt32BE(1 + sumLengths(parts));
   header[4] = kind;
   return header;
 }

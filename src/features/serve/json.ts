@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { Assessment } from '../../core/findings.ts';
-import { ErrorJson, toErrorJson } from '../shared/error-json.ts';
+import { describeError } from '../shared/describe-error.ts';
+import { ErrorJson } from '../shared/error-json.ts';
 import type { Json } from '../shared/json.ts';
 import { IdentitiesJson } from '../status/sets/json.ts';
 import { FAILURE_STEPS } from './failures.ts';
@@ -39,8 +40,8 @@ export const toServeJson = (
     slot,
     state: end.state,
     ...(end.state !== 'running' && end.run),
-    ...(end.state === 'failed' && { errors: end.errors.map(toErrorJson) }),
+    ...(end.state === 'failed' && { errors: end.errors.map(describeError) }),
   })),
-  ...(failures.length > 0 && { failures: failures.map((each) => ({ ...each, error: toErrorJson(each.error) })) }),
-  ...(mainError !== undefined && { error: toErrorJson(mainError) }),
+  ...(failures.length > 0 && { failures: failures.map((each) => ({ ...each, error: describeError(each.error) })) }),
+  ...(mainError !== undefined && { error: describeError(mainError) }),
 });

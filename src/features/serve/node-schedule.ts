@@ -1,4 +1,3 @@
-import type { Replacement } from '../../core/chain/observations.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { ExtraCause } from '../../core/sets/extra-backup.ts';
 import { isInFuture } from '../../core/time/future.ts';
@@ -36,8 +35,6 @@ export interface ServedNode {
   readonly findExtraSlot?: (due: Date) => Promise<ExtraSlot | undefined>;
   /** Whether its databases answer. Without this function, only a run can tell. */
   readonly answers?: () => Promise<boolean>;
-  /** For a chain: finds final blocks that a recent run, scheduled or manual, reported as replaced. */
-  readonly findReplacement?: (now: Date) => Promise<Replacement | undefined>;
 }
 
 /** The slot to work on: the one that is due, or a later one for an unfinished run or an extra backup. */

@@ -14,7 +14,8 @@ import { findNewestManifest } from '../../vault/sets/newest.ts';
 import type { RetentionPlan } from '../../vault/sets/retain.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
-import { ErrorJson, toErrorJson } from '../shared/error-json.ts';
+import { describeError } from '../shared/describe-error.ts';
+import { ErrorJson } from '../shared/error-json.ts';
 import type { Json } from '../shared/json.ts';
 import { tryRecordSchedules } from '../shared/schedules.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -162,6 +163,6 @@ function summarizePlan({ sets }: RetentionPlan): Pick<PrunedNode, 'expired' | 'k
 /** `mainError`: the one of the nodes' errors that the caller reports as the failure of the whole call. */
 export const toPruneJson = ({ dryRun, nodes }: PruneResult, mainError?: unknown): Json<typeof PruneJson> => ({
   dryRun,
-  nodes: nodes.map(({ error, ...node }) => ({ ...node, ...(error && { error: toErrorJson(error) }) })),
-  ...(mainError !== undefined && { error: toErrorJson(mainError) }),
+  nodes: nodes.map(({ error, ...node }) => ({ ...node, ...(error && { error: describeError(error) }) })),
+  ...(mainError !== undefined && { error: describeError(mainError) }),
 });

@@ -1,9 +1,10 @@
 import { isChainNode } from '../../config/order.ts';
 import { explainUntestable, RESTORE_TESTS_LINE } from '../../config/restore-tests.ts';
 import { getErrorMessage } from '../../core/errors.ts';
-import { type Assessment } from '../../core/findings.ts';
+import type { Assessment } from '../../core/findings.ts';
 import { toSlot } from '../../core/time/schedule.ts';
 import { pause } from '../../local/timers.ts';
+import { isBackedUpOnAws } from '../backup/chain/on-aws.ts';
 import type { SetBackupStatus } from '../backup/sets/backup.ts';
 import type { Context } from '../shared/context.ts';
 import { probeStateFolder } from '../shared/state.ts';
@@ -19,7 +20,6 @@ import { withOnceLock } from './once-lock.ts';
 import { prepareServe } from './ports.ts';
 import { runSchedulerOnce } from './scheduler/once.ts';
 import { runScheduler } from './scheduler/scheduler.ts';
-import { isBackedUpOnAws } from './served-nodes.ts';
 import type { ServedSlot } from './slot-work.ts';
 
 export interface ServeResult {

@@ -1,5 +1,4 @@
 import { getInitialChainSettings, getIntervalSeconds } from '../../config/every.ts';
-import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { findLatestDueSlot, getChainIntervalSeconds } from '../../core/chain/settings.ts';
@@ -8,13 +7,12 @@ import { createSchedule } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { createCache } from '../../io/async/cache.ts';
 import { findCatchUpSlotIfFileLimitReached } from '../../vault/chain/newest-history.ts';
-import { findRecentFinalBlockReplacement } from '../../vault/chain/observations.ts';
 import { readStoredOrDefaultSettings } from '../../vault/chain/settings.ts';
 import { readMaintenanceIfAny } from '../../vault/maintenance.ts';
-import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
+import { isBackedUpOnAws } from '../backup/chain/on-aws.ts';
 import { assertLocalCaptureSupported } from '../backup/snapshot-sources.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/survey/parts.ts';
-import { type LoadedConfig } from '../shared/config.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import { prepareSetNode } from '../shared/nodes.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { doDatabasesAnswer } from './ask-node.ts';
@@ -41,13 +39,11 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
       const { timeZone } = ctx.config;
       const readSchedule = (now: Date) => readChainSchedule(vault, each, timeZone, now);
       const findContinuation = () => findCatchUpSlotIfFileLimitReached(vault, each.name);
-      const findReplacement = (now: Date) => findRecentFinalBlockReplacement(vault, each.name, now);
       nodes.push({
         name: each.name,
         schedule: createSchedule(getIntervalSeconds(each), timeZone),
         readSchedule,
         findContinuation,
-        findReplacement,
       });
       continue;
     }
@@ -85,10 +81,6 @@ function listReaders(ctx: LoadedConfig, served: readonly AnyNode[], source: stri
     pairs.some(([a, b]) => a.startsWith(`${from}/`) && b.startsWith(`${to}/`));
   return served.map(({ name }) => name).filter((name) => reads(name, source) && !reads(source, name));
 }
-
-/** Whether the deployed schedules run this node. */
-export const isBackedUpOnAws = ({ config }: LoadedConfig, node: AnyNode): boolean =>
-  isChainNode(node) ? getDeploymentIfChainRunsOnAws(config, node) !== undefined : runsOnAws(config, node);
 
 async function readChainSchedule(
   vault: Vault,

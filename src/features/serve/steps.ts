@@ -4,6 +4,7 @@ import type { EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { getChainCompanionNode } from '../../config/payloads.ts';
 import { hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
+import { ignoreError } from '../../core/errors.ts';
 import { findOpenMaintenance } from '../../core/maintenance.ts';
 import { formatSetId, Slot } from '../../core/names.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
@@ -69,7 +70,8 @@ export async function createSlotSteps(base: ServeContext, tests: RestoreTests): 
         chain === undefined
           ? runScheduledSetBackup(ctx, name, slot, signal, extra)
           : backUpWholeChain(ctx, chain, slot, signal);
-      const run = await backUpInFreeSlot(due, backUp, () => isSealed(name, due));
+      const run = await backUpInFreeSlot(due, backUp, () => isSealed(name, due)).catch(ignoreError(SlotRunning));
+      if (run === undefined) return { outcome: 'running' };
       if (run.outcome === 'sealed') await oneAtATime(() => storeConfigOrWarn(ctx));
       return run;
     },
@@ -100,23 +102,18 @@ async function runScheduledSetBackup(
     const message = `${name}: backup of ${component} ${kind}`;
     if (kind !== 'progress') ctx.report({ type: kind === 'failed' ? 'progress' : 'detail', message });
   };
-  try {
-    const request = { slot: Slot.parse(slot), reason: 'schedule', extra } as const;
-    const warn = (message: string) => logWarning(ctx, message);
-    const key = await ctx.tests.createKeyIfDue(prepared.node);
-    const beforeStop = (component: string) =>
-      countStop(join(findConfigStateFolders(ctx).current, 'stops'), name, component, slot);
-    const running = { clock, env: ctx.childEnv, signal, onCapture, warn, beforeStop, testRecipient: key?.recipient };
-    const { outcome, set, manifest } = await runSetBackupLocally(ctx, prepared, request, running);
-    if (outcome === 'already-sealed') return { outcome: 'already' };
-    if (key !== undefined) ctx.tests.add(name, manifest.value.seq, key);
-    const identities = getIdentitiesState(manifest.value);
-    const verdict = manifest.value.verdict.status === 'proven' ? 'proven' : 'unknown';
-    return { outcome, set, verdict, ...(identities && { identities }) };
-  } catch (error) {
-    if (error instanceof SlotRunning) return { outcome: 'running' };
-    throw error;
-  }
+  const request = { slot: Slot.parse(slot), reason: 'schedule', extra } as const;
+  const warn = (message: string) => logWarning(ctx, message);
+  const key = await ctx.tests.createKeyIfDue(prepared.node);
+  const beforeStop = (component: string) =>
+    countStop(join(findConfigStateFolders(ctx).current, 'stops'), name, component, slot);
+  const running = { clock, env: ctx.childEnv, signal, onCapture, warn, beforeStop, testRecipient: key?.recipient };
+  const { outcome, set, manifest } = await runSetBackupLocally(ctx, prepared, request, running);
+  if (outcome === 'already-sealed') return { outcome: 'already' };
+  if (key !== undefined) ctx.tests.add(name, manifest.value.seq, key);
+  const identities = getIdentitiesState(manifest.value);
+  const verdict = manifest.value.verdict.status === 'proven' ? 'proven' : 'unknown';
+  return { outcome, set, verdict, ...(identities && { identities }) };
 }
 
 /** Exports the chain, then captures its payloads. An earlier attempt may have done only the first part. */
@@ -128,7 +125,7 @@ async function backUpWholeChain(
 ): Promise<RunResult> {
   const exported = await exportChain(ctx, node, slot, signal);
   const payloads = getChainCompanionNode(node);
-  if (payloads === undefined || exported.outcome === 'running') return exported;
+  if (payloads === undefined) return exported;
   const captured = await runScheduledSetBackup(ctx, payloads.name, slot, signal);
   if (exported.outcome !== 'sealed' || captured.outcome !== 'sealed') return captured;
   return { ...exported, ...captured, set: `${exported.set} and ${captured.set}` };
@@ -147,27 +144,22 @@ async function exportChain(
 ): Promise<RunResult> {
   await warnOfSigningKeyProblems(ctx, node.name);
   const progress = createChainProgressCallbacks(ctx, `${node.name}: `);
-  try {
-    const request = { slot: Slot.parse(slot), reason: 'schedule' } as const;
-    const { outcome, manifest, vault } = await runChainBackupLocally(ctx, node, request, {
-      clock: ctx.clock,
-      warn: (message) => logWarning(ctx, message),
-      signal,
-      ...progress,
-    });
-    if (outcome === 'already-sealed') return { outcome: 'already' };
-    for (const warning of (await readRunWarnings(vault, manifest.value)).warnings)
-      logWarning(ctx, `${node.name}: ${warning}`);
-    // A chain export always counts as `proven`, because each exported block was agreed on by the nodes and verified.
-    const set = formatSetId(node.name, manifest.value.seq);
-    const unfinished = hasReachedFilesPerRunLimit(manifest.value);
-    const key = unfinished ? undefined : await ctx.tests.createKeyIfDue(node);
-    if (key !== undefined) ctx.tests.add(node.name, manifest.value.seq, key);
-    return { outcome, set, verdict: 'proven', unfinished };
-  } catch (error) {
-    if (error instanceof SlotRunning) return { outcome: 'running' };
-    throw error;
-  }
+  const request = { slot: Slot.parse(slot), reason: 'schedule' } as const;
+  const { outcome, manifest, vault } = await runChainBackupLocally(ctx, node, request, {
+    clock: ctx.clock,
+    warn: (message) => logWarning(ctx, message),
+    signal,
+    ...progress,
+  });
+  if (outcome === 'already-sealed') return { outcome: 'already' };
+  for (const warning of (await readRunWarnings(vault, manifest.value)).warnings)
+    logWarning(ctx, `${node.name}: ${warning}`);
+  // A chain export always counts as `proven`, because each exported block was agreed on by the nodes and verified.
+  const set = formatSetId(node.name, manifest.value.seq);
+  const unfinished = hasReachedFilesPerRunLimit(manifest.value);
+  const key = unfinished ? undefined : await ctx.tests.createKeyIfDue(node);
+  if (key !== undefined) ctx.tests.add(node.name, manifest.value.seq, key);
+  return { outcome, set, verdict: 'proven', unfinished };
 }
 
 /**

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { getErrorCode } from '../../core/errors.ts';
 import { defineCaptureFailure } from '../../core/sets/receipts.ts';
+import { ignoreMissingFile } from '../../io/file-errors.ts';
 import { matchOwnerOfParent, writeInStateFolder } from '../../local/state-folder.ts';
 
 /** The run and one retry. */
@@ -15,10 +15,7 @@ export const StoppedTooOften = defineCaptureFailure('StoppedTooOften', 'refused'
 /** Counts a stop of a service, or rejects with `StoppedTooOften`. The count is on disk, so it survives a crash loop. */
 export async function countStop(folder: string, node: string, component: string, slot: string): Promise<void> {
   const file = join(folder, `${node}-${component}.txt`);
-  const text = await readFile(file, 'utf8').catch((error: unknown) => {
-    if (getErrorCode(error) === 'ENOENT') return '';
-    throw error;
-  });
+  const text = (await readFile(file, 'utf8').catch(ignoreMissingFile)) ?? '';
   const stops = text.split('\n').filter((line) => line === slot);
   if (stops.length >= MAX_STOPS) throw new StoppedTooOften(node, slot);
   await writeInStateFolder(folder, async () => {

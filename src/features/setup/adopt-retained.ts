@@ -20,11 +20,7 @@ import type { AdoptedResourcesJson, RetainedJson } from './json.ts';
 /** The config does not say which vault and keys the earlier deployment had. */
 export const NothingRetained = defineError('NothingRetained', 'usage');
 
-export interface AdoptedResources {
-  /** The config's absolute path. */
-  readonly file: string;
-  /** The new value of `aws.retained`. */
-  readonly retained: Json<typeof RetainedJson>;
+export interface AdoptedResources extends Json<typeof AdoptedResourcesJson> {
   /** False if the config had this value already. */
   readonly isChanged: boolean;
   /** What was found in the first account. Undefined if the credentials belong to the second vault's account. */
@@ -172,8 +168,3 @@ export async function assertVaultBelongsToNetwork(vault: Vault, network: string)
     'Correct `vault` in the config.',
   );
 }
-
-export const toAdoptedResourcesJson = ({ file, retained }: AdoptedResources): Json<typeof AdoptedResourcesJson> => ({
-  file,
-  retained,
-});

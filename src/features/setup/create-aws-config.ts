@@ -6,10 +6,9 @@ import { getRegionPartition, REGION_NAME } from '../../core/partitions.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
-import { FileExists } from '../shared/new-file.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import type { NewConfigRequest } from './create-config.ts';
+import { type NewConfigRequest, writeNewConfig } from './create-config.ts';
 import { writeIfAbsent } from './create-keys.ts';
 
 export const NewAwsConfigJson = z.object({
@@ -45,9 +44,7 @@ export async function writeAwsProject(
     .replaceAll(EXAMPLE.account, account ?? EXAMPLE.account)
     .replaceAll(EXAMPLE.region, region)
     .replaceAll('arn:aws:', `arn:${getRegionPartition(region)}:`);
-  if (!(await writeIfAbsent(file, text))) {
-    throw new FileExists(`${file} exists; it was left as it is`, 'Edit it, or name another with --config FILE.');
-  }
+  await writeNewConfig(file, text);
   return { file, protocol, account, region, cdkFiles: await writeCdkApp(file) };
 }
 

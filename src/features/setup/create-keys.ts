@@ -8,13 +8,12 @@ import { createFile } from '../../io/system/replace-file.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { createKeyFileSigner } from '../../local/key-file-signer.ts';
 import type { BaseContext } from '../shared/context.ts';
+import type { Json } from '../shared/json.ts';
 import { FileExists, FileNotWritten } from '../shared/new-file.ts';
 import { UsageError } from '../shared/usage-error.ts';
+import type { NewConfigJson } from './json.ts';
 
-interface KeyFile {
-  readonly name: string;
-  readonly isNew: boolean;
-}
+type KeyFile = Json<typeof NewConfigJson>['keys'][number];
 
 /** Creates the keys that the examples name. A key that exists is used, and never overwritten. */
 export async function createMissingKeys(

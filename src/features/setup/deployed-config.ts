@@ -1,6 +1,8 @@
 import { isMap, parse, parseDocument, stringify, type YAMLMap } from 'yaml';
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
+import type { Json } from '../shared/json.ts';
+import type { StackOutputsJson } from './json.ts';
 
 /** The file has no outputs of this network's first stack. */
 export const OutputsMissing = defineError('OutputsMissing', 'usage');
@@ -12,11 +14,7 @@ export const NotWritable = defineError('NotWritable', 'usage', (key: string, val
 ]);
 
 /** The config values that come from a deployed stack's outputs, each as one line of YAML. */
-export interface DeployedConfigValues {
-  readonly vault: string;
-  readonly signing: string;
-  readonly encryption: string;
-}
+export type DeployedConfigValues = Omit<Json<typeof StackOutputsJson>, 'file'>;
 
 /** The file that `cdk deploy --outputs-file` writes: values by stack name, then by output name. */
 const Outputs = z.record(z.string(), z.record(z.string(), z.string()));

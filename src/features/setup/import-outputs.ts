@@ -6,7 +6,6 @@ import { readTextFile } from '../../io/text-file.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import {
-  type DeployedConfigValues,
   extractConfigValuesFromOutputs,
   findNetworkName,
   OutputsMissing,
@@ -21,10 +20,7 @@ export interface StackOutputsRequest {
   readonly outputs: string;
 }
 
-export interface ImportedOutputs {
-  /** The config's absolute path. */
-  readonly file: string;
-  readonly parts: DeployedConfigValues;
+export interface ImportedOutputs extends Json<typeof StackOutputsJson> {
   /** False if the config had these values already. */
   readonly isChanged: boolean;
 }
@@ -45,10 +41,5 @@ export async function writeStackOutputsIntoConfig(
   const parts = extractConfigValuesFromOutputs(tryParseJson(outputsText), findNetworkName(text));
   const changed = setDeployedValuesInYaml(text, parts);
   if (changed !== text) await rewriteFile(file, changed);
-  return { file, parts, isChanged: changed !== text };
+  return { file, ...parts, isChanged: changed !== text };
 }
-
-export const toStackOutputsJson = ({ file, parts }: ImportedOutputs): Json<typeof StackOutputsJson> => ({
-  file,
-  ...parts,
-});

@@ -36,10 +36,6 @@ export async function installPostgres(
   return { installed, hasServerWithoutIcu: versions.some((version) => Number(version) < FIRST_WITH_ICU) };
 }
 
-export const toPostgresInstallJson = ({ installed }: PostgresInstall): Json<typeof PostgresInstallJson> => ({
-  installed,
-});
-
 function parseMajorVersion(version: string): number {
   if (/^\d+$/.test(version)) return Number(version);
   throw new UsageError(

@@ -51,6 +51,7 @@ export const RecoveredConfigJson = NewConfigJson.pick({
 
 /** Each part is YAML in one line. */
 export const StackOutputsJson = z.object({
+  /** The config's absolute path. */
   file: z.string(),
   vault: z.string(),
   signing: z.string(),
@@ -71,6 +72,7 @@ export const RetainedJson = z.object({
   second: z.object({ key: z.string(), accessLogs: z.string().optional() }).optional(),
 });
 
+/** The config's absolute path, and its new value of `aws.retained`. */
 export const AdoptedResourcesJson = z.object({ file: z.string(), retained: RetainedJson });
 
 export const TakeOverJson = z.object({

@@ -1,22 +1,15 @@
 import type { ConfigInvalid } from '../../config/parse.ts';
 import { type ErrorKind, LedgerholdError } from '../../core/errors.ts';
 import { translateDiskFailure } from '../../io/file-errors.ts';
+import type { ErrorJson } from './error-json.ts';
 import { Interrupted } from './interrupted.ts';
-
-interface ErrorDescription {
-  readonly name: string;
-  readonly message: string;
-  readonly remedy: string;
-  /** The messages of the error's causes, the nearest first. */
-  readonly because?: readonly string[];
-  readonly problems?: ConfigInvalid['problems'];
-}
+import type { Json } from './json.ts';
 
 const BUG_REMEDY =
   'This is a bug of ledgerhold. Please report it with these lines, the command and `ledgerhold --version`.';
 
 /** Describes anything that was thrown. Every command loads this file, so it must not load zod or the config parser. */
-export function describeError(thrown: unknown): ErrorDescription {
+export function describeError(thrown: unknown): Json<typeof ErrorJson> {
   const error = translateDiskFailure(thrown);
   if (!(error instanceof Error)) return { name: 'Unexpected', message: String(error), remedy: BUG_REMEDY };
   const because = listCauses(error);

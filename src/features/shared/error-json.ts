@@ -1,6 +1,4 @@
 import * as z from 'zod';
-import { describeError } from './describe-error.ts';
-import type { Json } from './json.ts';
 
 const ConfigProblemJson = z.object({
   file: z.string(),
@@ -20,5 +18,3 @@ export const ErrorJson = z.object({
   because: z.array(z.string()).optional(),
   problems: z.array(ConfigProblemJson).optional(),
 });
-
-export const toErrorJson = (error: unknown): Json<typeof ErrorJson> => describeError(error);

@@ -66,26 +66,12 @@ export const DUMP_ORDER_REMEDY =
 const PRUNED_REMEDY =
   'Use a newer dump of the node that is behind, or a dump of its source from before the pruning. From now on, take dumps after each pruning.';
 
-const createDumpViolation = (code: string, subject: string, message: string, remedy: string): DumpFinding => ({
-  level: 'violation',
-  code,
-  about: subject,
-  text: message,
-  remedy,
-});
+const defineDumpFinding =
+  (level: Finding['level']) =>
+  (code: string, about: string, text: string, remedy: string): DumpFinding => ({ level, code, about, text, remedy });
 
-export const createUnknownLevelFinding = (
-  code: string,
-  subject: string,
-  message: string,
-  remedy: string,
-): DumpFinding => ({
-  level: 'unknown',
-  code,
-  about: subject,
-  text: message,
-  remedy,
-});
+const createDumpViolation = defineDumpFinding('violation');
+export const createUnknownLevelFinding = defineDumpFinding('unknown');
 
 /** Dumps that are not compared, and the reason. */
 interface Exclusion {

@@ -457,10 +457,9 @@ export class FaultSimulation {
   }
 
   /** Connects for a restore, after clearing any pending connection fault. */
-  async #connectRestore(): Promise<Replica & AsyncDisposable> {
+  #connectRestore(): Promise<Replica> {
     this.#line.cuts = undefined;
-    const connection = await this.#connect(0);
-    return Object.assign(connection, { [Symbol.asyncDispose]: () => connection.close() });
+    return this.#connect(0);
   }
 
   async #startReplica(): Promise<void> {

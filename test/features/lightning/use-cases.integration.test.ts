@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { formatRecordsExportedMessage } from '../../../src/cli/render/lightning/results.ts';
 import { checkBeforeStart } from '../../../src/features/lightning/use-cases/check.ts';
 import * as json from '../../../src/features/lightning/use-cases/json.ts';
 import { exportDatabaseForInspection, RecordsJson } from '../../../src/features/lightning/use-cases/records.ts';
@@ -78,6 +79,15 @@ test('`lightning check` fails if lightningd’s config does not load the plugin'
   assertMatchesSchema(json.StartCheckJson, json.toStartCheckJson(check));
 });
 
+test.each([{ node: '' }, { replica: { host: 'replica.example', port: 97_400, pin: '0'.repeat(64) } }])(
+  '`lightning setup` with %j keeps the settings that work',
+  async (options) => {
+    const before = await setUpPlugin(ctx, OLD);
+    await expect(setUpPlugin(ctx, { ...OLD, ...options })).rejects.toMatchObject({ name: 'UsageError' });
+    expect(await setUpPlugin(ctx, OLD)).toEqual(before);
+  },
+);
+
 test('a Lightning database uploaded to the replica is restored on a new machine', async () => {
   expect((await queryReplicaHealth(ctx, OLD)).status).toBe('NOTHING_YET');
   const snapshot = await uploadDatabase();
@@ -120,4 +130,7 @@ test('a Lightning database that was uploaded to the vault can be exported for in
   expect(records).toMatchObject({ file: join(cwd, 'records.db'), version: VERSION });
   expect(records.tables).toContain('old_channels');
   assertMatchesSchema(RecordsJson, records);
+  expect(formatRecordsExportedMessage({ ...records, file: '/old node/r.db' }).at(-1)).toContain(
+    "sqlite3 '/old node/r.db' ",
+  );
 });

@@ -8,7 +8,7 @@ import { testMemberDestinations } from '../../../src/features/members/check.ts';
 import { runDelivery } from '../../../src/features/members/deliver.ts';
 import * as json from '../../../src/features/members/json.ts';
 import { listMembers } from '../../../src/features/members/list.ts';
-import { MemberPolicyJson, toMemberPolicyJson } from '../../../src/features/members/policy/json.ts';
+import { MemberPolicyJson } from '../../../src/features/members/policy/json.ts';
 import { buildMemberTemplate } from '../../../src/features/members/policy/policy.ts';
 import { fetchMemberReceipts } from '../../../src/features/members/receipts.ts';
 import { resumeMemberIfCheckPasses } from '../../../src/features/members/resume.ts';
@@ -119,7 +119,7 @@ test('the bucket policy generated for a consortium member with its own KMS key c
   const request = { kind: 'json', member: 'bank-c', bucket: 'bank-c-files', kms } as const;
   const policy = await buildMemberTemplate(await loadTestContext({ cwd, events }), request);
   expect(policy).toMatchObject({ prefix: 'ledgerhold/acme/bank-c/', keyStatement: { Sid: 'DeliveryThroughS3' } });
-  expect(policy.template.join('\n')).toContain('arn:aws:s3:::bank-c-files');
+  expect(policy.template).toContain('arn:aws:s3:::bank-c-files');
   expect(events.map(({ type }) => type)).toEqual(['warning', 'warning']);
-  assertMatchesSchema(MemberPolicyJson, toMemberPolicyJson(policy));
+  assertMatchesSchema(MemberPolicyJson, policy);
 });

@@ -72,6 +72,7 @@ await replaceExports('io/postgres/sessions/snapshot', {
   openSnapshotWithoutNotes: async ({ database }: { database: string }) => ({
     queryFacts: async () => lab.server.find(database)?.content ?? {},
     close,
+    [Symbol.asyncDispose]: close,
   }),
 });
 await replaceExports('io/postgres/servers/database-server', {

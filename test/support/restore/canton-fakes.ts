@@ -19,7 +19,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   await replace('io/postgres/sessions/snapshot', {
     openSnapshotWithoutNotes: async (address: Address) => {
       const facts = world().readFacts(address);
-      return { queryFacts: async () => facts, close };
+      return { queryFacts: async () => facts, close, [Symbol.asyncDispose]: close };
     },
   });
   await replace('io/postgres/servers/database-server', {

@@ -109,6 +109,7 @@ export class LightningWorld implements World {
       },
       report: async () => {},
       close: async () => {},
+      [Symbol.asyncDispose]: async () => {},
     };
   }
 

@@ -7,12 +7,7 @@ import { listMembers } from '../../../features/members/list.ts';
 import type { MemberResult } from '../../../features/members/member-result.ts';
 import { fetchMemberReceipts } from '../../../features/members/receipts.ts';
 import { resumeMemberIfCheckPasses } from '../../../features/members/resume.ts';
-import {
-  assertReasonIsOneShortLine,
-  changeMemberSettings,
-  markMemberAsLeft,
-  suspendMember,
-} from '../../../features/members/update.ts';
+import { changeMemberSettings, markMemberAsLeft, suspendMember } from '../../../features/members/update.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -143,7 +138,6 @@ async function runChangeMemberSettings(cli: CliContext, flags: SetFlags, [member
 }
 
 async function runSuspendMember(cli: CliContext, { reason }: { reason?: string }, [member = '']: Args) {
-  assertReasonIsOneShortLine(reason);
   return toCommandResult(cli, await suspendMember(await loadContext(cli), { member, reason }));
 }
 

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { TEMPLATES, type TemplateKind } from '../../../core/members/format-template.ts';
-import { MemberPolicyJson, toMemberPolicyJson } from '../../../features/members/policy/json.ts';
-import { buildMemberTemplate, type MemberPolicy, type PolicyRequest } from '../../../features/members/policy/policy.ts';
+import { type MemberPolicy, MemberPolicyJson } from '../../../features/members/policy/json.ts';
+import { buildMemberTemplate, type PolicyRequest } from '../../../features/members/policy/policy.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 
@@ -40,7 +40,6 @@ async function runPrintPolicyTemplate(cli: CliContext, { for: kind, ...flags }: 
   return toPolicyCommandResult(await buildMemberTemplate(await loadContext(cli), { ...flags, kind }));
 }
 
-export function toPolicyCommandResult(policy: MemberPolicy): CommandResult {
-  const data = toMemberPolicyJson(policy);
-  return { exit: 0, code: 'POLICY', data, schema: MemberPolicyJson, text: policy.template, isDocument: true };
+export function toPolicyCommandResult(data: MemberPolicy): CommandResult {
+  return { exit: 0, code: 'POLICY', data, schema: MemberPolicyJson, text: data.template.split('\n'), isDocument: true };
 }

@@ -1,10 +1,10 @@
+import { quoteShellPath } from '../../../core/shell-quote.ts';
 import { OLD_TABLE_PREFIX } from '../../../features/lightning/restore/readable.ts';
 import type { StartCheck } from '../../../features/lightning/use-cases/check.ts';
+import type { DatabaseRestore, ShipResult } from '../../../features/lightning/use-cases/json.ts';
 import { formatLightningdArgsSuffix } from '../../../features/lightning/use-cases/local-node.ts';
 import type { ExportedRecords } from '../../../features/lightning/use-cases/records.ts';
-import type { DatabaseRestore } from '../../../features/lightning/use-cases/restore.ts';
 import type { PluginSetup } from '../../../features/lightning/use-cases/setup.ts';
-import type { ShipResult } from '../../../features/lightning/use-cases/ship.ts';
 import type { UploadedSnapshot } from '../../../features/lightning/use-cases/snapshot.ts';
 
 export const formatSetupNextSteps = ({ file, steps }: PluginSetup): string[] => [
@@ -68,5 +68,5 @@ export function formatDatabaseRestore(result: DatabaseRestore, lightningdArgs: r
 export const formatRecordsExportedMessage = ({ file, version, at }: ExportedRecords): string[] => [
   `Wrote ${file}, for reading only: version ${version}, shipped at ${at}. The node may have made later changes.`,
   `Each table name has the prefix ${OLD_TABLE_PREFIX}, so that lightningd cannot use it. For example:`,
-  `  sqlite3 ${file} "SELECT * FROM ${OLD_TABLE_PREFIX}invoices"`,
+  `  sqlite3 ${quoteShellPath(file)} "SELECT * FROM ${OLD_TABLE_PREFIX}invoices"`,
 ];

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { Instant, NodeName, toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
+import { ignoreMissingFile } from '../../../io/file-errors.ts';
 import { syncFolder, writeFileAtomically } from '../../../io/system/replace-file.ts';
 import { createLeaseHolderId, isHolderVisible, isLocalHolderDead } from '../../../local/holder.ts';
 import { matchOwnerOfParent, writeInStateFolder } from '../../../local/state-folder.ts';
@@ -74,10 +75,7 @@ const MAX_SILENCE_MS = 60_000;
 export async function isHolderGone(holder: string, file: string): Promise<boolean> {
   if (isLocalHolderDead(holder)) return true;
   if (isHolderVisible(holder)) return false;
-  const touched = await stat(file).catch((error: unknown) => {
-    if (getErrorCode(error) === 'ENOENT') return undefined;
-    throw error;
-  });
+  const touched = await stat(file).catch(ignoreMissingFile);
   return touched !== undefined && Math.abs(Date.now() - touched.mtimeMs) > MAX_SILENCE_MS;
 }
 
@@ -210,11 +208,8 @@ export async function readHaltNotes({
 
 /** Reads the file that records a stopped service. Undefined if the file is missing or empty. */
 async function readHaltNote(file: string): Promise<HaltNote | undefined> {
-  const text = await readFile(file, 'utf8').catch((error: unknown) => {
-    if (getErrorCode(error) === 'ENOENT') return '';
-    throw error;
-  });
-  return text === '' ? undefined : HaltNote.parse(JSON.parse(text));
+  const text = await readFile(file, 'utf8').catch(ignoreMissingFile);
+  return text ? HaltNote.parse(JSON.parse(text)) : undefined;
 }
 
 const serializeNote = (note: HaltNote): string => `${JSON.stringify(note)}\n`;

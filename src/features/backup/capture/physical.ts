@@ -71,15 +71,10 @@ async function readPositions(
     const source = databases.get(name);
     if (part === undefined || source === undefined) continue;
     const at = toInstant(clock.now());
-    const { queryFacts, serverVersion, close } = await openSnapshotWithoutNotes(parseConnection(source), {
-      environment: env,
-    });
-    try {
-      const reading = await createValidatingPositionReader(protocol, part, registered)(queryFacts);
-      positions.set(name, { at, serverVersion, reading, notes: await queryInventoryNotes(queryFacts) });
-    } finally {
-      await close();
-    }
+    await using snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment: env });
+    const { queryFacts, serverVersion } = snapshot;
+    const reading = await createValidatingPositionReader(protocol, part, registered)(queryFacts);
+    positions.set(name, { at, serverVersion, reading, notes: await queryInventoryNotes(queryFacts) });
   }
   return positions;
 }

@@ -147,15 +147,11 @@ async function waitForWritersToDisconnect(
 }
 
 async function sampleWriteActivity(database: QuietDatabase, options: ToolOptions): Promise<WriteActivity> {
-  const snapshot = await openSnapshot(parseConnection(database.source), options);
-  try {
-    return {
-      reading: await database.readPositions(snapshot.queryFacts),
-      ...(await readWriteActivity(database, options)),
-    };
-  } finally {
-    await snapshot.close();
-  }
+  await using snapshot = await openSnapshot(parseConnection(database.source), options);
+  return {
+    reading: await database.readPositions(snapshot.queryFacts),
+    ...(await readWriteActivity(database, options)),
+  };
 }
 
 const readWriteActivity = ({ source }: QuietDatabase, options: ToolOptions): Promise<Omit<WriteActivity, 'reading'>> =>

@@ -1,8 +1,11 @@
-import type { EthereumNode, RpcNode, Secret } from '../../../config/nodes.ts';
+import { runsOnAws } from '../../../config/from-aws.ts';
+import type { AnyNode, EthereumNode, RpcNode, Secret } from '../../../config/nodes.ts';
+import { isChainNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
 import { ChainRun, hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
 import { getChainMachineName } from '../../../core/deployed-names.ts';
 import type { AwsEnvironment } from '../../../core/executions.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
 import type { BackupRequest } from '../run-backup.ts';
@@ -19,6 +22,10 @@ export function getDeploymentIfChainRunsOnAws(
 ): AwsEnvironment | undefined {
   return [monitor, ...validators].flatMap(listRpcSettings).every(isReadableByLambda) ? aws : undefined;
 }
+
+/** Whether the deployed schedules run this node. */
+export const isBackedUpOnAws = ({ config }: LoadedConfig, node: AnyNode): boolean =>
+  isChainNode(node) ? getDeploymentIfChainRunsOnAws(config, node) !== undefined : runsOnAws(config, node);
 
 const listRpcSettings = ({ rpc, auth }: RpcNode): (string | Secret)[] => [rpc, ...Object.values(auth ?? {})];
 

@@ -1,3 +1,4 @@
+import type { BucketProtectionSettings } from '../../../aws/bucket-state.ts';
 import type { BucketAddress } from '../../../aws/open.ts';
 import type { inspectLifecycleByAddress } from '../../../aws/open-bucket.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
@@ -5,9 +6,7 @@ import { toStoreSources } from '../../shared/vaults.ts';
 import type { Check } from '../check.ts';
 
 /** Reads the settings of a bucket. Rejects with `VaultUnavailable` if this user may not read them. */
-export type BucketInspector = (
-  address: BucketAddress,
-) => Promise<{ readonly ownedAsExpected: boolean; readonly versions: boolean; readonly locks: boolean }>;
+export type BucketInspector = (address: BucketAddress) => Promise<BucketProtectionSettings>;
 
 export const inspectBucketLifecycle: typeof inspectLifecycleByAddress = async (address) =>
   (await import('../../../aws/open-bucket.ts')).inspectLifecycleByAddress(address);

@@ -1,10 +1,7 @@
-import type { BucketProtectionSettings } from '../../../aws/bucket-state.ts';
-import type { Config } from '../../../config/schema.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { VaultUnavailable } from '../../../core/vault.ts';
+import type { BucketInspector } from '../../checks/aws/bucket.ts';
 import type { DeployCheck } from './check.ts';
-
-type BucketInspector = (address: NonNullable<Config['vault']['s3']>) => Promise<BucketProtectionSettings>;
 
 /** Checks that the name of the second vault's bucket is free. It is the only new bucket that the config names. */
 export const createSecondBucketNameCheck = (loadBucketInspector: () => Promise<BucketInspector>): DeployCheck => ({

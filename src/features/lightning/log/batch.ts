@@ -92,8 +92,8 @@ function decodeBatch(
   for (let at = HEADER_BYTES; at < end; ) {
     const name = at + ENTRY_HEADER_BYTES + bytes.readUInt16BE(at);
     const last = name + bytes.readUInt32BE(at + 8);
-    const journalBytes = bytes.toString('utf8', at + ENTRY_HEADER_BYTES, name);
-    entries.push({ file: journalBytes, position: bytes.readUIntBE(at + 2, 6), bytes: bytes.subarray(name, last) });
+    const file = bytes.toString('utf8', at + ENTRY_HEADER_BYTES, name);
+    entries.push({ file, position: bytes.readUIntBE(at + 2, 6), bytes: bytes.subarray(name, last) });
     at = last;
   }
   const batch = { epoch: bytes.readUInt32BE(DIGEST_END), number: bytes.readUInt32BE(DIGEST_END + 4), entries };

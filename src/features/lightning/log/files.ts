@@ -1,6 +1,6 @@
-import { readdirSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
+import { syncFolderSync, UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 
 /**
  * A node's folder has numbered files. `7-1500.sqlite` is the database at version 1500, before the first write of
@@ -60,3 +60,18 @@ const listNumberedFiles = (folder: string): NumberedFile[] =>
         : { name, number: Number(number), version: version === undefined ? undefined : Number(version) };
     })
     .sort((a, b) => a.number - b.number);
+
+/** Opens a file for `using`. */
+export function openDescriptor(file: string, flags: string): Disposable & { readonly fd: number } {
+  const fd = openSync(file, flags, 0o600);
+  return { fd, [Symbol.dispose]: () => closeSync(fd) };
+}
+
+/** Empties the log if it exists. It is on stable storage when this returns. */
+export function createEmptyLogFileSync(folder: string, logNumber: number): void {
+  closeSync(openSync(getLogPath(folder, logNumber), 'w', 0o600));
+  syncFolderSync(folder);
+}
+
+export const readTextIfPresent = (file: string): string | undefined =>
+  existsSync(file) ? readFileSync(file, 'utf8') : undefined;

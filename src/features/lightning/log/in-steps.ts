@@ -1,6 +1,7 @@
-import { closeSync, constants, copyFileSync, fdatasyncSync, openSync, readSync, writeSync } from 'node:fs';
+import { constants, copyFileSync, fdatasyncSync, readSync, writeSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { openDescriptor } from './files.ts';
 
 /*
  * Operations on large files that share a disk with the journal. Writing or freeing much data at once would delay the
@@ -20,17 +21,12 @@ export function copyFileWithPeriodicSync(from: string, to: string): void {
   } catch {
     // No reflink support. Any other failure will recur in the plain copy below.
   }
-  const source = openSync(from, 'r');
-  const target = openSync(to, 'w', 0o600);
-  try {
-    const chunk = Buffer.allocUnsafe(SYNC_STEP_BYTES);
-    for (let read = readSync(source, chunk); read > 0; read = readSync(source, chunk)) {
-      for (let written = 0; written < read; ) written += writeSync(target, chunk, written, read - written);
-      fdatasyncSync(target);
-    }
-  } finally {
-    closeSync(source);
-    closeSync(target);
+  using source = openDescriptor(from, 'r');
+  using target = openDescriptor(to, 'w');
+  const chunk = Buffer.allocUnsafe(SYNC_STEP_BYTES);
+  for (let read = readSync(source.fd, chunk); read > 0; read = readSync(source.fd, chunk)) {
+    for (let written = 0; written < read; ) written += writeSync(target.fd, chunk, written, read - written);
+    fdatasyncSync(target.fd);
   }
 }
 
@@ -42,18 +38,14 @@ export function* withPeriodicSync<Chunk extends { readonly bytes: Uint8Array }>(
   chunks: Iterable<Chunk>,
   file: string,
 ): Generator<Chunk> {
-  const fd = openSync(file, 'a', 0o600);
-  try {
-    let passed = 0;
-    for (const chunk of chunks) {
-      yield chunk;
-      passed += chunk.bytes.length;
-      if (passed < SYNC_STEP_BYTES) continue;
-      fdatasyncSync(fd);
-      passed = 0;
-    }
-  } finally {
-    closeSync(fd);
+  using database = openDescriptor(file, 'a');
+  let passed = 0;
+  for (const chunk of chunks) {
+    yield chunk;
+    passed += chunk.bytes.length;
+    if (passed < SYNC_STEP_BYTES) continue;
+    fdatasyncSync(database.fd);
+    passed = 0;
   }
 }
 

@@ -1,5 +1,6 @@
 import { close, fdatasync } from 'node:fs';
 import { promisify } from 'node:util';
+import pLimit from 'p-limit';
 import type { JournaledLog } from './journal.ts';
 import { sumLengths, writeAllAt } from './write-all.ts';
 
@@ -21,7 +22,7 @@ export class LogFile implements JournaledLog {
   readonly #chunks: Buffer[] = [];
   #size = 0;
   #timer: NodeJS.Timeout | undefined;
-  #queue: Promise<void> = Promise.resolve();
+  readonly #enqueue = pLimit(1);
   #isClosed = false;
 
   constructor(number: number, fd: number, end: number, onWritten: (position: number) => void) {
@@ -81,11 +82,5 @@ export class LogFile implements JournaledLog {
     this.#size -= size;
     this.#written += size;
     this.#onWritten(this.#written);
-  }
-
-  #enqueue(task: () => Promise<void>): Promise<void> {
-    const result = this.#queue.then(task);
-    this.#queue = result.catch(() => undefined);
-    return result;
   }
 }

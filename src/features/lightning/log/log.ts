@@ -1,6 +1,7 @@
 import { closeSync, fsyncSync, ftruncateSync, mkdirSync, open, openSync, rmSync } from 'node:fs';
 import { dirname, relative } from 'node:path';
 import { promisify } from 'node:util';
+import pLimit from 'p-limit';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { syncFolder, syncFolderSync } from '../../../io/system/replace-file.ts';
 import { WriteRefused } from '../errors.ts';
@@ -26,8 +27,7 @@ export class WriteLog {
   readonly #state: LogState;
   readonly #mark: AcknowledgedMark;
   #file: LogFile;
-  /** Resolves when all queued operations have finished. */
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #enqueue = pLimit(1);
 
   private constructor(
     folder: string,
@@ -148,12 +148,6 @@ export class WriteLog {
 
   #createLogFile({ number, fd, position }: LogPosition): LogFile {
     return new LogFile(number, fd, position, (written) => this.#mark.set(number, written, this.newest ?? 0));
-  }
-
-  #enqueue<Result>(task: () => Promise<Result>): Promise<Result> {
-    const result = this.#queue.then(task);
-    this.#queue = result.catch(() => undefined);
-    return result;
   }
 }
 

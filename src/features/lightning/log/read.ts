@@ -1,4 +1,5 @@
 import { fstatSync, readSync } from 'node:fs';
+import { openDescriptor } from './files.ts';
 import { decodeRecord, type LogRecord, RECORD_HEADER_BYTES, RECORD_MAGIC, readRecordLength } from './record.ts';
 
 /** Minimum size of a read from disk. */
@@ -49,6 +50,12 @@ export function* readRecordsUntilIncomplete(fd: number): Generator<LogRecord, Lo
     yield record;
   }
   return { position, size: file.size, following: findNextValidRecordOffset(file, position + 1) };
+}
+
+/** The same for a file that is not open. */
+export function* readLogFile(path: string): Generator<LogRecord, LogEnd> {
+  using file = openDescriptor(path, 'r');
+  return yield* readRecordsUntilIncomplete(file.fd);
 }
 
 function readRecord(file: FileWindow, position: number): LogRecord | undefined {

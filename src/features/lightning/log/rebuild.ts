@@ -1,12 +1,12 @@
-import { closeSync, fsyncSync, openSync, rmSync } from 'node:fs';
+import { fsyncSync, rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { unpackStatements } from '../statements.ts';
 import { dropReplacedWrites } from './current.ts';
 import { LogDamaged } from './errors.ts';
-import { getLogPath, getSnapshotPath, type LogFiles } from './files.ts';
+import { getLogPath, getSnapshotPath, type LogFiles, openDescriptor } from './files.ts';
 import { copyFileWithPeriodicSync, withPeriodicSync } from './in-steps.ts';
-import { readRecordsUntilIncomplete } from './read.ts';
+import { readLogFile } from './read.ts';
 import { getPackedStatements, type LogRecord, RECORD } from './record.ts';
 
 export interface RebuildRequest {
@@ -30,24 +30,18 @@ export function rebuildDatabase({ folder, files, to, toCommitted = false }: Rebu
     to,
     withPeriodicSync(dropReplacedWrites(readLogRecords(folder, logs), toCommitted), to),
   );
-  const fd = openSync(to, 'r');
-  fsyncSync(fd);
-  closeSync(fd);
+  using database = openDescriptor(to, 'r');
+  fsyncSync(database.fd);
   return version;
 }
 
 function* readLogRecords(folder: string, logNumbers: readonly number[]): Generator<LogRecord> {
   for (const number of logNumbers) {
     const file = getLogPath(folder, number);
-    const fd = openSync(file, 'r');
-    try {
-      const { position, size, following } = yield* readRecordsUntilIncomplete(fd);
-      // Only the last log may end in a partial write, which is still being stored.
-      if (following !== undefined || (position < size && number !== logNumbers.at(-1)))
-        throw new LogDamaged(file, `byte ${position} does not start a complete write`);
-    } finally {
-      closeSync(fd);
-    }
+    const { position, size, following } = yield* readLogFile(file);
+    // Only the last log may end in a partial write, which is still being stored.
+    if (following !== undefined || (position < size && number !== logNumbers.at(-1)))
+      throw new LogDamaged(file, `byte ${position} does not start a complete write`);
   }
 }
 
@@ -59,7 +53,7 @@ export const FAST_PRAGMAS = 'PRAGMA synchronous = OFF; PRAGMA journal_mode = OFF
  * dominate the time. PRAGMAs run between transactions, as the node sent them, because SQLite ignores some inside one.
  */
 export function replayRecords(databaseFile: string, records: Iterable<LogRecord>): number {
-  const database = new DatabaseSync(databaseFile, { enableDoubleQuotedStringLiterals: true });
+  using database = new DatabaseSync(databaseFile, { enableDoubleQuotedStringLiterals: true });
   try {
     database.exec(FAST_PRAGMAS);
     const changes = database.prepare('SELECT changes() AS count');
@@ -97,25 +91,22 @@ export function replayRecords(databaseFile: string, records: Iterable<LogRecord>
     return version;
   } catch (error) {
     // SQLITE_CORRUPT or SQLITE_NOTADB: the snapshot cannot even be opened.
-    if (![11, 26].includes(Number((error as { readonly errcode?: number }).errcode) & 0xff)) throw error;
+    if (![11, 26].includes(getSqliteCode(error))) throw error;
     throw new LogDamaged(databaseFile, getErrorMessage(error));
-  } finally {
-    database.close();
   }
 }
 
+/** The primary result code of an error of SQLite. */
+export const getSqliteCode = (error: unknown): number =>
+  Number((error as { readonly errcode?: number }).errcode) & 0xff;
+
 /** Whether the error is SQLITE_IOERR or SQLITE_FULL, which does not mean that the log is damaged. */
-const isDiskError = (error: unknown): boolean =>
-  [10, 13].includes(Number((error as { readonly errcode?: number }).errcode) & 0xff);
+const isDiskError = (error: unknown): boolean => [10, 13].includes(getSqliteCode(error));
 
 /** Checks a database of lightningd, and returns its version. Throws `LogDamaged`. */
 export function readVerifiedVersion(file: string): number {
-  const database = new DatabaseSync(file, { readOnly: true });
-  try {
-    return queryCheckedVersion(database, file);
-  } finally {
-    database.close();
-  }
+  using database = new DatabaseSync(file, { readOnly: true });
+  return queryCheckedVersion(database, file);
 }
 
 function queryCheckedVersion(database: DatabaseSync, file: string): number {

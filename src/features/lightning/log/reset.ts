@@ -1,10 +1,10 @@
-import { closeSync, openSync, renameSync } from 'node:fs';
+import { renameSync } from 'node:fs';
 import { syncFolderSync } from '../../../io/system/replace-file.ts';
 import { WriteRefused } from '../errors.ts';
 import { readAcknowledgedPosition } from './acknowledged.ts';
 import { getVersionDelta } from './decide.ts';
 import { clearDistrustMark } from './distrust.ts';
-import { getLogPath, getSnapshotPath, listLogFiles } from './files.ts';
+import { createEmptyLogFileSync, getSnapshotPath, listLogFiles } from './files.ts';
 
 /**
  * Starts a new log from a database, even if the old log is damaged or misses writes. The log must be closed, and the
@@ -19,8 +19,7 @@ export function startNewLogFromDatabase(folder: string, database: string, versio
     );
   const { snapshot, logs } = listLogFiles(folder);
   const number = Math.max(snapshot?.number ?? 0, acknowledged.number, ...logs) + 1;
-  closeSync(openSync(getLogPath(folder, number), 'w', 0o600));
-  syncFolderSync(folder);
+  createEmptyLogFileSync(folder, number);
   renameSync(database, getSnapshotPath(folder, { number, version }));
   syncFolderSync(folder);
   clearDistrustMark(folder);

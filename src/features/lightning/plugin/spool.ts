@@ -7,7 +7,6 @@ import {
   ftruncateSync,
   mkdirSync,
   openSync,
-  readFileSync,
   readSync,
   rmSync,
   statSync,
@@ -20,8 +19,8 @@ import { TargetAway, WriteRefused } from '../errors.ts';
 import { AcknowledgedMark, readAcknowledgedPosition } from '../log/acknowledged.ts';
 import { classifyWrite } from '../log/decide.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { getLogPath, listLogFiles } from '../log/files.ts';
-import { readRecordsUntilIncomplete } from '../log/read.ts';
+import { createEmptyLogFileSync, getLogPath, listLogFiles, openDescriptor, readTextIfPresent } from '../log/files.ts';
+import { readLogFile, readRecordsUntilIncomplete } from '../log/read.ts';
 import {
   decodeRecord,
   encodeRecord,
@@ -51,9 +50,6 @@ export function findSpoolDiskProblem(folder: string, databasePath: string): stri
 
 const REPLICA_FILE = 'replica';
 const ID_FILE = 'id';
-
-const readTextIfPresent = (file: string): string | undefined =>
-  existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 
 /** Reads the key fingerprint of the replica that was told that this node may buffer writes in this spool. */
 export const readSpoolReplicaPin = (folder: string): string | undefined =>
@@ -106,14 +102,8 @@ export function readSpoolSize(folder: string): number {
 }
 
 /** Yields the records of a spool in order. The spool must not be in use. */
-export function* readSpooledRecords(folder: string): Generator<LogRecord> {
-  const fd = openSync(getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1), 'r');
-  try {
-    yield* readRecordsUntilIncomplete(fd);
-  } finally {
-    closeSync(fd);
-  }
-}
+export const readSpooledRecords = (folder: string): Generator<LogRecord> =>
+  readLogFile(getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1));
 
 /**
  * Stores a node's changes on its own machine while its replica is unreachable. Everything is on stable storage when a
@@ -147,7 +137,7 @@ export class Spool {
       mkdirSync(folder, { recursive: true, mode: 0o700 });
       for (const each of [dirname(dirname(folder)), dirname(folder)]) syncFolderSync(each);
       if (readAcknowledgedPosition(folder).number === 0 && listLogFiles(folder).logs.length === 0)
-        createEmptyLogFile(folder, 1);
+        createEmptyLogFileSync(folder, 1);
       if (readSpoolId(folder) === undefined) writeFileAtomicallySync(join(folder, ID_FILE), randomUUID());
       const found = scanSpoolLog(folder);
       removeEarlierLogs(folder, found.number);
@@ -251,7 +241,7 @@ export class Spool {
   /** Empties the spool by starting a new log file: truncating the old one would look like lost acknowledged writes. */
   #clearByStartingNewLog(): void {
     if (this.#size === 0) return;
-    createEmptyLogFile(this.folder, this.#number + 1);
+    createEmptyLogFileSync(this.folder, this.#number + 1);
     closeSync(this.#fd);
     this.#number += 1;
     this.#fd = openSync(getLogPath(this.folder, this.#number), 'r+');
@@ -267,40 +257,31 @@ function scanSpoolLog(folder: string): SpoolScan {
   const acknowledged = readAcknowledgedPosition(folder);
   const number = Math.max(acknowledged.number, ...listLogFiles(folder).logs);
   const file = getLogPath(folder, number);
-  const fd = openSync(file, 'r');
-  try {
-    let state: LogState | undefined;
-    let first: number | undefined;
-    let changes = 0;
-    const records = readRecordsUntilIncomplete(fd);
-    for (let next = records.next(); ; next = records.next()) {
-      if (next.done === true) {
-        const { position, following } = next.value;
-        if (following !== undefined || (acknowledged.number === number && acknowledged.position > position))
-          throw new LogDamaged(file, `byte ${position} does not start a complete change`);
-        const newest = state?.newest?.version;
-        const versions = first === undefined || newest === undefined ? undefined : { first, newest };
-        return { number, state, size: position, changes, versions };
-      }
-      state ??= createStateBeforeRecord(next.value);
-      first ??= next.value.version;
-      changes += 1;
-      if (!state.tryAddRecord(next.value))
-        throw new LogDamaged(file, `changes before version ${next.value.version} are missing`);
+  using log = openDescriptor(file, 'r');
+  let state: LogState | undefined;
+  let first: number | undefined;
+  let changes = 0;
+  const records = readRecordsUntilIncomplete(log.fd);
+  for (let next = records.next(); ; next = records.next()) {
+    if (next.done === true) {
+      const { position, following } = next.value;
+      if (following !== undefined || (acknowledged.number === number && acknowledged.position > position))
+        throw new LogDamaged(file, `byte ${position} does not start a complete change`);
+      const newest = state?.newest?.version;
+      const versions = first === undefined || newest === undefined ? undefined : { first, newest };
+      return { number, state, size: position, changes, versions };
     }
-  } finally {
-    closeSync(fd);
+    state ??= createStateBeforeRecord(next.value);
+    first ??= next.value.version;
+    changes += 1;
+    if (!state.tryAddRecord(next.value))
+      throw new LogDamaged(file, `changes before version ${next.value.version} are missing`);
   }
 }
 
 /** The state before a spool's first record, which may have any version. PRAGMAs carry the previous write's version. */
 const createStateBeforeRecord = ({ kind, version }: LogRecord): LogState =>
   new LogState(kind === RECORD.write ? (version - 1) >>> 0 : version);
-
-function createEmptyLogFile(folder: string, logNumber: number): void {
-  closeSync(openSync(getLogPath(folder, logNumber), 'w', 0o600));
-  syncFolderSync(folder);
-}
 
 /** Removes the spool's older log files, whose changes have all been sent to the replica. */
 function removeEarlierLogs(folder: string, currentLogNumber: number): void {

@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { syncFolderSync, writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
+import { readTextIfPresent } from '../log/files.ts';
 
 /** A flag stored as a file, which may hold a text. Each change is on stable storage when its call returns. */
 export class FileFlag {
@@ -11,7 +12,7 @@ export class FileFlag {
   constructor(folder: string, name: string) {
     this.#folder = folder;
     this.#file = join(folder, name);
-    this.#text = existsSync(this.#file) ? readFileSync(this.#file, 'utf8') : undefined;
+    this.#text = readTextIfPresent(this.#file);
   }
 
   get isSet(): boolean {

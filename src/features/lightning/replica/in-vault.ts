@@ -1,6 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
+import { readTextIfPresent } from '../log/files.ts';
 
 const getShippedVersionFilePath = (folder: string): string => join(folder, 'in-vault');
 
@@ -11,7 +11,7 @@ export function writeVaultVersion(folder: string, version: number): void {
 }
 
 /** Undefined if there is no vault, or the vault is still empty. */
-export const readVaultVersion = (folder: string): number | undefined =>
-  existsSync(getShippedVersionFilePath(folder))
-    ? Number(readFileSync(getShippedVersionFilePath(folder), 'utf8'))
-    : undefined;
+export function readVaultVersion(folder: string): number | undefined {
+  const text = readTextIfPresent(getShippedVersionFilePath(folder));
+  return text === undefined ? undefined : Number(text);
+}

@@ -1,11 +1,9 @@
-import { createHash } from 'node:crypto';
 import { createReadStream, rmSync, statSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import pLimit from 'p-limit';
-import { getErrorMessage } from '../../../core/errors.ts';
-import type { Sha256 } from '../../../core/names.ts';
+import { getErrorCode, getErrorMessage } from '../../../core/errors.ts';
+import { computeStreamSha256 } from '../../../io/digest.ts';
 import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import { runInWorkerThreads } from '../../../io/worker-pool.ts';
 import { TargetAway } from '../errors.ts';
@@ -111,9 +109,7 @@ export class LogMaintenance {
     );
     this.clearFailure();
     writeFileSync(this.#verifiedFile, '');
-    const hash = createHash('sha256');
-    await pipeline(createReadStream(file), hash);
-    const state = { version, size: statSync(file).size, sha256: hash.digest('hex') as Sha256 };
+    const state = { version, size: statSync(file).size, sha256: await computeStreamSha256(createReadStream(file)) };
     const handle = await open(file);
     rmSync(file);
     return { state, file: handle };
@@ -207,8 +203,7 @@ export class LogMaintenance {
 }
 
 /** Whether an import failed because its file is gone, as when Ledgerhold is updated while this process runs. */
-const isModuleMissing = (error: unknown): boolean =>
-  /^(ERR_)?MODULE_NOT_FOUND$/.test(String((error as { readonly code?: unknown } | undefined)?.code));
+const isModuleMissing = (error: unknown): boolean => /^(ERR_)?MODULE_NOT_FOUND$/.test(getErrorCode(error) ?? '');
 
 const createOutdatedProcessError = (node: string): TargetAway =>
   new TargetAway(

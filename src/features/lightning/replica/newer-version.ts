@@ -1,15 +1,15 @@
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
+import { readTextIfPresent } from '../log/files.ts';
 
 /** The file with the node's highest known database version. Restoring an older one risks revoked channel states. */
 const REACHED_VERSION_FILE = 'newer-version';
 
 /** The version that is recorded in a node's folder, if it is ahead of the log's newest version. */
 export function readReachedVersionIfAhead(folder: string, newestInLog: number): number | undefined {
-  const file = join(folder, REACHED_VERSION_FILE);
-  const version = existsSync(file) ? Number(readFileSync(file, 'utf8')) : newestInLog;
+  const version = Number(readTextIfPresent(join(folder, REACHED_VERSION_FILE)) ?? newestInLog);
   return getVersionDelta(newestInLog, version) > 0 ? version : undefined;
 }
 

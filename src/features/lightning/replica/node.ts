@@ -19,11 +19,9 @@ import { RebuildFailed } from './errors.ts';
 import { FileFlag } from './file-flag.ts';
 import { readVaultVersion } from './in-vault.ts';
 import { LastChange } from './last-change.ts';
-import { WriterLease } from './lease.ts';
 import { LogMaintenance, type MaintenanceOptions } from './maintenance.ts';
 import { clearReachedVersion, readReachedVersionIfAhead, recordReachedVersionIfAhead } from './newer-version.ts';
 import { assertSameNode, readStoredNodeId } from './owner.ts';
-import { readRestoredVersion, writeRestoredVersion } from './restored-version.ts';
 import { Timings } from './timings.ts';
 
 /** One node's data on a replica, stored in a folder of its own. */
@@ -32,7 +30,13 @@ export class ReplicatedNode {
   readonly maintenance: LogMaintenance;
   readonly #folder: string;
   readonly #journal: WriteJournal;
-  readonly #lease: WriterLease;
+  /**
+   * The fencing number that a plugin needs in order to write. A restore raises it, so that the restored node can write
+   * and the old one cannot.
+   */
+  readonly #leaseMark: FileFlag;
+  /** The version at the last restore. An old node that returns with a higher one has kept running without its plugin. */
+  readonly #restoredMark: FileFlag;
   /** Set if the node may continue without this replica. A restore then needs the spool whose id this holds. */
   readonly #spoolMark: FileFlag;
   /** Set if the node has stopped at the newest version. */
@@ -50,7 +54,8 @@ export class ReplicatedNode {
     this.name = name;
     this.#folder = folder;
     this.#journal = journal;
-    this.#lease = new WriterLease(folder);
+    this.#leaseMark = new FileFlag(folder, 'lease');
+    this.#restoredMark = new FileFlag(folder, 'restored');
     this.#spoolMark = new FileFlag(folder, 'may-spool');
     this.#stopMark = new FileFlag(folder, 'stopped');
     this.#warn = (line) => options.warn(line);
@@ -77,7 +82,7 @@ export class ReplicatedNode {
 
   /** Throws `WriteRefused` if a restore has taken a higher lease. */
   assertLeaseNotSuperseded(lease: number): void {
-    if (lease < this.#lease.number)
+    if (lease < this.#lease)
       throw new WriteRefused(
         `${this.name} was restored on another machine, so this node must not continue`,
         'Never start this node again: its database is old, and would lose the funds of its channels.',
@@ -88,7 +93,7 @@ export class ReplicatedNode {
   validateAndAdoptLease(lease: number): void {
     this.assertLeaseNotSuperseded(lease);
     // Adopts the client's higher lease number: that is how a new replica learns the number of the one it replaces.
-    if (lease > this.#lease.number) this.#lease.raise(lease);
+    if (lease > this.#lease) this.#leaseMark.set(`${lease}\n`);
   }
 
   /** Stores a change. `isSpooled`: the change comes from the node's spool, so its database is not outdated. */
@@ -139,10 +144,10 @@ export class ReplicatedNode {
     const log = this.#requireLog();
     // A log that is behind the node is an error, unless the node's local spool may hold the missing versions.
     if (!this.maySpool) this.#assertLogNotBehindNode();
-    this.#lease.raise(this.#lease.number + 1);
+    this.#leaseMark.set(`${this.#lease + 1}\n`);
     await log.flush();
-    writeRestoredVersion(this.#folder, log.newest);
-    return this.#lease.number;
+    this.#restoredMark.set(String(log.newest ?? ''));
+    return this.#lease;
   }
 
   /** Whether the node may be ahead of this replica. */
@@ -218,12 +223,12 @@ export class ReplicatedNode {
     const damage = this.#log instanceof LedgerholdError ? this.#log.message : undefined;
     return {
       node: this.name,
-      lease: this.#lease.number,
+      lease: this.#lease,
       version: this.#log instanceof WriteLog ? this.#log.newest : undefined,
       committed: this.#log instanceof WriteLog ? this.#log.committed : undefined,
       nodeId: this.#owner,
       newerVersion: this.newerVersion,
-      restoredVersion: readRestoredVersion(this.#folder),
+      restoredVersion: this.#restoredMark.text ? Number(this.#restoredMark.text) : undefined,
       isStopped: this.#stopMark.isSet,
       inVault: readVaultVersion(this.#folder),
       vault: this.maintenance.vault,
@@ -282,6 +287,10 @@ export class ReplicatedNode {
       `this database is old: it has version ${version}, and ${this.name} has reached version ${newerVersion}`,
       'Never start a node with it. Find the newest database, and run `ledgerhold lightning snapshot` with it. If that is lost, `ledgerhold lightning restore` says what can be recovered.',
     );
+  }
+
+  get #lease(): number {
+    return Number(this.#leaseMark.text ?? 1);
   }
 
   #requireLog(): WriteLog {

@@ -1,8 +1,7 @@
-import { closeSync, openSync } from 'node:fs';
 import { findInsertedNodeId, tryReadDatabaseVars } from '../database-vars.ts';
 import { WriteRefused } from '../errors.ts';
 import { getLogPath, getSnapshotPath, listLogFiles } from '../log/files.ts';
-import { readRecordsUntilIncomplete } from '../log/read.ts';
+import { readLogFile } from '../log/read.ts';
 import { RECORD_HEADER_BYTES } from '../log/record.ts';
 
 /** How many log records are searched for the node id. lightningd writes the id within its first ten changes. */
@@ -14,19 +13,14 @@ export function readStoredNodeId(folder: string): string | undefined {
   const stored = snapshot === undefined ? undefined : tryReadDatabaseVars(getSnapshotPath(folder, snapshot))?.nodeId;
   const [first] = logs;
   if (stored !== undefined || first === undefined) return stored;
-  const fd = openSync(getLogPath(folder, first), 'r');
-  try {
-    let owner: string | undefined;
-    let count = 0;
-    for (const { bytes } of readRecordsUntilIncomplete(fd)) {
-      owner = findInsertedNodeId(bytes.subarray(RECORD_HEADER_BYTES)) ?? owner;
-      count += 1;
-      if (count === MAX_RECORDS_TO_SEARCH) break;
-    }
-    return owner;
-  } finally {
-    closeSync(fd);
+  let owner: string | undefined;
+  let count = 0;
+  for (const { bytes } of readLogFile(getLogPath(folder, first))) {
+    owner = findInsertedNodeId(bytes.subarray(RECORD_HEADER_BYTES)) ?? owner;
+    count += 1;
+    if (count === MAX_RECORDS_TO_SEARCH) break;
   }
+  return owner;
 }
 
 /** Throws `WriteRefused` if the replica already stores a database with another node id under this node name. */

@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createDeflate, createInflate, inflateSync } from 'node:zlib';
 import { getErrorMessage } from '../../../core/errors.ts';
+import { sumLengths } from '../log/write-all.ts';
 import { packStatements } from '../statements.ts';
 import { encodeUint32, MAX_FRAME_BYTES } from '../wire.ts';
 import type { ReplicatedNode } from './node.ts';
@@ -161,10 +162,7 @@ class ReferenceSession {
   #sendPacket(type: number, ...payload: readonly Buffer[]): void {
     const header = Buffer.alloc(5);
     header[0] = type;
-    header.writeUInt32BE(
-      payload.reduce((sum, { length }) => sum + length, 0),
-      1,
-    );
+    header.writeUInt32BE(sumLengths(payload), 1);
     this.#socket.write(Buffer.concat([header, ...payload]));
   }
 }

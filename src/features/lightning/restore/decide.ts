@@ -64,5 +64,5 @@ export function decideIfNewestStateRestorable(
   return { kind: 'gone', why, newer: ahead.newest };
 }
 
-const getNewerVersion = (versionA: number, versionB: number): number =>
+export const getNewerVersion = (versionA: number, versionB: number): number =>
   getVersionDelta(versionA, versionB) > 0 ? versionB : versionA;

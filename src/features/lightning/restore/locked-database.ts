@@ -21,16 +21,12 @@ export async function withLockedDatabase<Result>(
 ): Promise<Result> {
   if (await isNodeRunning(folder)) throw new NodeRuns(folder);
   if (!existsSync(file)) throw new DatabaseUnusable(file, 'it does not exist');
-  const database = new DatabaseSync(file);
+  using database = new DatabaseSync(file);
   try {
-    try {
-      // Checkpoints the WAL, or rolls back a journal, left by a crash.
-      database.exec('PRAGMA wal_checkpoint(TRUNCATE); BEGIN IMMEDIATE');
-    } catch (error) {
-      throw new DatabaseUnusable(file, getErrorMessage(error));
-    }
-    return await task();
-  } finally {
-    database.close();
+    // Checkpoints the WAL, or rolls back a journal, left by a crash.
+    database.exec('PRAGMA wal_checkpoint(TRUNCATE); BEGIN IMMEDIATE');
+  } catch (error) {
+    throw new DatabaseUnusable(file, getErrorMessage(error));
   }
+  return await task();
 }

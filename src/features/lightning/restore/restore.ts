@@ -1,6 +1,7 @@
 import { link, lstat, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
+import { ignoreMissingFile } from '../../../io/file-errors.ts';
 import { syncFolder } from '../../../io/system/replace-file.ts';
 import type { Replica } from '../connect.ts';
 import { getVersionDelta } from '../log/decide.ts';
@@ -9,6 +10,7 @@ import { sendRecordsMissingFromReplica } from '../plugin/spooling.ts';
 import type { NewestState } from '../ports.ts';
 import {
   decideIfNewestStateRestorable,
+  getNewerVersion,
   type RestoreDecision,
   type RestoreSourceName,
   type SourceReport,
@@ -84,7 +86,7 @@ export async function restoreNewestDatabase({
     if (spool.hasChanges) await sendSpooledChanges(spool.folder, await connect(lease));
     // The old node may have written until the lease was taken.
     const newest = (await replica.newest()) ?? decision.version;
-    const minVersion = getVersionDelta(newest, decision.version) > 0 ? decision.version : newest;
+    const minVersion = getNewerVersion(newest, decision.version);
     const { isStopped = false, spoolId } = await replica.status();
     // The replica has all that the old spool had, so the restored node starts without it.
     if (spoolId !== undefined) await replica.endSpool(minVersion);
@@ -200,11 +202,7 @@ async function downloadDatabase(
 /** Also rejects a leftover journal or WAL, which SQLite would replay into the new file. */
 async function assertNoDatabaseFiles(databasePath: string): Promise<void> {
   for (const path of [databasePath, `${databasePath}-journal`, `${databasePath}-wal`]) {
-    const found = await lstat(path).catch((error: unknown) => {
-      if (getErrorCode(error) === 'ENOENT') return undefined;
-      throw error;
-    });
-    if (found !== undefined) throw new DatabaseExists(path);
+    if ((await lstat(path).catch(ignoreMissingFile)) !== undefined) throw new DatabaseExists(path);
   }
 }
 

@@ -1,10 +1,12 @@
-import { closeSync, constants, existsSync, openSync, readdirSync, readlinkSync, readSync, statSync } from 'node:fs';
+import { constants, existsSync, readdirSync, readlinkSync, readSync, statSync } from 'node:fs';
 import { chmod, chown, copyFile, link, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { syncFolder } from '../../../io/system/replace-file.ts';
 import { tryReadDatabaseVars } from '../database-vars.ts';
+import { openDescriptor } from '../log/files.ts';
+import { getSqliteCode } from '../log/rebuild.ts';
 import { tryReadProc } from '../plugin/last-plugin.ts';
 import { DatabaseUnusable } from '../restore/locked-database.ts';
 import type { DatabaseState } from './decide.ts';
@@ -20,9 +22,8 @@ export function hasHotJournal(file: string): boolean {
   if (!existsSync(file) || !existsSync(`${file}-journal`)) return false;
   // The journal's first bytes stay zero until the commit begins.
   const first = Buffer.alloc(1);
-  const fd = openSync(`${file}-journal`, 'r');
-  readSync(fd, first);
-  closeSync(fd);
+  using journal = openDescriptor(`${file}-journal`, 'r');
+  readSync(journal.fd, first);
   return first[0] !== 0;
 }
 
@@ -61,8 +62,7 @@ export function inspectDatabase(file: string, isThorough: boolean): DatabaseStat
     if (result !== 'ok') return { kind: 'damaged', why: result.split('\n').at(-1) ?? result, version };
     return version === undefined ? { kind: 'damaged', why: 'it has no data_version' } : { kind: 'sound', version };
   } catch (error) {
-    if (!DAMAGE_CODES.includes(Number((error as { readonly errcode?: number }).errcode) & 0xff))
-      throw new DatabaseUnusable(file, getErrorMessage(error));
+    if (!DAMAGE_CODES.includes(getSqliteCode(error))) throw new DatabaseUnusable(file, getErrorMessage(error));
     return { kind: 'damaged', why: getErrorMessage(error), version };
   }
 }

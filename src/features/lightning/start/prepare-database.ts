@@ -21,6 +21,7 @@ import { sendRecordsMissingFromReplica } from '../plugin/spooling.ts';
 import { lockFolderWithSocket } from '../replica/replica-folder.ts';
 import { DatabaseUnusable, NodeRuns } from '../restore/locked-database.ts';
 import { OlderState } from '../restore/restore.ts';
+import type { Repair } from '../use-cases/json.ts';
 import type { LocalNode } from '../use-cases/local-node.ts';
 import { WAIT_FOR_PEERS_STEP } from '../use-cases/restore-steps.ts';
 import { type DatabaseState, decideStart } from './decide.ts';
@@ -39,16 +40,6 @@ export interface StartupFindings {
   readonly problems: readonly string[];
   /** The checks that could not be done now, one message each. */
   readonly open: readonly string[];
-}
-
-export interface Repair {
-  readonly file: string;
-  readonly reason: string;
-  /** The version of the new database. */
-  readonly version: number;
-  /** Where the old file is. Null if it was empty. */
-  readonly kept: string | null;
-  readonly warnings: readonly string[];
 }
 
 export interface Preparation extends Partial<StartupFindings> {
@@ -120,31 +111,28 @@ async function compareWithReplica(
   const { state, readable, download } = database;
   const spool = getSpoolFolder(node.folder, node.settings.node);
   const spooled = readSpoolSummary(spool)?.versions;
-  const replica = await connectUntilDeadline(ctx, node, waitMs);
-  if (replica instanceof TargetAway) return judgeWithoutReplica(database, replica);
-  try {
-    const ownId = tryReadDatabaseVars(readable)?.nodeId;
-    await replica.report({ nodeId: ownId });
-    const status = await replica.status();
-    const { lease } = node.settings;
-    if (status.lease > lease)
-      return { problems: [await diagnoseNodeRestoredElsewhere(replica, lease, state.version, spooled?.newest)] };
-    const nodeId = ownId ?? (state.kind === 'missing' ? undefined : status.nodeId);
-    const decision = decideStart(state, status, spooled);
-    // lightningd will not be started, so the plugin cannot report this version.
-    if (decision.kind === 'refuse') await replica.report({ version: decision.reached });
-    if (isRecordedSpoolMissing(spool, status)) throw createSpoolMissingError(spool);
-    if (decision.kind === 'refuse') return { nodeId, problems: [decision.problem] };
-    if (download === undefined) return { nodeId, open: [NODE_RUNS] };
-    if (!mayRepair(nodeId)) return { nodeId };
-    if (decision.kind === 'repair') return { nodeId, repair: await repair(ctx, node, database, download, decision) };
-    // An old file beside the journal of a newer one has the newer version, but not its rows.
-    const mustCompareRows =
-      state.kind === 'sound' && (rows || readable !== database.file) && status.version !== undefined;
-    return { nodeId, problems: mustCompareRows ? await compareRows(node, readable, download) : [] };
-  } finally {
-    await replica.close();
-  }
+  const connected = await connectUntilDeadline(ctx, node, waitMs);
+  if (connected instanceof TargetAway) return judgeWithoutReplica(database, connected);
+  await using replica = connected;
+  const ownId = tryReadDatabaseVars(readable)?.nodeId;
+  await replica.report({ nodeId: ownId });
+  const status = await replica.status();
+  const { lease } = node.settings;
+  if (status.lease > lease)
+    return { problems: [await diagnoseNodeRestoredElsewhere(replica, lease, state.version, spooled?.newest)] };
+  const nodeId = ownId ?? (state.kind === 'missing' ? undefined : status.nodeId);
+  const decision = decideStart(state, status, spooled);
+  // lightningd will not be started, so the plugin cannot report this version.
+  if (decision.kind === 'refuse') await replica.report({ version: decision.reached });
+  if (isRecordedSpoolMissing(spool, status)) throw createSpoolMissingError(spool);
+  if (decision.kind === 'refuse') return { nodeId, problems: [decision.problem] };
+  if (download === undefined) return { nodeId, open: [NODE_RUNS] };
+  if (!mayRepair(nodeId)) return { nodeId };
+  if (decision.kind === 'repair') return { nodeId, repair: await repair(ctx, node, database, download, decision) };
+  // An old file beside the journal of a newer one has the newer version, but not its rows.
+  const mustCompareRows =
+    state.kind === 'sound' && (rows || readable !== database.file) && status.version !== undefined;
+  return { nodeId, problems: mustCompareRows ? await compareRows(node, readable, download) : [] };
 }
 
 /** Resolves to the error if the replica stays unreachable. Rejects if waiting cannot help, as with a wrong pin. */
@@ -176,14 +164,10 @@ function judgeWithoutReplica({ file, readable, state }: Inspection, { message }:
 /** Sends the spool's changes to the replica, and downloads its database. Rejects while another node is connected. */
 async function downloadNewest(node: LocalNode, to: string): Promise<number> {
   const spool = getSpoolFolder(node.folder, node.settings.node);
-  const replica = await node.connect(node.settings.lease);
-  try {
-    if (readSpoolSummary(spool)?.versions !== undefined)
-      await sendRecordsMissingFromReplica(readSpooledRecords(spool), replica);
-    return (await replica.download(to)).version;
-  } finally {
-    await replica.close();
-  }
+  await using replica = await node.connect(node.settings.lease);
+  if (readSpoolSummary(spool)?.versions !== undefined)
+    await sendRecordsMissingFromReplica(readSpooledRecords(spool), replica);
+  return (await replica.download(to)).version;
 }
 
 async function repair(

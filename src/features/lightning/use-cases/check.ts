@@ -8,7 +8,8 @@ import { readSettingsIfPresent } from '../plugin/settings.ts';
 import { findSpoolDiskProblem } from '../plugin/spool.ts';
 import { NodeRuns } from '../restore/locked-database.ts';
 import { listConfigProblems } from '../start/config-problems.ts';
-import { type Preparation, prepareDatabase, type Repair, type StartupFindings } from '../start/prepare-database.ts';
+import { type Preparation, prepareDatabase, type StartupFindings } from '../start/prepare-database.ts';
+import type { Repair } from './json.ts';
 import { loadConfiguredNode, loadLightningdConfig, type NodeRequest } from './local-node.ts';
 import { compareHsmSecretWithNodeId, formatSecretRecoveryInstruction } from './secret.ts';
 

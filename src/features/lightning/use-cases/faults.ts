@@ -84,16 +84,12 @@ async function queryReplicaFault(
   spoolAfterSeconds: number | undefined,
 ): Promise<ReplicaFault | undefined> {
   try {
-    const replica = await connectReplica(options);
-    try {
-      const status = await replica.status();
-      // A disconnected node is fine while it is stopped.
-      return !status.connected && (await isNodeRunning(folder))
-        ? createNodeDisconnectedFault(status.node)
-        : (findStatusFault(status) ?? findMissingSpoolFault(folder, status));
-    } finally {
-      await replica.close();
-    }
+    await using replica = await connectReplica(options);
+    const status = await replica.status();
+    // A disconnected node is fine while it is stopped.
+    return !status.connected && (await isNodeRunning(folder))
+      ? createNodeDisconnectedFault(status.node)
+      : (findStatusFault(status) ?? findMissingSpoolFault(folder, status));
   } catch (error) {
     if (!(error instanceof TargetAway)) throw error;
     const then = spoolAfterSeconds === undefined ? 'waits for it' : `continues alone after ${spoolAfterSeconds} s`;

@@ -19,12 +19,9 @@ import { OlderState } from '../restore/restore.ts';
 import { findMissingSpoolFault } from './faults.ts';
 
 /** Closes the connection afterwards. */
-export async function readStatusOnce(replica: Replica): Promise<ReplicaStatus> {
-  try {
-    return await replica.status();
-  } finally {
-    await replica.close();
-  }
+export async function readStatusOnce(connection: Replica): Promise<ReplicaStatus> {
+  await using replica = connection;
+  return await replica.status();
 }
 
 const TIMEOUT_SECONDS = 8;
@@ -83,7 +80,7 @@ export async function testReplica(
   dir: string,
   signal: AbortSignal,
 ): Promise<string> {
-  const replica = await connectReplica({ ...options, lease: 0 });
+  await using replica = await connectReplica({ ...options, lease: 0 });
   const close = () => void replica.close();
   signal.addEventListener('abort', close);
   try {
@@ -101,6 +98,5 @@ export async function testReplica(
     return `version ${version}, ${formatBytes(size)}`;
   } finally {
     signal.removeEventListener('abort', close);
-    await replica.close();
   }
 }

@@ -15,6 +15,7 @@ import {
   restoreNewestDatabase,
 } from '../restore/restore.ts';
 import { readNewestEntry } from '../vault/log.ts';
+import type { DatabaseRestore } from './json.ts';
 import { type LocalNode, loadConfiguredNode, type NodeRequest } from './local-node.ts';
 import { explainLostChannels, listStepsAfterRestore, UNCLEAN_STOP_WARNING } from './restore-steps.ts';
 import { compareHsmSecretWithNodeId } from './secret.ts';
@@ -27,23 +28,6 @@ export interface DatabaseRestoreRequest extends NodeRequest, Pick<LightningResto
   /** The old node's `SPOOLS_FOLDER`. Default: next to the new database. */
   readonly spool?: string;
 }
-
-export interface RestoredState extends Omit<Restored, 'kind'> {
-  readonly status: 'RESTORED';
-  readonly node: string;
-  readonly nodeId: string | null;
-  readonly file: string;
-  readonly warnings: readonly string[];
-  /** What to do before and after starting lightningd. */
-  readonly steps: readonly string[];
-}
-
-export type DatabaseRestore =
-  | RestoredState
-  /** The newest state is lost, so the channels can only be closed. */
-  | { readonly status: 'CLOSE_ONLY'; readonly why: string; readonly directions: readonly string[] }
-  /** These sources are unreachable, and may have a newer state. */
-  | { readonly status: 'PLACE_AWAY'; readonly why: string; readonly places: readonly RestoreSourceName[] };
 
 /** Restores the node's newest database, or nothing: an older one would lose the funds of its channels. */
 export async function restoreDatabase(ctx: BaseContext, request: DatabaseRestoreRequest): Promise<DatabaseRestore> {
@@ -98,7 +82,7 @@ async function openVaultSource(ctx: BaseContext, url: string, { settings }: Loca
   return { place: 'vault', newest: readNewestVaultVersion };
 }
 
-function toRestoredDatabase(local: LocalNode, restored: Restored, lightningdArgs: readonly string[]): RestoredState {
+function toRestoredDatabase(local: LocalNode, restored: Restored, lightningdArgs: readonly string[]): DatabaseRestore {
   const { version, size, sha256, lease, isStopped } = restored;
   const nodeId = tryReadDatabaseVars(local.database)?.nodeId;
   return {

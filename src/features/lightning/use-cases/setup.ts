@@ -1,11 +1,13 @@
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { describeSchemaError } from '../../../core/schema-error.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { PACKAGE_ROOT } from '../../shared/package-root.ts';
+import { UsageError } from '../../shared/usage-error.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../identity.ts';
-import { type PluginSettings, readSettingsIfPresent, SETTINGS_FILE, writeSettings } from '../plugin/settings.ts';
+import { PluginSettings, readSettingsIfPresent, SETTINGS_FILE, writeSettings } from '../plugin/settings.ts';
 import { formatLightningdArgsSuffix, loadLightningdConfig, type NodeRequest } from './local-node.ts';
 
 /** The Linux archive has a launcher that uses its own Node.js. */
@@ -51,6 +53,13 @@ export async function setUpPlugin(ctx: BaseContext, request: PluginSetupRequest)
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const present = (await readSettingsIfPresent(folder)) ?? { node: 'lightning', key: generatePrivateKey(), lease: 1 };
   const settings = mergeSettings(present, request);
+  // Neither the plugin nor the next `setup` could read such a file.
+  const { error } = PluginSettings.safeParse(settings);
+  if (error !== undefined)
+    throw new UsageError(
+      `the settings are not valid: ${describeSchemaError(error)}`,
+      'Correct the option. Nothing was changed.',
+    );
   await writeSettings(folder, settings);
   return {
     file: join(folder, SETTINGS_FILE),

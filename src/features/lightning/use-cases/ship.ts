@@ -12,6 +12,7 @@ import { readReachedVersionIfAhead } from '../replica/newer-version.ts';
 import type { EntryLink } from '../vault/entry.ts';
 import { maintainVault } from '../vault/maintain.ts';
 import { findShippingResumePoint } from '../vault/resume.ts';
+import type { ShipResult } from './json.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -30,22 +31,6 @@ export interface ShipRequest {
   /** Stops as soon as the vault is up to date. */
   readonly once?: boolean;
 }
-
-export type ShipResult =
-  | {
-      readonly status: 'SHIPPED';
-      readonly node: string;
-      readonly vault: string;
-      readonly entries: number;
-      readonly version: number | null;
-    }
-  /** The node has reached `newerVersion`, which neither the replica nor the vault has. */
-  | {
-      readonly status: 'NOT_RESTORABLE';
-      readonly node: string;
-      readonly version: number;
-      readonly newerVersion: number;
-    };
 
 /**
  * Copies a local replica's changes to a vault. Without `once` it retries while the vault is unreachable, and only ever

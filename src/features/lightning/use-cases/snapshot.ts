@@ -23,14 +23,10 @@ export async function uploadStoppedNodeDatabase(ctx: BaseContext, { args }: Node
     ctx.report({ type: 'warning', message });
   }
   const version = await withLockedDatabase(folder, file, async () => {
-    const replica = await connect(settings.lease);
-    try {
-      // Report first, so that the replica knows of this version even if the upload fails.
-      await replica.report(tryReadDatabaseVars(file) ?? {});
-      return await replica.upload(file);
-    } finally {
-      await replica.close();
-    }
+    await using replica = await connect(settings.lease);
+    // Report first, so that the replica knows of this version even if the upload fails.
+    await replica.report(tryReadDatabaseVars(file) ?? {});
+    return await replica.upload(file);
   });
   return { node: settings.node, file, version };
 }

@@ -11,13 +11,9 @@ export type ReplicaHealth = { readonly replica: ReplicaStatus } & (
 /** Queries the replica of this machine's node. Rejects with `TargetAway` if the replica does not answer. */
 export async function queryReplicaHealth(ctx: BaseContext, { args }: NodeRequest): Promise<ReplicaHealth> {
   const { connect, folder } = await loadConfiguredNode(ctx, args);
-  const replica = await connect();
-  try {
-    const status = await replica.status();
-    return evaluateReplicaStatus(status, findMissingSpoolFault(folder, status));
-  } finally {
-    await replica.close();
-  }
+  await using replica = await connect();
+  const status = await replica.status();
+  return evaluateReplicaStatus(status, findMissingSpoolFault(folder, status));
 }
 
 export function evaluateReplicaStatus(replica: ReplicaStatus, localFault?: ReplicaFault): ReplicaHealth {

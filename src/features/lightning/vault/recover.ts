@@ -1,11 +1,11 @@
-import { appendFileSync, closeSync, mkdirSync, openSync, readSync, rmSync, statSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineError } from '../../../core/errors.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { getLogPath, getSnapshotPath, type LogFiles } from '../log/files.ts';
-import { readRecordsUntilIncomplete } from '../log/read.ts';
+import { getLogPath, getSnapshotPath, type LogFiles, openDescriptor } from '../log/files.ts';
+import { readLogFile } from '../log/read.ts';
 import { readVerifiedVersion, rebuildDatabase } from '../log/rebuild.ts';
 import { decodeRecord, RECORD } from '../log/record.ts';
 import { startNewLogFromDatabase } from '../log/reset.ts';
@@ -102,9 +102,8 @@ async function downloadNewestCompleteState(
 /** Whether a SQLite file has as many pages as its header says. */
 function isCompleteDatabase(file: string): boolean {
   const header = Buffer.alloc(100);
-  const fd = openSync(file, 'r');
-  readSync(fd, header, 0, header.length, 0);
-  closeSync(fd);
+  using database = openDescriptor(file, 'r');
+  readSync(database.fd, header, 0, header.length, 0);
   const page = header.readUInt16BE(16);
   return statSync(file).size >= (page === 1 ? 65_536 : page) * header.readUInt32BE(28) && page > 0;
 }
@@ -149,12 +148,7 @@ async function appendUnshippedWritesToLog(
 
 /** Undefined if the log has no write. */
 function readLastWriteVersion(logFile: string): number | undefined {
-  const fd = openSync(logFile, 'r');
-  try {
-    let version: number | undefined;
-    for (const record of readRecordsUntilIncomplete(fd)) if (record.kind === RECORD.write) version = record.version;
-    return version;
-  } finally {
-    closeSync(fd);
-  }
+  let version: number | undefined;
+  for (const record of readLogFile(logFile)) if (record.kind === RECORD.write) version = record.version;
+  return version;
 }

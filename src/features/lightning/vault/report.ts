@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 import type { LightningVaultCheck } from '../ports.ts';
@@ -8,10 +8,8 @@ const VAULT_CHECK_FILE = 'vault.json';
 
 /** Undefined if the file is missing, corrupt, or about another vault than `expectedVaultUrl`. The next check starts over. */
 export function readLastVaultCheckResult(folder: string, expectedVaultUrl?: string): LightningVaultCheck | undefined {
-  const file = join(folder, VAULT_CHECK_FILE);
-  if (!existsSync(file)) return undefined;
   try {
-    const check = JSON.parse(readFileSync(file, 'utf8')) as LightningVaultCheck;
+    const check = JSON.parse(readFileSync(join(folder, VAULT_CHECK_FILE), 'utf8')) as LightningVaultCheck;
     return expectedVaultUrl === undefined || check.url === expectedVaultUrl ? check : undefined;
   } catch {
     return undefined;

@@ -1,6 +1,7 @@
 import type { TemplateKind } from '../../../core/members/format-template.ts';
 import { type BucketOptions, parseBucketSpec } from '../policy/bucket-spec.ts';
-import { buildAwsPolicy, type MemberPolicy } from '../policy/policy.ts';
+import type { MemberPolicy } from '../policy/json.ts';
+import { buildAwsPolicy } from '../policy/policy.ts';
 import { type MemberClient, readOwnStatus } from './member.ts';
 
 /**

@@ -1,7 +1,6 @@
 import * as z from 'zod';
 import { TEMPLATES } from '../../../core/members/format-template.ts';
 import type { Json } from '../../shared/json.ts';
-import type { MemberPolicy } from './policy.ts';
 
 const OneOrMany = z.union([z.string(), z.array(z.string())]);
 
@@ -17,13 +16,17 @@ const IamStatement = z.object({
 export const MemberPolicyJson = z.object({
   network: z.string(),
   member: z.string(),
+  /** The name of the member's bucket. Null if the template chooses the name. */
   bucket: z.string().nullable(),
   prefix: z.string(),
+  /** The ARN of the delivery role. Null on a server other than AWS. */
   role: z.string().nullable(),
   for: z.enum(TEMPLATES),
   template: z.string(),
+  /** The statement that the policy of an existing KMS key needs. */
   keyStatement: IamStatement.optional(),
 });
+export type MemberPolicy = Json<typeof MemberPolicyJson>;
 
 export const InvitationJson = z.object({
   ...MemberPolicyJson.pick({ network: true, member: true, for: true }).shape,
@@ -35,15 +38,4 @@ export const InvitationJson = z.object({
   fingerprint: z.string(),
   /** The text of the file: instructions and template. */
   invitation: z.string(),
-});
-
-export const toMemberPolicyJson = (policy: MemberPolicy): Json<typeof MemberPolicyJson> => ({
-  network: policy.network,
-  member: policy.member,
-  bucket: policy.bucket ?? null,
-  prefix: policy.prefix,
-  role: policy.role ?? null,
-  for: policy.kind,
-  template: policy.template.join('\n'),
-  ...(policy.keyStatement && { keyStatement: policy.keyStatement }),
 });

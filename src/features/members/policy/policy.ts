@@ -1,10 +1,5 @@
 import type { Config } from '../../../config/schema.ts';
-import type { PolicyStatement } from '../../../core/members/bucket-policy.ts';
-import {
-  formatMemberTemplate,
-  formatPrettyJsonAsLines,
-  type TemplateKind,
-} from '../../../core/members/format-template.ts';
+import { formatMemberTemplate, type TemplateKind } from '../../../core/members/format-template.ts';
 import { MemberId } from '../../../core/members/members.ts';
 import {
   buildDeliveryRoleArn,
@@ -25,6 +20,7 @@ import type { BaseContext, Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { getOperatorPartition } from '../open-destination.ts';
 import { assertSpecValid, type BucketOptions, buildBucketSpec } from './bucket-spec.ts';
+import type { MemberPolicy } from './json.ts';
 
 export interface PolicyRequest extends BucketOptions {
   readonly kind: TemplateKind;
@@ -32,20 +28,6 @@ export interface PolicyRequest extends BucketOptions {
   readonly member?: string;
   /** The address of an S3 server other than AWS. */
   readonly endpoint?: string;
-}
-
-export interface MemberPolicy {
-  readonly network: string;
-  readonly member: string;
-  /** The name of the member's bucket. Undefined if the template chooses the name. */
-  readonly bucket: string | undefined;
-  readonly prefix: string;
-  /** The ARN of the delivery role. Undefined on a server other than AWS. */
-  readonly role: string | undefined;
-  readonly kind: TemplateKind;
-  readonly template: readonly string[];
-  /** The statement that the policy of an existing KMS key needs. */
-  readonly keyStatement?: PolicyStatement;
 }
 
 /**
@@ -81,11 +63,11 @@ export function buildAwsPolicy(
   return {
     network,
     member,
-    bucket: spec.bucket,
+    bucket: spec.bucket ?? null,
     prefix: getMemberPrefix(network, member),
     role: buildDeliveryRoleArn({ ...spec, partition }),
-    kind,
-    template,
+    for: kind,
+    template: template.join('\n'),
     ...(keyStatement && { keyStatement }),
   };
 }
@@ -123,7 +105,15 @@ function buildNonAwsPolicy(
   warn(ctx, 'Attach this policy to the user whose keys the deliveries use. The server must support AWS’s policies.');
   warn(ctx, `The policy cannot prevent overwriting: turn on versioning in ${bucket}, so that old versions are kept.`);
   const prefix = getMemberPrefix(network, member);
-  return { network, member, bucket, prefix, role: undefined, kind, template: formatPrettyJsonAsLines(policy) };
+  return {
+    network,
+    member,
+    bucket,
+    prefix,
+    role: null,
+    for: kind,
+    template: JSON.stringify(policy, undefined, 2),
+  };
 }
 
 interface SelectedMember {

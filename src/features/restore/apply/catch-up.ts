@@ -17,7 +17,8 @@ import { resolveTrustedKeys } from '../../../vault/trust.ts';
 import { createDestinationOpener } from '../../members/open-destination.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
-import { ErrorJson, toErrorJson } from '../../shared/error-json.ts';
+import { describeError } from '../../shared/describe-error.ts';
+import { ErrorJson } from '../../shared/error-json.ts';
 import type { Json } from '../../shared/json.ts';
 import { runAsTransfer } from '../../shared/outages.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
@@ -134,7 +135,7 @@ async function tryTakeCopy(job: Job, target: Target, copy: Copy): Promise<Outcom
   } catch (error) {
     job.ctx.signal.throwIfAborted();
     if (!(error instanceof LedgerholdError)) throw error;
-    return { copy, error, result: { url: copy.vault.url, state: 'failed', ...NOTHING, error: toErrorJson(error) } };
+    return { copy, error, result: { url: copy.vault.url, state: 'failed', ...NOTHING, error: describeError(error) } };
   }
 }
 

@@ -5,7 +5,7 @@ import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import { backUpNode } from '../../backup/back-up-node.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
-import { toErrorJson } from '../../shared/error-json.ts';
+import { describeError } from '../../shared/describe-error.ts';
 import { tryRecordResults } from '../../shared/evidence.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { runDrill } from './run-drill.ts';
@@ -71,7 +71,7 @@ export async function testRestore(
   } catch (error) {
     ctx.signal.throwIfAborted();
     // Not even a bug may end the process that takes the backups.
-    const { name, message, remedy } = toErrorJson(error);
+    const { name, message, remedy } = describeError(error);
     await record({ name, message, remedy });
     return { set, outcome: 'not run', reason: `${message}. ${remedy}` };
   }

@@ -1,7 +1,8 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { Context } from '../../shared/context.ts';
-import { ErrorJson, toErrorJson } from '../../shared/error-json.ts';
+import { describeError } from '../../shared/describe-error.ts';
+import { ErrorJson } from '../../shared/error-json.ts';
 import type { Json } from '../../shared/json.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { Receiver } from '../notify.ts';
@@ -21,12 +22,9 @@ export const NotifyTestJson = z.object({
   ),
 });
 
-export interface ReceiverTest {
-  readonly receiver: string;
-  readonly status: 'sent' | 'failed' | 'skipped';
-  readonly reason?: string;
+export type ReceiverTest = Omit<Json<typeof NotifyTestJson>['receivers'][number], 'error'> & {
   readonly error?: LedgerholdError;
-}
+};
 
 const SENT_BY_SNS = 'SNS sends it, not this machine: publish a message to the stack’s topic to test it';
 
@@ -79,5 +77,5 @@ async function testReceiver(ctx: Context, key: string, receiver: Receiver): Prom
 }
 
 export const toNotifyTestJson = (tests: readonly ReceiverTest[]): Json<typeof NotifyTestJson> => ({
-  receivers: tests.map(({ error, ...test }) => ({ ...test, ...(error && { error: toErrorJson(error) }) })),
+  receivers: tests.map(({ error, ...test }) => ({ ...test, ...(error && { error: describeError(error) }) })),
 });

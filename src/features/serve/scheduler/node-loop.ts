@@ -3,7 +3,7 @@ import { isInFuture } from '../../../core/time/future.ts';
 import { toSlot } from '../../../core/time/schedule.ts';
 import { chooseWorkSlot, readCurrentSchedule, type ServedNode } from '../node-schedule.ts';
 import { isPostponed, isSealedWithMoreToExport, runSlotWork, type ServedSlot, type SlotResult } from '../slot-work.ts';
-import { createRunQueue, type RunQueue } from '../turns.ts';
+import type { RunQueue } from '../turns.ts';
 import type { ServePorts } from './ports.ts';
 import { computeBackoffSeconds } from './waiting.ts';
 
@@ -15,9 +15,6 @@ const RECHECK_SECONDS = 60;
 
 /** The longest retry delay once a node answers again. With one more pause, its backup starts within 5 minutes. */
 const ANSWER_SECONDS = 240;
-
-export const createQueueForNodes = (nodes: readonly ServedNode[], { clock, pause }: ServePorts): RunQueue =>
-  createRunQueue(nodes, clock, pause);
 
 /** Works on one node, slot after slot. Retries a slot until its work is done or the next slot is due. */
 export async function runNodeLoop(

@@ -9,7 +9,8 @@ import {
   type SlotResult,
   updateSecondVault,
 } from '../slot-work.ts';
-import { createQueueForNodes, runNewestDueSlot } from './node-loop.ts';
+import { createRunQueue } from '../turns.ts';
+import { runNewestDueSlot } from './node-loop.ts';
 import type { ServePorts } from './ports.ts';
 
 /** Seconds between the deliveries of `serve --once` while runs are still under way. */
@@ -24,7 +25,7 @@ export async function runSchedulerOnce(
   ports: ServePorts,
   signal: AbortSignal,
 ): Promise<{ readonly slots: readonly ServedSlot[]; readonly assessment: Assessment }> {
-  const queue = createQueueForNodes(nodes, ports);
+  const queue = createRunQueue(nodes, ports.clock, ports.pause);
   const slots: ServedSlot[] = [];
   const runs = nodes.map((node) =>
     queue.runAfterReaders(node, signal, async () => void slots.push(...(await runUntilCaughtUp(node, ports, signal)))),

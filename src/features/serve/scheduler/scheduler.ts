@@ -1,11 +1,12 @@
 import { setMaxListeners } from 'node:events';
 import type { ServedNode } from '../node-schedule.ts';
 import { getSlotRun, type ServedSlot } from '../slot-work.ts';
+import { createRunQueue } from '../turns.ts';
 import { createCopyLoop } from './copy-loop.ts';
 import { runDeliveryLoop } from './delivery-loop.ts';
 import { createEvidenceLoop } from './evidence-loop.ts';
 import { createMonitorLoop } from './monitor-loop.ts';
-import { createQueueForNodes, runNodeLoop } from './node-loop.ts';
+import { runNodeLoop } from './node-loop.ts';
 import type { ServePorts } from './ports.ts';
 import { createRepeatableEvent } from './waiting.ts';
 
@@ -21,7 +22,7 @@ export async function runScheduler(
   const abortAllLoops = () => end.abort(signal.reason);
   if (signal.aborted) abortAllLoops();
   signal.addEventListener('abort', abortAllLoops, { once: true });
-  const queue = createQueueForNodes(nodes, ports);
+  const queue = createRunQueue(nodes, ports.clock, ports.pause);
   const monitor = createMonitorLoop(ports, queue, end.signal);
   const sealed = createRepeatableEvent();
   const names = nodes.map(({ name }) => name);

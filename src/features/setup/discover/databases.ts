@@ -207,12 +207,8 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
   const parse = (url: string) => parseConnection({ url, ...(via !== undefined && { via }) });
   const withSession = async <T>(url: string, work: (session: Session) => Promise<T>): Promise<T> => {
     ctx.signal.throwIfAborted();
-    const session = await openSession(parse(url), { environment: ctx.childEnv });
-    try {
-      return await work(session);
-    } finally {
-      await session.close();
-    }
+    await using session = await openSession(parse(url), { environment: ctx.childEnv });
+    return await work(session);
   };
   const given = toDatabaseUrl(address);
   const { host, port, user, database, password } = parse(given);

@@ -7,10 +7,10 @@ import { queryDatabaseNotesForReceipt } from './describe.ts';
 import { watchForWaiter } from './give-way.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from './query-facts.ts';
 import { openSession, queryRequiredValue } from './session.ts';
-import { type Session } from './session-port.ts';
+import type { Session } from './session-port.ts';
 
 /** A snapshot of a database. It stays the same until it is closed. */
-export interface Snapshot {
+export interface Snapshot extends AsyncDisposable {
   /** For `pg_dump --snapshot`, while this is open. */
   readonly id: string;
   /** Such as `15.18 (Debian 15.18-0+deb12u1)`. */
@@ -48,6 +48,7 @@ export async function openSnapshotWithoutNotes(
       queryFacts: createFactsQuerier(session),
       watchForWaiter: (signal) => watchForWaiter(session, connection, signal),
       close: session.close,
+      [Symbol.asyncDispose]: session.close,
     };
   } catch (error) {
     await session.close();
