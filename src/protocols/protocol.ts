@@ -72,6 +72,11 @@ export interface Protocol extends ProtocolOrdering {
     read(role: string, facts: Facts): Reading | { readonly status: 'refused'; readonly reason: string };
     /** The identity alone, which a new node has before its first position. */
     identify?(role: string, facts: Facts): string | undefined;
+    /**
+     * For a role whose counters show only what it has received: the time up to which it has processed that. Not part
+     * of `read`, because an `eventTime` in a backup's reading shortens the time for which its node may be idle.
+     */
+    readonly processed?: { readonly role: string; readonly query: FactQuery; read(facts: Facts): string | undefined };
   };
   /** Readers for artifacts that are not dumps, by `Artifact.content`. */
   readonly contents?: Readonly<Record<string, ContentReader>>;

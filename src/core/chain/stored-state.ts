@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Seq, Sha256 } from '../names.ts';
 import { Artifact } from '../sets/receipts.ts';
+import { isOlderVersion } from '../versions.ts';
 import { BlockRef } from './chain.ts';
 
 /** Describes the data directory that a restore test has built: `states/<node>/<block>_<id>.json`. */
@@ -33,9 +34,7 @@ export const STATES_KEPT = 2;
 
 export const isStateEncrypted = ({ archive }: StoredState): boolean => archive.encodings.at(-1) !== 'zstd';
 
-/** False if either is unknown. */
-export const isOlderVersion = (version: string | undefined, other: string | undefined): boolean =>
-  version !== undefined && other !== undefined && version.localeCompare(other, 'en', { numeric: true }) < 0;
+export { isOlderVersion };
 
 /** With the unpacking of a large state, a recovery then stays within the hour after which `status` warns. */
 export const DEFAULT_IMPORT_BUDGET_SECONDS = 30 * 60;

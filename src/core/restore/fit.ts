@@ -15,7 +15,7 @@ export type Choice =
   | { readonly kind: 'stay' }
   | { readonly kind: 'set'; readonly set: string }
   /** Point-in-time recovery. On RDS, `set` supplies the instance settings; a self-hosted server needs none. */
-  | { readonly kind: 'time'; readonly at: string; readonly set?: string };
+  | { readonly kind: 'time'; readonly at: string; readonly set?: string | undefined };
 
 /** A candidate state of a component: its current one, the one in a set, or a point in time from its log. */
 export interface State {

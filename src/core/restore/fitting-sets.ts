@@ -1,20 +1,16 @@
 import type { Invariant } from '../sets/positions.ts';
 import { buildReaderSourceLinks, type Choice, describeStateConflict, type Part, type ReaderLink } from './fit.ts';
-import { listAffectedPartsReadersFirst } from './network-plan.ts';
-import { findComponentRestorePoint, type RestorePlan } from './plan.ts';
+import { listIdsSourcesFirst, listRestoredParts } from './network-plan.ts';
 
 /** The set or point in time to which a plan restores each database, by component id. */
 export type PlannedChoices = ReadonlyMap<string, Exclude<Choice, { kind: 'stay' }>>;
 
-export function listPlannedChoices(plan: RestorePlan): PlannedChoices {
-  const { node, set, components } = plan;
-  return new Map(
-    components.map(({ component }) => {
-      const at = findComponentRestorePoint(plan, component);
-      return [`${node}/${component}`, at === undefined ? { kind: 'set', set } : { kind: 'time', at }];
-    }),
+export const listPlannedChoices = (plan: Parameters<typeof listRestoredParts>[0]): PlannedChoices =>
+  new Map(
+    listRestoredParts(plan).flatMap(({ node, component, choice }) =>
+      choice.kind === 'set' || choice.kind === 'time' ? [[`${node}/${component}`, choice]] : [],
+    ),
   );
-}
 
 /** Prepends the planned point in time, if any, to a component's states. The time is used in place of a set id. */
 export function prependPlannedPointInTimeState(part: Part, planned: PlannedChoices): Part {
@@ -72,33 +68,23 @@ export function createSetComparison(
     const theirs = parts[side === 'lower' ? upper : lower];
     return [`${mine?.id}: ${describeStateConflict(found, side, `${theirs?.id} of ${otherSetId}`)}`];
   };
-  const describeConflictsWithOtherSets = (setId: string, otherSetIds: readonly string[]): string[] =>
+  const findConflicts: SetComparison['findConflicts'] = (setId, otherSetIds) =>
     otherSetIds.flatMap((other) => links.flatMap((link) => describeLinkConflict(link, setId, other)));
-  const listUsableSetIds = (node: string): string[] => {
+  const listUsable: SetComparison['listUsable'] = (node) => {
     const states = parts.filter((part) => part.node === node).flatMap((part) => part.states);
     const bySet = Map.groupBy(states, ({ choice }) => (choice.kind === 'set' ? choice.set : undefined));
     return [...bySet].flatMap(([set, all]) => (all.every(({ against }) => against === undefined) ? (set ?? []) : []));
   };
-  const chooseNewestConsistentSetPerNode = (
-    nodes: readonly string[],
-    fixedSetIds: readonly string[] = [],
-  ): string[] => {
+  const choose: SetComparison['choose'] = (nodes, fixedSetIds = []) => {
     const chosen: string[] = [];
     for (const node of nodes) {
-      const usable = listUsableSetIds(node);
-      const set =
-        usable.find((each) => describeConflictsWithOtherSets(each, [...fixedSetIds, ...chosen]).length === 0) ??
-        usable[0];
+      const usable = listUsable(node);
+      const set = usable.find((each) => findConflicts(each, [...fixedSetIds, ...chosen]).length === 0) ?? usable[0];
       if (set !== undefined) chosen.push(set);
     }
     return chosen;
   };
-  return {
-    nodes: listNodesSourcesFirst(parts, invariants),
-    listUsable: listUsableSetIds,
-    findConflicts: describeConflictsWithOtherSets,
-    choose: chooseNewestConsistentSetPerNode,
-  };
+  return { nodes: listNodesSourcesFirst(parts, invariants), listUsable, findConflicts, choose };
 }
 
 /** Lists the nodes of these components, with sources before their readers. */
@@ -107,6 +93,6 @@ export function listNodesSourcesFirst(
   invariants: readonly Invariant[],
 ): string[] {
   const across = invariants.filter(({ withinNode }) => withinNode !== true);
-  const ids = listAffectedPartsReadersFirst(parts, across, new Set(parts.map(({ id }) => id))).toReversed();
+  const ids = listIdsSourcesFirst(parts, across);
   return [...new Set(ids.flatMap((id) => parts.find((part) => part.id === id)?.node ?? []))];
 }

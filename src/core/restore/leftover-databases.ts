@@ -64,6 +64,10 @@ export function findLeftoverDatabases(
     });
 }
 
+/** A restore puts the node's name into the names of the databases that it leaves. One node's name may begin another's. */
+export const findNodeInLeftoverName = (database: string, nodes: readonly string[]): string | undefined =>
+  nodes.toSorted((a, b) => b.length - a.length).find((node) => database.includes(`_${node}-`));
+
 /** Whether one restore replaced both old databases, so that they can only be put back together. */
 export const wereReplacedBySameRestore = (one: LeftoverDatabase, other: LeftoverDatabase): boolean =>
   one.kind === 'before' && other.kind === 'before' && one.plan !== null && one.plan === other.plan;

@@ -2,12 +2,12 @@ import * as z from 'zod';
 import { ComponentName, Instant, NetworkName, NodeName } from '../names.ts';
 import { OutsideMembers } from '../sets/outside-members.ts';
 import type { Invariant } from '../sets/positions.ts';
-import { isPairCoveredByInvariant, type Part } from './fit.ts';
+import { type Choice, isPairCoveredByInvariant, type Part } from './fit.ts';
 import { LeftOut } from './left-out.ts';
-import { Command } from './plan.ts';
+import { Command, findComponentRestorePoint, type RestorePlan } from './plan.ts';
 import { ServerRecovery } from './server-steps.ts';
 
-const Choice = z.discriminatedUnion('kind', [
+const StoredChoice = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('stay') }),
   z.strictObject({ kind: z.literal('set'), set: z.string() }),
   /** `set` supplies the settings of a new RDS instance. It is absent for a self-hosted server. */
@@ -29,11 +29,11 @@ export const NetworkPlan = z.strictObject({
         lost: z.boolean(),
         /** `repair`: the component must be recovered in another way. */
         choice: z.discriminatedUnion('kind', [
-          ...Choice.options,
+          ...StoredChoice.options,
           z.strictObject({ kind: z.literal('repair'), how: z.string() }),
         ]),
         /** The states that would have been preferred, and why each was rejected. */
-        rejected: z.array(z.strictObject({ choice: Choice, why: z.string() })),
+        rejected: z.array(z.strictObject({ choice: StoredChoice, why: z.string() })),
       }),
     )
     .min(1),
@@ -90,6 +90,25 @@ export const NetworkPlan = z.strictObject({
 });
 export type NetworkPlan = z.infer<typeof NetworkPlan>;
 
+export type PlanPart = NetworkPlan['parts'][number];
+
+/** A component, and what a plan does with it. */
+export interface ChosenPart extends Pick<PlanPart, 'node' | 'component' | 'role'> {
+  readonly choice: Choice | { readonly kind: 'repair' };
+}
+
+export const goesBack = ({ choice }: ChosenPart): boolean => choice.kind === 'set' || choice.kind === 'time';
+
+/** The components that a plan restores. A node's plan is read as that of a network. */
+export function listRestoredParts(plan: RestorePlan | { readonly parts: readonly ChosenPart[] }): ChosenPart[] {
+  if ('parts' in plan) return plan.parts.filter(goesBack);
+  const { node, set } = plan;
+  return plan.components.map(({ component, role }) => {
+    const at = findComponentRestorePoint(plan, component);
+    return { node, component, role, choice: at === undefined ? { kind: 'set', set } : { kind: 'time', at, set } };
+  });
+}
+
 export type PartRef = Pick<Part, 'id' | 'node' | 'role' | 'reads'>;
 
 /** Lists every pair of a reader and its source that an invariant compares. */
@@ -143,3 +162,7 @@ export function listAffectedPartsReadersFirst(
     );
   return [...affected].toSorted((a, b) => getDownstreamReaderChainLength(a) - getDownstreamReaderChainLength(b));
 }
+
+/** Lists the ids of all parts, sources before their readers. */
+export const listIdsSourcesFirst = (parts: readonly PartRef[], invariants: readonly Invariant[]): string[] =>
+  listAffectedPartsReadersFirst(parts, invariants, new Set(parts.map(({ id }) => id))).toReversed();

@@ -78,6 +78,8 @@ export interface RecoveryStep<Reader = unknown, Actor = Reader> {
   readonly impliedBy?: string;
   /** A person may go on without it, with `--skip`. Never for a step that prevents a fork. */
   readonly isSkippable?: boolean;
+  /** Its title says when there is something to do, which is seldom. So a run shows its directions only on request. */
+  readonly isConditional?: boolean;
   /** The ledger moves again. The last such step ends the recovery time. */
   readonly endsOutage?: boolean;
   /**

@@ -92,25 +92,21 @@ export function buildTimeline(
     }
     return undefined;
   };
-  const findWhereHistoryLeftBranch = (timeMs: number, otherTimeMs: number): Branch | undefined => {
+  const findBranchExit = (timeMs: number, otherTimeMs: number): Branch | undefined => {
     if (branchStarts.length === 0) return undefined;
     const end = getCachedAncestorPath(otherTimeMs).get(getBranchIndex(timeMs));
     if (end === undefined) return findDivergence(timeMs, otherTimeMs);
     return end.at === otherTimeMs ? undefined : end;
   };
-  const listRestoresInEffectAtTime = (time: number): BranchStart[] =>
-    [...getCachedAncestorPath(time).keys()]
-      .flatMap((branch) => branchStarts[branch - 1] ?? [])
-      .filter(({ before }) => before !== true);
+  const listStarts = (time: number): BranchStart[] =>
+    [...getCachedAncestorPath(time).keys()].flatMap((branch) => branchStarts[branch - 1] ?? []);
   return {
     getBranchIndex,
     findDivergence,
+    findBranchExit,
     isAbandoned: (time, now) => time < now && !getCachedAncestorPath(now).has(getBranchIndex(time)),
     listDiscarded: (now) =>
-      [...getCachedAncestorPath(now).keys()]
-        .flatMap((branch) => branchStarts[branch - 1] ?? [])
-        .map(({ at, from, before }) => ({ from: before === true ? from.at : from.at + 1, to: at })),
-    findBranchExit: findWhereHistoryLeftBranch,
-    listRestores: listRestoresInEffectAtTime,
+      listStarts(now).map(({ at, from, before }) => ({ from: before === true ? from.at : from.at + 1, to: at })),
+    listRestores: (time) => listStarts(time).filter(({ before }) => before !== true),
   };
 }

@@ -7,7 +7,7 @@ import { findHealthProblem } from './health.ts';
 import { cantonOrdering } from './ordering.ts';
 import { NODE_TABLE, SEQUENCER_HEIGHT, SEQUENCER_INSTANCES } from './positions.ts';
 import { createPositionReader } from './read.ts';
-import { LEDGER_RELATION_QUERIES, SEQUENCER_RELATION_QUERIES } from './relations.ts';
+import { LEDGER_RELATION_QUERIES, RECORD_TIME_QUERY, readRecordTime, SEQUENCER_RELATION_QUERIES } from './relations.ts';
 import { mediatorReader, ordererReader, participantReader, sequencerReader } from './roles.ts';
 import { SEQUENCED_EVENT_QUERIES } from './synchronizers.ts';
 import { describeSynchronizerUpgradeSinceSet, toLogicalSynchronizerId } from './upgrades.ts';
@@ -82,13 +82,17 @@ export const canton: Protocol = {
       broken: 'the orderer was backed up after its sequencer, but the operators’ manual demands the other order',
     },
   ],
-  positions: createPositionReader([...LEDGER_QUERIES, ...SYNCHRONIZER_QUERIES], {
-    app: anyAppReader,
-    participant: participantReader,
-    mediator: mediatorReader,
-    sequencer: sequencerReader,
-    cantonbft: ordererReader,
-  }),
+  positions: {
+    ...createPositionReader([...LEDGER_QUERIES, ...SYNCHRONIZER_QUERIES], {
+      app: anyAppReader,
+      participant: participantReader,
+      mediator: mediatorReader,
+      sequencer: sequencerReader,
+      cantonbft: ordererReader,
+    }),
+    // A participant that lacks a package goes on receiving events, and calls itself healthy, but processes none.
+    processed: { role: 'participant', query: RECORD_TIME_QUERY, read: (facts) => readRecordTime(facts).eventTime },
+  },
   contents: VOLUME_CONTENTS,
   sameIdentity: [],
   restore: {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { findLeftoverDatabases } from '../../../src/core/restore/leftover-databases.ts';
+import { findLeftoverDatabases, findNodeInLeftoverName } from '../../../src/core/restore/leftover-databases.ts';
 import type { RestoreMark } from '../../../src/core/restore/state.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 
@@ -66,4 +66,10 @@ describe('databases left over from restores', () => {
     // Its own databases may have had other names before.
     expect(left(['db'], comments)).toMatchObject([{ database: 'xa_before_n-1-7' }, { database: 'xa_n-1-8' }]);
   });
+});
+
+test('a leftover belongs to the node in its name, also if the name of another node begins that one', () => {
+  const names = ['app_before_bank-2', 'app_before_bank-2-7', 'app_bank-2-7.2', 'app'];
+  const owners = names.map((name) => findNodeInLeftoverName(name, ['bank', 'bank-2']));
+  expect(owners).toEqual(['bank', 'bank-2', 'bank-2', undefined]);
 });

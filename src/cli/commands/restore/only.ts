@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { ExtractJson, extractComponent } from '../../../features/restore/kinds/file/extract.ts';
 import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
+import { type ComponentSource } from '../../../features/restore/survey/open-component.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
@@ -10,13 +11,10 @@ import { formatExtractedComponent } from '../../render/restore/only.ts';
 import { BINARY_OPTION, GENESIS_OPTION, NO_CHAIN, pickChainOptions } from './client-options.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 
-interface ExtractComponentFlags extends VaultAccess, FenceFlags {
+interface ExtractComponentFlags extends VaultAccess, FenceFlags, ComponentSource {
   readonly lookOnly?: boolean;
   readonly only?: string;
   readonly to?: string;
-  readonly set?: string;
-  readonly node?: string;
-  readonly identity?: string;
 }
 
 /** Defines `restore --only`, which extracts one component. `options.ts` shares these options with the subcommands. */
@@ -40,7 +38,7 @@ export function defineExtractComponentCommand(command: Command, act: HandlerFact
 }
 
 async function runExtractComponent(cli: CliContext, flags: ExtractComponentFlags): Promise<CommandResult> {
-  const { only: component, to, set, node, identity, lookOnly = false } = flags;
+  const { only: component, to, set, node, lookOnly = false } = flags;
   assertSetBelongsToNode(node, set);
   if (component === undefined || to === undefined) {
     throw new UsageError(
@@ -50,14 +48,6 @@ async function runExtractComponent(cli: CliContext, flags: ExtractComponentFlags
   }
   const ctx = await loadVaultContext(cli, flags);
   warnOfIgnoredOptions(ctx, pickChainOptions(flags), NO_CHAIN);
-  const result = await extractComponent(ctx, {
-    component,
-    to,
-    lookOnly,
-    fenced: toFenceConfirmation(flags),
-    ...(set !== undefined && { set }),
-    ...(node !== undefined && { node }),
-    ...(identity !== undefined && { identity }),
-  });
+  const result = await extractComponent(ctx, { ...flags, component, to, lookOnly, fenced: toFenceConfirmation(flags) });
   return { exit: 0, code: 'WRITTEN', data: result, schema: ExtractJson, text: formatExtractedComponent(result) };
 }

@@ -157,21 +157,16 @@ export async function runRestore(
   };
   const result = await askForNewPage(ctx, await vault.run(() => runRecovery(ctx, request)));
   const data = toRecoveryRunJson(result);
+  const output = { code: result.status, data, schema: RecoveryRunJson };
   if (result.status === 'CHECKED') {
     const { recovery, record, checks = [] } = result;
     const isContinued = record.steps.length > 0;
     await warn(recovery, isContinued);
     const text = [...formatRecoveryPreview(recovery, isContinued), ...formatDryRun(checks)];
-    const exit = checks.every(({ state }) => state === 'done') ? 0 : 3;
-    return { exit, code: result.status, data, schema: RecoveryRunJson, text };
+    return { ...output, exit: checks.every(({ state }) => state === 'done') ? 0 : 3, text };
   }
-  return {
-    exit: result.status === 'RECOVERED' ? 0 : 3,
-    code: result.status,
-    data,
-    schema: RecoveryRunJson,
-    text: formatRunResult(data, cli.flags.verbose),
-  };
+  const text = formatRunResult(data, result.pending?.step.isConditional === true && cli.flags.verbose !== true);
+  return { ...output, exit: result.status === 'RECOVERED' ? 0 : 3, text };
 }
 
 async function askForFence(ask: CliContext['ask'], { nodes }: Recovery, network: string): Promise<FenceConfirmation> {

@@ -24,7 +24,7 @@ export function formatDatabaseRestoreDryRun({
       ...formatProblemsWithFixSql('could fail', doubts),
       ...(leftOut === null
         ? ['    with --identity this also shows what would be left out']
-        : formatOmittedObjectsWithSql(leftOut)),
+        : formatProblemsWithFixSql('left out', leftOut)),
     ]),
     isUnused ? 'No program is connected to the databases.' : 'Stop these connections before you apply the plan.',
   ];
@@ -76,7 +76,7 @@ export function renderRestoredDatabases({
       ...lost
         .filter((setting) => !leftOut.some(({ what }) => what.endsWith(` setting ${setting}`)))
         .map((setting) => `    not copied: its setting ${setting}; only a superuser can make it`),
-      ...formatOmittedObjectsWithSql(leftOut),
+      ...formatProblemsWithFixSql('left out', leftOut),
     ]),
     ...(partOf === undefined
       ? [
@@ -111,10 +111,7 @@ export function renderRestoredDatabases({
 /** Longer SQL statements are cut off. `--json` has them in full. */
 const MAX_SQL_LINES = 8;
 
-/** What differs from the captured database, with the SQL that corrects it. */
-const formatOmittedObjectsWithSql = (leftOut: readonly LeftOut[]): string[] =>
-  formatProblemsWithFixSql('left out', leftOut);
-
+/** What differs from the captured database or could fail, with the SQL that corrects it. */
 const formatProblemsWithFixSql = (title: string, problems: readonly LeftOut[]): string[] =>
   problems.flatMap(({ what, why, make }) => {
     const lines = make.split('\n');

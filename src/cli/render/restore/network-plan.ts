@@ -1,4 +1,4 @@
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { type PlanPart } from '../../../core/restore/network-plan.ts';
 import type { NetworkPlanResult } from '../../../features/restore/plan/network/plan-folder.ts';
 import {
   describeAfterStart,
@@ -11,8 +11,6 @@ import {
 } from '../../../features/restore/shared/wording.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import { formatBulletSectionIfAny, formatRecoverySteps } from './steps.ts';
-
-type PlannedPart = NetworkPlan['parts'][number];
 
 export function formatNetworkPlan({ kind, plan, folder, steps, run }: NetworkPlanResult): string[] {
   const { network, parts, servers, waits } = plan;
@@ -44,7 +42,7 @@ export function formatNetworkPlan({ kind, plan, folder, steps, run }: NetworkPla
   ];
 }
 
-function describeRejectedRestorePoint(choice: PlannedPart['rejected'][number]['choice']): string {
+function describeRejectedRestorePoint(choice: PlanPart['rejected'][number]['choice']): string {
   if (choice.kind === 'stay') return 'as it is';
   return choice.kind === 'time' ? `at ${choice.at}` : `from ${choice.set}`;
 }
@@ -52,7 +50,7 @@ function describeRejectedRestorePoint(choice: PlannedPart['rejected'][number]['c
 /** The maximum number of reasons shown for a part. The plan file has all of them. */
 const MAX_REASONS = 3;
 
-function formatRejectedChoices(parts: readonly PlannedPart[]): string[] {
+function formatRejectedChoices(parts: readonly PlanPart[]): string[] {
   const lines = parts.flatMap((part) => {
     const reasons = part.rejected.map(({ choice, why }) => {
       return `${formatPartId(part)} ${describeRejectedRestorePoint(choice)}: ${why}`;

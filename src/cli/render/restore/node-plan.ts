@@ -6,8 +6,9 @@ import { formatMilliseconds, formatTable, formatTimeAgo } from '../../../feature
 import { formatBulletSectionIfAny, formatRecoverySteps } from './steps.ts';
 
 export function formatNodePlan(result: NodePlanResult): string[] {
-  const { plan, names, file, conflicts, network, passedOver, drill, full, now, until, preview, fetchConfig } = result;
+  const { plan, names, file, conflicts, passedOver, drill, full, now, until, preview, fetchConfig } = result;
   const { set, sealedAt, manifest, accepted, components, loses, returns = [], after } = plan;
+  const others = result.otherNodes.map(({ advice }) => advice);
   const applies = listPlacedComponents(plan).length > 0;
   const at = findEarliestRestorePoint(plan);
   const duration = drill
@@ -43,7 +44,7 @@ export function formatNodePlan(result: NodePlanResult): string[] {
     ...formatBulletSectionIfAny('The node recovers these by itself:', returns),
     ...formatBulletSectionIfAny('It loses:', loses),
     ...formatBulletSectionIfAny(formatForkWarning(plan), conflicts),
-    ...formatBulletSectionIfAny(OTHER_NODES_TITLE, network?.aboutOthers ?? []),
+    ...formatBulletSectionIfAny(OTHER_NODES_TITLE, others),
     ...formatRecoverySteps(result.steps, fetchConfig === undefined ? result.run : undefined),
     ...(fetchConfig === undefined
       ? []

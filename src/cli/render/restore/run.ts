@@ -30,14 +30,8 @@ export const formatRecoveryPreview = ({ summary, facts, loses, steps }: Recovery
 
 const OUTCOMES = { ran: '', seen: '', earlier: 'done earlier', confirmed: 'confirmed', skipped: 'skipped' };
 
-/** A step whose title is a question seldom has anything to do, so its procedure waits until somebody asks for it. */
-const formatDirectionsIfDue = (
-  step: Parameters<typeof formatDirections>[0] & { readonly title: string },
-  isVerbose: boolean,
-): string[] =>
-  step.title.startsWith('If ') && !isVerbose
-    ? ['  If it did, do not start it yet: run this again with --verbose to see how.']
-    : formatDirections(step);
+/** In place of the directions of a conditional step. */
+const ASK_FOR_DIRECTIONS = ['  If it did, do not start it yet: run this again with --verbose to see how.'];
 
 export function formatStepEvent(event: StepEvent, isVerbose = false): string[] {
   const { step } = event;
@@ -47,12 +41,13 @@ export function formatStepEvent(event: StepEvent, isVerbose = false): string[] {
     const note = OUTCOMES[event.how] || (event.milliseconds < 1000 ? '' : formatMilliseconds(event.milliseconds));
     return [`  ${event.how === 'skipped' ? '-' : '✓'} ${title}${note && ` (${note})`}`];
   }
+  const directions = event.isConditional && !isVerbose ? ASK_FOR_DIRECTIONS : formatDirections(step);
   const isNew = event.isFirst && (step.by === 'person' || step.by === 'wait');
   return [
     ...(isNew
       ? [
           `  → ${title}${step.by === 'person' ? ': waiting for you' : ''} [${step.id}]`,
-          ...formatDirectionsIfDue(step, isVerbose).map((line) => `    ${line}`),
+          ...directions.map((line) => `    ${line}`),
         ]
       : []),
     ...(event.detail ? [`      ${event.detail}`] : []),
@@ -61,7 +56,7 @@ export function formatStepEvent(event: StepEvent, isVerbose = false): string[] {
 
 export function formatRunResult(
   { nodes, steps, step, recoveryMilliseconds, after }: ReturnType<typeof toRecoveryRunJson>,
-  isVerbose = false,
+  hidesDirections = false,
 ): string[] {
   const names = nodes.join(', ');
   if (step === null) {
@@ -82,7 +77,7 @@ export function formatRunResult(
   return [
     `The recovery of ${names} waits${at < 0 ? '' : ` at step ${at + 1} of ${steps.length}`}: ${step.title}`,
     ...(step.detail ? [`  ${step.detail}`] : []),
-    ...(step.by === 'ledgerhold' ? [] : formatDirectionsIfDue(step, isVerbose)),
+    ...(step.by === 'ledgerhold' ? [] : hidesDirections ? ASK_FOR_DIRECTIONS : formatDirections(step)),
     '',
     step.state === 'unknown'
       ? `No check can tell when that is done. When it is, or if there is nothing to do, run this again with --done ${step.id}`

@@ -1,16 +1,15 @@
 import * as z from 'zod';
 import { listChainCompanionNodes } from '../../../config/payloads.ts';
-import { LeftoverDatabase } from '../../../core/restore/leftover-databases.ts';
-import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
+import { findNodeInLeftoverName, LeftoverDatabase } from '../../../core/restore/leftover-databases.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';
 import { openVault } from '../../shared/vaults.ts';
 import { NotLeftOver } from '../shared/errors.ts';
 import { dropLeftoverDatabases, type FoundDatabase } from '../shared/leftover-databases.ts';
-import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.ts';
 import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
 import { formatRemoveCommand } from '../survey/leftover-databases.ts';
+import { prepareNodeWithNewestSetFallback } from '../survey/parts.ts';
 
 export interface RemoveRequest {
   readonly databases: readonly string[];
@@ -26,19 +25,12 @@ export async function dropNamedLeftoverDatabases(ctx: Context, request: RemoveRe
   const { config } = ctx;
   const vault = await openVault(config.vault, ctx);
   const nodes = [...config.nodes, ...listChainCompanionNodes(config)].map(({ name }) => name);
-  // A restore puts the node's name into the names of the databases that it leaves.
-  const byNode = Map.groupBy(request.databases, (database) => nodes.find((node) => database.includes(`_${node}-`)));
+  const byNode = Map.groupBy(request.databases, (database) => findNodeInLeftoverName(database, nodes));
   const [unknown] = byNode.get(undefined) ?? [];
   if (unknown !== undefined) throw new NotLeftOver(unknown, 'it is not left over from a known restore');
   const databases: FoundDatabase[] = [];
   for (const [name = '', names] of byNode) {
-    const newest = await readManifest(vault, name, await findNewestSetSeq(vault, name));
-    const { node } = await prepareNodeWithCapturedNameFallback(
-      ctx,
-      requireNamedOrOnlyNode(config, name),
-      vault,
-      newest,
-    );
+    const node = await prepareNodeWithNewestSetFallback(ctx, requireNamedOrOnlyNode(config, name), vault);
     const sources = [...(await resolveSourcesWithSuperuserLogin(ctx, node)).values()];
     const { removed, orphans } = await dropLeftoverDatabases(name, names, sources, {
       environment: ctx.childEnv,

@@ -13,7 +13,12 @@ type Place = { readonly step: ListedStep; readonly number: number; readonly of: 
 export type StepEvent = Place &
   (
     | { readonly type: 'acting' }
-    | { readonly type: 'waiting'; readonly detail: string | undefined; readonly isFirst: boolean }
+    | {
+        readonly type: 'waiting';
+        readonly detail: string | undefined;
+        readonly isFirst: boolean;
+        readonly isConditional: boolean;
+      }
     | { readonly type: 'ended'; readonly how: StepOutcome | 'earlier'; readonly milliseconds: number }
   );
 
@@ -115,8 +120,9 @@ function createTurns(run: Run, journal: Journal, options: LoopOptions) {
     done,
     onAct: () => onStep?.({ ...place, type: 'acting' }),
     onWait: (step, detail, isFirst) => {
-      if (step.by === 'person') recent.clear();
-      onStep?.({ ...place, step, type: 'waiting', detail, isFirst });
+      if (step.action === 'person') recent.clear();
+      const isConditional = step.isConditional === true;
+      onStep?.({ ...place, step: toListedStep(step), type: 'waiting', detail, isFirst, isConditional });
     },
   });
 }

@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../../../core/errors.ts';
-import type { ListedStep, StepCheck } from '../../../core/restore/steps.ts';
-import { cannotTell, notDone, toListedStep } from '../../../core/restore/steps.ts';
+import type { StepCheck } from '../../../core/restore/steps.ts';
+import { cannotTell, notDone } from '../../../core/restore/steps.ts';
 import { pause } from '../../../local/timers.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 
@@ -15,7 +15,7 @@ export interface WaitOptions {
 
 export interface Waiter extends WaitOptions {
   readonly run: RunState;
-  readonly onWait: (step: ListedStep, detail: string | undefined, isFirst: boolean) => void;
+  readonly onWait: (step: Step, detail: string | undefined, isFirst: boolean) => void;
 }
 
 /** The step at which a run has stopped. */
@@ -58,8 +58,7 @@ export async function waitForStep<Obstacle = never>(
     const isUnknown = seen.state === 'unknown';
     if (isUnknown && done?.some((id) => id === step.id || id === step.impliedBy) === true) return 'confirmed';
     if (isUnknown ? askDone === undefined : performance.now() >= deadline) return { ...seen, step };
-    if (shown === undefined || shown.detail !== seen.detail)
-      onWait(toListedStep(step), seen.detail, shown === undefined);
+    if (shown === undefined || shown.detail !== seen.detail) onWait(step, seen.detail, shown === undefined);
     shown = seen;
     if (isUnknown) return (await askDone?.()) === true ? ((await findObstacle?.()) ?? 'confirmed') : { ...seen, step };
     await pause(seconds, run.ctx.signal);

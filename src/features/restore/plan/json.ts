@@ -65,19 +65,16 @@ export function toRestorePlanJson(result: RestorePlanResult): Json<typeof Restor
   }
 }
 
-/** Says whether the set's bytes were verified. Both texts are values of the JSON. */
-const describeByteCheck = (wasEveryByteVerified: boolean): Json<typeof NodePlanJson>['bytes'] =>
-  wasEveryByteVerified ? 'proved' : 'not read; apply proves them while it restores';
-
 function toNodePlanJson(result: NodePlanResult): Json<typeof NodePlanJson> {
-  const { plan, file, conflicts, network, passedOver, drill, full, approve, apply, until, runbook: page } = result;
+  const { plan, file, conflicts, otherNodes, passedOver, drill, full, approve, apply, until, runbook: page } = result;
   return {
     file,
     set: plan.set,
     manifest: plan.manifest,
-    bytes: describeByteCheck(full),
+    bytes: full ? 'proved' : 'not read; apply proves them while it restores',
     misfits: conflicts,
-    ...(network && { otherNodes: network.otherNodes, outside: network.outside }),
+    otherNodes: otherNodes.map(({ advice: _, ...other }) => other),
+    outside: plan.outside ?? [],
     passedOver,
     plan,
     steps: result.steps,

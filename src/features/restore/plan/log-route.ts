@@ -1,14 +1,19 @@
-import { LedgerholdError } from '../../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { ServersCrossed } from '../../../core/restore/logged-servers.ts';
 import { listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
+import { NoSafeSet } from '../../../core/restore/objections.ts';
 import { LogMissing } from '../../../core/restore/points.ts';
-import { explainDiscarded, readTimelines } from '../../../vault/sets/discarded.ts';
+import { getStateTime } from '../../../core/sets/ledger-time.ts';
+import { withReadCache } from '../../../vault/verify/read-cache.ts';
 import { readNodeBackupStatus } from '../../backup/node-status.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';
 import { getLogKey, type Points, resolveRestorePoints } from '../kinds/points.ts';
+import { resolveSurveyOptions, surveyWholeNode } from '../survey/choose-set.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
+import { chooseRecovery } from './planner.ts';
+import { getRestoreSettings } from './set-warnings.ts';
 
 /** A plan that a second person must approve stays as it is. */
 export const mayReviewPoints = ({ config }: Context): boolean => (config.restore?.people ?? 1) === 1;
@@ -28,7 +33,7 @@ export async function chooseRoute(
   const logs = await resolvePointsOrReason(ctx, choice, logged);
   const reasons = new Map<string, string | undefined>();
   for (const part of logged)
-    reasons.set(part.id, typeof logs === 'string' ? logs : await explainWhyBackupIsBetter(ctx, part, logs));
+    reasons.set(part.id, typeof logs === 'string' ? logs : await explainWhyBackupIsBetter(ctx, choice, part, logs));
   // Only the sources decide: a reader gets from them what it lacks.
   const readers = listReaderSourcePairs(logged, listInvariants(logged)).map(([reader]) => reader);
   const ofSources = [...reasons].filter(([id]) => !readers.includes(id)).map(([, why]) => why);
@@ -80,16 +85,40 @@ async function resolvePointsOrReason(
 
 async function explainWhyBackupIsBetter(
   ctx: Context,
-  { id, node, component }: ConfiguredPart,
+  request: RestorePlanRequest,
+  part: ConfiguredPart,
   { points, unlogged }: Points,
 ): Promise<string | undefined> {
-  const point = points.get(id);
-  if (point === undefined) return unlogged.get(id);
-  const vault = await ctx.openVault();
-  const capturedAt = (await readNodeBackupStatus(vault, node, ctx.clock.now())).capturedAt[component] ?? '';
+  const point = points.get(part.id);
+  if (point === undefined) return unlogged.get(part.id);
   // Points are whole seconds.
-  const isNewer = Date.parse(capturedAt) >= point.at + 1000;
-  return isNewer && explainDiscarded(await readTimelines(vault, node), capturedAt, ctx.clock.now()) === undefined
-    ? `the newest backup of ${id} is newer than its log`
-    : undefined;
+  const newer = await findBackupTimeAfter(ctx, request, part, point.at + 999);
+  return newer === undefined ? undefined : `the newest backup of ${part.id} is newer than its log`;
+}
+
+/** When a part was captured in the backup that the planner chooses for its node, if that was after `time`. */
+export async function findBackupTimeAfter(
+  ctx: Context,
+  { accept = [] }: RestorePlanRequest,
+  { id, node, component }: ConfiguredPart,
+  time: number,
+): Promise<number | undefined> {
+  const now = ctx.clock.now();
+  const vault = withReadCache(await ctx.openVault());
+  // A restore by the log needs no backup and no key, so the planner is asked only if a backup could be newer.
+  const newest = (await readNodeBackupStatus(vault, node, now)).capturedAt[component];
+  if (newest === undefined || Date.parse(newest) <= time) return undefined;
+  const options = {
+    ...(await resolveSurveyOptions(ctx, { accept }, { vault, now })),
+    ...getRestoreSettings(ctx, node),
+  };
+  const choice = await chooseRecovery(await surveyWholeNode(node, options)).catch(ignoreError(NoSafeSet));
+  const end = choice?.sets[0]?.backup.status.receipts.get(component);
+  const captured = end && Date.parse(getStateTime(end));
+  if (captured !== undefined && captured > time) return captured;
+  ctx.report({
+    type: 'warning',
+    message: `the newest backup of ${id} is newer than its log, but no plan would use it`,
+  });
+  return undefined;
 }

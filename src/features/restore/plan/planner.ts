@@ -4,7 +4,7 @@ import {
   listUnreadPartsNeededForDecision,
 } from '../../../core/restore/choose-states.ts';
 import type { Part } from '../../../core/restore/fit.ts';
-import { listAffectedPartsReadersFirst } from '../../../core/restore/network-plan.ts';
+import { listIdsSourcesFirst } from '../../../core/restore/network-plan.ts';
 import { explainNoSafeSet, type Verdict } from '../../../core/restore/objections.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
@@ -99,9 +99,8 @@ function listRestoredParts(parts: readonly AssessedPart[], { decisions }: Decide
 
 /** A node gets one plan for each of its chosen sets, and one for its points in time. */
 function groupBySet(restored: readonly RestoredPart[], { parts, laws }: RecoverySurvey): ChosenSet[] {
-  const readersFirst = listAffectedPartsReadersFirst(parts, laws, new Set(parts.map(({ id }) => id)));
   const sets = new Map<string, ChosenSet>();
-  for (const id of readersFirst.toReversed())
+  for (const id of listIdsSourcesFirst(parts, laws))
     for (const { part, ...chosen } of restored.filter((each) => each.part.id === id)) {
       const key = `${chosen.backup.id} ${chosen.byLog}`;
       const first: ChosenSet = sets.get(key) ?? chosen;

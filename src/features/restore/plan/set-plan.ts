@@ -134,6 +134,12 @@ async function buildSetPlan(
     ({ component }) => wanted?.includes(component) ?? true,
   );
   for (const { warning } of restored) if (warning !== undefined) ctx.report({ type: 'warning', message: warning });
+  const listNotes = ({ component, notes = [] }: PlannedPart): string[] => [
+    ...listIdentityNotes(set, component),
+    ...restored.flatMap((each) => (each.component === component ? (each.warning ?? []) : [])),
+    ...listUnconfirmedNameNotes(planning, component),
+    ...notes,
+  ];
   const input: PlanInput = {
     id: randomUUID(),
     createdAt: toInstant(now),
@@ -142,12 +148,7 @@ async function buildSetPlan(
     digest: sha256,
     artifacts: Object.fromEntries(set.proof.artifacts.map(({ component, artifact }) => [component, artifact])),
     targets: Object.fromEntries(parts.map(({ component, target }) => [component, target])),
-    notes: mergeNotes(
-      listIdentityNotes(set),
-      Object.fromEntries(restored.flatMap(({ component, warning }) => (warning ? [[component, [warning]]] : []))),
-      listUnconfirmedDatabaseNameNotes(planning),
-      Object.fromEntries(parts.map(({ component, notes = [] }) => [component, notes])),
-    ),
+    notes: Object.fromEntries(parts.map((part) => [part.component, listNotes(part)])),
     accepted: [...accepted],
     protocol: getProtocol(set.manifest.value.protocol),
     ...(fitting && { fitting }),
@@ -196,7 +197,7 @@ async function buildContinuablePlan(
  * Notes on what a new node can do with the captured node's identity. Each appears once, at the last component that has
  * it.
  */
-function listIdentityNotes({ proof: { protocol, receipts } }: VerifiedSet): Record<string, string[]> {
+function listIdentityNotes({ proof: { protocol, receipts } }: VerifiedSet, wanted: string): string[] {
   const components = new Map<string, string>();
   for (const [component, { end }] of receipts) {
     const reading = end?.value.reading;
@@ -204,19 +205,12 @@ function listIdentityNotes({ proof: { protocol, receipts } }: VerifiedSet): Reco
     const note = identity === null ? undefined : protocol?.restore.identityNote?.(identity);
     if (note !== undefined) components.set(note, component);
   }
-  return Object.fromEntries([...components].map(([note, component]) => [component, [note]]));
+  return [...components].flatMap(([note, component]) => (component === wanted ? note : []));
 }
 
-/** Merges notes by component. */
-function mergeNotes(...notesByComponentList: readonly Readonly<Record<string, string[]>>[]): Record<string, string[]> {
-  const entries = Map.groupBy(notesByComponentList.flatMap(Object.entries<string[]>), ([component]) => component);
-  return Object.fromEntries([...entries].map(([component, notes]) => [component, notes.flatMap(([, each]) => each)]));
-}
-
-/** Notes on databases whose names the deployment did not confirm. */
-function listUnconfirmedDatabaseNameNotes({ node, silent }: NodePlanning): Record<string, string[]> {
-  if (node === undefined || silent === undefined) return {};
-  const note = `${silent.message}; the database is the one that the backup was taken from`;
-  const queried = Object.entries(node.node.components).filter(([, { postgres }]) => postgres?.database !== undefined);
-  return Object.fromEntries(queried.map(([component]) => [component, [note]]));
+/** The note on a database whose name the deployment did not confirm. */
+function listUnconfirmedNameNotes({ node, silent }: NodePlanning, component: string): string[] {
+  const { postgres } = node?.node.components[component as ComponentName] ?? {};
+  if (silent === undefined || postgres?.database === undefined) return [];
+  return [`${silent.message}; the database is the one that the backup was taken from`];
 }

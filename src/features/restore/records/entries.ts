@@ -11,15 +11,16 @@ export interface GuardContext {
   readonly vault: Vault;
 }
 
-/** Signs and stores an entry that decides which runs of a node are refused. */
+/** Signs and stores an entry of this user, such as one that decides which runs of a node are refused. */
 export async function appendSignedBackupGuardEntry(
   { ctx, vault }: GuardContext,
-  entry: Pick<RestoreEntry, 'node' | 'act' | 'plan' | 'planned' | 'sources'>,
+  entry: Pick<RestoreEntry, 'node' | 'act' | 'plan' | 'planned' | 'sources' | 'set' | 'manifest' | 'databases'> &
+    Partial<Pick<RestoreEntry, 'at'>>,
 ): Promise<void> {
   await appendRestoreEntry(vault, await openSigner(ctx), {
+    at: toInstant(ctx.clock.now()),
     ...entry,
     network: NetworkName.parse(ctx.config.network),
-    at: toInstant(ctx.clock.now()),
     user: ctx.actor,
     by: ctx.actor,
   });

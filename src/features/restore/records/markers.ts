@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
-import { listAffectedPartsReadersFirst, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { type ChosenPart, goesBack, listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { listComponentRestores } from '../../../core/restore/restore-log.ts';
 import { isPausingBackups } from '../../../core/restore/run-record.ts';
@@ -12,14 +12,11 @@ import type { BaseContext, Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
 import { PlanUnreadable, readCheckablePlan } from '../shared/plan-file.ts';
-import { listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
+import { formatPartId } from '../shared/wording.ts';
+import { listAffectedDatabases, listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { appendSignedBackupGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
 import { findOpenRecovery } from './open-recovery.ts';
-
-type PlannedPart = NetworkPlan['parts'][number];
-
-const listRolledBackParts = ({ parts }: NetworkPlan): PlannedPart[] =>
-  parts.filter(({ choice }) => choice.kind === 'set' || choice.kind === 'time');
+import { readLastAct } from './record.ts';
 
 /**
  * Blocks the backups of all nodes that the network plan rolls back. Does nothing for a standalone plan, or one that is
@@ -34,10 +31,7 @@ export async function blockBackupsForNetworkRestore(
   if (plan.partOf === undefined) return;
   await warnOnFailure(ctx, 'backups of the nodes to restore are not blocked, so keep them stopped', async () => {
     const digest = computePlanDigest(plan);
-    const last = (await readRestoreLog(vault, plan.node)).findLast(
-      (entry) => entry.plan === digest && (entry.act === 'restored' || entry.act === 'undone'),
-    );
-    if (last?.act === 'restored') return;
+    if ((await readLastAct(vault, plan)) === 'restored') return;
     const network = await readAdjacentNetworkPlan(ctx, plan, nodePlanFile);
     if (network === undefined) {
       ctx.report({
@@ -45,7 +39,7 @@ export async function blockBackupsForNetworkRestore(
         message: `its ${plan.partOf} is not next to ${nodePlanFile}, so only the backups of ${plan.node} are refused from now on`,
       });
     }
-    const nodes = network === undefined ? [plan.node] : listRolledBackParts(network).map(({ node }) => node);
+    const nodes = network === undefined ? [plan.node] : listRestoredParts(network).map(({ node }) => node);
     const about = network === undefined ? digest : sha256(toCanonicalBytes(network));
     for (const node of new Set(nodes)) {
       if ((await buildBackupGuardFromRestoreLog(vault, node)).unfinished?.planned === plan.createdAt) continue;
@@ -70,19 +64,13 @@ export async function unblockBackupsIfRestoreComplete(
   if (forks.length > 0) return;
   await warnOnFailure(ctx, 'backups of the restored nodes may still be refused', async () => {
     const vault = await openPlanVault(ctx, plan);
-    const goingBack = listRolledBackParts(plan);
+    const goingBack = listRestoredParts(plan);
     if (open.length > 0 && (await countPartsRestoredByPlan(vault, plan)) < goingBack.length) return;
     // Include unchanged parts that were compared: an earlier plan, which this one supersedes, may have restored them.
-    const configured = listConfiguredDatabasesWithInvariants(ctx);
-    const moved = new Set(goingBack.map(({ node, component }) => `${node}/${component}`));
-    const compared = new Set([
-      ...moved,
-      ...listAffectedPartsReadersFirst(configured, listInvariants(configured), moved),
-    ]);
-    const nodes = plan.parts.filter(({ node, component }) => compared.has(`${node}/${component}`));
-    const isPlannedNoLaterThanThisPlan = (planCreatedAt: string) =>
-      Date.parse(planCreatedAt) <= Date.parse(plan.createdAt);
-    await recordRestoreEndedForNodes({ ctx, vault }, nodes, isPlannedNoLaterThanThisPlan);
+    const moved = new Set(goingBack.map(formatPartId));
+    const compared = listAffectedDatabases(listConfiguredDatabasesWithInvariants(ctx), moved).map(({ id }) => id);
+    const nodes = plan.parts.filter((part) => goesBack(part) || compared.includes(formatPartId(part)));
+    await recordRestoreEndedForNodes({ ctx, vault }, nodes, (at) => Date.parse(at) <= Date.parse(plan.createdAt));
   });
 }
 
@@ -99,13 +87,13 @@ export async function unblockBackupsIfAllUndone(
     // Keep backups blocked if the plan restores whole servers: no record shows whether the operator has undone that.
     if (network === undefined || network.servers !== undefined || (await countPartsRestoredByPlan(vault, network)) > 0)
       return;
-    await recordRestoreEndedForNodes(context, listRolledBackParts(network), (planned) => planned === plan.createdAt);
+    await recordRestoreEndedForNodes(context, listRestoredParts(network), (planned) => planned === plan.createdAt);
   });
 }
 
 async function recordRestoreEndedForNodes(
   context: GuardContext,
-  parts: readonly PlannedPart[],
+  parts: readonly ChosenPart[],
   shouldEndRestore: (planCreatedAt: string) => boolean,
 ): Promise<void> {
   const { ctx, vault } = context;
@@ -124,7 +112,7 @@ async function recordRestoreEndedForNodes(
 /** How many parts the log shows as restored from the plan's sets since it was made, and not undone. */
 async function countPartsRestoredByPlan(vault: Vault, plan: NetworkPlan): Promise<number> {
   let count = 0;
-  for (const { node, component, choice } of listRolledBackParts(plan)) {
+  for (const { node, component, choice } of listRestoredParts(plan)) {
     const last = listComponentRestores(component, await readRestoreLog(vault, node)).findLast(
       ({ undone }) => undone === undefined,
     );

@@ -1,6 +1,5 @@
 import { toCanonicalBytes } from '../../../core/canonical.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { formatSetId, NetworkName, NodeName, toInstant } from '../../../core/names.ts';
+import { formatSetId, NodeName, toInstant } from '../../../core/names.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
@@ -8,16 +7,15 @@ import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
-import {
-  appendRestoreEntry,
-  appendRestoreEntryForPlan,
-  computePlanDigest,
-  readRestoresNewestFirst,
-} from '../../../vault/restores.ts';
+import { appendRestoreEntryForPlan, computePlanDigest, readRestoresNewestFirst } from '../../../vault/restores.ts';
+import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { openSigner } from '../../shared/config.ts';
-import type { BaseContext, Context } from '../../shared/context.ts';
+import type { Context } from '../../shared/context.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import type { Promoted } from '../failover/check.ts';
+import { appendSignedBackupGuardEntry, warnOnFailure } from './entries.ts';
+
+const UNRECORDED = 'the vault has no record of this';
 
 /**
  * Records in the vault that a plan was applied or undone, unless that is recorded already. Only warns if this fails:
@@ -29,14 +27,12 @@ export async function tryRecordRestore(
   plan: RestorePlan,
   { by = ctx.actor, ...done }: Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined },
 ): Promise<void> {
-  try {
+  await warnOnFailure(ctx, UNRECORDED, async () => {
     const newest = await findNewestRestoreOfDatabases(vault, plan.node, done.databases);
     if (newest?.act === done.act && newest.plan === computePlanDigest(plan)) return;
     const at = toInstant(ctx.clock.now());
     await appendRestoreEntryForPlan(vault, await openSigner(ctx), plan, { ...done, at, user: ctx.actor, by });
-  } catch (error) {
-    warnNotRecorded(ctx, error);
-  }
+  });
 }
 
 /** The newest entry about one of these databases. Another plan may have restored the node's other ones since. */
@@ -53,15 +49,19 @@ async function findNewestRestoreOfDatabases(
   return undefined;
 }
 
-function warnNotRecorded(ctx: BaseContext, error: unknown): void {
-  if (!(error instanceof LedgerholdError)) throw error;
-  ctx.report({ type: 'warning', message: `the vault has no record of this: ${error.message}. ${error.remedy}` });
+/** Whether the log last shows a plan as applied or as undone. */
+export async function readLastAct(vault: Vault, plan: RestorePlan): Promise<RestoreEntry['act'] | undefined> {
+  const digest = computePlanDigest(plan);
+  const own = (await readRestoreLog(vault, plan.node)).filter((entry) => entry.plan === digest);
+  return own.findLast(({ act }) => act === 'restored' || act === 'undone')?.act;
 }
 
 /** A database that a person changed by hand, so that `restore apply` has not recorded it. */
 interface RecordedPart {
   readonly node: NodeName;
-  readonly database: NonNullable<RestoreEntry['databases']>[number];
+  readonly component: string;
+  /** The time or position that it went back to. */
+  readonly has?: Pick<NonNullable<RestoreEntry['databases']>[number], 'to' | 'position'> | undefined;
   /** The time to record for the change, in milliseconds since 1970. */
   readonly at: number;
 }
@@ -70,9 +70,7 @@ interface RecordedPart {
 export async function recordRestoredServers(ctx: Context, plan: NetworkPlan): Promise<void> {
   const at = ctx.clock.now().getTime();
   const restored = plan.parts.flatMap(({ node, component, choice }) =>
-    choice.kind === 'time' && choice.set === undefined
-      ? [{ node, at, database: { component, database: component, keptAs: null, to: choice.at } }]
-      : [],
+    choice.kind === 'time' && choice.set === undefined ? [{ node, component, at, has: { to: choice.at } }] : [],
   );
   await appendMissingRestoreEntries(ctx, plan, 'restored', restored);
 }
@@ -83,9 +81,7 @@ export async function recordPromotedStandbys(
   plan: FailoverPlan,
   promoted: readonly Promoted[],
 ): Promise<void> {
-  const parts = promoted.flatMap(({ node, component, at, has }) =>
-    has === undefined ? [] : [{ node, at, database: { component, database: component, keptAs: null, ...has } }],
-  );
+  const parts = promoted.filter(({ has }) => has !== undefined);
   await appendMissingRestoreEntries(ctx, plan, 'restored', parts);
 }
 
@@ -98,7 +94,7 @@ export async function recordConsistentReaders(
   const at = ctx.clock.now().getTime();
   const readers = [...new Set(readerPartIds)].map((id) => {
     const [node, component = ''] = id.split('/');
-    return { node: NodeName.parse(node), at, database: { component, database: component, keptAs: null } };
+    return { node: NodeName.parse(node), component, at };
   });
   await appendMissingRestoreEntries(ctx, plan, 'fits', readers);
 }
@@ -112,43 +108,18 @@ async function appendMissingRestoreEntries(
 ): Promise<void> {
   if (partsToRecord.length === 0) return;
   const digest = sha256(toCanonicalBytes(plan));
-  try {
+  await warnOnFailure(ctx, UNRECORDED, async () => {
     const vault = await openWritableVault(ctx.config.vault, ctx);
     for (const [node, parts] of Map.groupBy(partsToRecord, (each) => each.node)) {
-      const recorded = await listRecordedComponents(vault, node, digest, act);
-      const missing = parts.filter(({ database }) => !recorded.has(database.component));
+      const own = (await readRestoreLog(vault, node)).filter((entry) => entry.plan === digest && entry.act === act);
+      const recorded = own.flatMap(({ databases = [] }) => databases.map(({ component }) => component));
+      const missing = parts.filter(({ component }) => !recorded.includes(component));
       if (missing.length === 0) continue;
       const newest = await readManifest(vault, node, await findNewestSetSeq(vault, node));
       const set = newest && { set: formatSetId(node, newest.value.seq), manifest: newest.sha256 };
-      const at = new Date(Math.max(...missing.map((each) => each.at)));
-      await appendRestoreEntry(vault, await openSigner(ctx), {
-        network: NetworkName.parse(ctx.config.network),
-        node,
-        ...set,
-        plan: digest,
-        act,
-        at: toInstant(at),
-        user: ctx.actor,
-        by: ctx.actor,
-        databases: missing.map(({ database }) => database),
-      });
+      const at = toInstant(new Date(Math.max(...missing.map((each) => each.at))));
+      const databases = missing.map(({ component, has }) => ({ component, database: component, keptAs: null, ...has }));
+      await appendSignedBackupGuardEntry({ ctx, vault }, { node, ...set, plan: digest, act, at, databases });
     }
-  } catch (error) {
-    warnNotRecorded(ctx, error);
-  }
-}
-
-/** The components that a plan has an entry for. */
-async function listRecordedComponents(
-  vault: Vault,
-  node: NodeName,
-  planDigest: string,
-  act: RestoreEntry['act'],
-): Promise<ReadonlySet<string>> {
-  const found = new Set<string>();
-  for await (const { value } of readRestoresNewestFirst(vault, node)) {
-    if (value.plan === planDigest && value.act === act)
-      for (const { component } of value.databases ?? []) found.add(component);
-  }
-  return found;
+  });
 }

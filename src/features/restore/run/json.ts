@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { StepOutcome } from '../../../core/restore/run-record.ts';
+import { findOutcome, StepOutcome } from '../../../core/restore/run-record.ts';
 import { CheckedStep, ListedStep, toListedStep } from '../../../core/restore/steps.ts';
 import type { Json } from '../../shared/json.ts';
 import { ApplyJson, toApplyJson } from '../apply/json.ts';
@@ -16,7 +16,7 @@ export const RecoveryRunJson = z.object({
   steps: z.array(ListedStep.extend({ outcome: StepOutcome.nullable() })),
   /** The step at which the run has stopped. `unknown`: no check can tell, so it needs `--done`. */
   step: ListedStep.extend({
-    state: z.enum(['done', 'not-done', 'unknown']),
+    state: CheckedStep.shape.state,
     detail: z.string().nullable(),
     isSkippable: z.boolean(),
   }).nullable(),
@@ -45,7 +45,7 @@ export const toRecoveryRunJson = ({
   loses: [...recovery.loses],
   steps: recovery.steps.map((step) => ({
     ...toListedStep(step),
-    outcome: step.id === pending?.step.id ? null : (record.steps.find(({ id }) => id === step.id)?.how ?? null),
+    outcome: step.id === pending?.step.id ? null : (findOutcome(record, step.id) ?? null),
   })),
   step:
     pending === undefined

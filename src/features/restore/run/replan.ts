@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { type ChosenPart, listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { PointChoice } from '../../../core/restore/point-choice.ts';
 import type { RecoveryOptions } from '../../../core/restore/run-record.ts';
 import type { Context } from '../../shared/context.ts';
@@ -9,18 +10,16 @@ import type { RunnablePlan, Step } from '../contracts/recovery.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { mayReviewPoints } from '../plan/log-route.ts';
 import { type Journal, openJournal, type RunEntry } from '../records/journal.ts';
-import { listRestoredChoices, type PlanSuperseded } from '../steps/points.ts';
+import { type PlanSuperseded } from '../steps/points.ts';
 import { loadPlan, packPlan } from './plans.ts';
 import { planBestRoute } from './route.ts';
 
-const listChoices = (plan: RunnablePlan) =>
-  plan.format === 'ledgerhold/restore-plan/1' || plan.format === 'ledgerhold/network-restore-plan/1'
-    ? [...listRestoredChoices(plan).values()]
-    : [];
+const listParts = (plan: RunnablePlan): ChosenPart[] =>
+  'components' in plan || 'parts' in plan ? listRestoredParts(plan) : [];
 
 /** What a run keeps of the request for its own plan, if that has points in time. */
 export function keepPointChoice(ctx: Context, plan: RunnablePlan, choice: RestorePlanRequest): RecoveryOptions {
-  if (!mayReviewPoints(ctx) || !listChoices(plan).some(({ kind }) => kind === 'time')) return {};
+  if (!mayReviewPoints(ctx) || !listParts(plan).some((part) => part.choice.kind === 'time')) return {};
   const given = Object.entries(choice).filter(([, value]) => value !== undefined);
   return { points: PointChoice.parse({ at: 'latest', ...Object.fromEntries(given) }) };
 }
@@ -48,8 +47,7 @@ export async function replacePlan(
     await planBestRoute(ctx, { ...request, out, ...(identity !== undefined && { identity }) }),
   );
   const { record } = journal;
-  const added =
-    'restores' in next.plan ? next.plan.parts.filter(({ choice }) => 'set' in choice || 'at' in choice) : [];
+  const parts = listParts(next.plan);
   // A stop command may fail if it runs twice. Every other step is looked at again.
   const stops = steps.filter(
     ({ phase, action, requires }) => phase === 'stop' && typeof action !== 'function' && !requires,
@@ -58,13 +56,13 @@ export async function replacePlan(
     state: 'stopped',
     file: ctx.resolvePath(next.file),
     files: await packPlan(ctx, next),
-    nodes: [...new Set([...record.nodes, ...added.map((part) => part.node)])],
+    nodes: [...new Set([...record.nodes, ...parts.map((part) => part.node)])],
     steps: record.steps.filter(
       ({ id, how }) => stops.some((step) => step.id === id) || (how === 'skipped' && id === 'last-commits'),
     ),
     notes: { ...record.notes, ...notes },
   });
-  return { file: next.file, isWider: listChoices(next.plan).length > listChoices(plan).length };
+  return { file: next.file, isWider: parts.length > listParts(plan).length };
 }
 
 /** Frees the plan's path, and returns it. The record follows the old plan, so that a run that is killed here goes on. */

@@ -93,13 +93,6 @@ export const ResumedBackupsJson = z.object({
   replaced: Addresses,
 });
 
-export function toResumedBackupsJson({
-  node,
-  ended,
-  abandoned,
-  reused,
-  replaced,
-}: ResumedBackups): Json<typeof ResumedBackupsJson> {
-  const toAddress = ({ component, at }: Move) => ({ component, at });
-  return { node, ended, abandoned: [...abandoned], reused: reused.map(toAddress), replaced: replaced.map(toAddress) };
-}
+/** The schema drops what is not part of the JSON. */
+export const toResumedBackupsJson = (result: ResumedBackups): Json<typeof ResumedBackupsJson> =>
+  ResumedBackupsJson.parse(result);

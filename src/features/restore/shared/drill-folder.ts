@@ -1,5 +1,4 @@
 import { tmpdir } from 'node:os';
-import { LedgerholdError } from '../../../core/errors.ts';
 import { getKindOfArtifact } from '../../../core/kinds/kinds.ts';
 import { findPgBackRestReference } from '../../../core/sets/pgbackrest.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
@@ -8,6 +7,7 @@ import { removeAbandonedTestFolders, withTestFolder } from '../../../local/test-
 import { readIfIntact } from '../../../vault/documents.ts';
 import { readManifest } from '../../../vault/manifests.ts';
 import type { VaultContext } from '../../shared/context.ts';
+import { findValidConfig } from '../../shared/vaults.ts';
 
 /** Runs a restore test, scheduled or manual, in a guarded folder below `dir` or the config's. Rejects like `withTestFolder`. */
 export async function withDrillFolder<T>(
@@ -24,14 +24,9 @@ export async function withDrillFolder<T>(
 
 /** The config says which disk has room on this machine, so it also counts for a vault that is named with `--vault`. */
 export function getTestParentFolder(ctx: VaultContext): string {
-  try {
-    const loaded = ctx.findConfig();
-    return loaded?.path(loaded.config.restoreTests?.dir ?? tmpdir()) ?? tmpdir();
-  } catch (error) {
-    if (!(error instanceof LedgerholdError)) throw error;
-    // A test with `--vault` needs no valid config.
-    return tmpdir();
-  }
+  // A test with `--vault` needs no valid config.
+  const loaded = findValidConfig(ctx);
+  return loaded?.path(loaded.config.restoreTests?.dir ?? tmpdir()) ?? tmpdir();
 }
 
 /** Deletes the decrypted data that the tests of a killed process have left. A test without the config uses the system's folder. */

@@ -9,6 +9,7 @@ import { resolveTrustedKeys, type Trust } from '../../../vault/trust.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { parseRequestTime } from '../../shared/request-time.ts';
 import { findValidConfig } from '../../shared/vaults.ts';
+import { type RestorePlanRequest } from '../contracts/request.ts';
 
 export const NewerSignerUnknown = defineError(
   'NewerSignerUnknown',
@@ -22,12 +23,7 @@ export const NewerSignerUnknown = defineError(
   ],
 );
 
-interface Choice {
-  readonly node?: string;
-  readonly lost?: readonly string[];
-  readonly set?: string;
-  readonly to?: string;
-  readonly at?: string;
+interface Choice extends Pick<RestorePlanRequest, 'node' | 'lost' | 'set' | 'to' | 'at'> {
   /** The operator has chosen to pass over newer backups under an unknown key. */
   readonly older?: boolean;
 }

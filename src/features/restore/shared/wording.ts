@@ -1,4 +1,4 @@
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { type NetworkPlan, type PlanPart } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { ListedStep } from '../../../core/restore/steps.ts';
 import { describeActionsForOutsideMembers } from '../../../core/sets/outside-members.ts';
@@ -12,8 +12,6 @@ export const OTHER_NODES_TITLE =
 
 export const formatForkWarning = ({ node }: RestorePlan): string =>
   `Do not apply this plan alone: the network would fork. Make one with \`ledgerhold restore plan --lost ${node}\`.`;
-
-type PlannedPart = NetworkPlan['parts'][number];
 
 export const OUTSIDE_MEMBERS_TITLE = 'Check the members that are not in the config';
 
@@ -32,10 +30,10 @@ export const SERVER_TROUBLESHOOTING = [
   'To go back, stop the nodes and PostgreSQL, and start it with the old data folder.',
 ];
 
-export const formatPartId = ({ node, component }: Pick<PlannedPart, 'node' | 'component'>): string =>
+export const formatPartId = ({ node, component }: Pick<PlanPart, 'node' | 'component'>): string =>
   `${node}/${component}`;
 
-export function describePlannedPart({ lost, choice }: PlannedPart): string {
+export function describePlannedPart({ lost, choice }: PlanPart): string {
   if (choice.kind === 'stay') return 'stays as it is';
   if (choice.kind === 'repair') return 'needs a repair';
   if (choice.kind === 'time') return `${lost ? 'comes back' : 'survives, but goes back'} to ${choice.at}, by its log`;

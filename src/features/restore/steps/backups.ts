@@ -3,6 +3,7 @@ import { isChainNode } from '../../../config/order.ts';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
 import type { NodeName } from '../../../core/names.ts';
 import type { ServiceControl } from '../../../core/restore/deployments.ts';
+import { listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { PAUSE_STEP, RESUME_STEP } from '../../../core/restore/run-record.ts';
 import { byHand } from '../../../core/restore/steps.ts';
 import { sha256 } from '../../../io/digest.ts';
@@ -76,12 +77,13 @@ async function resumeBackups(ctx: Context, plan: RunnablePlan, nodes: readonly N
     const { unfinished } = await buildBackupGuardFromRestoreLog(vault, node);
     if (unfinished !== undefined && unfinished.lost === undefined)
       await appendSignedBackupGuardEntry({ ctx, vault }, { node, act: 'ended', plan: unfinished.plan });
-    const restored =
-      'parts' in plan
-        ? plan.parts.filter((part) => part.node === node && ['set', 'time'].includes(part.choice.kind))
-        : [];
+    const restored = 'parts' in plan || 'components' in plan ? listRestoredParts(plan) : [];
     // What a person has restored leaves no entry in the log.
-    await markRestored({ ctx, vault }, node, 'components' in plan ? plan.components : restored);
+    await markRestored(
+      { ctx, vault },
+      node,
+      restored.filter((part) => part.node === node),
+    );
   }
 }
 

@@ -1,12 +1,28 @@
+import { type RestorePlan } from '../../../core/restore/plan.ts';
+import { quoteShellPath } from '../../../core/shell-quote.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
+import { type VaultContext } from '../../shared/context.ts';
 import type { Recovery, RunState, Step } from '../contracts/recovery.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 import { isWaitPending } from '../survey/waits.ts';
 import { readWaits } from './waits.ts';
 
-/** A plan's command for the wait names the plan's file, so no ledger can list it. */
+/** The released plan formats have an item as text alone, so this one is known by its end: today's, or that of earlier plans. */
+const WAIT_ITEM = {
+  endings: ['exits when your apps may submit to the ledger again.', 'exits when commands can be submitted again.'],
+  scope: { role: 'participant', settledBy: 'catch-up' },
+};
+
+/** The item with the command that waits, if a restored part has a wait. It names the plan's file, so no ledger can list it. */
+export function listWaitItems(ctx: VaultContext, { protocol, components }: RestorePlan, file: string): string[] {
+  const { waits = [] } = getProtocol(protocol).restore;
+  if (!waits.some(({ role }) => components.some((each) => each.role === role))) return [];
+  return [`\`${ctx.formatCommand(['restore', 'check', quoteShellPath(file), '--wait'])}\` ${WAIT_ITEM.endings[0]}`];
+}
+
 const findScope = (item: string, { protocol }: RecoveredNode) =>
-  item.includes('--wait`') ? { role: 'participant', settledBy: 'catch-up' } : protocol.restore.scopes?.[item];
+  WAIT_ITEM.endings.some((ending) => item.endsWith(ending)) ? WAIT_ITEM.scope : protocol.restore.scopes?.[item];
 
 /** Of what a plan leaves to a person, the items that concern a restored node, and that no step of the run does for it. */
 export function selectClosingItems(

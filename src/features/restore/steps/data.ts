@@ -6,8 +6,6 @@ import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import { listPlacedComponents } from '../../../core/restore/targets.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import { computePlanDigest } from '../../../vault/restores.ts';
-import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
@@ -15,6 +13,7 @@ import { prepareSetNode } from '../../shared/nodes.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
 import type { PlannedSet, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
+import { readLastAct } from '../records/record.ts';
 import { assertApproved } from '../shared/approval.ts';
 import type { ApplyCommands } from '../shared/commands.ts';
 import { formatApplyCommands } from '../shared/commands.ts';
@@ -126,11 +125,8 @@ export function requireInPlace(set: PlannedSet): RunCondition {
 /** A restore leaves marks on its server. Without a dump's, the vault's record must agree, if it could be written. */
 async function isApplied(ctx: Context, plan: RestorePlan, hasRun: boolean): Promise<boolean> {
   if (!plan.components.some(({ target }) => 'keptAs' in target)) {
-    const log = await readRestoreLog(await openPlanVault(ctx, plan), plan.node);
-    const last = log.findLast(
-      (entry) => entry.plan === computePlanDigest(plan) && ['restored', 'undone'].includes(entry.act),
-    );
-    if (last === undefined ? !hasRun : last.act === 'undone') return false;
+    const last = await readLastAct(await openPlanVault(ctx, plan), plan);
+    if (last === undefined ? !hasRun : last === 'undone') return false;
   }
   const names = getDatabaseNamesByComponent(plan);
   if (names.size === 0) return true;

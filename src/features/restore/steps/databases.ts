@@ -1,6 +1,10 @@
 import { dirname, join } from 'node:path';
-import type { NodeName } from '../../../core/names.ts';
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import {
+  type ChosenPart,
+  listIdsSourcesFirst,
+  listRestoredParts,
+  type NetworkPlan,
+} from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { getDatabaseNamesByComponent } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
@@ -25,7 +29,7 @@ import {
   listOtherNodeCautionTexts,
   listSetCautions,
 } from '../shared/wording.ts';
-import { listConfiguredDatabasesWithInvariants, listIdsSourcesFirst } from '../survey/parts.ts';
+import { listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { buildBackupSteps } from './backups.ts';
 import { selectClosingItems } from './closing.ts';
 import { buildDataStep, buildPlanSteps, requireInPlace } from './data.ts';
@@ -54,7 +58,7 @@ export async function buildDatabaseRecovery(
       : [readPlannedSet(source.vault, plan, file)],
   );
   const nodes = await mapConcurrent(
-    [...Map.groupBy(listRestoredParts(ctx, plan), ({ node }) => node)],
+    [...Map.groupBy(listPartsInOrder(ctx, plan), ({ node }) => node)],
     ([name, parts]) =>
       resolveRecoveredNode(source, plan.network, { name, parts, sets: sets.filter((set) => set.plan.node === name) }),
   );
@@ -142,15 +146,10 @@ export async function buildDatabaseRecovery(
 }
 
 /** Sources come before what reads from them. */
-function listRestoredParts(
-  ctx: Context | undefined,
-  plan: RestorePlan | NetworkPlan,
-): { node: NodeName; component: string; role: string }[] {
-  if (plan.format === 'ledgerhold/restore-plan/1') return plan.components.map((each) => ({ ...each, node: plan.node }));
-  const order = ctx === undefined ? [] : listIdsSourcesFirst(listConfiguredDatabasesWithInvariants(ctx));
-  return plan.parts
-    .filter(({ choice }) => choice.kind === 'set' || choice.kind === 'time')
-    .toSorted((a, b) => order.indexOf(formatPartId(a)) - order.indexOf(formatPartId(b)));
+function listPartsInOrder(ctx: Context | undefined, plan: RestorePlan | NetworkPlan): ChosenPart[] {
+  const configured = ctx === undefined || !('parts' in plan) ? [] : listConfiguredDatabasesWithInvariants(ctx);
+  const order = listIdsSourcesFirst(configured, listInvariants(configured));
+  return listRestoredParts(plan).toSorted((a, b) => order.indexOf(formatPartId(a)) - order.indexOf(formatPartId(b)));
 }
 
 export function summarizeNode(plan: RestorePlan, now: Date): string[] {

@@ -1,7 +1,6 @@
 import { formatIsoSeconds } from '../../../core/names.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
-import { RECORD_TIME_QUERY, readRecordTime } from '../../../protocols/canton/relations.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';
@@ -24,19 +23,19 @@ export interface Position {
 }
 
 export async function readPositions(ctx: Context, node: RecoveredNode): Promise<Position[]> {
-  const queries = [...new Set([...node.protocol.positions.queries, RECORD_TIME_QUERY])];
+  const { queries, read, processed } = node.protocol.positions;
   const positions: Position[] = [];
   const databases = await reachDatabases(ctx, node);
   const own = databases.filter(isCantonNode);
   // An app also advances by reading what its participant had before the loss.
   for (const { component, role, source } of own.length > 0 ? own : databases) {
-    const facts = await withDatabaseSnapshot(source, ctx.childEnv, (query) => query(queries));
-    const reading = node.protocol.positions.read(role, facts);
+    const extra = processed?.role === role ? [processed.query] : [];
+    const facts = await withDatabaseSnapshot(source, ctx.childEnv, (query) => query([...queries, ...extra]));
+    const reading = read(role, facts);
     if (reading.status !== 'known') continue;
     const { counters } = reading;
     const received = counters.flatMap(({ unit, value }) => (unit === 'microseconds' ? value : []));
-    // A participant that lacks a package goes on receiving events, and calls itself healthy, but processes none.
-    const { eventTime } = role === 'participant' && received.length > 0 ? readRecordTime(facts) : reading;
+    const eventTime = processed?.role === role && received.length > 0 ? processed.read(facts) : reading.eventTime;
     const times = eventTime === undefined ? received : [eventTime];
     positions.push({
       id: `${node.name}/${component}`,

@@ -1,5 +1,5 @@
 import { formatIsoSeconds } from '../../../core/names.ts';
-import { listPlannedChoices, type PlannedChoices } from '../../../core/restore/fitting-sets.ts';
+import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
 import { addTransitiveReaders, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { PointChoice } from '../../../core/restore/point-choice.ts';
@@ -26,18 +26,6 @@ export class PlanSuperseded extends Error {
   }
 }
 
-export const listRestoredChoices = (plan: RestorePlan | NetworkPlan): PlannedChoices =>
-  'restores' in plan
-    ? new Map(
-        plan.parts.flatMap(({ choice, ...part }): [string, PlannedChoice][] => {
-          if (choice.kind === 'time') return [[formatPartId(part), { kind: 'time', at: choice.at }]];
-          return choice.kind === 'set' ? [[formatPartId(part), choice]] : [];
-        }),
-      )
-    : listPlannedChoices(plan);
-
-type PlannedChoice = NonNullable<ReturnType<PlannedChoices['get']>>;
-
 /**
  * The steps with which a run reviews the points that it has chosen: when the stop has ended the logs, and when the
  * restored servers show their positions. `isBegun`: whether a server is restored already.
@@ -50,7 +38,7 @@ export function buildPointSteps(
   const ctx = findConfiguredContext(source.ctx);
   const choice = source.options?.points;
   if (ctx === undefined || choice === undefined) return { stopped: [], restored: [] };
-  const planned = listRestoredChoices(plan);
+  const planned = listPlannedChoices(plan);
   const review = describeReview(ctx, plan, choice);
   const define = (id: string, title: string, mayMove: (run: RunState) => Promise<boolean>): Step => ({
     id,
@@ -119,7 +107,7 @@ async function listChanges(
 ): Promise<string[]> {
   const quiet = { ...ctx, report: () => {} };
   const { points, staying } = await resolveRestorePoints(quiet, request, parts, listInvariants(parts), lost);
-  const planned = listRestoredChoices(plan);
+  const planned = listPlannedChoices(plan);
   return parts.flatMap(({ id }) => {
     if (!lost.has(id)) return staying.has(id) ? [] : `${id} may be ahead of its source`;
     const before = planned.get(id);

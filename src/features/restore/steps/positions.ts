@@ -1,5 +1,6 @@
 import { defineError } from '../../../core/errors.ts';
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
+import { listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
@@ -22,7 +23,6 @@ import { findConflictsWithUnrestoredDatabases } from '../survey/other-nodes.ts';
 import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { checkRestoredNetwork, omitManualComponents } from './check-restore.ts';
 import { hasPositions, type Position, readPositions } from './moving.ts';
-import { listRestoredChoices } from './points.ts';
 
 export const RecoveryWouldFork = defineError('RecoveryWouldFork', 'violation', (forks: readonly string[]) => [
   `the network would fork: ${forks.join('; ')}`,
@@ -149,17 +149,12 @@ async function checkOwnLedger({ ctx, notes }: RunState, node: RecoveredNode): Pr
 
 async function checkFit(run: RunState, plan: CheckablePlan, nodes: readonly RecoveredNode[]): Promise<StepCheck> {
   if ('moves' in plan) return judgeFit(await comparePositionsAfterFailover(run.ctx, plan));
-  const parts =
-    'parts' in plan
-      ? plan.parts
-      : plan.components.map((each) => ({ ...each, node: plan.node, choice: { kind: 'set', set: plan.set } as const }));
+
   const restores = nodes.flatMap(({ sets }) => sets.map((set) => omitManualComponents(set.plan)));
   const configured = listConfiguredDatabasesWithInvariants(run.ctx).map(({ id }) => id);
-  const compared = {
-    parts: parts.filter((part) => 'parts' in plan || configured.includes(formatPartId(part))),
-    waits: [],
-  };
-  const { forks, open } = await compareNetworkPositions(run.ctx, compared, restores);
+  const parts =
+    'parts' in plan ? plan.parts : listRestoredParts(plan).filter((part) => configured.includes(formatPartId(part)));
+  const { forks, open } = await compareNetworkPositions(run.ctx, { parts, waits: [] }, restores);
   return judgeFit({ open, forks: forks.length > 0 ? forks : await listForksOfLaterRestores(run, plan, nodes) });
 }
 
@@ -179,7 +174,7 @@ async function listForksOfLaterRestores(
   for (const { name } of nodes) others.delete(name);
   const entries = (await mapConcurrent([...others], (node) => readRestoreLog(vault, node))).flat();
   if (!entries.some(({ act, at }) => act === 'restored' && Date.parse(at) > Date.parse(plan.createdAt))) return [];
-  const planned = listRestoredChoices(plan);
+  const planned = listPlannedChoices(plan);
   const trust = { vault, publicKeys: await ctx.readTrustedKeys() };
   const conflicts = await findConflictsWithUnrestoredDatabases({ ...ctx, report: () => {} }, planned, trust);
   // Readers that stay pass a restored source's backup as soon as it runs.

@@ -180,6 +180,7 @@ function buildAdditionsStep(
     return {
       ...step,
       title: `If ${node.name} got a ${mayLackDars ? 'DAR or ' : ''}key after the backup, add it again`,
+      isConditional: true,
     };
   const check = async ({ ctx }: RunState) => {
     const databases = await reachDatabases(ctx, node);

@@ -1,5 +1,5 @@
 import { parseSetSeq } from '../../../core/names.ts';
-import { getIfChecked } from '../../../core/restore/faults.ts';
+import { getIfChecked, listFaults } from '../../../core/restore/faults.ts';
 import {
   type Candidate,
   type ChooseSetOptions,
@@ -28,15 +28,15 @@ import type { RecoverySurvey, SurveyOptions } from './stored-sets.ts';
 
 export interface WholeNodeOptions extends SurveyOptions {
   /** Reads every byte of the chosen set, and skips damaged ones. */
-  readonly full: boolean;
-  readonly note: (line: string) => void;
+  readonly full?: boolean;
+  readonly note?: (line: string) => void;
   /** The result of comparing each set with other nodes, by set id. */
   readonly compared?: ReadonlyMap<string, Pick<Candidate, 'conflicts' | 'isAgeless'>>;
 }
 
 /** Surveys a node as a network with one part, which is lost: all of it comes from one set. */
 export async function surveyWholeNode(node: string, options: WholeNodeOptions): Promise<RecoverySurvey> {
-  const { set, full } = options;
+  const { set, full = false } = options;
   const candidates = openCandidates(node, { ...options, rereads: (id) => full || id === set });
   const stored = await candidates.read({ named: set === undefined ? [] : [parseSetSeq(set)], others: 'kept' });
   return {
@@ -49,7 +49,7 @@ export async function surveyWholeNode(node: string, options: WholeNodeOptions): 
     async inspect(chosen) {
       const backup = await candidates.lookOutside(chosen);
       if (!full || backup.status.archived.length > 0) return backup;
-      options.note(`reading every byte of ${backup.id}`);
+      options.note?.(`reading every byte of ${backup.id}`);
       return readEveryByte(backup, options);
     },
   };
@@ -65,15 +65,21 @@ function getAgePolicy(backups: readonly Backup[], { lookupProtocol }: VerifySetO
   return manifest === undefined ? NO_LIMIT : lookupProtocol(manifest.protocol).restore;
 }
 
+interface SearchOptions extends VerifySetOptions {
+  readonly upTo?: number | undefined;
+  readonly warn?: (message: string) => void;
+}
+
 /**
- * Finds the newest set without violations, and says why newer ones were skipped. Accepts unverified and old sets.
+ * Finds the newest set without violations. Unlike a plan, it accepts unverified and old sets, and those that only a test
+ * speaks against. `warn` gets why newer ones were skipped, and what a plan would hold against this one.
  * `upTo`: the highest set number to consider. Rejects with `NoSafeSet`, or with `SignerUnknown`.
  */
 export async function findNewestUsableSet(
   requestedNodeName: string | undefined,
   now: Date,
-  { upTo = Number.POSITIVE_INFINITY, ...options }: VerifySetOptions & { readonly upTo?: number | undefined },
-): Promise<{ node: string; seq: number; passedOver: readonly PassedOver[] }> {
+  { upTo = Number.POSITIVE_INFINITY, warn, ...options }: SearchOptions,
+): Promise<{ node: string; seq: number }> {
   const node = await resolveBackedUpNode(options.vault, requestedNodeName);
   const passedOver: PassedOver[] = [];
   const rejected: Backup[] = [];
@@ -81,12 +87,17 @@ export async function findNewestUsableSet(
   for await (const seq of listManifestSeqsNewestFirst(options.vault, node)) {
     if (seq > upTo) continue;
     const [backup] = await candidates.read({ named: [seq], others: 'none' });
-    if (backup === undefined) return { node, seq, passedOver };
+    if (backup === undefined) return { node, seq };
     const objections = listObjections(backup, { now, policy: NO_LIMIT });
     const why = objections.filter(({ hazard }) => hazard !== 'unproven').map((objection) => objection.why);
     const discarded = getIfChecked(backup.discarded);
     if (seq !== upTo && discarded !== undefined) why.push(discarded);
-    if (why.length === 0) return { node, seq, passedOver };
+    if (why.length === 0) {
+      for (const each of passedOver) warn?.(`${each.id} is skipped: ${each.why.join('; ')}`);
+      for (const { cause, text } of listFaults(backup))
+        if (cause === 'test-failed' || cause === 'archived') warn?.(`${backup.id}: ${text}`);
+      return { node, seq };
+    }
     passedOver.push({ id: backup.id, why });
     rejected.push(backup);
   }

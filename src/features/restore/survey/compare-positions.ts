@@ -1,22 +1,28 @@
-import { LedgerholdError } from '../../../core/errors.ts';
 import {
   buildReaderSourceLinks,
   describeStateConflict,
   type Part,
   type StateConflict,
 } from '../../../core/restore/fit.ts';
-import { listAffectedPartsReadersFirst, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import {
+  type ChosenPart,
+  goesBack,
+  listAffectedPartsReadersFirst,
+  type NetworkPlan,
+} from '../../../core/restore/network-plan.ts';
 import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
 import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '../../../core/sets/outside-members.ts';
-import { getReadingIfKnown, type Reading } from '../../../core/sets/positions.ts';
+import { getReadingIfKnown } from '../../../core/sets/positions.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Context } from '../../shared/context.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { resolveRdsDatabaseOrReason } from '../../shared/rds-database.ts';
 import { listCompletedRestores, readUnmarkedRestoreTime } from '../shared/marks.ts';
 import {
   type ConfiguredPart,
+  listAffectedDatabases,
   listConfiguredDatabasesWithInvariants,
   listInvariants,
   readCurrentPosition,
@@ -40,7 +46,7 @@ export interface NetworkComparison {
 
 /** The fields of a network plan that the comparison needs. */
 interface ComparedPlan extends PlannedWaits, Pick<NetworkPlan, 'outside'> {
-  readonly parts: readonly Pick<NetworkPlan['parts'][number], 'node' | 'component' | 'role' | 'choice'>[];
+  readonly parts: readonly ChosenPart[];
   /** A time after the old node's stop, for databases that were restored by hand. Milliseconds since 1970. */
   readonly stoppedBy?: number;
 }
@@ -52,17 +58,15 @@ export async function compareNetworkPositions(
   restores: readonly RestorePlan[],
 ): Promise<NetworkComparison> {
   const planned = plan.parts.map((part) => ({ ...part, id: `${part.node}/${part.component}` }));
-  const moved = new Set(
-    planned.flatMap(({ id, choice }) => (choice.kind === 'set' || choice.kind === 'time' ? [id] : [])),
-  );
+  const moved = new Set(planned.filter(goesBack).map(({ id }) => id));
   const configured = listConfiguredDatabasesWithInvariants(ctx);
   const invariants = listInvariants(configured);
   const nodes = new Map<string, PreparedNode>();
   const inspected: InspectedPart[] = [];
   // Read readers before their sources, because a running network advances between the reads.
-  for (const id of listAffectedPartsReadersFirst(configured, invariants, moved)) {
-    const part = configured.find((each) => each.id === id);
-    if (part === undefined || isPlannedForRepair(plan, part)) continue;
+  for (const part of listAffectedDatabases(configured, moved)) {
+    const choice = planned.find((each) => each.id === part.id)?.choice;
+    if (choice?.kind === 'repair') continue;
     const restore = restores.find(({ node, components }) => {
       return node === part.node && components.some(({ component }) => component === part.component);
     });
@@ -70,7 +74,9 @@ export async function compareNetworkPositions(
     const names = restore === undefined ? undefined : getDatabaseNamesByComponent(restore);
     const prepared = nodes.get(part.node) ?? (await prepareSetNode(ctx, part.config, names));
     nodes.set(part.node, prepared);
-    inspected.push(await inspectRestoredPart(ctx, part, { plan, restore, prepared }));
+    const inspect = () => inspectRestoredPart(ctx, part, { plan, choice, restore, prepared });
+    const { answer, unasked } = await queryWithFallback(inspect, undefined);
+    inspected.push(answer ?? { open: [`${part.id}: ${unasked}`], waits: [] });
   }
   const parts = inspected.flatMap(({ part }) => part ?? []);
   const links = buildReaderSourceLinks(parts, invariants);
@@ -151,6 +157,7 @@ interface InspectedPart extends Pick<NetworkComparison, 'open' | 'waits'> {
 
 interface PartContext {
   readonly plan: ComparedPlan;
+  readonly choice: ChosenPart['choice'] | undefined;
   /** The plan that restores this database. Undefined if the database is left unchanged. */
   readonly restore: RestorePlan | undefined;
   readonly prepared: PreparedNode;
@@ -159,65 +166,42 @@ interface PartContext {
 async function inspectRestoredPart(
   ctx: Context,
   configured: ConfiguredPart,
-  { plan, restore, prepared }: PartContext,
+  { plan, choice, restore, prepared }: PartContext,
 ): Promise<InspectedPart> {
   const { id, component } = configured;
   const environment = ctx.childEnv;
   const direct = prepared.databases.get(component);
-  try {
-    const reached =
-      direct === undefined ? await resolveRdsDatabaseOrReason(ctx, configured, restore) : { source: direct };
-    if (typeof reached === 'string') return { open: [reached], waits: [] };
-    const { source } = reached;
-    const to = restore === undefined ? findServerRestoreTime(plan, configured) : undefined;
-    const server = to === undefined ? undefined : await readRecoveryStatus(source, to, environment);
-    const since =
-      server?.since ??
-      (restore &&
-        ('createdAt' in reached
-          ? reached.createdAt?.getTime()
-          : await readRestoreTime(restore, configured, source, environment)));
-    const reading = await withDatabaseSnapshot(source, environment, (query) =>
-      readCurrentPosition(configured, prepared, query),
-    );
-    const stoppedBy = restore === undefined ? (since ?? plan.stoppedBy) : since;
-    return {
-      part: toCurrentPart(configured, reading, ctx.clock.now()),
-      since,
-      open: [
-        ...(restore !== undefined && since === undefined ? [`${id} is not restored from ${restore.set} yet`] : []),
-        ...(server?.why === undefined ? [] : [`${id} ${server.why}`]),
-        ...(reading.status === 'unknown' ? [`${id}: ${reading.reason}`] : []),
-      ],
-      waits:
-        stoppedBy === undefined
-          ? []
-          : await queryWaitProgress(plan, configured, { source, environment, since: stoppedBy }),
-    };
-  } catch (error) {
-    if (!(error instanceof LedgerholdError)) throw error;
-    return { open: [`${id}: ${error.message}`], waits: [] };
-  }
+  const reached =
+    direct === undefined ? await resolveRdsDatabaseOrReason(ctx, configured, restore) : { source: direct };
+  if (typeof reached === 'string') return { open: [reached], waits: [] };
+  const { source } = reached;
+  // A whole server is restored from archived WAL, and has no plan of its own.
+  const isServer = restore === undefined && choice?.kind === 'time' && choice.set === undefined;
+  const server = isServer ? await readRecoveryStatus(source, choice.at, environment) : undefined;
+  const since =
+    server?.since ??
+    (restore &&
+      ('createdAt' in reached
+        ? reached.createdAt?.getTime()
+        : await readRestoreTime(restore, configured, source, environment)));
+  const reading = await withDatabaseSnapshot(source, environment, (query) =>
+    readCurrentPosition(configured, prepared, query),
+  );
+  const stoppedBy = restore === undefined ? (since ?? plan.stoppedBy) : since;
+  return {
+    part: { ...configured, states: [{ choice: { kind: 'stay' }, at: ctx.clock.now().getTime(), reading }] },
+    since,
+    open: [
+      ...(restore !== undefined && since === undefined ? [`${id} is not restored from ${restore.set} yet`] : []),
+      ...(server?.why === undefined ? [] : [`${id} ${server.why}`]),
+      ...(reading.status === 'unknown' ? [`${id}: ${reading.reason}`] : []),
+    ],
+    waits:
+      stoppedBy === undefined
+        ? []
+        : await queryWaitProgress(plan, configured, { source, environment, since: stoppedBy }),
+  };
 }
-
-/** The target time of a component whose whole server is restored from archived WAL, else undefined. */
-function findServerRestoreTime({ parts }: ComparedPlan, { node, component }: ConfiguredPart): string | undefined {
-  const choice = parts.find((part) => part.node === node && part.component === component)?.choice;
-  return choice?.kind === 'time' && choice.set === undefined ? choice.at : undefined;
-}
-
-const isPlannedForRepair = ({ parts }: ComparedPlan, part: ConfiguredPart): boolean =>
-  parts.some(({ node, component, choice }) => {
-    return node === part.node && component === part.component && choice.kind === 'repair';
-  });
-
-const toCurrentPart = ({ id, node, role, reads }: ConfiguredPart, reading: Reading, now: Date): Part => ({
-  id,
-  node,
-  role,
-  reads,
-  states: [{ choice: { kind: 'stay' }, at: now.getTime(), reading }],
-});
 
 async function readRestoreTime(
   plan: RestorePlan,

@@ -23,26 +23,17 @@ export async function queryLeftoverDatabases(
   vault: Vault,
   newestManifest: StoredManifest | undefined,
 ): Promise<{ readonly answer: readonly RemovableDatabase[]; readonly unasked?: string }> {
-  if (newestManifest === undefined || !(await hasObjects(vault, getHoldsPrefix(newestManifest.value.node))))
-    return { answer: [] };
+  const node = newestManifest?.value.node;
+  if (node === undefined || !(await hasObjects(vault, getHoldsPrefix(node)))) return { answer: [] };
   return queryWithFallback(async () => {
-    const { node } = await prepareNodeWithCapturedNameFallback(
-      ctx,
-      requireNamedOrOnlyNode(ctx.config, newestManifest.value.node),
-      vault,
-      newestManifest,
-    );
-    const sources = [...(await resolveSourcesWithSuperuserLogin(ctx, node)).values()];
-    const found = await listLeftoverDatabases(newestManifest.value.node, sources, { environment: ctx.childEnv, vault });
+    const config = requireNamedOrOnlyNode(ctx.config, node);
+    const prepared = await prepareNodeWithCapturedNameFallback(ctx, config, vault, newestManifest);
+    const sources = [...(await resolveSourcesWithSuperuserLogin(ctx, prepared.node)).values()];
+    const found = await listLeftoverDatabases(node, sources, { environment: ctx.childEnv, vault });
     return found.map((each) => {
-      const names = found.filter((other) => other === each || wereReplacedBySameRestore(other, each));
-      return {
-        ...each,
-        remove: formatRemoveCommand(
-          ctx,
-          names.map(({ database }) => database),
-        ),
-      };
+      const together = found.filter((other) => other === each || wereReplacedBySameRestore(other, each));
+      const names = together.map(({ database }) => database);
+      return { ...each, remove: formatRemoveCommand(ctx, names) };
     });
   }, []);
 }

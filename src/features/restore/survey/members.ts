@@ -1,4 +1,3 @@
-import { LedgerholdError } from '../../../core/errors.ts';
 import {
   findUncomparedMembersOfRestoredSources,
   type OutsideMembers,
@@ -10,6 +9,7 @@ import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
 
 /** A component that the plan compares. */
 export interface PlannedPart extends Pick<ReadPart, 'id' | 'role' | 'backTo'> {
@@ -36,12 +36,10 @@ export async function tryReadNewestEndReceipt(
   vault: Vault,
   { id, node }: PlannedPart,
 ): Promise<EndReceipt | undefined> {
-  try {
+  const read = async () => {
     const manifest = await readManifest(vault, node, await findNewestSetSeq(vault, node));
     const end = manifest?.value.components.find(({ component }) => `${node}/${component}` === id)?.end;
     return end && (await readDocument(vault, end.key, EndReceipt))?.value;
-  } catch (error) {
-    if (error instanceof LedgerholdError) return undefined;
-    throw error;
-  }
+  };
+  return (await queryWithFallback(read, undefined)).answer;
 }

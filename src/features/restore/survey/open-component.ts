@@ -57,10 +57,8 @@ async function loadNamedOrNewestUsableSet(
     const { value } = (await requireSetBySelector(options.vault, set, node)).manifest;
     return loadCheckedSet(value.node, value.seq, options);
   }
-  const newest = await findNewestUsableSet(node, ctx.clock.now(), options);
-  for (const { id, why } of newest.passedOver) {
-    ctx.report({ type: 'warning', message: `${id} is skipped: ${why.join('; ')}` });
-  }
+  const warn = (message: string) => ctx.report({ type: 'warning', message });
+  const newest = await findNewestUsableSet(node, ctx.clock.now(), { ...options, warn });
   return loadCheckedSet(newest.node, newest.seq, options);
 }
 
@@ -80,8 +78,7 @@ async function fallBackToSetWithComponent(
     throw new UsageError(why, lastIn === undefined ? 'No earlier backup has them.' : `Take them from --set ${lastIn}.`);
   }
   ctx.report({ type: 'warning', message: `${why}; ${lastIn} has them` });
-  const { value } = (await requireSetBySelector(options.vault, lastIn)).manifest;
-  return loadCheckedSet(value.node, value.seq, options);
+  return loadNamedOrNewestUsableSet(ctx, { set: lastIn }, options);
 }
 
 function requireValidArtifact(set: VerifiedSet, component: string) {

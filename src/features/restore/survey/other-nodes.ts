@@ -1,4 +1,4 @@
-import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import { defineError } from '../../../core/errors.ts';
 import {
   buildReaderSourceLinks,
   describeStateConflict,
@@ -10,13 +10,14 @@ import {
   type PlannedChoices,
   prependPlannedPointInTimeState,
 } from '../../../core/restore/fitting-sets.ts';
-import { listAffectedPartsReadersFirst } from '../../../core/restore/network-plan.ts';
+import { listRestoredParts } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Context } from '../../shared/context.ts';
 import { compareNetworkPositions } from './compare-positions.ts';
-import { listConfiguredDatabasesWithInvariants, listInvariants } from './parts.ts';
+import { listAffectedDatabases, listConfiguredDatabasesWithInvariants, listInvariants } from './parts.ts';
 import { addCandidateStatesFromSets } from './stored-sets.ts';
 import { PositionUnread, surveyAffectedParts } from './survey-parts.ts';
 
@@ -52,8 +53,7 @@ export async function findConflictsWithUnrestoredDatabases(
   const configured = listConfiguredDatabasesWithInvariants(ctx);
   const invariants = listInvariants(configured);
   const moved = new Set(configured.flatMap(({ id }) => (planned.has(id) ? [id] : [])));
-  const affected = listAffectedPartsReadersFirst(configured, invariants, moved);
-  if (affected.every((id) => moved.has(id) || compared.has(id))) return [];
+  if (listAffectedDatabases(configured, moved).every(({ id }) => moved.has(id) || compared.has(id))) return [];
   const options = { ...verify, lookupProtocol: getProtocol, signal: ctx.signal, accept: [], now: ctx.clock.now() };
   const { unread, ...survey } = await surveyAffectedParts(ctx, configured, moved, options);
   for (const [id, why] of unread) {
@@ -103,16 +103,8 @@ const isCertainConflict = ({ kind }: StateConflict, restoredSideOfInvariant: 'lo
  * databases are already renamed.
  */
 export async function listForksAfterUndo(ctx: Context, plan: RestorePlan): Promise<readonly string[]> {
-  const { node, set, components } = plan;
-  const choice = { kind: 'set', set } as const;
-  const parts = components.map(({ component, role }) => {
-    return { node, component, role, lost: false, choice, rejected: [] };
-  });
-  try {
-    return (await compareNetworkPositions(ctx, { parts, waits: [] }, [plan])).forks;
-  } catch (error) {
-    if (!(error instanceof LedgerholdError)) throw error;
-    ctx.report({ type: 'warning', message: `not compared with other nodes: ${error.message}` });
-    return [];
-  }
+  const compare = () => compareNetworkPositions(ctx, { parts: listRestoredParts(plan), waits: [] }, [plan]);
+  const { answer, unasked } = await queryWithFallback(compare, undefined);
+  if (unasked !== undefined) ctx.report({ type: 'warning', message: `not compared with other nodes: ${unasked}` });
+  return answer?.forks ?? [];
 }

@@ -1,6 +1,7 @@
-import type { SetNode } from '../../../config/nodes.ts';
+import { type AnyNode, type SetNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
+import { ignoreError } from '../../../core/errors.ts';
 import { ComponentName, type NodeName } from '../../../core/names.ts';
 import type { QueryFacts } from '../../../core/ports.ts';
 import { listAffectedPartsReadersFirst, type PartRef } from '../../../core/restore/network-plan.ts';
@@ -29,26 +30,25 @@ export interface ConfiguredPart extends PartRef {
 export const listConfiguredDatabasesWithInvariants = ({ config }: LoadedConfig): ConfiguredPart[] =>
   config.nodes.flatMap((node) => {
     if (isChainNode(node) || getProtocol(node.protocol).laws.length === 0) return [];
-    return Object.entries(node.components).map(([component, { role = component, reads }]) => {
-      const name = ComponentName.parse(component);
-      return {
-        id: `${node.name}/${component}`,
-        node: node.name,
-        component: name,
-        role,
-        config: node,
-        ...(reads !== undefined && { reads: `${node.name}/${reads}` }),
-      };
-    });
+    return Object.entries(node.components).map(([component, { role = component, reads }]) => ({
+      id: `${node.name}/${component}`,
+      node: node.name,
+      component: ComponentName.parse(component),
+      role,
+      config: node,
+      reads: reads && `${node.name}/${reads}`,
+    }));
   });
 
 export const listInvariants = (parts: readonly ConfiguredPart[]): Invariant[] => [
   ...new Set(parts.flatMap(({ config }) => getProtocol(config.protocol).laws)),
 ];
 
-/** Lists the ids of all parts, sources before their readers. */
-export const listIdsSourcesFirst = (parts: readonly ConfiguredPart[]): string[] =>
-  listAffectedPartsReadersFirst(parts, listInvariants(parts), new Set(parts.map(({ id }) => id))).toReversed();
+/** The parts whose positions matter if those with these ids go back, in the safe order for reading them. */
+export const listAffectedDatabases = (parts: readonly ConfiguredPart[], ids: ReadonlySet<string>): ConfiguredPart[] =>
+  listAffectedPartsReadersFirst(parts, listInvariants(parts), ids).flatMap(
+    (id) => parts.find((part) => part.id === id) ?? [],
+  );
 
 /** Resolves names of the form `NODE` or `NODE/COMPONENT` to part ids. Throws `UsageError`. */
 export function resolvePartIds(parts: readonly ConfiguredPart[], names: readonly string[]): ReadonlySet<string> {
@@ -74,14 +74,11 @@ export const getSetAgeLimit = (node: SetNode): AgeLimit => ({
 /** Resolves a node's databases, even if it is stopped: names then come from its newest manifest. */
 export async function prepareNodeWithNewestSetFallback(
   ctx: LoadedConfig,
-  node: SetNode,
+  node: AnyNode,
   vault: Vault,
 ): Promise<PreparedNode> {
   const newest = await readManifest(vault, node.name, await findNewestSetSeq(vault, node.name)).catch(
-    (error: unknown) => {
-      if (error instanceof NotADocument || error instanceof UnknownFormat) return undefined;
-      throw error;
-    },
+    ignoreError(NotADocument, UnknownFormat),
   );
   return (await prepareNodeWithCapturedNameFallback(ctx, node, vault, newest)).node;
 }

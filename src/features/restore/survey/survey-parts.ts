@@ -1,6 +1,5 @@
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
 import type { Part } from '../../../core/restore/fit.ts';
-import { listAffectedPartsReadersFirst } from '../../../core/restore/network-plan.ts';
 import {
   listComponentRestores,
   listPassedConsistencyCheckTimes,
@@ -20,6 +19,7 @@ import { listCompletedRestores } from '../shared/marks.ts';
 import {
   type ConfiguredPart,
   getSetAgeLimit,
+  listAffectedDatabases,
   listInvariants,
   prepareNodeWithNewestSetFallback,
   readCurrentPosition,
@@ -28,6 +28,7 @@ import {
 import {
   findEndReceipt,
   type PartSurvey,
+  type PartWithoutSetStates,
   type RecoverySurvey,
   readStoredSets,
   type SurveyOptions,
@@ -46,9 +47,7 @@ export async function surveyAffectedParts(
   lost: ReadonlySet<string>,
   options: SurveyOptions,
 ): Promise<PartSurvey & Required<Pick<RecoverySurvey, 'unread'>>> {
-  const affected = listAffectedPartsReadersFirst(configured, listInvariants(configured), lost).flatMap((id) => {
-    return configured.find((part) => part.id === id) ?? [];
-  });
+  const affected = listAffectedDatabases(configured, lost);
   const stored = await readStoredSets(new Set(affected.map(({ node }) => node)), options, ctx.config.aws);
   const nodes = new Map<string, PreparedNode>();
   const logs = new Map<string, readonly RestoreEntry[]>();
@@ -79,23 +78,12 @@ export async function surveyAffectedParts(
   );
   // Read readers before their sources, because the network advances between the reads.
   for (const part of affected) if (!lost.has(part.id)) await surveyPart(part);
-  const bare = configured.map(({ id, node, component, role, reads, config }) => {
+  const bare = configured.map(({ config, ...part }): PartWithoutSetStates => {
     // Unaffected parts stay as they are, and nothing is compared with them.
-    const { states, restored } = present.get(id) ?? {
-      states: [{ choice: { kind: 'stay' }, at: options.now.getTime() }],
-    };
-    const fitted = listPassedConsistencyCheckTimes(component, logs.get(node) ?? []);
-    return {
-      id,
-      node,
-      component,
-      role,
-      reads,
-      states,
-      fitted,
-      ...(restored && { restored }),
-      ...getSetAgeLimit(config),
-    };
+    const stay = { choice: { kind: 'stay' }, at: options.now.getTime() } as const;
+    const { states = [stay], restored = [] } = present.get(part.id) ?? {};
+    const fitted = listPassedConsistencyCheckTimes(part.component, logs.get(part.node) ?? []);
+    return { ...part, states, restored, fitted, ...getSetAgeLimit(config) };
   });
   const unread = [...present].flatMap(([id, { unread: why }]) => (why === undefined ? [] : [[id, why] as const]));
   return { parts: bare, backups: stored, laws: listInvariants(configured), lost, options, unread: new Map(unread) };

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isOlderVersion } from '../../../core/chain/stored-state.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
+import { isOlderVersion } from '../../../core/versions.ts';
 import { buildAgentJar } from '../../../io/java-agent.ts';
 import type { ProgramEnd } from '../../../io/process/program.ts';
 import { getLowercasedGenesisConfig } from './rules.ts';

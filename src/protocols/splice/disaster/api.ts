@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { isOlderVersion } from '../../../core/chain/stored-state.ts';
 import { tryParseJson } from '../../../core/json.ts';
+import { isOlderVersion } from '../../../core/versions.ts';
 import type { Http } from '../../../io/http.ts';
 import { type Auth, createTokenProvider } from '../../../io/oauth.ts';
 import { ignoreNodeError } from '../../answers.ts';

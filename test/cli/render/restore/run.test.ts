@@ -16,7 +16,16 @@ test('a question shows its procedure only with --verbose', () => {
     by: 'person',
     directions,
   } as const;
-  const event = { type: 'waiting', step, number: 1, of: 2, isFirst: true, detail: undefined } as const;
+  const event = {
+    type: 'waiting',
+    step,
+    number: 1,
+    of: 2,
+    isFirst: true,
+    isConditional: true,
+    detail: undefined,
+  } as const;
+  expect(formatStepEvent({ ...event, isConditional: false }).join()).toContain('each DAR');
   expect(formatStepEvent(event).join()).toMatch(/^(?!.*each DAR).*--verbose/);
   expect(formatStepEvent(event, true).join()).toContain('each DAR');
 });

@@ -54,6 +54,7 @@ const planned = {
   names: new Map(),
   file: 'plan.json',
   conflicts: [],
+  otherNodes: [],
   passedOver: [],
   full: false,
   now: new Date(at),

@@ -16,18 +16,13 @@ export function listCautions(
   const known = parts.flatMap((part) =>
     listPositionCounterScopes(part.states.find(({ reading }) => reading !== undefined)),
   );
-  const selectPartIdsByChoiceKind = (kind: Decision['choice']['kind']) => {
-    return new Set(decisions.flatMap(({ part, choice }) => (choice.kind === kind ? [part.id] : [])));
-  };
-  const fromSets = selectPartIdsByChoiceKind('set');
-  const byLog = selectPartIdsByChoiceKind('time');
+  const comesFrom = (kind: 'set' | 'time', id: string) =>
+    decisions.some(({ part, choice }) => part.id === id && choice.kind === kind);
+  const unlogged = [...(logs?.unlogged ?? [])].filter(([id]) => comesFrom('set', id));
+  const newer = [...describeSetsNewerThanRestorePoint(parts, logs?.points ?? new Map())];
   const aboutLogs = [
-    ...[...(logs?.unlogged ?? [])]
-      .filter(([id]) => fromSets.has(id))
-      .map(([id, why]) => [id, `it comes from a backup, not from a log: ${why}`] as const),
-    ...[...(logs === undefined ? [] : describeSetsNewerThanRestorePoint(parts, logs.points))].filter(([id]) =>
-      byLog.has(id),
-    ),
+    ...unlogged.map(([id, why]) => [id, `it comes from a backup, not from a log: ${why}`] as const),
+    ...newer.filter(([id]) => comesFrom('time', id)),
   ];
   const aboutSets = decisions.flatMap(({ part, choice }, index): NetworkPlan['cautions'] => {
     const { config } = databases[index] ?? {};

@@ -1,17 +1,17 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
-import type { PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
+import { type Choice } from '../../../../core/restore/fit.ts';
+import { listPlannedChoices, type PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { expandLostComponents } from '../../../../core/restore/logged-servers.ts';
 import {
   addTransitiveReaders,
   listAffectedPartsReadersFirst,
   type NetworkPlan,
 } from '../../../../core/restore/network-plan.ts';
-import { groupPointsByServer, type Point } from '../../../../core/restore/points.ts';
-import type { Vault } from '../../../../core/vault.ts';
+import { groupPointsByServer } from '../../../../core/restore/points.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
-import { readNodeBackupStatus } from '../../../backup/node-status.ts';
+import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { Context } from '../../../shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '../../../shared/usage-error.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
@@ -24,6 +24,7 @@ import {
   listInvariants,
   resolvePartIds,
 } from '../../survey/parts.ts';
+import { findBackupTimeAfter } from '../log-route.ts';
 import { planNetworkRestore } from './plan.ts';
 import { getDefaultPlanFolder, type NetworkPlanResult, writeNetworkPlan } from './plan-folder.ts';
 import { listOtherNodeCautions } from './vault-nodes.ts';
@@ -58,26 +59,25 @@ export async function planWalRestoreIfArchived(
   const { accept, full, withRepairs } = request;
   warnOfIgnoredOptions(ctx, { accept, full, withRepairs }, 'pgBackRest restores from its own repository');
   const { points } = logs;
-  const servers = groupPointsByServer(points, order);
+
   const now = ctx.clock.now();
   const vault = await ctx.openVault();
-  const planned = all.map((part) => ({ ...part, backTo: servers.find((server) => server.parts.includes(part.id)) }));
+  const planned = all.map((part) => {
+    const backTo = points.get(part.id);
+    const choice: Choice = backTo === undefined ? { kind: 'stay' } : { kind: 'time', at: formatIsoSeconds(backTo.at) };
+    return { ...part, lost: lost.has(part.id), backTo, choice, rejected: [] };
+  });
   return writeNetworkPlan(ctx, {
     now,
     vault,
     folder: request.out ?? getDefaultPlanFolder(ctx, now),
-    parts: planned.map(({ backTo, ...part }) => ({
-      ...part,
-      lost: lost.has(part.id),
-      choice: backTo === undefined ? { kind: 'stay' } : { kind: 'time', at: formatIsoSeconds(backTo.at) },
-      rejected: [],
-    })),
-    servers,
+    parts: planned,
+    servers: groupPointsByServer(points, order),
     checkOptions: request.identity === undefined ? {} : { identity: request.identity },
     outside: await readOutsideMembers(vault, planned, invariants),
     cautions: [
-      ...(await listCrossNodeConflictCautions(ctx, request, vault, logs)),
-      ...(await listCautionsForSetsNewerThanWalGap(vault, parts, points, now)),
+      ...(await listCrossNodeConflictCautions(ctx, request, listPlannedChoices({ parts: planned }), logs.staying)),
+      ...(await listCautionsForSetsNewerThanWalGap(ctx, request, parts, points)),
     ],
   });
 }
@@ -86,19 +86,12 @@ export async function planWalRestoreIfArchived(
 async function listCrossNodeConflictCautions(
   ctx: Context,
   { identity }: RestorePlanRequest,
-  vault: Vault,
-  { points, staying }: Points,
+  choices: PlannedChoices,
+  staying: Points['staying'],
 ): Promise<NetworkPlan['cautions']> {
-  const choices: PlannedChoices = new Map(
-    [...points].map(([id, { at }]) => [id, { kind: 'time', at: formatIsoSeconds(at) }]),
-  );
   try {
-    const verify = {
-      vault: withReadCache(vault),
-      publicKeys: await ctx.readTrustedKeys(),
-      lookupProtocol: getProtocol,
-    };
-    const options = { ...verify, signal: ctx.signal, accept: [], now: ctx.clock.now() };
+    const verify = { vault: withReadCache(await ctx.openVault()), publicKeys: await ctx.readTrustedKeys() };
+    const options = { ...verify, lookupProtocol: getProtocol, signal: ctx.signal, accept: [], now: ctx.clock.now() };
     const conflicts = await findConflictsWithUnrestoredDatabases(ctx, choices, verify, staying);
     for (const { text } of conflicts) ctx.report({ type: 'warning', message: text });
     return [
@@ -116,19 +109,23 @@ async function listCrossNodeConflictCautions(
 
 /** Finds sets that are newer than the point at which a gap in the archive ends the log. */
 async function listCautionsForSetsNewerThanWalGap(
-  vault: Vault,
+  ctx: Context,
+  request: RestorePlanRequest,
   parts: readonly ConfiguredPart[],
-  points: ReadonlyMap<string, Point>,
-  now: Date,
+  points: Points['points'],
 ): Promise<NetworkPlan['cautions']> {
   const cautions: NetworkPlan['cautions'] = [];
-  for (const { id, node, component } of parts) {
-    const point = points.get(id);
+  for (const part of parts) {
+    const point = points.get(part.id);
     if (point?.server?.missing === undefined) continue;
-    const captured = Date.parse((await readNodeBackupStatus(vault, node, now)).capturedAt[component] ?? '');
-    if (!(captured > point.at)) continue;
-    const text = `its newest backup is newer, from ${formatIsoSeconds(captured)}: a plan without --at may lose less`;
-    cautions.push({ kind: 'set', about: id, text });
+    const { answer, unasked } = await queryWithFallback(
+      () => findBackupTimeAfter(ctx, request, part, point.at),
+      undefined,
+    );
+    if (unasked !== undefined) ctx.report({ type: 'warning', message: `not compared with its backups: ${unasked}` });
+    if (answer === undefined) continue;
+    const text = `its newest backup is newer, from ${formatIsoSeconds(answer)}: a plan without --at may lose less`;
+    cautions.push({ kind: 'set', about: part.id, text });
   }
   return cautions;
 }

@@ -2,7 +2,7 @@ import { lstat, mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { getErrorCode } from '../../../../core/errors.ts';
 import type { Decision } from '../../../../core/restore/choose-states.ts';
-import { NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { goesBack, NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import { findEarliestRestorePoint, type groupPointsByServer } from '../../../../core/restore/points.ts';
 import { buildRestoreStepsForAllServers, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
 import type { ListedStep } from '../../../../core/restore/steps.ts';
@@ -92,8 +92,8 @@ async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned
     stop: [],
     ...(restores && { foreseen: mergePreflightItems(plans) }),
     outside,
-    ...(servers && { servers: buildRestoreStepsForAllServers(servers) }),
     ...(servers && {
+      servers: buildRestoreStepsForAllServers(servers),
       recoveries: servers.map(({ parts: ids, at, recovery, logEnd, plannedAt }) => ({
         parts: ids,
         at,
@@ -104,7 +104,7 @@ async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned
     }),
     start: [],
     check: ctx.formatCommand(['restore', 'check', quoteShellPath(file)], checkOptions),
-    waits: listPostRollbackWaits(parts.filter(({ choice }) => choice.kind === 'set' || choice.kind === 'time')),
+    waits: listPostRollbackWaits(parts.filter(goesBack)),
     loses: [...new Set([...(servers ?? []).map(describeServerDataLoss), ...plans.flatMap(({ loses }) => loses)])],
     after: [...new Set(plans.flatMap(({ after }) => after))],
     cautions,

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Decision } from '../../../../core/restore/choose-states.ts';
-import type { PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
+import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
+import { listIdsSourcesFirst } from '../../../../core/restore/network-plan.ts';
 import type { AcceptableHazard } from '../../../../core/restore/objections.ts';
 import { groupPointsByServer } from '../../../../core/restore/points.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
@@ -8,7 +9,6 @@ import type { Context } from '../../../shared/context.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import { resolveSurveyOptions } from '../../survey/choose-set.ts';
 import { readOutsideMembers } from '../../survey/members.ts';
-import { listIdsSourcesFirst } from '../../survey/parts.ts';
 import { planRecovery, type RecoveryChoice } from '../planner.ts';
 import { listCautions } from './cautions.ts';
 import {
@@ -37,12 +37,13 @@ export async function planNetworkRestore(ctx: Context, request: RestorePlanReque
     getFile: ({ backup, byLog }) => join(folder, `${backup.id.replace('/', '-')}${byLog ? '-log' : ''}.json`),
     complete: async (plan) => ({ ...plan, partOf: NETWORK_PLAN_FILE }),
   });
+  const parts = listPlannedComponents(survey, recovery);
   const { decisions, fits, plans } = recovery;
   return writeNetworkPlan(ctx, {
     now,
     vault,
     folder,
-    parts: listPlannedComponents(survey, recovery),
+    parts,
     restores: plans.map(({ planned }) => planned),
     servers: fits || request.withRepairs === true ? listLoggedServers(survey, decisions) : undefined,
     outside: await readOutsideMembers(vault, decisions.map(toPartWithRollbackState), survey.laws),
@@ -51,7 +52,7 @@ export async function planNetworkRestore(ctx: Context, request: RestorePlanReque
       ...plans.flatMap(({ chosen, warnings }) =>
         warnings.map((text) => ({ kind: 'set' as const, about: chosen.backup.id, text })),
       ),
-      ...(await listOtherNodeCautions(ctx, identity, mapRollbackChoicesByPartId(decisions), options)),
+      ...(await listOtherNodeCautions(ctx, identity, listPlannedChoices({ parts }), options)),
     ],
     checkOptions: { ...ctx.access, ...(identity !== undefined && { identity }) },
   });
@@ -81,21 +82,14 @@ function toPartWithRollbackState({ part, choice }: Decision) {
   return { id: part.id, node: part.node, role: part.role, backTo };
 }
 
-const mapRollbackChoicesByPartId = (decisions: readonly Decision[]): PlannedChoices =>
-  new Map(
-    decisions.flatMap(({ part, choice }) =>
-      choice.kind === 'set' || choice.kind === 'time' ? [[part.id, choice] as const] : [],
-    ),
-  );
-
 /** The self-hosted servers that are restored from archived WAL. Undefined if there is none. */
-function listLoggedServers({ databases, logs }: NetworkSurvey, decisions: readonly Decision[]) {
+function listLoggedServers({ databases, laws, logs }: NetworkSurvey, decisions: readonly Decision[]) {
   const byLog = new Set(
     decisions.flatMap(({ part, choice }) => (choice.kind === 'time' && choice.set === undefined ? [part.id] : [])),
   );
   if (logs === undefined || byLog.size === 0) return undefined;
   return groupPointsByServer(
     logs.points,
-    listIdsSourcesFirst(databases).filter((id) => byLog.has(id)),
+    listIdsSourcesFirst(databases, laws).filter((id) => byLog.has(id)),
   );
 }

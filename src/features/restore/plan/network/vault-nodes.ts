@@ -63,11 +63,7 @@ async function readDatabasesFromNewestValidManifest(vault: Vault, node: string):
 
 function listCrossNodeDatabaseParts(node: string, { network, protocol, components }: Manifest): VaultPart[] {
   const { laws, roles, restore } = getProtocol(protocol);
-  if (
-    laws.every(({ withinNode }) => withinNode === true) ||
-    !components.some(({ role }) => roles[role]?.kind === 'database')
-  )
-    return [];
+  if (laws.every(({ withinNode }) => withinNode === true)) return [];
   return components
     .filter(({ role }) => roles[role]?.kind === 'database')
     .map(({ component, role, reads }) => ({
@@ -135,11 +131,9 @@ export async function readSetsOfAffectedNodes(
     const log = logs.get(part.node);
     if (log === undefined) return [];
     const config = configured.find(({ node }) => node === part.node)?.config;
-    const history = {
-      restored: listComponentRestores(part.component, log),
-      fitted: listPassedConsistencyCheckTimes(part.component, log),
-    };
-    return [{ ...part, ...history, ...(config && getSetAgeLimit(config)) }];
+    const restored = listComponentRestores(part.component, log);
+    const fitted = listPassedConsistencyCheckTimes(part.component, log);
+    return [{ ...part, restored, fitted, ...(config && getSetAgeLimit(config)) }];
   });
   const backups = await readStoredSets(nodes, options, ctx?.config.aws);
   const findChosenSetOfNode = ({ node }: Part) => alreadyPlannedSets.find((set) => set.startsWith(`${node}/`));
@@ -182,24 +176,21 @@ function rejectStatesOfOtherSets(part: AssessedPart, chosenSetId: string | undef
   return { ...part, states };
 }
 
-/** Chooses the sets that plans for the other nodes would use, for the nodes that start before `node`. */
-function chooseSetsOfEarlierStartingNodes({ sets, others }: VaultNetwork, node: string): string[] {
-  return sets.choose(others.filter((other) => sets.nodes.indexOf(other) < sets.nodes.indexOf(node)));
-}
-
 /** Compares each set of a node with the other nodes' sets. With `onlyComponent`, compares just that component. */
 export function mapCrossNodeConflictsBySet(
   network: VaultNetwork,
   node: string,
   onlyComponent: string | undefined,
 ): Map<string, Pick<Candidate, 'conflicts' | 'isAgeless'>> {
-  const sources = chooseSetsOfEarlierStartingNodes(network, node);
+  const { sets, others } = network;
+  // The sets that plans would use for the nodes that start before this one.
+  const sources = sets.choose(others.filter((other) => sets.nodes.indexOf(other) < sets.nodes.indexOf(node)));
   const parts = network.parts.filter(
     (part) => part.node === node && (onlyComponent === undefined || part.id === `${node}/${onlyComponent}`),
   );
   return new Map(
     (parts[0]?.verdicts ?? []).map(({ id: set }, index) => {
-      const conflicts = network.sets
+      const conflicts = sets
         .findConflicts(set, sources)
         .filter((text) => parts.some(({ id }) => text.startsWith(`${id}:`)));
       return [set, { conflicts, isAgeless: parts.every(({ verdicts }) => verdicts[index]?.backup.isAgeless) }];
@@ -214,13 +205,21 @@ export interface OtherNode {
   readonly set: string | null;
   /** Why the node's newest usable set conflicts with the planned sets. */
   readonly conflicts: readonly string[];
+  /** Says in one sentence which set it must use. */
+  readonly advice: string;
 }
 
-/** Compares the planned sets and points in time with the sets of nodes that are only in the vault. */
-export function findCompatibleSetsOfOtherNodes(
-  { parts, laws, others }: VaultNetwork,
+/**
+ * Compares the planned sets and points in time with the sets of nodes that are only in the vault. `planCommand` formats
+ * the command that plans a set.
+ */
+export function adviseOtherNodes(
+  network: VaultNetwork | undefined,
   choices: PlannedChoices,
+  planCommand: (set: string) => string,
 ): OtherNode[] {
+  if (network === undefined) return [];
+  const { parts, laws, others } = network;
   const sets = createSetComparison(
     parts.map((part) => prependPlannedPointInTimeState(part, choices)),
     laws,
@@ -229,14 +228,18 @@ export function findCompatibleSetsOfOtherNodes(
   const planned = [...new Set([...choices.keys()].flatMap((id) => findPlannedSetOrTime(id, choices) ?? []))];
   const chosen = sets.choose(others, planned);
   return others.map((node) => {
-    const set = chosen.find((each) => each.startsWith(`${node}/`));
+    const set = chosen.find((each) => each.startsWith(`${node}/`) && sets.findConflicts(each, planned).length === 0);
     const [newest] = sets.listUsable(node);
-    const fits = set !== undefined && sets.findConflicts(set, planned).length === 0;
-    return { node, set: fits ? set : null, conflicts: newest === undefined ? [] : sets.findConflicts(newest, planned) };
+    const other = {
+      node,
+      set: set ?? null,
+      conflicts: newest === undefined ? [] : sets.findConflicts(newest, planned),
+    };
+    return { ...other, advice: describeAdvice(other, planCommand) };
   });
 }
 
-/** Returns the result of `findCompatibleSetsOfOtherNodes` as the cautions of a network plan. */
+/** Returns the result of `adviseOtherNodes` as the cautions of a network plan. */
 export async function listOtherNodeCautions(
   ctx: Context,
   identity: string | undefined,
@@ -244,18 +247,13 @@ export async function listOtherNodeCautions(
   options: SurveyOptions,
 ): Promise<NetworkPlan['cautions']> {
   const network = await readSetsOfAffectedNodes([...choices.keys()], ctx, options);
-  if (network === undefined) return [];
   const commandOptions = { identity, accept: options.accept, vault: formatVaultAddress(ctx, options.vault) };
-  return findCompatibleSetsOfOtherNodes(network, choices).map((other) => ({
-    kind: 'node',
-    about: other.node,
-    text: describeSetAdviceForOtherNode(other, (set) => formatPlanCommand(ctx, commandOptions, set)),
-  }));
+  const others = adviseOtherNodes(network, choices, (set) => formatPlanCommand(ctx, commandOptions, set));
+  return others.map(({ node, advice }) => ({ kind: 'node', about: node, text: advice }));
 }
 
-/** Says in one sentence which set another node must use. `planCommand` formats the command that plans a set. */
-export function describeSetAdviceForOtherNode(
-  { node, set, conflicts }: OtherNode,
+function describeAdvice(
+  { node, set, conflicts }: Omit<OtherNode, 'advice'>,
   planCommand: (set: string) => string,
 ): string {
   if (set === null && conflicts.length === 0) return `${node} is not compared: the vault has no usable backup of it`;

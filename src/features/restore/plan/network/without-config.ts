@@ -41,7 +41,7 @@ export async function planLostNodesWithoutConfig(
   for (const node of new Set([...listNodesSourcesFirst(parts, listVaultInvariants(parts)), ...lost])) {
     const sets = plans.map(({ plan }) => plan.set);
     const planned = await planNodeRestore(ctx, { ...request, node }, sets);
-    const otherNodes = planned.kind === 'node' ? (planned.network?.otherNodes ?? []) : [];
+    const otherNodes = planned.kind === 'node' ? planned.otherNodes : [];
     const earlier = otherNodes.filter((other) => sets.some((each) => each.startsWith(`${other.node}/`)));
     conflicts.push(...earlier.flatMap((other) => other.conflicts));
     plans.push(planned);

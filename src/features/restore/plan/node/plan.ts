@@ -1,7 +1,5 @@
 import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { quoteShellPath } from '../../../../core/shell-quote.ts';
-import { getProtocol } from '../../../../protocols/registry.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
 import { resolveTrustedKeys } from '../../../../vault/trust.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
@@ -12,9 +10,10 @@ import type { ChainPlanResult } from '../../ledgers/chain/plan.ts';
 import { findOwnBackup } from '../../ledgers/ledgers.ts';
 import { formatPlanCommand } from '../../shared/commands.ts';
 import { writePlan } from '../../shared/plan-file.ts';
+import { listWaitItems } from '../../steps/closing.ts';
 import { applyDefaultNode, listRestorableNodes } from '../../survey/choose-set.ts';
 import { findConflictsWithUnrestoredDatabases } from '../../survey/other-nodes.ts';
-import { describeSetAdviceForOtherNode, findCompatibleSetsOfOtherNodes } from '../network/vault-nodes.ts';
+import { adviseOtherNodes } from '../network/vault-nodes.ts';
 import { planRecovery } from '../planner.ts';
 import { writeNodeRunbook } from '../runbooks/node.ts';
 import { readMembersOutsidePlan } from './outside-members.ts';
@@ -61,7 +60,7 @@ async function createNodePlan(
       request.out ?? `restore-${backup.id.split('/')[0]}-${request.at === undefined ? backup.seq : 'log'}.json`,
     async complete(plan, { set, file, warnings }) {
       const outside = await readMembersOutsidePlan(vault, findConfigOf(plan), plan, set);
-      const after = [...warnings, ...plan.after, ...(findConfigOf(plan) ? describeWait(ctx, plan, file) : [])];
+      const after = [...warnings, ...plan.after, ...(findConfigOf(plan) ? listWaitItems(ctx, plan, file) : [])];
       return { ...plan, after, ...(outside.length > 0 && { outside }) };
     },
   });
@@ -70,27 +69,16 @@ async function createNodePlan(
   const choices = listPlannedChoices(planned.plan);
   const sameNetwork = findConfigOf(planned.plan);
   const conflicts = sameNetwork ? await findConflictsWithUnrestoredDatabases(sameNetwork, choices, verify) : [];
-  const otherNodes = network === undefined ? [] : findCompatibleSetsOfOtherNodes(network, choices);
   const options = { vault: ctx.access.vault ?? formatVaultAddress(ctx, vault), accept, identity: request.identity };
-  const aboutOthers = otherNodes.map((other) => {
-    const message = describeSetAdviceForOtherNode(other, (id) => formatPlanCommand(ctx, options, id));
-    if (other.set === null) ctx.report({ type: 'warning', message });
-    return message;
-  });
+  const otherNodes = adviseOtherNodes(network, choices, (set) => formatPlanCommand(ctx, options, set));
+  for (const { set, advice } of otherNodes) if (set === null) ctx.report({ type: 'warning', message: advice });
   return {
     ...planned,
     conflicts: conflicts.map(({ text }) => text),
-    network: { otherNodes, aboutOthers, outside: planned.plan.outside ?? [] },
+    otherNodes,
     passedOver: chosen.passedOver.map(({ id, why }) => ({ id, why })),
     drill: await findNewestPassedDrill(vault, planned.plan.node, await resolveTrustedKeys(vault, publicKeys)),
     full: request.full === true && chosen.backup.status.archived.length === 0,
     now,
   };
-}
-
-function describeWait(ctx: VaultContext, { protocol, components }: RestorePlan, file: string): string[] {
-  const { waits = [] } = getProtocol(protocol).restore;
-  if (!waits.some(({ role }) => components.some((each) => each.role === role))) return [];
-  const command = ctx.formatCommand(['restore', 'check', quoteShellPath(file), '--wait']);
-  return [`\`${command}\` exits when your apps may submit to the ledger again.`];
 }

@@ -1,6 +1,5 @@
 import type { PassedOver } from '../../../../core/restore/objections.ts';
 import type { DrillRecord } from '../../../../core/sets/drill.ts';
-import type { OutsideMembers } from '../../../../core/sets/outside-members.ts';
 import type { OtherNode } from '../network/vault-nodes.ts';
 import type { SetPlan } from '../set-plan.ts';
 
@@ -8,14 +7,8 @@ import type { SetPlan } from '../set-plan.ts';
 export interface PlannedNode extends SetPlan {
   /** Conflicts with other nodes of the config, if those stay as they are. */
   readonly conflicts: readonly string[];
-  readonly network?: {
-    /** The nodes that are only in the vault. */
-    readonly otherNodes: readonly OtherNode[];
-    /** One sentence for each of `otherNodes`. */
-    readonly aboutOthers: readonly string[];
-    /** The members that were not compared. */
-    readonly outside: readonly OutsideMembers[];
-  };
+  /** The nodes that are only in the vault. */
+  readonly otherNodes: readonly OtherNode[];
   readonly passedOver: readonly PassedOver[];
   /** The node's newest passed drill, which shows how long a restore takes. */
   readonly drill: DrillRecord | undefined;

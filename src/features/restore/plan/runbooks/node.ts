@@ -35,11 +35,10 @@ export async function writeNodeRunbook(ctx: BaseContext, planned: PlannedNode): 
 }
 
 /** Formats the restore of one node as a Markdown runbook. */
-export function formatNodeRunbook(input: NodeRunbookInput): string[] {
-  const { planned, undo } = input;
+export function formatNodeRunbook({ planned, undo }: NodeRunbookInput): string[] {
   const { plan, names, file, until, conflicts, drill } = planned;
   const { node, set, sealedAt, createdAt, components, loses, returns = [], after } = plan;
-  const others = planned.network?.aboutOthers ?? [];
+  const others = planned.otherNodes.map(({ advice }) => advice);
   const isIntoRunningNode = goesIntoRunningNode(plan);
   return [
     `# Restore of ${node}`,

@@ -1,0 +1,108 @@
+import { randomUUID } from 'node:crypto';
+import { readFileSync, statSync } from 'node:fs';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { toInstant } from '../../../../src/core/names.ts';
+import { DrillRecord } from '../../../../src/core/sets/drill.ts';
+import { Run } from '../../../../src/core/sets/run.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { canton } from '../../../../src/protocols/canton/canton.ts';
+import { readManifest } from '../../../../src/vault/manifests.ts';
+import { recordDrill } from '../../../../src/vault/sets/drills.ts';
+import { runCli } from '../../../support/cli/cli.ts';
+import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
+import { buildReading, generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
+
+const HOUR = 3_600_000;
+const NOW = Date.parse('2026-11-02T00:00:00Z');
+const keys = generateKeys();
+const path = process.env['PATH'];
+let cwd = '';
+
+const cli = (...args: string[]) => runCli(['restore', ...args], { cwd, now: () => new Date(NOW) });
+const openVault = () => createFolderVault(join(cwd, 'vault'));
+
+/** The log ends between the node's two backups. No server listens, so only the plan counts. */
+beforeEach(async () => {
+  cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-route-'));
+  const components = Run.shape.components.parse([{ component: 'participant', role: 'participant' }]);
+  const readings = { participant: buildReading('participant', 'ledger-end', 7) };
+  for (const at of [NOW - 8 * HOUR, NOW - HOUR]) {
+    const fixture = { vault: openVault(), keys, protocol: canton, now: () => new Date(at) };
+    await runToyBackup(
+      fixture,
+      new Date(at).toISOString().replace('.000', ''),
+      { protocol: 'canton', components },
+      readings,
+    );
+  }
+  await writeFakeBackrest(join(cwd, 'bin'), {
+    backups: [{ segment: '1:1', stop: NOW - 24 * HOUR }],
+    segments: { '1:1': [], '1:2': [NOW - 2 * HOUR] },
+  });
+  process.env['PATH'] = `${join(cwd, 'bin')}:${path}`;
+  const pgbackrest = { stanza: 'bank', data: join(cwd, 'data') };
+  const postgres = { url: `postgres://canton@localhost/participant?host=${cwd}`, pgbackrest };
+  const config = {
+    network: 'toy-net',
+    vault: { folder: './vault' },
+    encryption: 'none',
+    signing: { keyFile: './signing-key.pem' },
+    nodes: [{ name: 'toy-1', protocol: 'canton', components: { participant: { postgres } } }],
+  };
+  await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
+  await writeFile(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
+});
+
+afterEach(async () => {
+  process.env['PATH'] = path;
+  await rm(cwd, { recursive: true });
+});
+
+async function failTestOfNewest(): Promise<void> {
+  const at = toInstant(new Date(NOW - 1000));
+  const drill = DrillRecord.omit({ signer: true }).parse({
+    format: 'ledgerhold/drill/1',
+    network: 'toy-net',
+    node: 'toy-1',
+    set: 'toy-1/2',
+    manifest: (await readManifest(openVault(), 'toy-1', 2))?.sha256,
+    startedAt: at,
+    endedAt: at,
+    outcome: 'failed',
+    steps: [{ name: 'restore participant', kind: 'load', outcome: 'failed', text: 'a bad row', milliseconds: 1 }],
+    rtoMilliseconds: 1,
+  });
+  await recordDrill(openVault(), keys.signer, drill);
+}
+
+/** Resolves to what the run has warned of, and to the plan that it has written. */
+async function planRun() {
+  const out = join(cwd, randomUUID());
+  const { stderr } = await cli('run', '--dry-run', '--out', out);
+  const file = statSync(out).isDirectory() ? join(out, 'network.json') : out;
+  return { stderr, plan: JSON.parse(readFileSync(file, 'utf8')) };
+}
+
+test('a run takes a backup that is newer than the log', async () => {
+  expect(await planRun()).toMatchObject({
+    stderr: expect.stringContaining('the recovery takes a backup, and not the transaction log'),
+    plan: { set: 'toy-1/2' },
+  });
+});
+
+test('a run keeps the log if the planner would pass over that backup for an older one', async () => {
+  await failTestOfNewest();
+  expect(await planRun()).toMatchObject({
+    stderr: expect.stringContaining('is newer than its log, but no plan would use it'),
+    plan: { parts: [{ choice: { kind: 'time' } }] },
+  });
+});
+
+test('`restore --only` names the failed test of the backup that it reads', async () => {
+  await failTestOfNewest();
+  const { exit, stderr } = await cli('--only', 'participant', '--to', 'participant.bin');
+  expect({ exit, stderr }).toEqual({ exit: 0, stderr: expect.stringContaining('toy-1/2: its restore test failed') });
+});
