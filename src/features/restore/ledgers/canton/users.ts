@@ -69,7 +69,8 @@ async function choosePreRestoreUsersCapture(
     const message = `${chosen}, at ${before.restoredAt}. To take a later one, name it with --set.`;
     ctx.report({ type: 'progress', message });
   }
-  return findNewestUsableSet(node, now, { ...options, upTo: before?.capture.seq });
+  const warn = (message: string) => ctx.report({ type: 'warning', message });
+  return findNewestUsableSet(node, now, { ...options, upTo: before?.capture.seq, warn });
 }
 
 const Lines = z.array(z.string());

@@ -3,7 +3,6 @@ import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import { type ChainRecord, getEndBlock } from '../../../../core/chain/chain.ts';
 import { toPublicGenesis } from '../../../../core/chain/public-genesis.ts';
-import { isOlderVersion } from '../../../../core/chain/stored-state.ts';
 import { ignoreError } from '../../../../core/errors.ts';
 import { tryParseJson } from '../../../../core/json.ts';
 import { formatSetId, toInstant } from '../../../../core/names.ts';
@@ -11,6 +10,7 @@ import type { ChainRestorePlan, PlannedChainFile } from '../../../../core/restor
 import { type ListedStep, toListedStep } from '../../../../core/restore/steps.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import { isOlderVersion } from '../../../../core/versions.ts';
 import { readTextFile } from '../../../../io/text-file.ts';
 import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';

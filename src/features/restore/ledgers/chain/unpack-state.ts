@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isOlderVersion } from '../../../../core/chain/stored-state.ts';
 import { getErrorCode, LedgerholdError } from '../../../../core/errors.ts';
 import { formatBytes } from '../../../../core/format-bytes.ts';
 import type { Artifact } from '../../../../core/sets/receipts.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import { isOlderVersion } from '../../../../core/versions.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { unpackTar } from '../../../../io/compression/unpack.ts';
 import { syncFolder } from '../../../../io/system/replace-file.ts';
