@@ -34,8 +34,6 @@ export const STATES_KEPT = 2;
 
 export const isStateEncrypted = ({ archive }: StoredState): boolean => archive.encodings.at(-1) !== 'zstd';
 
-export { isOlderVersion };
-
 /** With the unpacking of a large state, a recovery then stays within the hour after which `status` warns. */
 export const DEFAULT_IMPORT_BUDGET_SECONDS = 30 * 60;
 
