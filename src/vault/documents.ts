@@ -79,28 +79,22 @@ function assertNotOtherFormatVersion(key: string, json: unknown, schema: z.ZodTy
   );
 }
 
-/** Writes a document once. If the key is taken, writes nothing, and `won` is false. */
-export async function putDocumentIfAbsent(
-  vault: Vault,
-  key: string,
-  value: unknown,
-): Promise<{ won: boolean; sha256: Sha256 }> {
-  const bytes = toCanonicalBytes(value);
-  return { won: await vault.putOnce(key, bytes), sha256: sha256(bytes) };
-}
-
 /**
- * Writes a document and its signature. The signature comes first, so a document is never seen without it. Its name has
- * the document's digest, so one that a crash left behind does no harm.
+ * Writes a document once. If the key is taken, `won` is false. With a `signer`, the signature comes first, so a document
+ * is never seen without it. Its name has the document's digest, so one that a crash left behind does no harm.
  */
-export async function putSigned(
+export async function putDocumentIfAbsent<T>(
   vault: Vault,
-  signer: Signer,
   key: string,
-  value: unknown,
-): Promise<{ won: boolean; sha256: Sha256 }> {
+  value: T,
+  signer?: Signer,
+): Promise<Document<T> & { readonly won: boolean }> {
   const bytes = toCanonicalBytes(value);
   const digest = sha256(bytes);
-  await vault.putOnce(getSignatureKey(key, digest), await signer.sign(bytes));
-  return { won: await vault.putOnce(key, bytes), sha256: digest };
+  if (signer !== undefined) await vault.putOnce(getSignatureKey(key, digest), await signer.sign(bytes));
+  return { key, value, bytes, sha256: digest, won: await vault.putOnce(key, bytes) };
 }
+
+/** For documents that must have a signature. */
+export const putSigned = <T>(vault: Vault, signer: Signer, key: string, value: T) =>
+  putDocumentIfAbsent(vault, key, value, signer);

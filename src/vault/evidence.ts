@@ -9,10 +9,11 @@ import type { Clock, Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { memoize } from '../io/async/memoize.ts';
-import { putSigned, readIfIntact } from './documents.ts';
+import { readIfIntact } from './documents.ts';
 import { readVaultFormat } from './format.ts';
 import { getEvidenceKey, getEvidencePrefix, getTombstoneKey, parseEvidenceNumber } from './layout.ts';
 import { NEWEST_KEYS } from './listing.ts';
+import { appendToLog, describeBlockedLog } from './numbered.ts';
 import {
   isSignedByTrustedKey,
   listKeyFingerprints,
@@ -66,8 +67,7 @@ export async function recordResults(
   if (results.length === 0) return undefined;
   const fingerprint = await signer.fingerprint();
   const trust = new Map([...writer.trust, [fingerprint, await signer.publicKeyPem()]]);
-  // If another writer takes the number first, its results are read and included.
-  for (;;) {
+  return appendToLog(vault, async (put) => {
     const { newest, evidence: before } = await readNewestRecord({ ...writer, trust }, node);
     const at = toInstant(clock.now());
     const evidence = addResults(before, results, at);
@@ -77,15 +77,11 @@ export async function recordResults(
     if (newest === 0 || !writer.trust.has(fingerprint)) await storeSignerPublicKey(vault, signer);
     const n = newest + 1;
     const record = { format: 'ledgerhold/evidence/1', network, node, n, at, by, evidence, signer: fingerprint };
-    const key = getEvidenceKey(node, n);
-    if ((await putSigned(vault, signer, key, EvidenceRecord.parse(record))).won) return key;
-  }
+    return (await put(getEvidenceKey(node, n), EvidenceRecord.parse(record), signer)).key;
+  });
 }
 
-export const EvidenceBlocked = defineError('EvidenceBlocked', 'violation', (key: string) => [
-  `${key} has the highest possible number, so no record can follow it`,
-  'Delete this object: this software did not write it.',
-]);
+export const EvidenceBlocked = defineError('EvidenceBlocked', 'violation', describeBlockedLog);
 
 async function readNewestRecord({ vault, network, trust }: EvidenceReader, node: string) {
   const tried: number[] = [];

@@ -5,10 +5,11 @@ import { Lease } from '../core/sets/manifest.ts';
 import { decideSlotClaim, LEASE_SECONDS, needsRenewal, type SlotDecision, StaleFence } from '../core/sets/slot.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
-import { type Document, NotADocument, putDocumentIfAbsent, readDocument } from './documents.ts';
+import { type Document, NotADocument, readDocument } from './documents.ts';
 import { type Attempt, getLeaseKey, getLeasesPrefix } from './layout.ts';
 import { listNumberedKeys } from './listing.ts';
 import { findSlotManifest, type ManifestFields, type ManifestLog, readHeadManifest } from './manifest-log.ts';
+import { appendToLog, type PutRecord } from './numbered.ts';
 
 export interface LeasePorts {
   readonly vault: Vault;
@@ -54,8 +55,7 @@ export async function claimSlotLease<M extends ManifestFields>(
   | { readonly outcome: 'running'; readonly lease: Lease }
   | { readonly outcome: 'taken'; readonly fence: number; readonly why: string }
 > {
-  // Each iteration either returns or has lost to another claim, so the number of competing runs bounds the loop.
-  for (;;) {
+  return appendToLog(ports.vault, async (put) => {
     const latest = await readLatestLease(ports.vault, node, slot);
     const highestFence = await findHighestFence(ports.vault, log.getRunsPrefix(node, slot));
     // Without a lease or files nobody has worked on this slot, so it has no manifest.
@@ -76,27 +76,21 @@ export async function claimSlotLease<M extends ManifestFields>(
     const head = latest?.value.head ?? newestManifest?.value.seq ?? 0;
     // Use a fencing token above any in the slot's stored files: if leases were lost, those may have a higher one.
     const fence = Math.max(decision.fence, highestFence + 1);
-    const { won } = await putNextLeaseVersion(
-      ports.vault,
-      { node, slot },
-      latest,
-      buildHeldLease(ports, { fence, head, holder }),
-    );
-    if (won) return { outcome: 'taken', fence, why: decision.why };
-  }
+    await putNextLeaseVersion(put, { node, slot }, latest, buildHeldLease(ports, { fence, head, holder }));
+    return { outcome: 'taken', fence, why: decision.why };
+  });
 }
 
 /** Call this before every effect of a run. Rejects with `StaleFence` if the attempt no longer has the slot. */
 export async function confirmLease(ports: LeasePorts, attempt: Attempt): Promise<void> {
-  const latest = await readLatestLease(ports.vault, attempt.node, attempt.slot);
-  if (latest === undefined || latest.value.fence !== attempt.fence || latest.value.state !== 'held') {
-    throw createStaleFenceError(attempt, latest?.value);
-  }
-  if (!needsRenewal(latest.value, ports.clock.now())) return;
-  const renewed = buildHeldLease(ports, latest.value);
-  const { won } = await putNextLeaseVersion(ports.vault, attempt, latest, renewed);
-  // A parallel capture of this run may have renewed the lease first, so check again: only a new fence means a loss.
-  if (!won) await confirmLease(ports, attempt);
+  // A parallel capture of this run may renew the lease first: only a new fence means a loss.
+  await appendToLog(ports.vault, async (put) => {
+    const latest = await readLatestLease(ports.vault, attempt.node, attempt.slot);
+    if (latest?.value.fence !== attempt.fence || latest.value.state !== 'held')
+      throw createStaleFenceError(attempt, latest?.value);
+    if (needsRenewal(latest.value, ports.clock.now()))
+      await putNextLeaseVersion(put, attempt, latest, buildHeldLease(ports, latest.value));
+  });
 }
 
 /** Ends the lease. Does nothing if this attempt no longer holds it. */
@@ -106,12 +100,12 @@ export async function endLeaseIfHeld(
   state: 'sealed' | 'failed',
   error?: Lease['error'],
 ): Promise<void> {
-  for (;;) {
+  await appendToLog(ports.vault, async (put) => {
     const latest = await readLatestLease(ports.vault, attempt.node, attempt.slot);
-    if (latest === undefined || latest.value.fence !== attempt.fence || latest.value.state !== 'held') return;
+    if (latest?.value.fence !== attempt.fence || latest.value.state !== 'held') return;
     const lease: LeaseFields = { ...buildHeldLease(ports, latest.value), state, ...(error && { error }) };
-    if ((await putNextLeaseVersion(ports.vault, attempt, latest, lease)).won) return;
-  }
+    await putNextLeaseVersion(put, attempt, latest, lease);
+  });
 }
 
 /**
@@ -163,15 +157,15 @@ function computeLeaseChecksum({ check: _, ...lease }: Omit<Lease, 'check'> & { c
 
 /** Writes `fields` as the lease version after `latest`. */
 function putNextLeaseVersion(
-  vault: Vault,
+  put: PutRecord,
   slotRef: { readonly node: string; readonly slot: string },
   latest: Document<Lease> | undefined,
   fields: LeaseFields,
-): Promise<{ won: boolean }> {
+): Promise<Document<Lease>> {
   const node = NodeName.parse(slotRef.node);
   const slot = Slot.parse(slotRef.slot);
   const lease = { ...fields, node, slot, n: (latest?.value.n ?? 0) + 1 };
-  return putDocumentIfAbsent(vault, getLeaseKey(node, slot, lease.n), { ...lease, check: computeLeaseChecksum(lease) });
+  return put(getLeaseKey(node, slot, lease.n), { ...lease, check: computeLeaseChecksum(lease) });
 }
 
 const createStaleFenceError = (attempt: Attempt, latest: Lease | undefined) =>

@@ -3,11 +3,12 @@ import { MAX_MAINTENANCE_SECONDS, type Maintenance, MaintenanceRecord } from '..
 import { MAX_SEQ, type NetworkName, toInstant } from '../core/names.ts';
 import { isInFuture } from '../core/time/future.ts';
 import type { Vault } from '../core/vault.ts';
-import { putSigned, readIfIntact } from './documents.ts';
+import { readIfIntact } from './documents.ts';
 import type { EvidenceReader } from './evidence.ts';
 import { initOrAssertVaultNetwork } from './format.ts';
 import { getMaintenanceKey, MAINTENANCE_PREFIX, parseKeyNumber } from './layout.ts';
 import { NEWEST_KEYS } from './listing.ts';
+import { appendToLog, describeBlockedLog } from './numbered.ts';
 import {
   isSignedByTrustedKey,
   resolveTrustedKeys,
@@ -16,10 +17,7 @@ import {
   type Trust,
 } from './trust.ts';
 
-export const MaintenanceBlocked = defineError('MaintenanceBlocked', 'violation', (key: string) => [
-  `${key} has the highest possible number, so no record can follow it`,
-  'Delete this object: this software did not write it.',
-]);
+export const MaintenanceBlocked = defineError('MaintenanceBlocked', 'violation', describeBlockedLog);
 
 /**
  * The latest maintenance of each node, under way or over. Empty if the newest record cannot be verified: an older one
@@ -60,8 +58,7 @@ export async function updateMaintenance(
   change: (recorded: readonly Maintenance[], now: Date) => readonly Maintenance[],
 ): Promise<readonly Maintenance[]> {
   const { vault, network, signer, clock } = writer;
-  // If another writer takes the number first, its entries are read and kept.
-  for (;;) {
+  return appendToLog(vault, async (put) => {
     const now = clock.now();
     const newest = await readNewestRecord(writer, now);
     const changed = change(newest.nodes, now);
@@ -76,8 +73,9 @@ export async function updateMaintenance(
       nodes: [...newest.nodes.filter(({ node }) => !changed.some((each) => each.node === node)), ...changed],
       signer: await storeSignerPublicKey(vault, signer),
     });
-    if ((await putSigned(vault, signer, getMaintenanceKey(record.n), record)).won) return changed;
-  }
+    await put(getMaintenanceKey(record.n), record, signer);
+    return changed;
+  });
 }
 
 async function* listNumbersNewestFirst(vault: Vault, expected?: number): AsyncGenerator<number> {

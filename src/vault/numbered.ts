@@ -1,9 +1,10 @@
 import type * as z from 'zod';
+import type { ErrorTexts } from '../core/errors.ts';
 import { MAX_SEQ } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
-import { type Document, putDocumentIfAbsent, putSigned, readIfIntact } from './documents.ts';
+import { type Document, putDocumentIfAbsent, readIfIntact } from './documents.ts';
 import { parseKeyNumber } from './layout.ts';
 import { listNumberedKeys } from './listing.ts';
 
@@ -18,23 +19,44 @@ export const toLog = (prefix: string): NumberedKeys => ({
   keyOf: (n) => `${prefix}${String(n).padStart(8, '0')}.json`,
 });
 
+/** Stores a record, with a signature if there is a `signer`. Rejects if the key is taken: do not catch that. */
+export type PutRecord = <T>(key: string, value: T, signer?: Signer) => Promise<Document<T>>;
+
+class NumberTaken extends Error {}
+
 /**
- * Stores the record that `build` makes for the next free number, with a signature if there is a `signer`. If another
- * writer takes that number first, it tries the next. A record that cites the one before it needs a loop that reads again.
+ * Appends to a log that others write too. `write` reads the newest record, and puts the next one or nothing. If another
+ * writer takes that number first, `write` runs again; `conflicts` says how often that has happened.
  */
-export async function appendRecord<T>(
+export async function appendToLog<R>(
   vault: Vault,
-  log: NumberedKeys,
-  build: (n: number) => T,
-  signer?: Signer,
-): Promise<{ readonly key: string; readonly record: T }> {
-  for (let n = (await findNewestNumber(vault, log)) + 1; ; n += 1) {
-    const key = log.keyOf(n);
-    const record = build(n);
-    const { won } = await (signer ? putSigned(vault, signer, key, record) : putDocumentIfAbsent(vault, key, record));
-    if (won) return { key, record };
+  write: (put: PutRecord, conflicts: number) => Promise<R>,
+): Promise<R> {
+  const put: PutRecord = async (key, value, signer) => {
+    const { won, ...stored } = await putDocumentIfAbsent(vault, key, value, signer);
+    if (!won) throw new NumberTaken();
+    return stored;
+  };
+  for (let conflicts = 0; ; conflicts += 1) {
+    try {
+      return await write(put, conflicts);
+    } catch (error) {
+      if (!(error instanceof NumberTaken)) throw error;
+    }
   }
 }
+
+/** Appends a record that does not depend on those before it. `build` gets its number. */
+export async function appendRecord<T>(vault: Vault, log: NumberedKeys, build: (n: number) => T, signer?: Signer) {
+  const next = (await findNewestNumber(vault, log)) + 1;
+  return appendToLog(vault, (put, conflicts) => put(log.keyOf(next + conflicts), build(next + conflicts), signer));
+}
+
+/** The texts of the error for a log whose numbers are used up. */
+export const describeBlockedLog = (key: string): ErrorTexts => [
+  `${key} has the highest possible number, so no record can follow it`,
+  'Delete this object: this software did not write it.',
+];
 
 /** The records under a prefix, oldest first. Leaves out those that cannot be read. */
 export async function readLog<T>(vault: Vault, prefix: string, schema: z.ZodType<T>): Promise<Document<T>[]> {

@@ -33,7 +33,7 @@ export async function appendRestoreEntry(
 ): Promise<RestoreEntry> {
   const about = { ...entry, signer: await storeSignerPublicKey(vault, signer) };
   const build = (n: number) => RestoreEntry.parse({ format: 'ledgerhold/restore/1', n, ...about });
-  return (await appendRecord(vault, toLog(getRestoresPrefix(entry.node)), build, signer)).record;
+  return (await appendRecord(vault, toLog(getRestoresPrefix(entry.node)), build, signer)).value;
 }
 
 /** Yields a node's restore entries, newest first. Skips entries that cannot be read. */

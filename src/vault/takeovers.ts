@@ -6,7 +6,7 @@ import { appendRecord, findNewestNumber, toLog } from './numbered.ts';
 
 export async function recordTakeover(vault: Vault, takeover: Omit<Takeover, 'format' | 'n'>): Promise<Takeover> {
   const build = (n: number) => Takeover.parse({ format: 'ledgerhold/takeover/1', n, ...takeover });
-  return (await appendRecord(vault, toLog(getTakeoversPrefix(takeover.node)), build)).record;
+  return (await appendRecord(vault, toLog(getTakeoversPrefix(takeover.node)), build)).value;
 }
 
 /** Undefined if the node was never restored into a running one. Rejects with `NotADocument` if the newest is unreadable. */

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { getManifestKey, getManifestsPrefix, getSignatureKey } from '../../src/vault/layout.ts';
-import { appendRecord, findNewestNumber, toLog } from '../../src/vault/numbered.ts';
+import { appendRecord, appendToLog, findNewestNumber, toLog } from '../../src/vault/numbered.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 const numbered = { prefix: getManifestsPrefix('n'), keyOf: (n: number) => getManifestKey('n', n) };
@@ -51,6 +51,19 @@ test('finding the newest of 21,900 vault files takes at most 16 list requests', 
   const before = listings();
   await findNewestNumber(vault, numbered, 21_899);
   expect(listings() - before).toBe(1);
+});
+
+test('a writer that loses its number reads again, and may then find that nothing is left to write', async () => {
+  const vault = new MemoryVault();
+  const log = toLog('settings/one/');
+  const fillUpToTwo = () =>
+    appendToLog(vault, async (put) => {
+      const n = (await findNewestNumber(vault, log)) + 1;
+      return n > 2 ? 'nothing' : (await put(log.keyOf(n), { n })).key;
+    });
+  const results = await Promise.all([fillUpToTwo(), fillUpToTwo(), fillUpToTwo()]);
+  expect(results.toSorted()).toEqual(['nothing', log.keyOf(1), log.keyOf(2)]);
+  await expect(appendToLog(vault, () => Promise.reject(new Error('no conflict')))).rejects.toThrow('no conflict');
 });
 
 test('records that are appended at once each get a number of their own', async () => {

@@ -192,7 +192,7 @@ async function appendRecords(
       ...('signer' in value && { signer: await storeSignerPublicKey(vault, signer) }),
     };
     const signedBy = 'signer' in value ? signer : undefined;
-    current.push((await appendRecord(vault, toLog(prefix), (n) => ({ ...fields, n }), signedBy)).record);
+    current.push((await appendRecord(vault, toLog(prefix), (n) => ({ ...fields, n }), signedBy)).value);
   }
 }
 

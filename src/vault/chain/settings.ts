@@ -2,9 +2,9 @@ import { type ChainSettings, type CurrentSettings, StoredSettings } from '../../
 import { type NetworkName, NodeName, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import { type Document, NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
+import { type Document, NotADocument, readDocument } from '../documents.ts';
 import { getSettingsKey, getSettingsPrefix } from '../layout.ts';
-import { findNewestNumber, toLog } from '../numbered.ts';
+import { appendToLog, findNewestNumber, toLog } from '../numbered.ts';
 
 /** The newest version of a chain's settings. Undefined if nobody has set any. Rejects with `NotADocument`. */
 export async function readNewestStoredSettings(
@@ -53,7 +53,7 @@ export async function updateChainSettings(
   defaults: ChainSettings,
   change: { readonly [Field in keyof ChainSettings]?: ChainSettings[Field] | undefined },
 ): Promise<StoredSettings | undefined> {
-  for (;;) {
+  return appendToLog(vault, async (put) => {
     const before = await readNewestStoredSettings(vault, node);
     const { enabled, timesADay } = before?.value ?? defaults;
     const after = { enabled: change.enabled ?? enabled, timesADay: change.timesADay ?? timesADay };
@@ -69,7 +69,6 @@ export async function updateChainSettings(
       by,
       ...after,
     };
-    const { won } = await putDocumentIfAbsent(vault, getSettingsKey(node, n), version);
-    if (won) return version;
-  }
+    return (await put(getSettingsKey(node, n), version)).value;
+  });
 }

@@ -16,6 +16,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { Document } from '../documents.ts';
 import { FORMAT_KEY, getDeliveryReceiptKey, isGenesisKey } from '../layout.ts';
+import { appendToLog } from '../numbered.ts';
 import type { SigningPorts } from '../trust.ts';
 import {
   assertCitesPrevious,
@@ -142,7 +143,13 @@ export async function appendReceipt(
   },
 ): Promise<DeliveredState> {
   let { head, held } = state;
-  for (;;) {
+  return appendToLog(ports.vault, async (put, conflicts) => {
+    if (conflicts > 0) {
+      const other = await requireSignedDocument(ports.vault, RECEIPTS, member.member, (head?.value.seq ?? 0) + 1);
+      assertCitesPrevious(head, other);
+      head = other;
+      if (other.value.since === member.since) held = new Map([...held, ...listReceiptObjects(other.value)]);
+    }
     if (head !== undefined && head.value.since > member.since) return { ...state, head };
     const currentReceipt = head?.value.since === member.since ? head.value : undefined;
     const before = { cursors: currentReceipt?.cursors ?? {}, totals: currentReceipt?.totals ?? NOTHING_DELIVERED };
@@ -150,11 +157,7 @@ export async function appendReceipt(
     const cursors = mergeCursors(before.cursors, batch.cursors);
     if (delivered.length === 0 && hasSameCursors(cursors, before.cursors)) return { head, held, ...before };
     const begun = [...held].filter(([key, each]) => !isCoveredByCursors({ key, ...each }, cursors));
-    const {
-      won,
-      value: receipt,
-      sha256,
-    } = await putNextDocument(ports, RECEIPTS, member, head, {
+    const { value, sha256 } = await putNextDocument(put, ports, RECEIPTS, member, head, {
       format: 'ledgerhold/delivery/1',
       destination: batch.url,
       at: toInstant(ports.clock.now()),
@@ -164,16 +167,9 @@ export async function appendReceipt(
       trust: [...new Set([...(currentReceipt?.trust ?? []), ...delivered.map(({ key }) => key).filter(isMetadataKey)])],
       begun: [...new Set(begun.map(([, each]) => each.receipt))].toSorted((a, b) => a - b),
     });
-    const { seq, totals } = receipt;
-    if (won) {
-      const ahead = listReceiptObjects(receipt).filter(([key, each]) => !isCoveredByCursors({ key, ...each }, cursors));
-      return { head: { value: receipt, sha256 }, cursors, totals, held: new Map([...held, ...ahead]) };
-    }
-    const other = await requireSignedDocument(ports.vault, RECEIPTS, member.member, seq);
-    assertCitesPrevious(head, other);
-    head = other;
-    if (other.value.since === member.since) held = new Map([...held, ...listReceiptObjects(other.value)]);
-  }
+    const ahead = listReceiptObjects(value).filter(([key, each]) => !isCoveredByCursors({ key, ...each }, cursors));
+    return { head: { value, sha256 }, cursors, totals: value.totals, held: new Map([...held, ...ahead]) };
+  });
 }
 
 const isMetadataKey = (key: string): boolean => key === FORMAT_KEY || key.startsWith('keys/') || isGenesisKey(key);

@@ -5,7 +5,7 @@ import { ReadBack } from '../../core/members/read-back.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { verifySignature } from '../../io/signatures.ts';
-import { type Document, NotADocument, putSigned, readDocument } from '../documents.ts';
+import { type Document, NotADocument, readDocument } from '../documents.ts';
 import {
   getDeliveriesPrefix,
   getDeliveryReceiptKey,
@@ -13,7 +13,7 @@ import {
   getReadBacksPrefix,
   getSignatureKey,
 } from '../layout.ts';
-import { findNewestNumber, toLog } from '../numbered.ts';
+import { findNewestNumber, type PutRecord, toLog } from '../numbered.ts';
 import { readStoredPublicKey, type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 
 /** Fields of both receipts and proofs. They are numbered from 1, and each cites the one before it. */
@@ -113,17 +113,18 @@ export async function* readSignedDocuments<T extends MemberDocument>(
   for (let seq = after + 1; seq <= last; seq++) yield requireSignedDocument(vault, kind, member, seq, signers);
 }
 
-/** Signs and stores the receipt or proof that follows `head`. `won` is false if another writer has taken its number. */
+/** Signs and stores the receipt or proof that follows `head`. */
 export async function putNextDocument<T extends MemberDocument>(
+  put: PutRecord,
   { vault, signer }: SigningPorts,
   { schema, getKey }: DocumentKind<T>,
   { network, member, since }: Member,
   head: Pick<Document<T>, 'value' | 'sha256'> | undefined,
   fields: object,
-) {
+): Promise<Document<T>> {
   const link = { network, member, since, seq: (head?.value.seq ?? 0) + 1, previous: head?.sha256 ?? null };
   const value = schema.parse({ ...link, ...fields, signer: await storeSignerPublicKey(vault, signer) });
-  return { value, ...(await putSigned(vault, signer, getKey(member, value.seq), value)) };
+  return put(getKey(member, value.seq), value, signer);
 }
 
 /** Throws `NotADocument` unless `newer` cites `older`. `older` is undefined if `newer` is the first. */

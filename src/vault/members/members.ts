@@ -8,9 +8,10 @@ import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
-import { type Document, NotADocument, putDocumentIfAbsent, readDocument, UnknownFormat } from '../documents.ts';
+import { type Document, NotADocument, readDocument, UnknownFormat } from '../documents.ts';
 import { getMemberKey, getMembersPrefix } from '../layout.ts';
 import { listNumberedKeys } from '../listing.ts';
+import { appendToLog } from '../numbered.ts';
 
 /** A member whose newest version cannot be read. */
 export interface UnreadableMember {
@@ -87,7 +88,7 @@ export interface RegistryPorts {
  */
 export async function updateMember(ports: RegistryPorts, id: string, action: MemberAction): Promise<Document<Member>> {
   const { vault, clock, network, by, permit } = ports;
-  for (;;) {
+  return appendToLog(vault, async (put) => {
     const before = await readMember(vault, id);
     permit?.(before?.value);
     const n = (before?.value.n ?? 0) + 1;
@@ -104,13 +105,8 @@ export async function updateMember(ports: RegistryPorts, id: string, action: Mem
       ...applyMemberAction(before?.value, action, n, now),
     };
     if (before !== undefined && action.what !== 'register' && hasSameMemberState(before.value, version)) return before;
-    const { won } = await putDocumentIfAbsent(vault, getMemberKey(id, n), {
-      ...version,
-      self: computeSelfDigest(version),
-    });
-    const written = won ? await readMember(vault, id) : undefined;
-    if (written !== undefined) return written;
-  }
+    return put(getMemberKey(id, n), { ...version, self: computeSelfDigest(version) });
+  });
 }
 
 const DAY_MS = 86_400_000;

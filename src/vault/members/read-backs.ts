@@ -2,6 +2,7 @@ import type { Member } from '../../core/members/members.ts';
 import { READ_BACK_DAYS, type ReadBack } from '../../core/members/read-back.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
+import { appendToLog } from '../numbered.ts';
 import type { SigningPorts } from '../trust.ts';
 import { findNewestDocumentSeq, PROOFS, putNextDocument, requireSignedDocument } from './documents.ts';
 
@@ -39,6 +40,8 @@ export async function appendReadBack(
   const upTo = [...(newest?.upTo ?? Array.from({ length: READ_BACK_DAYS }, () => 0))];
   if (read.whole) upTo[read.day % READ_BACK_DAYS] = read.receipts;
   const fields = { format: 'ledgerhold/read-back/1', ...read, upTo, proven: (newest?.proven ?? 0) + newlyProven };
-  const { won, value, sha256 } = await putNextDocument(ports, PROOFS, member, head, fields);
-  return won ? { head: { value, sha256 }, newest: value } : undefined;
+  const written = await appendToLog(ports.vault, async (put, conflicts) =>
+    conflicts > 0 ? undefined : putNextDocument(put, ports, PROOFS, member, head, fields),
+  );
+  return written && { head: written, newest: written.value };
 }

@@ -1,4 +1,3 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
 import { defineError, ignoreError } from '../../core/errors.ts';
 import { buildRecipientsChangeFact } from '../../core/evidence/recipients.ts';
 import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
@@ -18,11 +17,12 @@ import type { Run } from '../../core/sets/run.ts';
 import { sortIntoWaves } from '../../core/sets/waves.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { NotADocument, parseCanonicalDocument, putSigned } from '../documents.ts';
+import { NotADocument, parseCanonicalDocument } from '../documents.ts';
 import { forwardVault } from '../forward.ts';
 import { getManifestKey, getReceiptKey } from '../layout.ts';
 import { findSlotManifest, readHeadManifest, SETS } from '../manifest-log.ts';
 import { readReceipts, type StoredManifest, type StoredReceipts, toRecordedPosition } from '../manifests.ts';
+import { appendToLog } from '../numbered.ts';
 import { recordRollbacks } from '../rollbacks.ts';
 import { readNewestTakeover } from '../takeovers.ts';
 import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
@@ -98,7 +98,7 @@ async function appendManifestUnlessSlotSealed(
   captured: CapturedFrom,
   { vault, signer, clock }: SigningPorts,
 ): Promise<StoredManifest> {
-  for (;;) {
+  return appendToLog(vault, async (put) => {
     const existing = await findSlotManifest(vault, SETS, unnumbered, newestSeqAtClaim);
     if (existing !== undefined) return existing;
     const head = await readHeadManifest(vault, SETS, unnumbered.node);
@@ -112,10 +112,8 @@ async function appendManifestUnlessSlotSealed(
       seq: (head?.value.seq ?? 0) + 1,
       previous: head?.sha256 ?? null,
     });
-    const key = getManifestKey(manifest.node, manifest.seq);
-    const { won, sha256 } = await putSigned(vault, signer, key, manifest);
-    if (won) return { key, value: manifest, sha256, bytes: toCanonicalBytes(manifest) };
-  }
+    return put(getManifestKey(manifest.node, manifest.seq), manifest, signer);
+  });
 }
 
 /** A scheduled backup records a loss and is sealed. An extra one is refused, so that the last good backup stays the newest. */
