@@ -3,6 +3,7 @@ import { DecryptCommand, GenerateDataKeyCommand, type KMSClient } from '@aws-sdk
 import * as z from 'zod';
 import { toCanonicalBytes } from '../core/canonical.ts';
 import { defineError } from '../core/errors.ts';
+import { tryParseJson } from '../core/json.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
 import { splitOffHead } from '../io/chunks.ts';
 import {
@@ -143,12 +144,8 @@ function findHeaderLength(bufferedBytes: Buffer): number | undefined {
 function parseHeader(headerBytes: Uint8Array): Header {
   const text = Buffer.from(headerBytes).toString();
   if (!text.startsWith(MAGIC)) throw new EnvelopeDamaged('it does not begin like a KMS envelope, version 1');
-  let json: unknown;
-  try {
-    json = JSON.parse(text.slice(MAGIC.length));
-  } catch (cause) {
-    throw new EnvelopeDamaged('its header is not JSON', { cause });
-  }
+  const json = tryParseJson(text.slice(MAGIC.length));
+  if (json === undefined) throw new EnvelopeDamaged('its header is not JSON');
   const header = Header.safeParse(json);
   if (!header.success) throw new EnvelopeDamaged('its header has other fields than specified', { cause: header.error });
   return header.data;

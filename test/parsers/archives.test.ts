@@ -1,5 +1,6 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { expect, test } from '@jest/globals';
+import { createAgeDecryption, encryptToRecipients, generateAgeIdentity } from '../../src/io/age.ts';
 import { createByteReader } from '../../src/io/compression/byte-reader.ts';
 import { decompressStream } from '../../src/io/compression/decompress.ts';
 import { decompressLz4 } from '../../src/io/compression/lz4.ts';
@@ -42,6 +43,14 @@ for (const [compression, compress] of [
     (bytes) => collect(decompressStream(splitIntoChunks(bytes, 50), compression)),
   );
 }
+
+const { identity, recipient } = await generateAgeIdentity();
+
+testWithDamage(
+  'a file that age has encrypted',
+  () => collect(encryptToRecipients(splitIntoChunks(TEXT, 50), [recipient])),
+  (bytes) => collect(createAgeDecryption(identity)(splitIntoChunks(bytes, 50))),
+);
 
 testWithDamage(
   'an LZ4 frame',

@@ -1,10 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll } from '@jest/globals';
+import { toPublicGenesis } from '../../src/core/chain/public-genesis.ts';
 import { defineError } from '../../src/core/errors.ts';
 import { tryParseJson } from '../../src/core/json.ts';
 import { toInstant } from '../../src/core/names.ts';
 import { decodeConsecutiveBatches, encodeBatch } from '../../src/features/lightning/log/batch.ts';
 import { decodeRecord, encodeRecord } from '../../src/features/lightning/log/record.ts';
+import { createMessageSplitter } from '../../src/features/lightning/plugin/messages.ts';
+import { parsePackedRequest } from '../../src/features/lightning/plugin/parse-request.ts';
 import { packStatements, unpackStatements } from '../../src/features/lightning/statements.ts';
 import { createSignedEntry, decodeSignedEntry } from '../../src/features/lightning/vault/entry.ts';
 import { encodeFrame, FrameDecoder } from '../../src/features/lightning/wire.ts';
@@ -15,6 +18,7 @@ import { createKeccak256, type Keccak } from '../../src/protocols/ethereum/block
 import { splitBlocks } from '../../src/protocols/ethereum/blocks/split-blocks.ts';
 import { createBlockVerifier } from '../../src/protocols/ethereum/blocks/verify-blocks.ts';
 import { readFileParts } from '../../src/protocols/ethereum/files/parts.ts';
+import { createPrivateTransactionScanner } from '../../src/protocols/ethereum/restore/private-state.ts';
 import { createSealReaderFactory, type SealReader } from '../../src/protocols/ethereum/seals/seal-reader.ts';
 import { feedVerifier } from '../../src/protocols/ethereum/verify-file.ts';
 import { parseMultisigScript } from '../../src/protocols/multichain/multisig.ts';
@@ -54,6 +58,11 @@ async function readFirstBlocks(): Promise<Buffer> {
 }
 
 testWithDamage('blocks and their seals', readFirstBlocks, (bytes) => verifyBlocks(bytes, openSeals()));
+testWithDamage('blocks for their private transactions', readFirstBlocks, (bytes) => {
+  const scanner = createPrivateTransactionScanner('besu');
+  scanner.push(bytes);
+  return scanner.getHashes();
+});
 testWithDamage('an Era1 file', () => readPlainFixture('era/unknown-00000-6905b6b9.era1'), verifyBlocks);
 testWithDamage('an EraE file', () => readPlainFixture('era/unknown-00000-1a7580dc-noproofs.ere'), verifyBlocks);
 testWithDamage(
@@ -62,6 +71,9 @@ testWithDamage(
   verifyBlocks,
 );
 testTextWithDamage('a genesis', JSON.stringify({ ...JSON.parse(GENESIS), alloc: {} }), parseGenesis);
+testTextWithDamage('a genesis for its backup', '{"alloc":{"0x1":{"balance":1e30,"key":"a\\""}},"n":-1}', (text) =>
+  tryParseJson(text) === undefined ? undefined : toPublicGenesis(text),
+);
 
 interface Call {
   readonly method: string;
@@ -78,6 +90,21 @@ testWithDamage(
   },
   (bytes) => createJsonToRlpBlockRebuilder(keccak)(tryParseJson(bytes), []),
 );
+
+/** A request over 32 KiB is read in slices, which may end within an escape or a character. */
+for (const [size, times] of Object.entries({ small: 1, large: 4000 })) {
+  const params = { data_version: 7, writes: ['BEGIN', 'ü "\\{]\u0001'.repeat(times), 'COMMIT'] };
+  const request = `{"id":1,"method":"init"}\n\n${JSON.stringify({ id: 'cln:2', method: 'db_write', params })}\n\n`;
+  testWithDamage(
+    `${size} requests of lightningd`,
+    () => request,
+    async (bytes) => {
+      const split = createMessageSplitter();
+      const chunks = await Array.fromAsync(splitIntoChunks(bytes, 50 * times), (chunk) => Buffer.from(chunk));
+      return chunks.flatMap(split).map(parsePackedRequest)[1];
+    },
+  );
+}
 
 const STATEMENTS = packStatements(['PRAGMA foreign_keys = ON', "UPDATE vars SET val = 'ü'"]);
 

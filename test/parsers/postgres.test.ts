@@ -1,17 +1,25 @@
-import { expect, test } from '@jest/globals';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { afterAll, expect, test } from '@jest/globals';
 import { formatSettings, resolveSettings } from '../../src/core/sets/pgbackrest-needs.ts';
 import { parseConnection } from '../../src/io/postgres/connection.ts';
 import { readDumpRows } from '../../src/io/postgres/dumped-rows.ts';
 import { createRowVerifyingArchiveReader } from '../../src/io/postgres/dumps/archive.ts';
 import { readArchiveHead } from '../../src/io/postgres/dumps/archive-toc.ts';
 import { parseGrantee, parseRequiredRoles, splitStatements } from '../../src/io/postgres/dumps/entry-sql.ts';
+import { readFolderDump } from '../../src/io/postgres/dumps/folder-dump.ts';
 import { openCustomFormatArchive } from '../../src/io/postgres/dumps/open-archive.ts';
 import { runParserOnBuffer } from '../../src/io/postgres/dumps/parser.ts';
 import { createClusterDumpReader } from '../../src/io/postgres/dumps/plain-dump.ts';
 import { runDumpReader } from '../../src/io/postgres/dumps/reader.ts';
 import { createTarDumpReader } from '../../src/io/postgres/dumps/tar-dump.ts';
 import { encodeText } from '../../src/io/postgres/imports/custom-format.ts';
-import { convertTarDumpToCustomFormat } from '../../src/io/postgres/imports/from-files.ts';
+import {
+  convertFolderDumpToCustomFormat,
+  convertTarDumpToCustomFormat,
+} from '../../src/io/postgres/imports/from-files.ts';
 import { convertPlainDumpToCustomFormat } from '../../src/io/postgres/imports/from-plain.ts';
 import { extractTocFromPlainDump } from '../../src/io/postgres/imports/plain-contents.ts';
 import { splitPlainDumpIntoParts } from '../../src/io/postgres/imports/scan-sql.ts';
@@ -99,28 +107,55 @@ test('the table of contents is read in each of PostgreSQL’s encodings, and in 
   }
 });
 
-/** The tar format has the same table of contents, with a file's name in place of each 9 bytes of offset. */
-function writeTarDump(): Buffer {
-  const custom = writeArchive({ minor: 16, compression: 'none', entries: TABLE });
+/** A tar file or folder has the same table of contents, with a file's name in place of each 9 bytes of offset. */
+function writeTocFile(written = TABLE): Buffer {
+  const custom = writeArchive({ minor: 16, compression: 'none', entries: written });
   const { count, entries } = runParserOnBuffer(readArchiveHead, custom);
   const toc = Buffer.concat([
     custom.subarray(0, count.end),
-    ...entries.flatMap(({ at, hasData }) => [
+    ...entries.flatMap(({ at, hasData, kind }) => [
       custom.subarray(at.start, at.end - 9),
-      encodeText(hasData ? '3.dat' : ''),
+      encodeText(kind === 'BLOBS' ? 'blobs.toc' : hasData ? '3.dat' : ''),
     ]),
   ]);
   toc.writeUInt8(3, 10);
-  return writeTar([
-    { name: 'toc.dat', bytes: toc },
+  return toc;
+}
+
+const writeTarDump = (): Buffer =>
+  writeTar([
+    { name: 'toc.dat', bytes: writeTocFile() },
     { name: '3.dat', bytes: Buffer.from(ROWS) },
   ]);
-}
 
 testWithDamage('a tar dump', writeTarDump, (bytes) => runDumpReader(createTarDumpReader(QUERIES), stream(bytes)));
 testWithDamage('a tar dump for an import', writeTarDump, (bytes) =>
   collect(convertTarDumpToCustomFormat(stream(bytes))),
 );
+
+const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-folder-dump-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const FOLDER_DUMP = {
+  'toc.dat': writeTocFile([...TABLE, { kind: 'BLOBS', tag: 'BLOBS', blobs: { 7: ['abc'] } }]),
+  '3.dat.gz': gzipSync(ROWS),
+  'blobs.toc': Buffer.from('7 blob_7.dat\n'),
+  'blob_7.dat': Buffer.from('abc'),
+};
+
+for (const file of ['toc.dat', '3.dat.gz', 'blobs.toc'] as const) {
+  const writeFolder = (bytes: Buffer): string => {
+    for (const [name, each] of Object.entries({ ...FOLDER_DUMP, [file]: bytes }))
+      writeFileSync(join(folder, name), each);
+    return folder;
+  };
+  const sample = () => FOLDER_DUMP[file];
+  if (file !== 'blobs.toc')
+    testWithDamage(`${file} of a folder`, sample, (bytes) => readFolderDump(writeFolder(bytes), QUERIES, () => {}));
+  testWithDamage(`${file} of a folder for an import`, sample, (bytes) =>
+    collect(convertFolderDumpToCustomFormat(writeFolder(bytes))),
+  );
+}
 
 const writePlainDump = (rows: string): string =>
   [

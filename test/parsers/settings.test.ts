@@ -1,9 +1,13 @@
 import * as z from 'zod';
 import { parseConfig } from '../../src/config/parse.ts';
+import { decodeText } from '../../src/core/decode-text.ts';
 import { describeJsonError } from '../../src/core/json.ts';
 import { parseUserTime } from '../../src/core/time/parse-time.ts';
+import { parseVaultLocation } from '../../src/features/shared/vaults.ts';
+import { splitPublicKeys } from '../../src/io/signatures.ts';
 import { parseCanonicalDocument } from '../../src/vault/documents.ts';
 import { testTextWithDamage, testWithDamage } from '../support/damage.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
 
 const CONFIG = `network: acme # ours
 vault: { s3: { bucket: acme-vault, prefix: acme, region: eu-west-1 } }
@@ -28,6 +32,12 @@ testWithDamage(
   (bytes) => parseCanonicalDocument('toy.json', bytes, Toy),
 );
 testTextWithDamage('JSON for an error message', DOCUMENT, describeJsonError);
+
+testWithDamage('a text file in UTF-16', () => Buffer.from('\ufeffa: ü\r\n', 'utf16le'), decodeText);
+testTextWithDamage('a file of public keys', generateKeys().publicKey + generateKeys().publicKey, splitPublicKeys);
+
+for (const address of ['s3://b/a%20b?asOf=2026-11-21T08:00:00Z', 'gs://b/%C3%BC', 'azure://a/c/%25', 'file:///a%20b'])
+  testTextWithDamage(`the address ${address}`, address, (text) => parseVaultLocation(text, '/'));
 
 for (const time of ['2026-10-25 02:30:59.123', '2026-11-21T08:00:00+05:45'])
   testTextWithDamage(`the time ${time}`, time, (text) => parseUserTime(text, 'Europe/Zurich'));

@@ -129,8 +129,12 @@ export function parseVaultLocation(text: string, cwd: string): VaultLocation {
   // Anything that starts with a kind's scheme is a URL, so that a typo like `s3:/bucket` is not taken for a folder.
   const [name, kind] = findKindOfAddress(text) ?? [];
   if (kind === undefined && !/^[a-z0-9]+:\/\//i.test(text)) return { folder: resolveUserPath(cwd, text) };
-  const url = URL.parse(text);
-  const settings = url === null ? undefined : kind?.parseAddress(url);
+  let settings: unknown;
+  try {
+    settings = kind?.parseAddress(new URL(text));
+  } catch {
+    // It is no URL, or has a `%` that stands for no character of a path.
+  }
   if (name === undefined || settings === undefined)
     throw new UsageError(`"${text}" is not the address of a vault`, `Give ${ADDRESS_FORMS}.`);
   const location = { [name]: settings } as VaultLocation;

@@ -1,4 +1,6 @@
+import { getErrorMessage } from '../../../core/errors.ts';
 import { detachChunkBuffer } from '../../../io/chunks.ts';
+import { WriteRefused } from '../errors.ts';
 import { MAX_FRAME_BYTES } from '../wire.ts';
 import { GrowingBuffer } from './growing-buffer.ts';
 
@@ -79,7 +81,7 @@ export function createMessageSplitter(maxBytes: number = MAX_FRAME_BYTES): (chun
         if (depth === 0) from = at;
         depth += 1;
       } else if (depth === 0) {
-        if (!isBlank(byte)) throw new Error(`not JSON: ${chunk.toString('latin1', at, at + 40)}`);
+        if (!isBlank(byte)) throw createNotJsonError(chunk.toString('latin1', at, at + 40));
       } else if (byte === QUOTE) inString = true;
       else if (isClosingBracket(byte)) {
         depth -= 1;
@@ -94,7 +96,18 @@ export function createMessageSplitter(maxBytes: number = MAX_FRAME_BYTES): (chun
   };
 }
 
-export const parseMessage = (message: Buffer): RpcMessage => JSON.parse(message.toString()) as RpcMessage;
+const createNotJsonError = (detail: string) => new WriteRefused(`not JSON: ${detail}`, 'Install a newer Ledgerhold.');
+
+/** Throws `WriteRefused`. Unlike `tryParseJson`, it reads the text only once: lightningd waits for each write. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    throw createNotJsonError(getErrorMessage(error));
+  }
+}
+
+export const parseMessage = (message: Buffer): RpcMessage => parseJson(message.toString()) as RpcMessage;
 
 /** lightningd expects a blank line after each message. */
 export const serializeMessage = (message: Readonly<Record<string, unknown>>): string =>

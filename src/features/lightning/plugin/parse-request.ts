@@ -1,7 +1,16 @@
 import { detachChunkBuffer } from '../../../io/chunks.ts';
 import { packStatements } from '../statements.ts';
 import { GrowingBuffer } from './growing-buffer.ts';
-import { BACKSLASH, findClosingQuote, isBlank, isEscaped, parseMessage, QUOTE, type RpcMessage } from './messages.ts';
+import {
+  BACKSLASH,
+  findClosingQuote,
+  isBlank,
+  isEscaped,
+  parseJson,
+  parseMessage,
+  QUOTE,
+  type RpcMessage,
+} from './messages.ts';
 
 /*
  * An upgrade of lightningd can send hundreds of megabytes in one `db_write`. As strings, they would take several times
@@ -45,7 +54,7 @@ function parseInSlices(request: Buffer, onSlice: (statements: string[]) => void)
   let from = first;
   let at = first;
   const parseSlice = (to: number, closing: string): void => {
-    onSlice(JSON.parse(`${from === first ? '[' : '["'}${request.toString('utf8', from, to)}${closing}`) as string[]);
+    onSlice(parseJson(`${from === first ? '[' : '["'}${request.toString('utf8', from, to)}${closing}`) as string[]);
     from = to;
   };
   for (let byte = request[at]; byte !== CLOSING_BRACKET; byte = request[(at += 1)]) {
@@ -60,7 +69,7 @@ function parseInSlices(request: Buffer, onSlice: (statements: string[]) => void)
     at = end;
   }
   parseSlice(at, ']');
-  const message = JSON.parse(
+  const message = parseJson(
     `${request.toString('utf8', 0, first - 1)}"${PLACEHOLDER}"${request.toString('utf8', at + 1)}`,
   ) as RpcMessage;
   return (message.params as { readonly writes?: unknown } | null | undefined)?.writes === PLACEHOLDER

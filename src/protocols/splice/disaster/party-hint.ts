@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
+import { tryParseJson } from '../../../core/json.ts';
 import { formatSetId } from '../../../core/names.ts';
 import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
 import type { DumpCommandPorts } from '../../ledger-command.ts';
@@ -92,7 +93,7 @@ async function readPartyHints(
     const { where, rows } = await openRowSource();
     const hints = new Set<string>();
     for await (const { row } of rows) {
-      const party = ValidatorStore.safeParse(JSON.parse(row['descriptor'] ?? 'null')).data?.party;
+      const party = ValidatorStore.safeParse(tryParseJson(row['descriptor'] ?? '')).data?.party;
       if (party?.endsWith(`::${namespace}`) === true) hints.add(party.slice(0, -`::${namespace}`.length));
     }
     return { hints: [...hints], found: hints.size === 0 ? `${where} has no party of these identities` : where };
