@@ -6,6 +6,7 @@ import { listChainFaults } from '../../core/restore/faults.ts';
 import { ChainDamaged } from '../../core/sets/manifest.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
+import { readHistory } from '../chain/history.ts';
 import { findNewestTrustedChainManifest, readChainManifestsNewestFirst } from '../chain/newest-history.ts';
 import { readRecoveryPoint } from '../chain/observations.ts';
 import { type ChainState, readChainState } from '../chain/state.ts';
@@ -104,15 +105,18 @@ async function findChainDamage(
   const files = state.recordKeys
     .map((key) => getChainFileKey(node, key.slice(getRecordsPrefix(node).length, -'.json'.length)))
     .filter((key) => CHAIN_FILE.test(key));
-  const lost = files.find((key) => !sizes.has(key));
+  const fileSizes = files.flatMap((key) => sizes.get(key) ?? []);
+  const missing = files.filter((key) => !sizes.has(key));
+  // With enough files left, the missing one may be of a record that no manifest cites, as after a killed catch-up.
+  const isInDoubt = missing.length > 0 && fileSizes.length >= state.files + state.orphaned;
+  const [lost] = isInDoubt ? await omitUncitedFiles(vault, node, missing) : missing;
   if (lost !== undefined) return [createViolation('ARTIFACT_MISSING', lost, `${lost} is missing`)];
-  return toFindings(
-    describeSizeMismatch(
-      node,
-      state,
-      files.map((key) => sizes.get(key) ?? 0),
-    ),
-  );
+  return toFindings(describeSizeMismatch(node, state, fileSizes));
+}
+
+async function omitUncitedFiles(vault: Vault, node: string, keys: readonly string[]): Promise<string[]> {
+  const { entries } = await readHistory(vault, node);
+  return entries.map(({ record }) => getChainFileKey(node, record.value.file.name)).filter((key) => keys.includes(key));
 }
 
 const CHAIN_FILE = /-block-\d+-\d+(?:-\d+)?\.rlp(?:\.gz|\.zst)?$/;

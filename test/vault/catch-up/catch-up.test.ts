@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
-import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
+import { NetworkName, NodeName, Seq, toInstant } from '../../../src/core/names.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
@@ -11,12 +11,13 @@ import { planCatchUp } from '../../../src/vault/catch-up/plan.ts';
 import { readChainBackups } from '../../../src/vault/checks/chain.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
-import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout.ts';
+import { getManifestKey, getTakeoverKey, getTombstoneKey } from '../../../src/vault/layout.ts';
 import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
 import { appendRestoreEntry, findNewestRestoreOrUndo } from '../../../src/vault/restores.ts';
 import { readOpenRollbacks } from '../../../src/vault/rollbacks.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
+import { readNewestTakeover, recordTakeover } from '../../../src/vault/takeovers.ts';
 import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -194,6 +195,20 @@ describe('catching up a vault that was rolled back', () => {
     },
   );
 
+  test('a record that was set aside is carried over even if the newest one of its log is damaged', async () => {
+    const { vault, second } = await createOlderVault();
+    const takeover = { node: NodeName.parse('toy-1'), seq: Seq.parse(1), at: toInstant(day(4)), seen: [] };
+    await recordTakeover(second, { ...takeover, to: 'theirs' });
+    await recordTakeover(vault, { ...takeover, to: 'ours' });
+    const planned = await plan(vault, second);
+    if (planned) await applyCatchUp(planned, second, { vault, janitor: vault, clock, signal, onObject() {} });
+    vault.objects.set(getTakeoverKey('toy-1', 1), Buffer.from('damaged'));
+    const trust = await resolveTrustedKeys(vault, publicKeys);
+    await carryOverForks({ vault, trust, signer: keys.signer, clock, signal });
+    expect(await readNewestTakeover(vault, 'toy-1')).toMatchObject({ n: 2, to: 'ours' });
+    expect(vault.objects.get(getTakeoverKey('toy-1', 1))).toEqual(Buffer.from('damaged'));
+  });
+
   describe('when the lost backup reached the second vault without its manifest', () => {
     /** Both branches have a second backup, for the same slot. */
     async function createInterruptedCopy({ isExpired = false } = {}) {
@@ -366,36 +381,68 @@ describe('catching up a vault that was rolled back', () => {
     await expectBothSound(vault, second, 'acme');
   });
 
-  test('a chain stays restorable if `catch-up` is killed at any removal', async () => {
+  describe('when `catch-up` of a chain is killed', () => {
     const run = async (vault: MemoryVault, blocks: number, slot: string) =>
       (await createHistoryRunner({ vault, keys, network: 'acme', now: clock.now }, blocks)).run(slot);
-    const second = new MemoryVault();
-    await run(second, 2, 'one');
-    const forked = clone(second);
-    await run(second, 3, 'two');
-    await run(forked, 4, 'three');
-    const trust = await resolveTrustedKeys(forked, publicKeys);
-    const ports = {
-      now: clock.now(),
-      network: NetworkName.parse('acme'),
-      lookupProtocol,
-      readTrust: async () => trust,
-      verifySnapshots: async () => [],
-      inspectSecret: async () => ({}),
-      readEvidence: async () => NO_EVIDENCE,
-    };
-    for (let allowed = 0, isDone = false; !isDone; allowed += 1) {
-      const vault = clone(forked);
-      let left = allowed;
-      const mortal: MemoryVault = Object.assign(Object.create(vault), {
-        remove: (key: string) => (left-- > 0 ? vault.remove(key) : Promise.reject(new Error('killed'))),
-      });
-      isDone = await catchUp(mortal, second, 'acme').then(Boolean, (error: Error) => error.message !== 'killed');
-      await catchUp(vault, second, 'acme');
-      expect([allowed, await readChainBackups('consortium', { ...ports, vault })]).toMatchObject([
-        allowed,
-        { usable: { id: 'consortium/2' }, rejections: [] },
-      ]);
+
+    async function createForkedChain() {
+      const second = new MemoryVault();
+      await run(second, 2, 'one');
+      const forked = clone(second);
+      await run(second, 3, 'two');
+      await run(forked, 4, 'three');
+      return { forked, second };
     }
+
+    const checkChain = (vault: Vault) =>
+      readChainBackups('consortium', {
+        vault,
+        now: clock.now(),
+        network: NetworkName.parse('acme'),
+        lookupProtocol,
+        readTrust: () => resolveTrustedKeys(vault, publicKeys),
+        verifySnapshots: async () => [],
+        inspectSecret: async () => ({}),
+        readEvidence: async () => NO_EVIDENCE,
+      });
+
+    test('the chain stays restorable, whichever removal was the last', async () => {
+      const { forked, second } = await createForkedChain();
+      for (let allowed = 0, isDone = false; !isDone; allowed += 1) {
+        const vault = clone(forked);
+        let left = allowed;
+        const mortal: MemoryVault = Object.assign(Object.create(vault), {
+          remove: (key: string) => (left-- > 0 ? vault.remove(key) : Promise.reject(new Error('killed'))),
+        });
+        isDone = await catchUp(mortal, second, 'acme').then(Boolean, (error: Error) => error.message !== 'killed');
+        await catchUp(vault, second, 'acme');
+        expect([allowed, await checkChain(vault)]).toMatchObject([
+          allowed,
+          { usable: { id: 'consortium/2' }, rejections: [] },
+        ]);
+      }
+    });
+
+    test('a record that 0.4.0 has left without its file is no damage, and hides none', async () => {
+      const { forked, second } = await createForkedChain();
+      const findKey = (of: MemoryVault, prefix: string) =>
+        [...of.objects.keys()].find((key) => key.startsWith(prefix)) ?? '';
+      const vault = clone(forked);
+      await catchUp(vault, second, 'acme');
+      const record = findKey(forked, 'chain/consortium/records/three');
+      expect(await vault.putOnce(record, (await forked.get(record)) ?? Buffer.alloc(0))).toBe(true);
+      expect(await checkChain(vault)).toMatchObject({ usable: { id: 'consortium/2' }, rejections: [] });
+      await run(vault, 5, 'four');
+      expect(await checkChain(vault)).toMatchObject({ usable: { id: 'consortium/3' }, rejections: [] });
+      expect((await verify(vault)).status).toBe('proven');
+
+      // The file of an unsealed run makes up the number.
+      await run(forked, 6, 'five');
+      for (const key of ['five', 'records/five'].map((name) => findKey(forked, `chain/consortium/${name}`)))
+        await vault.putOnce(key, (await forked.get(key)) ?? Buffer.alloc(0));
+      const lost = findKey(vault, 'chain/consortium/two');
+      await vault.remove(lost);
+      expect((await checkChain(vault)).newest?.findings).toMatchObject([{ code: 'ARTIFACT_MISSING', about: lost }]);
+    });
   });
 });
