@@ -114,6 +114,9 @@ export interface RetentionPlan {
   /** Sets that expired in an interrupted run, and still have artifacts. */
   readonly unfinished: readonly SetWithSnapshots[];
   readonly leftovers: readonly Leftover<AttemptContents>[];
+  readonly hasChunks: boolean;
+  /** Whether the evidence has a failure of retention, which a finished one ends. */
+  readonly hasFailedBefore: boolean;
   /** The summary whose expired sets were not read. */
   readonly summary: RetentionSummary | undefined;
   /** What the next summary is made of, if one is due. */
@@ -175,7 +178,7 @@ async function planRetentionSinceSummary(
     proven.map((set) => attachSnapshots(set, snapshots, volumes)),
     (set) => (hasOnlySnapshotCopies(set, sizes) ? 'copies' : 'all'),
   );
-  const { decided, damaged } = await decideSets(request, { all, sizes, archived, store, trust, summary });
+  const { decided, ...found } = await decideSets(request, { all, sizes, archived, store, trust, summary });
   const decidedSets = new Set(decided.map(({ set }) => set.stored));
   // Leave out sets that have expired already.
   const unknown = foreign
@@ -210,7 +213,8 @@ async function planRetentionSinceSummary(
     summary,
     ...(isDue && { nextSummary: { manifests, finishing } }),
     sets: [...decided, ...unknown, ...copied].sort((a, b) => b.set.seq - a.set.seq),
-    damaged,
+    ...found,
+    hasChunks: chunkKeys.length > 0,
     unfinished: all.filter(
       (set) =>
         set.stored.tombstone !== undefined &&
@@ -324,7 +328,11 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
     const reasons = isKeptInFirst ? ['the first vault keeps it'] : refusals.get(seq);
     return each.keep || reasons === undefined ? each : { ...each, keep: true, reasons };
   });
-  return { decided, damaged: damaged.filter(({ set }) => decided.some((each) => each.set === set && each.keep)) };
+  return {
+    decided,
+    damaged: damaged.filter(({ set }) => decided.some((each) => each.set === set && each.keep)),
+    hasFailedBefore: evidence.failures.some(({ task }) => task === 'retention'),
+  };
 }
 
 const HELD_ANYWAY = { notChecked: 'a replaced source puts all earlier backups on hold' };
@@ -435,12 +443,14 @@ export async function applyRetention(
     busy.push(...gone.busy);
   }
   const kept = new Set(plan.sets.flatMap(({ set, keep }) => (keep ? set.seq : [])));
-  bytes += await deleteUnreferencedChunks(ports.vault, ports.janitor, plan.node, ports.clock.now(), plan.summary, kept);
+  const { vault, janitor, signer, clock } = ports;
+  if (plan.hasChunks)
+    bytes += await deleteUnreferencedChunks(vault, janitor, plan.node, clock.now(), plan.summary, kept);
   if (plan.nextSummary !== undefined) {
     const { manifests, finishing } = plan.nextSummary;
     const finished = new Set(finishing.filter((seq) => !remaining.has(seq)));
     const content = { previous: plan.summary, manifests, finished };
-    await putRetentionSummary(ports.vault, ports.signer, content, ports.clock.now());
+    await putRetentionSummary(vault, signer, content, clock.now());
   }
   const goneLater = await findExpiredWithDependents(busy, plan.node, ports);
   return {

@@ -7,8 +7,9 @@ import type { RetentionPlan } from './retain.ts';
  * What a finished retention has learned: it lists the files and snapshots of all kept backups, which the checks do not.
  * A missing snapshot is no damaged file, because reading the backup's files must not end it. The next retention does.
  */
-export function toRetentionResults({ damaged }: RetentionPlan): Result[] {
+export function toRetentionResults({ damaged, hasFailedBefore }: RetentionPlan): Result[] {
   const news = damaged.filter(({ isRecorded }) => isRecorded !== true);
+  if (news.length === 0 && !hasFailedBefore) return [];
   const { files = [], snapshots = [] } = Object.groupBy(news, ({ key }) =>
     getKindOfId(key).keptBy === 'vault' ? 'files' : 'snapshots',
   );

@@ -12,14 +12,21 @@ import { readManifest } from '../../../src/vault/manifests.ts';
 import { acceptOpenRollbacks } from '../../../src/vault/rollbacks.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { listKeptSeqs, readKeptSetsNewestFirst } from '../../../src/vault/sets/kept.ts';
-import { RetentionRefused } from '../../../src/vault/sets/retain.ts';
+import { applyRetention, planRetention, RetentionRefused } from '../../../src/vault/sets/retain.ts';
+import { toRetentionResults } from '../../../src/vault/sets/retention-results.ts';
 import { listNewestLeaseKeys } from '../../../src/vault/sets/slots.ts';
 import { getSummaryKey, readRetentionSummary } from '../../../src/vault/sets/summary.ts';
 import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
 import { isVaultKey } from '../../../src/vault/uncited.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
-import { listTimesUpTo, runRetention, writeToyBackups } from '../../support/growth/long-histories.ts';
+import {
+  listTimesUpTo,
+  NETWORK,
+  recordReads,
+  runRetention,
+  writeToyBackups,
+} from '../../support/growth/long-histories.ts';
 import { chooseStoredSet } from '../../support/sets/choose-set.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
@@ -67,6 +74,21 @@ test.each<[string, (vault: CountingVault) => Promise<unknown>]>([
   ],
 ])('the number of storage requests for %s barely grows with ten times as many backups', async (_, work) => {
   expect(await large.count(() => work(large))).toBeLessThanOrEqual(1.5 * (await small.count(() => work(small))));
+});
+
+test('a retention that deletes lists tombstones and chunks once, and has nothing to record', async () => {
+  const vault = new CountingVault();
+  await writeToyBackups({ vault, keys, node }, listTimesUpTo(NOW, 2, 4));
+  await recordReads({ vault, keys, node }, 2, (seq) => ({ seq }));
+  const list = jest.spyOn(vault, 'list');
+  const request = { vault, network: NETWORK, node, publicKeys: [keys.publicKey], timeZone: 'UTC', now: NOW };
+  const plan = await planRetention({ ...request, keep: { keepLast: 1 } });
+  const ports = { vault, janitor: vault, signer: keys.signer, clock: { now: () => NOW } };
+  expect((await applyRetention(plan, ports)).expired).toEqual([`${node}/1`]);
+  const listed = list.mock.calls.map(([prefix]) => prefix).filter((prefix) => /\/(tombstones|pieces)\/$/.test(prefix));
+  expect(listed).toEqual([`sets/${node}/tombstones/`, `sets/${node}/pieces/`]);
+  expect(toRetentionResults(plan)).toEqual([]);
+  expect(toRetentionResults({ ...plan, hasFailedBefore: true })).toEqual([{ kind: 'task', task: 'retention' }]);
 });
 
 test('the list of a node’s latest backup runs includes manual runs and runs dated in the future', async () => {
