@@ -2,7 +2,7 @@ import type { KMSClient } from '@aws-sdk/client-kms';
 import { Stanza } from 'age-encryption';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
 import { createAgeEncryption, decryptWithCustomIdentity, encryptToRecipients } from '../io/age.ts';
-import { readAllBytes, splitOffHead, toByteStream } from '../io/chunks.ts';
+import { peekHead, readAllBytes, toByteStream } from '../io/chunks.ts';
 import { createEnvelopeDecryption, createKmsEncryption, type UnwrapKey } from './kms-envelope.ts';
 
 /** The age stanza whose body is the file key in a KMS envelope (`spec/formats/kms-envelope-v1.md`). */
@@ -39,12 +39,8 @@ export function createDeployedDecryption(unwrap: UnwrapKey): ByteFilter {
     return stanza === undefined ? null : applyFilter(openEnvelope, stanza.body);
   };
   return async function* (source) {
-    let isAge = false;
-    const peek = (start: Buffer) => {
-      isAge = start.toString('latin1', 0, AGE_MAGIC.length) === AGE_MAGIC;
-      return start.length < AGE_MAGIC.length ? undefined : 0;
-    };
-    const { rest: file } = await splitOffHead(source, peek, AGE_MAGIC.length);
+    const { head, bytes: file } = await peekHead(source, AGE_MAGIC.length);
+    const isAge = head.toString('latin1', 0, AGE_MAGIC.length) === AGE_MAGIC;
     yield* isAge ? decryptWithCustomIdentity(file, { unwrapFileKey }) : openEnvelope(file);
   };
 }

@@ -55,7 +55,7 @@ export async function* splitIntoFixedChunks(
 }
 
 /** The bytes after the head. If you do not read them to the end, call `return` to close the source. */
-interface RemainingBytes extends AsyncIterable<Uint8Array>, AsyncIterator<Uint8Array> {
+export interface RemainingBytes extends AsyncIterable<Uint8Array>, AsyncIterator<Uint8Array> {
   return(): Promise<IteratorResult<Uint8Array>>;
 }
 
@@ -79,6 +79,14 @@ export async function splitOffHead(
     if (next === undefined || next.done === true) return { head: undefined, rest: prependChunk(bytesSoFar, iterator) };
     bytesSoFar = Buffer.concat([bytesSoFar, next.value]);
   }
+}
+
+/** Returns at least `count` first bytes, or all if there are fewer, and a stream that still includes them. */
+export async function peekHead(source: AsyncIterable<Uint8Array>, count: number) {
+  let head: Buffer = Buffer.alloc(0);
+  const keepHead = (bytesSoFar: Buffer) => void (head = bytesSoFar);
+  const { rest: bytes } = await splitOffHead(source, keepHead, count - 1);
+  return { head, bytes };
 }
 
 /** Yields `first`, then the iterator's chunks. Not a generator, whose early `return` would not close the source. */

@@ -9,6 +9,21 @@ const MAX_THREADS = 2;
 /** A thread waits this long for the next stream, because starting one costs as much as hashing 50 MB. */
 const IDLE_MS = 2000;
 
+/** Passes a stream on. `atEnd` gets its SHA-256 and size after the last chunk, and may throw to fail the stream. */
+export async function* tapSha256(
+  source: AsyncIterable<Uint8Array>,
+  atEnd: (digest: Sha256, size: number) => void,
+): AsyncGenerator<Uint8Array, void> {
+  const hash = createHash('sha256');
+  let size = 0;
+  for await (const chunk of source) {
+    hash.update(chunk);
+    size += chunk.length;
+    yield chunk;
+  }
+  atEnd(hash.digest('hex') as Sha256, size);
+}
+
 export interface HashedStream {
   /** The source's chunks, unchanged. Fails if the thread that hashes them fails. */
   readonly bytes: AsyncIterable<Uint8Array>;

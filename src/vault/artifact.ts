@@ -7,6 +7,7 @@ import type { Artifact, Encoding } from '../core/sets/receipts.ts';
 import type { ReadOptions, Vault } from '../core/vault.ts';
 import { freeChunksAfterUse } from '../io/chunks.ts';
 import { sha256 } from '../io/digest.ts';
+import { tapSha256 } from '../io/hash-stream.ts';
 import { createCompressor, createDecompressor } from './compression.ts';
 import { parseCanonicalDocument } from './documents.ts';
 import { throttleStream } from './throttle.ts';
@@ -181,15 +182,9 @@ function verifyStoredStream(
   source: AsyncIterable<Uint8Array>,
   { key, size, sha256 }: Artifact,
 ): AsyncIterable<Uint8Array> {
-  const hash = createHash('sha256');
-  let read = 0;
-  const measureBytes = (bytes: Uint8Array) => {
-    hash.update(bytes);
-    read += bytes.length;
-  };
-  return tapStream(source, measureBytes, () => {
+  return tapSha256(source, (digest, read) => {
     if (read !== size) throw new ArtifactDamaged(key, `it has ${read} bytes, not ${size}`);
-    if (hash.digest('hex') !== sha256) throw new ArtifactDamaged(key, 'its SHA-256 is different');
+    if (digest !== sha256) throw new ArtifactDamaged(key, 'its SHA-256 is different');
   });
 }
 

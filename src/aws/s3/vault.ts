@@ -6,7 +6,6 @@ import {
 } from '@aws-sdk/client-s3';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { readSmallObject } from '../../vault/get-small.ts';
-import { assertValidKey } from '../../vault/keys.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { awaitS3AndTranslateErrors, callS3IgnoringError } from './errors.ts';
 import { listObjects, readObject, statObject } from './read.ts';
@@ -39,16 +38,9 @@ export function createS3Janitor(options: S3VaultOptions): VaultJanitor {
 
 async function deleteObject(bucket: S3Bucket, key: string): Promise<boolean> {
   // HeadObject would require permission to read the object.
-  if (!(await hasObject(bucket, key))) return false;
+  if ((await statObject(bucket, key)) === undefined) return false;
   await awaitS3AndTranslateErrors(bucket, bucket.client.send(new DeleteObjectCommand(getObjectParams(bucket, key))));
   return true;
-}
-
-async function hasObject(bucket: S3Bucket, key: string): Promise<boolean> {
-  assertValidKey(key);
-  // A key that equals the prefix sorts first in the listing.
-  for await (const first of listObjects(bucket, key)) return first.key === key;
-  return false;
 }
 
 async function abortStaleUploads(bucket: S3Bucket, startedBefore: Date): Promise<number> {

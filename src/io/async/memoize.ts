@@ -6,3 +6,9 @@ export function memoize<Key, Value>(load: (key: Key) => Value): (key: Key) => Va
     return values.get(key) as Value;
   };
 }
+
+/** Returns a function that runs `work` at its first call, and gives the same promise at each later one. */
+export function memoizeFirstCall<T>(work: () => Promise<T>): () => Promise<T> {
+  let result: Promise<T> | undefined;
+  return () => (result ??= work());
+}

@@ -1,6 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FactRow } from '../../core/sets/facts.ts';
+import { peekHead, type RemainingBytes } from '../chunks.ts';
 import { openDecompressed } from '../decompressed-file.ts';
 import { FileUnreadable } from '../file-errors.ts';
 import { type Program, startProgram } from '../process/program.ts';
@@ -38,7 +39,7 @@ export async function* readDumpRows(
     return yield* readArchiveRows(undefined, { tables, options, minor: contents[MINOR_VERSION_OFFSET], from: [dump] });
   }
   const chunks = typeof dump === 'string' ? (await openDecompressed(dump)).bytes(() => undefined) : dump;
-  const { head, bytes } = await peekHead(chunks);
+  const { head, bytes } = await peekHead(chunks, TAR_HEADER_BYTES + MINOR_VERSION_OFFSET + 1);
   const text = head.toString('latin1');
   if (text.startsWith('PGDMP'))
     return yield* readArchiveRows(bytes, { tables, options, minor: head[MINOR_VERSION_OFFSET] });
@@ -82,28 +83,6 @@ const isFolder = async (path: string): Promise<boolean> => {
   return found.isDirectory();
 };
 
-/** Returns the first bytes, and a stream that still includes them. */
-async function peekHead(
-  chunks: AsyncIterable<Uint8Array>,
-): Promise<{ readonly head: Buffer; readonly bytes: AsyncGenerator<Uint8Array, void> }> {
-  const iterator = chunks[Symbol.asyncIterator]();
-  let head = Buffer.alloc(0);
-  while (head.length <= TAR_HEADER_BYTES + MINOR_VERSION_OFFSET) {
-    const next = await iterator.next();
-    if (next.done === true) break;
-    head = Buffer.concat([head, next.value]);
-  }
-  const replayStream = async function* (): AsyncGenerator<Uint8Array, void> {
-    try {
-      yield head;
-      for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) yield next.value;
-    } finally {
-      await iterator.return?.();
-    }
-  };
-  return { head, bytes: replayStream() };
-}
-
 interface ArchiveReadOptions {
   readonly tables: readonly string[];
   readonly options: ToolOptions;
@@ -113,7 +92,7 @@ interface ArchiveReadOptions {
 }
 
 async function* readArchiveRows(
-  archive: AsyncGenerator<Uint8Array, void> | undefined,
+  archive: RemainingBytes | undefined,
   { tables, options, minor = 0, from = [] }: ArchiveReadOptions,
 ): AsyncGenerator<DumpedRow, void> {
   const found = await listToolFolders(['pg_restore'], undefined, options.environment);

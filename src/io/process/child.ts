@@ -18,12 +18,6 @@ export function killGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
   }
 }
 
-/** Returns a function that runs `work` at its first call, and gives the same promise at each later one. */
-export function memoizeFirstCall<T>(work: () => Promise<T>): () => Promise<T> {
-  let result: Promise<T> | undefined;
-  return () => (result ??= work());
-}
-
 /** Reads the end of a file that a program wrote its output to. The last lines say what failed. */
 export async function readOutputTail(file: FileHandle, maxBytes: number): Promise<string> {
   const { size } = await file.stat();

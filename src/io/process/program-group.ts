@@ -1,5 +1,6 @@
+import { memoizeFirstCall } from '../async/memoize.ts';
 import { waitAtMost } from '../async/time-limit.ts';
-import { killGroup, memoizeFirstCall, spawnDetached } from './child.ts';
+import { killGroup, spawnDetached } from './child.ts';
 import { wrapInStdinWatchdogShell } from './keeper.ts';
 
 /** A program and all its descendants. None of them outlives this process. */

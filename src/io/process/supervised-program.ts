@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { createInterface } from 'node:readline';
+import { memoizeFirstCall } from '../async/memoize.ts';
 import { waitAtMost } from '../async/time-limit.ts';
-import { memoizeFirstCall } from './child.ts';
 import { wrapInStdinWatchdogShell } from './keeper.ts';
 import { type ProgramEnd, startProgram } from './program.ts';
 

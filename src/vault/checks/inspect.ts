@@ -8,7 +8,7 @@ import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
 import { readCopyDrillsNewestFirst } from '../copies/copy-drills.ts';
 import { readEvidence } from '../evidence.ts';
@@ -16,7 +16,6 @@ import { readRecordedSchedule } from '../schedules.ts';
 import { readDecidingDrill, type StoredDrill } from '../sets/drills.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';
 import { findNewestAttemptSinceSlot } from '../sets/newest-attempt.ts';
-import type { Trust } from '../trust.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../trust.ts';
 import { readChainBackups } from './chain.ts';
 import { addConfirmations, addDrill } from './confirmations.ts';
@@ -69,9 +68,9 @@ export const NOT_SEEN_FROM_AWS = 'the watchdog cannot look for volume snapshots 
 /** `nodes`: all nodes that the caller knows, because a node's backup must fit those of its sources. */
 export function createInspector(nodes: readonly CheckedNode[], given: VaultCheckPorts): Inspector {
   const { vault, now } = given;
-  const readGivenTrust = memoize<void, Promise<Trust>>(given.readTrust);
+  const readGivenTrust = memoizeFirstCall(given.readTrust);
   // Without a key, the vault's own keys still show damage and age. The answer is then at best `unknown`.
-  const readTrust = memoize<void, Promise<Trust>>(async () => {
+  const readTrust = memoizeFirstCall(async () => {
     const trust = await readGivenTrust();
     return trust.size > 0 ? trust : resolveTrustedKeys(vault, await listKeyFingerprints(vault));
   });

@@ -2,7 +2,7 @@ import { explainUnchecked, getIfChecked, listFaults } from '../../core/restore/f
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { getStateTime } from '../../core/sets/ledger-time.ts';
 import { isInFuture } from '../../core/time/future.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
 import { listUncopiedComponents } from '../copies/usable-copy.ts';
 import { findNewestSetSeq } from '../manifests.ts';
 import { type Backup, type Catalogue, openCatalogue } from '../sets/catalogue.ts';
@@ -38,8 +38,8 @@ export function openCandidates(node: CheckedNode, ports: InspectorPorts): Candid
     listUncopied: (manifest) => listUncopiedComponents(vault, manifest, ports.movedTo),
   });
   const read = memoize(async (seq: number) => judgeSet(node, await readBackup(node, seq, catalogue, ports), ports));
-  const findHead = memoize<void, Promise<number>>(() => findNewestSetSeq(vault, name));
-  const listKept = memoize<void, Promise<number[]>>(() => listKeptSeqs(vault, name));
+  const findHead = memoizeFirstCall(() => findNewestSetSeq(vault, name));
+  const listKept = memoizeFirstCall(() => listKeptSeqs(vault, name));
   return {
     read,
     readRestoreLog: catalogue.readRestoreLog,

@@ -6,7 +6,7 @@ import { isUnderWay, type Maintenance } from '../../core/maintenance.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
 import type { EvidenceReader } from '../evidence.ts';
 import { readMaintenance } from '../maintenance.ts';
 import { findFirstAttemptTime } from '../sets/first-attempt.ts';
@@ -27,7 +27,7 @@ export interface WaitPorts {
 export function createWaitPorts(inspector: Inspector, readTrust: () => Promise<Trust>): WaitPorts {
   const { vault, network, now } = inspector;
   const openReader = async () => ({ vault, network, trust: await readTrust() });
-  const read = memoize<void, Promise<readonly Maintenance[]>>(async () => readMaintenance(await openReader(), now));
+  const read = memoizeFirstCall(async () => readMaintenance(await openReader(), now));
   return { inspector, openReader, readMaintenance: read };
 }
 

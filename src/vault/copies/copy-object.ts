@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
 import { KeyTaken, NoSuchKey, type StoredObject, type Vault } from '../../core/vault.ts';
+import { tapSha256 } from '../../io/hash-stream.ts';
 import type { Document } from '../documents.ts';
 import { getSignatureKey } from '../layout.ts';
 import { hashObject } from './cited-objects.ts';
@@ -85,7 +85,9 @@ async function copyObjectCheckingDigest(
   digestMismatchError: CopyRefused,
 ): Promise<number> {
   if (large === undefined || size < large.atLeast) {
-    const verified = verifyStreamDigest(from.read(key, undefined, { reuseBuffer: true }), sha256, digestMismatchError);
+    const verified = tapSha256(from.read(key, undefined, { reuseBuffer: true }), (digest) => {
+      if (sha256 !== undefined && digest !== sha256) throw digestMismatchError;
+    });
     return (await to.writeOnce(key, verified, signal)).size;
   }
   const copied = await large.copy(key, sha256, signal);
@@ -119,17 +121,4 @@ export async function copyWithSignature(
   if (await to.putOnce(signatureAt, signature)) onObject(signatureAt, signature.length);
   if (await to.putOnce(key, bytes)) onObject(key, bytes.length);
   else await assertCopiesMatch(context, key);
-}
-
-async function* verifyStreamDigest(
-  source: AsyncIterable<Uint8Array>,
-  sha256: string | undefined,
-  digestMismatchError: CopyRefused,
-) {
-  const hash = createHash('sha256');
-  for await (const chunk of source) {
-    hash.update(chunk);
-    yield chunk;
-  }
-  if (sha256 !== undefined && hash.digest('hex') !== sha256) throw digestMismatchError;
 }

@@ -9,7 +9,7 @@ import { explainUnacceptedSource, getSourceIds } from '../../core/restore/source
 import { getStateTime } from '../../core/sets/ledger-time.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import type { StoredEvidence } from '../evidence.ts';
 import { getRollbacksPrefix } from '../layout.ts';
 import { readOpenRollbacks } from '../rollbacks.ts';
@@ -88,10 +88,10 @@ export function describeManifest(seq: number, manifest: Manifest | undefined, ev
 
 export function openCatalogue(node: string, ports: CataloguePorts): Catalogue {
   const { vault, now, verifySnapshots } = ports;
-  const readEvidence = once(ports.readEvidence);
-  const readLog = once(() => readRestoreLog(vault, node));
-  const readHistory = once(async () => readTimelines(vault, node, omitUnusedRestores(await readLog())));
-  const readRollbacks = once(() =>
+  const readEvidence = memoizeFirstCall(ports.readEvidence);
+  const readLog = memoizeFirstCall(() => readRestoreLog(vault, node));
+  const readHistory = memoizeFirstCall(async () => readTimelines(vault, node, omitUnusedRestores(await readLog())));
+  const readRollbacks = memoizeFirstCall(() =>
     readOrAddFinding([], getRollbacksPrefix(node), () => readOpenRollbacks(vault, node)),
   );
   const explainReplaced = async (manifest: Manifest) => {
@@ -131,8 +131,6 @@ export function openCatalogue(node: string, ports: CataloguePorts): Catalogue {
     },
   };
 }
-
-const once = <T>(read: () => Promise<T>): (() => Promise<T>) => memoize<void, Promise<T>>(read);
 
 /** When the first capture of a set started, or one of its sources came to stand still. ISO 8601, UTC. */
 export function getEarliestCaptureStart({ manifest, proof }: NonNullable<SetStatus['documents']>): string {

@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { readAllBytes } from '../../chunks.ts';
 import { createByteReader } from '../../compression/byte-reader.ts';
 import { readTarFiles } from '../../compression/tar.ts';
 import { type ArchiveHead, readArchiveHead, type TocEntry } from '../dumps/archive-toc.ts';
@@ -22,7 +23,7 @@ import {
 export async function* convertFolderDumpToCustomFormat(folder: string): AsyncGenerator<Uint8Array, void> {
   const names = await readdir(folder);
   if (!names.includes(TOC_FILE)) throw new NotADump(`it is a folder without ${TOC_FILE}`);
-  const contents = await readAll(readDecompressedFile(join(folder, TOC_FILE)));
+  const contents = await readAllBytes(readDecompressedFile(join(folder, TOC_FILE)));
   const head = runParserOnBuffer((input) => readArchiveHead(input, 'files'), contents);
   yield convertHeadToCustomFormat(head, contents);
   for (const entry of head.entries.filter(({ hasData }) => hasData)) {
@@ -33,7 +34,7 @@ export async function* convertFolderDumpToCustomFormat(folder: string): AsyncGen
       yield* encodeChunksWithTerminator(streamDataFile(entry.file));
       continue;
     }
-    for (const [, oid = ''] of (await readAll(streamDataFile(entry.file))).toString().matchAll(/^(\d+) /gm)) {
+    for (const [, oid = ''] of (await readAllBytes(streamDataFile(entry.file))).toString().matchAll(/^(\d+) /gm)) {
       yield encodeInteger(Number(oid));
       yield* encodeChunksWithTerminator(streamDataFile(`blob_${oid}.dat`));
     }
@@ -59,7 +60,7 @@ export async function* convertTarDumpToCustomFormat(
     for await (const { name, bytes } of readTarFiles(input)) {
       const [entry] = waiting;
       if (name === TOC_FILE) {
-        const contents = await readAll(bytes);
+        const contents = await readAllBytes(bytes);
         const head = runParserOnBuffer((toc) => readArchiveHead(toc, 'files'), contents);
         waiting = head.entries.filter(({ hasData }) => hasData);
         yield convertHeadToCustomFormat(head, contents);
@@ -99,6 +100,3 @@ function convertHeadToCustomFormat({ minor, count, entries }: ArchiveHead, tocFi
 async function* cloneChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void> {
   for await (const chunk of chunks) yield Buffer.from(chunk);
 }
-
-const readAll = async (chunks: AsyncIterable<Uint8Array>): Promise<Buffer> =>
-  Buffer.concat(await Array.fromAsync(cloneChunks(chunks)));

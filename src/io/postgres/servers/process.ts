@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { type FileHandle, open, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { memoizeFirstCall, readOutputTail, spawnDetached } from '../../process/child.ts';
+import { memoizeFirstCall } from '../../async/memoize.ts';
+import { readOutputTail, spawnDetached } from '../../process/child.ts';
 import { wrapInStdinWatchdogShell } from '../../process/keeper.ts';
 import { reserveFreePorts } from '../../process/supervised-program.ts';
 

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import type { PgBackRestReference } from '../../../core/sets/pgbackrest.ts';
 import { formatSettings, type PgBackRestNeeds } from '../../../core/sets/pgbackrest-needs.ts';
 import { quoteShellArg as quote } from '../../../core/shell-quote.ts';
-import { memoizeFirstCall } from '../../process/child.ts';
+import { memoizeFirstCall } from '../../async/memoize.ts';
 import { type ServerProcess, tryStartServer } from '../servers/process.ts';
 import {
   findUnprivilegedUserIfRoot,

@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto';
 import { dirname, relative, resolve } from 'node:path';
 import { defineError } from '../../../core/errors.ts';
 import type { ByteReader } from '../../../io/compression/byte-reader.ts';
+import { tapSha256 } from '../../../io/hash-stream.ts';
 import type { HistoryProblem } from '../history.ts';
 
 /** The files in a folder do not match that folder's checksum list. */
@@ -53,16 +53,8 @@ export function withSha256(source: AsyncIterable<Uint8Array>): {
   /** Undefined until the last byte was read. */
   sha256(): string | undefined;
 } {
-  const hash = createHash('sha256');
   let sum: string | undefined;
-  async function* streamHashed(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of source) {
-      hash.update(chunk);
-      yield chunk;
-    }
-    sum = hash.digest('hex');
-  }
-  return { bytes: streamHashed(), sha256: () => sum };
+  return { bytes: tapSha256(source, (digest) => (sum = digest)), sha256: () => sum };
 }
 
 /**
