@@ -1,5 +1,11 @@
 import { findStoppingFault } from '../../src/core/members/alarms.ts';
-import { isDeliveryDue, isDestinationCheckDue, type Member, MemberActRefused } from '../../src/core/members/members.ts';
+import {
+  isAwaited,
+  isDeliveryDue,
+  isDestinationCheckDue,
+  type Member,
+  MemberActRefused,
+} from '../../src/core/members/members.ts';
 import type { Gauges, Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { checkMemberOrMarkDegraded } from '../../src/vault/members/check.ts';
@@ -28,7 +34,8 @@ export async function run(
 ): Promise<OutputOf<typeof deliverMember>> {
   const found = (await readMember(ports.vault, id))?.value;
   if (found === undefined || !ports.serves(found)) return { outcome: 'off', more: false, objects: 0 };
-  const member = isDestinationCheckDue(found, ports.clock.now()) ? await checkMemberDestination(ports, found) : found;
+  const shouldCheck = isAwaited(found) || isDestinationCheckDue(found, ports.clock.now());
+  const member = shouldCheck ? await checkMemberDestination(ports, found) : found;
   if (typeof member === 'string') return { outcome: member, more: member === 'off', objects: 0 };
   if (findStoppingFault(found) === undefined && findStoppingFault(member) !== undefined)
     await reportSuspension(ports, id);

@@ -7,7 +7,7 @@ import {
   type Member,
   type MemberId,
 } from '../../src/core/members/members.ts';
-import { paginateMembers } from '../../src/core/members/pages.ts';
+import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE, paginateMembers } from '../../src/core/members/pages.ts';
 import { allowsReadBack, isReadBackDue } from '../../src/core/members/read-back.ts';
 import type { Clock, Gauges, Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
@@ -84,9 +84,19 @@ export async function run(
   );
   const pending = [...candidates.filter((id) => !busy.has(id)), ...(await listStillPendingMembers(ended, ports, now))];
   const room = Math.max(0, countDeliverySlots((await ports.fetchConcurrencyLimit?.()) ?? Infinity) - busy.size);
-  const { pages, more } = paginateMembers(pending.slice(0, room));
+  const awaited = served
+    .filter(({ member }) => isAwaited(member) && !candidates.includes(member.member) && !busy.has(member.member))
+    .map(({ member }) => member.member);
+  const spare = Math.min(room, MAX_MEMBER_PAGES * MEMBERS_PER_PAGE) - pending.length;
+  const { pages, more } = paginateMembers([...pending.slice(0, room), ...takeHourlyTurn(awaited, spare, now)]);
   if (room === 0 && pending.length > 0) await ports.wait(SLOT_WAIT_MS);
   return { pages, more: more || pending.length > room, members: members.length };
+}
+
+/** Awaited members share the spare slots. They never ask for `more`: their checks leave no record that would end it. */
+function takeHourlyTurn(members: readonly MemberId[], slots: number, now: Date): MemberId[] {
+  const start = (Math.floor(now.getTime() / 3_600_000) * slots) % members.length;
+  return [...members.slice(start), ...members.slice(0, start)].slice(0, Math.max(0, slots));
 }
 
 /** A backfill holds a Lambda for hours, and a new account may run only 10. Backups and the watchdog need the rest. */

@@ -69,7 +69,7 @@ export const Member = z.strictObject({
   mayReturn: z.literal(true).optional(),
   /** Why the member is degraded or suspended. In other states: why a check that is still due has not passed. */
   fault: MemberFault.nullable(),
-  /** While degraded or awaited: the number of failures in a row, and the time of the next try. */
+  /** While degraded: the number of failures in a row, and the time of the next try. */
   retry: z.strictObject({ failures: z.int().min(1), at: Instant }).nullable(),
   /** SHA-256 of this document without this field. Versions are not signed, so this shows edits. */
   self: Sha256,
@@ -173,10 +173,10 @@ export function applyMemberAction(
       return {
         ...current,
         retry: scheduleImmediateRetry(current.retry, now),
-        ...(!needsDestinationCheck(current) && { checkAsked: at }),
+        ...(!isCheckPending(current) && { checkAsked: at }),
       };
     case 'check':
-      return (isAwaited(current) ? applyCheckWhileAwaited : applyCheckReport)(current, action.report, now);
+      return (isAwaited(current) ? applyCheckWhileAwaited : applyCheckReport)(current, action.report);
     case 'set':
       return applyMemberOptions(current, action, at);
     case 'degrade':
@@ -213,12 +213,12 @@ const withoutFault = (current: MemberFields): MemberFields =>
 export const isAwaited = (member: Pick<MemberFields, 'environmentBackupTarget' | 'targetSince'>): boolean =>
   member.environmentBackupTarget && member.targetSince === null;
 
-/** A failed check is not stored as `check`, so it stays due, and is repeated at `retry.at`. */
-function applyCheckWhileAwaited(current: MemberFields, report: CheckReport, now: Date): MemberFields {
+/** A check that fails as the last one did changes nothing, because an invitation may stay open for years. */
+function applyCheckWhileAwaited(current: MemberFields, report: CheckReport): MemberFields {
   const [fault] = report.faults;
-  if (fault === undefined) return applyCheckReport({ ...current, targetSince: report.at, retry: null }, report);
-  const retry = scheduleNextRetry(current.retry, now);
-  return current.state === 'suspended' ? { ...current, retry } : { ...current, fault, retry };
+  if (fault === undefined) return applyCheckReport({ ...current, targetSince: report.at }, report);
+  const { checkAsked: _, ...rest } = current;
+  return current.state === 'suspended' || current.fault?.name === fault.name ? rest : { ...rest, fault };
 }
 
 function applyCheckReport(current: MemberFields, newReport: CheckReport): MemberFields {
@@ -291,6 +291,10 @@ export const needsDestinationCheck = (
 ): boolean =>
   member.destination !== null && member.state !== 'left' && (member.check === null || member.checkAsked !== undefined);
 
+/** Whether a check has yet to be answered. The further checks of an awaited member are not recorded, so none is. */
+const isCheckPending = (member: MemberFields): boolean =>
+  needsDestinationCheck(member) && !(isAwaited(member) && member.fault !== null && member.checkAsked === undefined);
+
 function createActionRefusedError(member: Member | undefined, { what }: MemberAction, why?: string): MemberActRefused {
   const id = member?.member ?? 'the member';
   if (member?.state === 'left')
@@ -315,7 +319,7 @@ const WEEK_MS = 7 * 86_400_000;
 
 /** Whether to check now: the destination is new, a check was requested, or the last one is a week old. */
 export const isDestinationCheckDue = (member: Member, now: Date): boolean =>
-  (needsDestinationCheck(member) && !(isAwaited(member) && member.retry !== null && !isRetryDue(member.retry, now))) ||
+  isCheckPending(member) ||
   (isDeliveryDue(member, now) && member.check !== null && isStaleDate(new Date(member.check.at), now));
 
 const isStaleDate = (date: Date, now: Date): boolean =>

@@ -1,6 +1,7 @@
 import pLimit from 'p-limit';
 import { type Destination, MemberRefused, MemberUnavailable, toMemberFault } from '../../core/members/delivery.ts';
 import {
+  isAwaited,
   isDeliveryDue,
   isDestinationCheckDue,
   isSuspendedForMissingDisk,
@@ -74,13 +75,13 @@ export async function recheckMemberIfDiskReturned(ports: CheckPorts, member: Mem
 const CHECK_CONCURRENCY = 16;
 
 /**
- * Checks all destinations in use: once a week, and at once if a destination is new, somebody has asked for it, or a
- * missing disk is back. An error on our side does not stop the other checks: the first one is thrown at the end.
+ * Checks all destinations in use: once a week, and at once if a destination is new or awaited, somebody has asked for it,
+ * or a missing disk is back. An error on our side does not stop the other checks: the first one is thrown at the end.
  */
 export async function checkDueMembers(ports: CheckPorts, members: readonly Member[]): Promise<void> {
   const limit = pLimit(CHECK_CONCURRENCY);
   const now = ports.clock.now();
-  const due = members.filter((member) => isDestinationCheckDue(member, now));
+  const due = members.filter((member) => isAwaited(member) || isDestinationCheckDue(member, now));
   const others = members.filter((member) => !due.includes(member));
   const results = await Promise.allSettled([
     ...due.map((member) => limit(() => checkMemberOrMarkDegraded(ports, member))),

@@ -19,12 +19,10 @@ test('an invited member is checked hourly without an alarm, and gets the history
   for (let hour = 0; hour < 12; hour += 1) {
     expect((await look()).pages).toEqual([['bank-a']]);
     expect(await turn('bank-a')).toMatchObject({ more: false, objects: 0 });
-    // Else the invited members would take all the slots of a small account, again and again.
-    expect((await look()).pages).toEqual([]);
     later(3600);
   }
   expect([gauges, storeOf('bank-a').objects.size]).toEqual([QUIET, 0]);
-  expect(await read()).toMatchObject({ state: 'invited', fault: NO_BUCKET });
+  expect(await read()).toMatchObject({ n: 2, state: 'invited', fault: NO_BUCKET });
 
   storeOf('bank-a').faults = [];
   expect(await turn('bank-a')).toMatchObject({ outcome: 'whole' });
@@ -32,6 +30,26 @@ test('an invited member is checked hourly without an alarm, and gets the history
   expect(gauges).toEqual(QUIET);
   expect(await read()).toMatchObject({ state: 'active', fault: null, retry: null, targetSince: expect.any(String) });
   expect((await verifyMemberVersions({ vault, network: 'acme' }, 'bank-a')).findings).toEqual([]);
+});
+
+test('invited members take turns in the slots that others leave free, and never keep the workflow going', async () => {
+  const { look, turn, act, later, storeOf } = await inviteBankA();
+  await act('bank-b', { what: 'register', destination: { kind: 'folder', path: '/b' }, isInvitation: true });
+  storeOf('bank-b').faults = [NO_BUCKET];
+  const lookWithOneSlot = () => look(undefined, 3);
+  for (const member of ['bank-a', 'bank-b']) await turn(member);
+  const first = await lookWithOneSlot();
+  later(3600);
+  const second = await lookWithOneSlot();
+  expect([first.more, second.more]).toEqual([false, false]);
+  expect([first.pages, second.pages].toSorted()).toEqual([[['bank-a']], [['bank-b']]]);
+
+  await act('bank-b', { what: 'ask' });
+  for (const hours of [0, 1]) {
+    later(hours * 3600);
+    expect(await lookWithOneSlot()).toMatchObject({ pages: [['bank-b']], more: false });
+  }
+  expect(await turn('bank-b')).toMatchObject({ more: false });
 });
 
 test('once an invited member’s bucket has passed, a failed check raises the alarm', async () => {
