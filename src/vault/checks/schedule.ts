@@ -18,6 +18,7 @@ interface ScheduleReader {
   readSchedule(node: CheckedNode): Promise<(ConfiguredSchedule & { readonly changedAt?: Date }) | undefined>;
   readAttempt(node: CheckedNode): Promise<NewestAttempt | undefined>;
   readBackups(node: CheckedNode): Promise<NodeBackups>;
+  readonly readDeploymentTime?: () => Promise<Date>;
 }
 
 const MAX_SILENCE_SECONDS = ALARMS.SCHEDULE_SILENT.aws.threshold;
@@ -33,7 +34,10 @@ async function inspectScheduler(node: CheckedNode, inspector: ScheduleReader) {
   const { slot = '', lease } = (await inspector.readAttempt(node)) ?? {};
   // `serve` starts a node's next run only when the last one has ended.
   const isBusy = !isOnAws && lease?.state === 'held' && isLeaseValid(lease, now);
-  const isDue = slot < toSlot(due) && !isBusy && !(changedAt !== undefined && due < changedAt);
+  const isNew = isOnAws && slot === '' && (await inspector.readBackups(node)).newest === undefined;
+  const deployedAt = isNew ? (schedule.since ?? (await inspector.readDeploymentTime?.())) : undefined;
+  const isBeforeDeployment = deployedAt !== undefined && due < deployedAt && !isInFuture(deployedAt, now);
+  const isDue = slot < toSlot(due) && !isBusy && !isBeforeDeployment && !(changedAt !== undefined && due < changedAt);
   const heartbeat = isOnAws || isInFuture(schedule.heartbeat?.at ?? now, now) ? undefined : schedule.heartbeat;
   const isSilent = heartbeat?.isService === true && getAgeSeconds(heartbeat.at, now) > MAX_SILENCE_SECONDS;
   // A run since then shows that another machine, or a timer, has taken over.

@@ -329,6 +329,16 @@ describe('one watchdog run', () => {
     expect([await measure('08:30', '2020'), await measure('14:01', '2020')]).toEqual([undefined, 365 * 86_400]);
   });
 
+  test('a run that was due before the deployment is not missed, but the next one is', async () => {
+    const { values, turn } = fixture(new WatchedVault());
+    const measure = async (time: string) => {
+      const clock = { now: () => new Date(`2026-11-01T${time}Z`) };
+      await turn(['toy-1'], { clock, readDeploymentTime: async () => new Date('2026-11-01T10:50Z') });
+      return values.get('ScheduleSilence toy-1');
+    };
+    expect([await measure('11:30'), await measure('12:20')]).toEqual([0, 1200]);
+  });
+
   test('during maintenance, the age and the silence of the schedule get no value', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', '2026-11-01T00:00:00Z');
