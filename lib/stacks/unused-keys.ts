@@ -24,7 +24,8 @@ export function trackUsedKeys(original: Config): { readonly config: Config; list
     const copy = {};
     for (const [name, each] of Object.entries(value)) {
       const key = path === '' ? name : `${path}.${name}`;
-      if (each !== undefined && !isPlaceholderSetting(key, each)) written.add(key);
+      const isEmpty = each === undefined || (Array.isArray(each) && each.length === 0);
+      if (!isEmpty && !isPlaceholderSetting(key, each)) written.add(key);
       const tracked = track(each, key);
       const get = () => read.add(key) && tracked;
       Object.defineProperty(copy, name, { enumerable: true, get });
