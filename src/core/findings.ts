@@ -46,7 +46,7 @@ export type HealthFinding = z.infer<typeof HealthFinding>;
 /** One thing that a node's answer rests on. `stale`: it was good, but long ago. */
 export const Confirmation = z.object({
   state: z.enum(['good', 'stale', 'bad', 'never']),
-  /** For people, such as `read 38 min ago` or `restore never tested`. */
+  /** For people, such as `verified 38 min ago` or `restore never tested`. */
   text: z.string(),
   at: z.string().optional(),
   /** The id of the backup that was used. */

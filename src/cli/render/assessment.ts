@@ -46,7 +46,7 @@ export function formatRecovery({ restorable, backup, lossSeconds, isReplicated, 
   return `${restorable === 'no' ? 'NO' : restorable}${from}${reason === undefined ? '' : ` (${reason})`}`;
 }
 
-/** `read 38 min ago · restore tested 2 days ago (validator-1/200) · key confirmed 19 days ago`. */
+/** `verified 38 min ago · restore tested 2 days ago (validator-1/200) · key confirmed 19 days ago`. */
 export const formatConfirmations = ({ read, restoreTested, keyConfirmed }: Recovery): string | undefined =>
   restoreTested && [read, restoreTested, keyConfirmed].flatMap((each) => each?.text ?? []).join(' · ');
 

@@ -56,7 +56,7 @@ export function judgeRead(
   const found: Confirmation =
     at === undefined
       ? { state: 'never', text: 'seq' in extent ? 'backup not verified yet' : 'not all files verified yet' }
-      : confirm('read', at, now, getStaleSeconds(extent));
+      : confirm('verified', at, now, getStaleSeconds(extent));
   return limitConfirmation(found, data, left, 'cannot be read back');
 }
 
@@ -71,7 +71,7 @@ export function judgeCopy(evidence: Evidence, extent: Extent, now: Date, data: r
   const found: Confirmation =
     at === undefined
       ? { state: 'never', text: 'second copy not verified from here' }
-      : confirm('second copy read', at, now, getStaleSeconds(extent));
+      : confirm('second copy verified', at, now, getStaleSeconds(extent));
   const { none = [], aws = [] } = Object.groupBy(data, ({ kind }) => kind.copy);
   return none.length > 0
     ? limitConfirmation(found, data, none, 'is not copied to the second vault')

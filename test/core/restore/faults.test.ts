@@ -58,7 +58,7 @@ test('reading a dump in both vaults does not speak for a snapshot in the same ba
     expect(judge(evidence, { seq: 1 }, new Date(5000), data)).toEqual({
       state: 'never',
       isImpossible: true,
-      text: expect.stringMatching(/^the volume snapshot of cometbft .*; the rest: .*read \d s ago$/),
+      text: expect.stringMatching(/^the volume snapshot of cometbft .*; the rest: .*verified \d s ago$/),
     });
     expect(judge(evidence, { seq: 1 }, new Date(5000), data.slice(0, 1)).state).toBe('good');
     expect(judge(evidence, { seq: 1 }, new Date(1e9), data).state).toBe('stale');

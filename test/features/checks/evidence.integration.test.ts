@@ -33,7 +33,7 @@ describe('recorded results of commands', () => {
     const good = { state: 'good' };
     expect(await readStatus(site)).toMatchObject({ exit: 0, read: good, restoreTested: good, keyConfirmed: good });
     expect((await site.cli('status', '--verbose')).stdout).toMatch(
-      /read .* ago · restore tested .* \(users\/1\) · key confirmed/,
+      /verified .* ago · restore tested .* \(users\/1\) · key confirmed/,
     );
   });
 
