@@ -14,8 +14,22 @@ export async function readNewestTakeover(vault: Vault, node: string): Promise<Ta
   return (await readTakeoversNewestFirst(vault, node).next()).value ?? undefined;
 }
 
+/** The last place other than `to` that has received the node's keys since that time. Rejects with `NotADocument`. */
+export async function findOtherHeir(
+  vault: Vault,
+  node: string,
+  since: string,
+  to: string,
+): Promise<string | undefined> {
+  for await (const takeover of readTakeoversNewestFirst(vault, node)) {
+    if (takeover.at < since) return undefined;
+    if (takeover.to !== to) return takeover.to;
+  }
+  return undefined;
+}
+
 /** Yields a node's takeovers, newest first. Rejects with `NotADocument` when it reaches an unreadable one. */
-export async function* readTakeoversNewestFirst(vault: Vault, node: string): AsyncGenerator<Takeover, void> {
+async function* readTakeoversNewestFirst(vault: Vault, node: string): AsyncGenerator<Takeover, void> {
   const newest = await findNewestNumber(vault, toLog(getTakeoversPrefix(node)));
   for (let n = newest; n > 0; n -= 1) yield await readTakeover(vault, node, n);
 }

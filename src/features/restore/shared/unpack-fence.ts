@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { toInstant } from '../../../core/names.ts';
 import type { FenceEvidence, OldNode, Statement } from '../../../core/restore/takeover.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
-import { readNewestTakeover, recordTakeover } from '../../../vault/takeovers.ts';
+import { findOtherHeir, recordTakeover } from '../../../vault/takeovers.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledger-ports.ts';
@@ -58,11 +58,7 @@ async function collectOldNodeFenceEvidence(
   )
     return UNPROVED;
   if (end === undefined || reading?.status !== 'known' || reading.identity === null) return UNPROVED;
-  const takeover = await readNewestTakeover(await ctx.openVault(), name);
-  const heir =
-    takeover !== undefined && takeover.at > end.value.endedAt && takeover.to !== prefixFolderWithHostname(to)
-      ? takeover.to
-      : undefined;
+  const heir = await findOtherHeir(await ctx.openVault(), name, end.value.endedAt, prefixFolderWithHostname(to));
   const old: OldNode = { identity: reading.identity, at: start.value.source.at, ...(heir !== undefined && { heir }) };
   return await inspect(
     node,

@@ -6,7 +6,7 @@ import type { FenceEvidence, OldNode, Statement, Takeover } from '../../../../co
 import type { Vault } from '../../../../core/vault.ts';
 import { openDecodedArtifactStream } from '../../../../vault/artifact.ts';
 import { getTakeoversPrefix } from '../../../../vault/layout.ts';
-import { readTakeoversNewestFirst } from '../../../../vault/takeovers.ts';
+import { findOtherHeir } from '../../../../vault/takeovers.ts';
 import type { VerifiedSet, VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { readOrAddFinding } from '../../../../vault/verify-log.ts';
 import { FenceMissing, OldNodeActive } from '../../shared/errors.ts';
@@ -55,7 +55,7 @@ export async function inspectOldNode(
   if (captured === undefined) return { old: undefined, evidence: UNPROVED };
   const damaged: Finding[] = [];
   const heir = await readOrAddFinding(damaged, getTakeoversPrefix(plan.node), () =>
-    findOtherKeyRecipientSinceCapture(plan, captured, options.vault),
+    findOtherHeir(options.vault, plan.node, captured.endedAt, captured.to),
   );
   const old: OldNode = { ...captured.old, ...(heir !== undefined && { heir }) };
   const evidence = (await options.fence?.inspect(old)) ?? UNPROVED;
@@ -79,19 +79,6 @@ interface CapturedNode {
   readonly endedAt: string;
   /** Address of the new node. */
   readonly to: string;
-}
-
-/** The address of the last node, other than the new one, that has received the keys since the capture. */
-async function findOtherKeyRecipientSinceCapture(
-  { node }: RestorePlan,
-  { endedAt, to }: CapturedNode,
-  vault: Vault,
-): Promise<string | undefined> {
-  for await (const takeover of readTakeoversNewestFirst(vault, node)) {
-    if (takeover.at < endedAt) return undefined;
-    if (takeover.to !== to) return takeover.to;
-  }
-  return undefined;
 }
 
 /** Identifies the captured node by the first component whose reading has an identity. */
