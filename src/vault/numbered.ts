@@ -27,6 +27,7 @@ class NumberTaken extends Error {}
 /**
  * Appends to a log that others write too. `write` reads the newest record, and puts the next one or nothing. If another
  * writer takes that number first, `write` runs again; `conflicts` says how often that has happened.
+ * Each conflict is a record that another writer has stored, so the competing writers bound the loop.
  */
 export async function appendToLog<R>(
   vault: Vault,
