@@ -4,8 +4,10 @@ import { get } from 'node:https';
 import { join } from 'node:path';
 import {
   CloudFormationClient,
+  CreateStackCommand,
   DeleteStackCommand,
   UpdateTerminationProtectionCommand,
+  waitUntilStackCreateComplete,
   waitUntilStackDeleteComplete,
 } from '@aws-sdk/client-cloudformation';
 import { IAMClient } from '@aws-sdk/client-iam';
@@ -132,14 +134,31 @@ function tellStory(python: string, geth: string): void {
     await node?.[Symbol.asyncDispose]();
   });
 
-  test('members join with the manual’s curl commands, and get the earlier backups and nothing private', async () => {
-    for (const id of BANKS) {
-      await joinWithCurl(banks[id], id, operator.api);
+  test('an invited member deploys the file in its own account, and verifies the earlier backups by the fingerprint', async () => {
+    const { invitation, fingerprint, copy } = await expectSuccess(operator.run('members', 'invite', 'bank-b'));
+    const deliver = async () => {
+      await operator.execute(getDeliveryDispatchMachineName('acme'), {});
       await operator.waitForDeliveries();
-      expect(await readMember(id)).toMatchObject({ state: 'active', check: { faults: [] } });
-      expect(await countManifests(id)).toBe(1);
-    }
-    await verify('bank-b', operator.publicKey);
+    };
+    await deliver();
+    expect(await readMember('bank-b')).toMatchObject({ state: 'invited', fault: { name: 'NO_SUCH_BUCKET' } });
+
+    const client = new CloudFormationClient(banks['bank-b'].connection);
+    const stack = { StackName: 'ledgerhold-member' };
+    await client.send(new CreateStackCommand({ ...stack, TemplateBody: String(invitation) }));
+    await waitUntilStackCreateComplete({ client, maxWaitTime: 600, minDelay: 1, maxDelay: 2 }, stack);
+    await deliver();
+    expect(await readMember('bank-b')).toMatchObject({ state: 'active', check: { faults: [] } });
+    expect(await countManifests('bank-b')).toBe(1);
+    expect(copy).toBe(`${getCopy('bank-b')}?region=${REGION}`);
+    await verify('bank-b', String(fingerprint));
+  });
+
+  test('a member joins with the manual’s curl commands, and gets the earlier backups and nothing private', async () => {
+    await joinWithCurl(banks['bank-a'], 'bank-a', operator.api);
+    await operator.waitForDeliveries();
+    expect(await readMember('bank-a')).toMatchObject({ state: 'active', check: { faults: [] } });
+    expect(await countManifests('bank-a')).toBe(1);
     const held = await listKeys(banks['bank-a'], getBucket('bank-a'), 'ledgerhold/acme/bank-a');
     expect([...new Set(held.map((key) => key.split('/')[0]))]).toEqual(['canary', 'chain', 'format.json', 'keys']);
   });
