@@ -29,7 +29,7 @@ const answer = (method: string, result: object) => () => (world.answers[method] 
 const showChannel = (channel: object) =>
   answer('listpeerchannels', { channels: [{ peer_id: 'peer', state: 'CHANNELD_NORMAL', ...channel }] });
 const failReplica = (error: Error) => () =>
-  (world.connect = () => ({ status: () => Promise.reject(error), close: async () => {} }));
+  (world.connect = () => ({ status: () => Promise.reject(error), [Symbol.asyncDispose]: async () => {} }));
 /** The run reads another vault from here on, whose newest backup has these facts. */
 const backUpWith = (facts: object) => async () => {
   const manifest = await findNewestManifest(await world.ctx.openVault(), 'node');
