@@ -10,7 +10,7 @@ import type { Journal, LogFields } from '../../src/core/ports.ts';
 import type { SnapshotInventory } from '../../src/core/snapshots/copies.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
-import { memoize } from '../../src/io/async/memoize.ts';
+import { memoizeFirstCall } from '../../src/io/async/memoize.ts';
 import { createInspector, NOT_SEEN_FROM_AWS } from '../../src/vault/checks/inspect.ts';
 import { checkKmsKeys, KEYS_CHECK } from '../../src/vault/checks/keys.ts';
 import { createVaultCheckJobs, VAULT_CHECKS } from '../../src/vault/checks/node-checks.ts';
@@ -47,11 +47,11 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
   const { vault, clock, gauges, journal } = ports;
   const measurer = createMeasurer(ports);
   const setup = createStackSetup(input.stack ?? getStackName(network, { group: 1 }), network);
-  const getInventory = memoize<void, Promise<SnapshotInventory>>(async () =>
+  const getInventory = memoizeFirstCall<SnapshotInventory>(async () =>
     snapshots ? ports.fetchSnapshotInventory(network) : { available: new Set(), keys: new Set() },
   );
   const checked = new Map(nodes.map((watched) => [watched, toCheckedNode(watched)]));
-  const readTrust = memoize<void, Promise<Trust>>(async () =>
+  const readTrust = memoizeFirstCall<Trust>(async () =>
     resolveTrustedKeys(vault, [await ports.publicKeyPem(), ...(input.earlierKeys ?? [])]),
   );
   const inspector = createInspector([...checked.values()], {

@@ -14,7 +14,7 @@ import type { Assessment, Recovery } from '../../core/findings.ts';
 import { isUnderWay, type Maintenance } from '../../core/maintenance.ts';
 import { createCache } from '../../io/async/cache.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { createInspector, type Inspector, toRecovery } from '../../vault/checks/inspect.ts';
@@ -25,7 +25,7 @@ import type { CheckedNode } from '../../vault/checks/ports.ts';
 import { type CheckJob, runCheckJob } from '../../vault/checks/run.ts';
 import { addWaits, createWaitPorts } from '../../vault/checks/waits.ts';
 import { readVaultFormat } from '../../vault/format.ts';
-import { resolveTrustedKeys, type Trust } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { readOwnTest } from '../shared/own-tests.ts';
 import { detectSetup } from '../shared/setup.ts';
@@ -103,9 +103,7 @@ export function createCheckRunner(
     const selected = all.filter(
       ({ name, schedule }) => options.nodes?.some((each) => [name, schedule?.chain].includes(each)) ?? true,
     );
-    const readTrust = memoize<void, Promise<Trust>>(async () =>
-      resolveTrustedKeys(vault, await readKeysIfAny(base, ctx, options)),
-    );
+    const readTrust = memoizeFirstCall(async () => resolveTrustedKeys(vault, await readKeysIfAny(base, ctx, options)));
     const inspector = createInspector(all, {
       vault,
       network,

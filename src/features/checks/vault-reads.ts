@@ -1,5 +1,5 @@
 import type { Vault } from '../../core/vault.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
 import { readChainState } from '../../vault/chain/state.ts';
 import { readMembers } from '../../vault/members/members.ts';
 import { readChainBackupStatus } from '../backup/chain/status.ts';
@@ -11,15 +11,13 @@ export type VaultReads = ReturnType<typeof createVaultReads>;
 /** Reads what several checks and the rows of `status` need, each thing once. Make a new one for each pass. */
 export function createVaultReads(vault: Vault, now: Date, readChain = (node: string) => readChainState(vault, node)) {
   const readState = memoize(readChain);
-  const readRegistry = memoize<void, ReturnType<typeof readMembers>>(() => readMembers(vault));
+  const readRegistry = memoizeFirstCall(() => readMembers(vault));
   return {
     now,
     readNodeStatus: memoize((node: string) => readNodeBackupStatus(vault, node, now)),
     readChainState: readState,
     readChainStatus: memoize((node: string) => readChainBackupStatus(vault, node, now, readState(node))),
     readMembers: readRegistry,
-    readMembersOverview: memoize<void, ReturnType<typeof readMembersOverview>>(() =>
-      readMembersOverview(vault, readRegistry()),
-    ),
+    readMembersOverview: memoizeFirstCall(() => readMembersOverview(vault, readRegistry())),
   };
 }

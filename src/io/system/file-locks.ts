@@ -1,5 +1,6 @@
 import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
 import { getErrorCode } from '../../core/errors.ts';
+import { ignoreMissingFile } from '../file-errors.ts';
 
 /** Whether a process holds an fcntl lock on the file. */
 export const isLocked = async (path: string): Promise<boolean> => (await findLockHolderPid(path)) !== undefined;
@@ -9,10 +10,7 @@ export const isLocked = async (path: string): Promise<boolean> => (await findLoc
  * of all users, but only within this PID namespace: a container sees no locks of the host.
  */
 export async function findLockHolderPid(path: string): Promise<string | undefined> {
-  const found = await stat(path, { bigint: true }).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined;
-    throw error;
-  });
+  const found = await stat(path, { bigint: true }).catch(ignoreMissingFile);
   if (found === undefined) return undefined;
   const locks = (await readFile('/proc/locks', 'latin1')).split('\n');
   // A line of /proc/locks has the pid, then device:inode, as in `1: POSIX  ADVISORY  WRITE 4679 fe:00:9980483 0 EOF`.
