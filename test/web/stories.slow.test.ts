@@ -57,7 +57,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     await panel('Coverage').getByText('Not all files verified yet').waitFor();
     await page.getByRole('button', { name: 'Verify' }).click();
     await panel('Coverage')
-      .getByText(/^Read .* ago/)
+      .getByText(/^Verified .* ago/)
       .waitFor();
     expect(view.faults).toEqual([]);
     expect(await program.stop()).toBe(0);

@@ -132,7 +132,7 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
     expect((await waitForLog(/Test a restore of validator-1: (?!started).*/))[0]).toContain('passed its restore test');
     await view.open('Overview');
     const row = panel('Nodes').getByRole('row', { name: /^validator-1/ });
-    for (const text of [/^Read .* ago/, /^Restore tested .* ago/, 'Decryption key never tested', /^scheduler seen/])
+    for (const text of [/^Verified .* ago/, /^Restore tested .* ago/, 'Decryption key never tested', /^scheduler seen/])
       await row.getByText(text).waitFor();
 
     const cookies = await page.context().cookies();
