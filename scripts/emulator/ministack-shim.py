@@ -12,8 +12,7 @@ still lists its resources.
 Where IAM decides, a call that names a snapshot or a subnet group is about that one, and one that lists snapshots about all
 snapshots, and not about everything.
 Its scheduler says to a target at which time it was due; MiniStack leaves the placeholder of that time as it is.
-Of the cron schedules only those of every minute fire, so that no test depends on the time of day. Nor does the schedule
-that starts missing backups, which would add runs to whichever test lasts some minutes.
+Only the schedules of every minute fire, so that no test depends on the time of day or on how long it takes.
 CloudTrail knows the calls of RDS by their names, where MiniStack takes them from the address of a call alone.
 A search of a log for members of JSON finds the lines that have them, where MiniStack finds every line.
 Policies may ask whether a write of S3 has a condition, and whether it creates an object; a session's principal is its
@@ -272,15 +271,14 @@ secretsmanager._list_secrets = list_secrets_with_keys
 invoke_target = eventbridge._invoke_target
 
 
-def is_due_by_time_of_day(schedule):
-    """Such a schedule would add a run to whichever test happens to pass the full hour. One of every minute is not."""
+def is_every_minute(schedule):
+    """Any other would add a run to some test, or call the watchdog while its stack and its role are being deleted."""
     cron = re.match(r"cron\((\S+) ", schedule.get("ScheduleExpression", ""))
-    return cron is not None and cron[1] not in ("*", "0/1", ",".join(map(str, range(60))))
+    return cron is not None and cron[1] in ("*", "0/1", ",".join(map(str, range(60))))
 
 
 def invoke_at_its_time(target, event, rule, view=None):
-    is_catch_up = '"isRetained"' in (target.get("Input") or "")
-    if event.get("Source") == "aws.scheduler" and (is_due_by_time_of_day(rule) or is_catch_up):
+    if event.get("Source") == "aws.scheduler" and not is_every_minute(rule):
         return None
     if event.get("Source") == "aws.scheduler" and target.get("Input"):
         # Its turns are some seconds late; schedules are due at whole minutes.
