@@ -8,7 +8,7 @@ import { writeCdkTypes } from './cdk-types.ts';
 const root = resolve(import.meta.dirname, '..');
 
 /** Packages that are bundled because they are small and nearly every command needs them. So are the development dependencies in `inlinedDependencies` of package.json, which are large. */
-const BUNDLED = new Set(['commander', 'zod', 'canonicalize']);
+const BUNDLED = new Set(['commander', 'zod', 'canonicalize', 'yaml']);
 
 /**
  * Stubs the modules that the local workflow engine imports but never uses here: we validate definitions ourselves, and

@@ -1,5 +1,6 @@
+import type { AwsEnvironment } from '../core/executions.ts';
 import { listNonDatabaseComponents } from '../protocols/registry.ts';
-import type { AnyNode } from './nodes.ts';
+import type { AnyNode, EthereumNode, RpcNode, Secret } from './nodes.ts';
 import { isChainNode } from './order.ts';
 import type { Config } from './schema.ts';
 
@@ -12,6 +13,26 @@ export function runsOnAws({ aws }: Config, node: AnyNode): boolean {
   if (Object.values(node.components).some(({ postgres }) => postgres !== undefined)) return false;
   return listNonDatabaseComponents(node).every(({ onAws }) => !('elsewhere' in onAws));
 }
+
+/**
+ * Returns the AWS account and Region of a chain's stack. Undefined if the config has no `aws`, or if a Lambda could not
+ * read one of the chain's addresses or credentials: such a chain has no stack.
+ */
+export function getDeploymentIfChainRunsOnAws(
+  { aws }: Config,
+  { monitor, validators }: EthereumNode,
+): AwsEnvironment | undefined {
+  return [monitor, ...validators].flatMap(listRpcSettings).every(isReadableByLambda) ? aws : undefined;
+}
+
+/** Whether the deployed schedules run this node. */
+export const isBackedUpOnAws = (config: Config, node: AnyNode): boolean =>
+  isChainNode(node) ? getDeploymentIfChainRunsOnAws(config, node) !== undefined : runsOnAws(config, node);
+
+const listRpcSettings = ({ rpc, auth }: RpcNode): (string | Secret)[] => [rpc, ...Object.values(auth ?? {})];
+
+const isReadableByLambda = (value: string | Secret): boolean =>
+  typeof value === 'string' || value.secretsManager?.startsWith('arn:') === true;
 
 /** Whether a node's dumps and keys get into the vault without encryption. On AWS the stack's own key encrypts them. */
 export const writesUnencrypted = (config: Config, node: AnyNode): boolean =>

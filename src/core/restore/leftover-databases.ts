@@ -25,6 +25,8 @@ export const LeftoverDatabase = z.strictObject({
 });
 export type LeftoverDatabase = Json<typeof LeftoverDatabase>;
 
+export const LeftoverDatabaseJson = LeftoverDatabase.extend({ server: z.string(), bytes: z.number().nullable() });
+
 const KINDS: Readonly<Record<RestoreMark['state'], LeftoverDatabase['kind']>> = {
   restoring: 'unfinished',
   loaded: 'unfinished',

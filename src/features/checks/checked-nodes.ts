@@ -3,7 +3,7 @@ import { toEnabledWatchedNodes } from '../../config/aws/watched-nodes.ts';
 import { getBackupNodes } from '../../config/backup-nodes.ts';
 import { getCaptureSources } from '../../config/capture-sources.ts';
 import { getConfiguredSchedule } from '../../config/every.ts';
-import { runsOnAws } from '../../config/from-aws.ts';
+import { isBackedUpOnAws, runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
@@ -15,7 +15,6 @@ import type { SetNode } from '../../protocols/node-schema.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { CheckedNode, ConfiguredSchedule } from '../../vault/checks/ports.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
-import { isBackedUpOnAws } from '../backup/chain/on-aws.ts';
 import { listAllSourceAddresses, listDeployedSourceAddresses } from '../backup/source-addresses.ts';
 import type { Context } from '../shared/context.ts';
 import { readHeartbeat } from '../shared/schedules.ts';
@@ -36,7 +35,7 @@ export async function listConfiguredCheckedNodes(
   const heartbeat = await readHeartbeat(ctx);
   const toSchedule = (node: AnyNode): ConfiguredSchedule => ({
     ...getConfiguredSchedule(config, node),
-    isOnAws: isBackedUpOnAws(ctx, node),
+    isOnAws: isBackedUpOnAws(config, node),
     since,
     ...(heartbeat?.nodes.includes(node.name) === true && { heartbeat: { ...heartbeat, at: new Date(heartbeat.at) } }),
   });

@@ -19,8 +19,13 @@ import type { OutcomeJson, ProblemJson } from './contract.ts';
 import type { JobRequest } from './jobs.ts';
 import type { ConsoleSource } from './service.ts';
 
+export const createActions = (ctx: VaultContext, configured: Context | undefined): ConsoleSource['actions'] => ({
+  verify: (action) => createVerifyTask(ctx, action),
+  ...(configured && createOperatorActions(configured)),
+});
+
 /** The actions that need the config. Each calls the use case of its command. */
-export function createOperatorActions(base: Context): ConsoleSource['actions'] {
+function createOperatorActions(base: Context): ConsoleSource['actions'] {
   const createTask = (title: string, run: (ctx: Context) => Promise<OutcomeJson>): JobRequest => ({
     title,
     run: (caller) => run({ ...base, ...caller }),
@@ -82,10 +87,7 @@ async function addMember(ctx: Context, request: AddMemberRequest): Promise<Outco
 }
 
 /** Verifies one backup, or else each node's newest and all chains. */
-export const createVerifyTask = (
-  ctx: VaultContext,
-  { backup }: { readonly backup?: string | undefined },
-): JobRequest => ({
+const createVerifyTask = (ctx: VaultContext, { backup }: { readonly backup?: string | undefined }): JobRequest => ({
   title: `Verify ${backup ?? 'the newest backups'}`,
   async run(caller) {
     // Without the checkpoint, because the page says that the bytes were read at this time.

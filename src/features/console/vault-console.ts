@@ -5,7 +5,6 @@ import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { readRunbook } from '../shared/runbook.ts';
-import { createOperatorActions, createVerifyTask } from './actions.ts';
 import { listKnownNodes, readNodeActivity, readVaultCondition, toVaultFault } from './activity.ts';
 import { openChainDownload } from './chain-file.ts';
 import { listKnownSecrets } from './redact.ts';
@@ -47,8 +46,10 @@ export async function openVaultConsole(ctx: VaultContext, options: VaultConsoleO
   if (ctx.access.publicKey !== undefined) await ctx.readTrustedKeys();
   const secrets = await listKnownSecrets(ctx.childEnv, loaded);
   const isOffline = options.offline === true;
+  // The actions bring most of the program with them.
+  const actions = options.allowActions ? (await import('./actions.ts')).createActions(ctx, configured) : {};
   return createConsoleService(ctx, options, (tools) =>
-    createVaultSource({ ctx, configured, vault, secrets, isOffline }, tools),
+    createVaultSource({ ctx, configured, vault, secrets, isOffline, actions }, tools),
   );
 }
 
@@ -58,10 +59,11 @@ interface VaultDeps {
   readonly vault: Vault;
   readonly secrets: readonly string[];
   readonly isOffline: boolean;
+  readonly actions: ConsoleSource['actions'];
 }
 
 function createVaultSource(
-  { ctx, configured, vault, secrets, isOffline }: VaultDeps,
+  { ctx, configured, vault, secrets, isOffline, actions }: VaultDeps,
   { cache, getPollMs }: SourceTools,
 ): ConsoleSource {
   const maxAgeMs = vault.url.startsWith('file:') ? MAX_AGE_MS.folder : MAX_AGE_MS.bucket;
@@ -132,9 +134,6 @@ function createVaultSource(
       runbook: readRunbook,
     },
     openChainFile: withReader(openChainDownload),
-    actions: {
-      verify: (action) => createVerifyTask(ctx, action),
-      ...(configured && createOperatorActions(configured)),
-    },
+    actions,
   };
 }

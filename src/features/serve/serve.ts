@@ -1,10 +1,10 @@
+import { isBackedUpOnAws } from '../../config/from-aws.ts';
 import { isChainNode } from '../../config/order.ts';
 import { explainUntestable, RESTORE_TESTS_LINE } from '../../config/restore-tests.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { Assessment } from '../../core/findings.ts';
 import { toSlot } from '../../core/time/schedule.ts';
 import { pause } from '../../local/timers.ts';
-import { isBackedUpOnAws } from '../backup/chain/on-aws.ts';
 import type { SetBackupStatus } from '../backup/sets/backup.ts';
 import type { Context } from '../shared/context.ts';
 import { probeStateFolder } from '../shared/state.ts';
@@ -94,7 +94,7 @@ export function hostsOnlyConsole(ctx: Context): boolean {
     console !== undefined &&
     members === undefined &&
     enabled.length > 0 &&
-    enabled.every((node) => isBackedUpOnAws(ctx, node))
+    enabled.every((node) => isBackedUpOnAws(ctx.config, node))
   );
 }
 

@@ -1,4 +1,5 @@
 import { getInitialChainSettings, getIntervalSeconds } from '../../config/every.ts';
+import { isBackedUpOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { findLatestDueSlot, getChainIntervalSeconds } from '../../core/chain/settings.ts';
@@ -9,7 +10,6 @@ import { createCache } from '../../io/async/cache.ts';
 import { findCatchUpSlotIfFileLimitReached } from '../../vault/chain/newest-history.ts';
 import { readStoredOrDefaultSettings } from '../../vault/chain/settings.ts';
 import { readMaintenanceIfAny } from '../../vault/maintenance.ts';
-import { isBackedUpOnAws } from '../backup/chain/on-aws.ts';
 import { assertLocalCaptureSupported } from '../backup/snapshot-sources.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/survey/parts.ts';
 import type { LoadedConfig } from '../shared/config.ts';
@@ -31,8 +31,8 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
     );
   // The vault may enable a chain that the config has disabled, without a restart.
   const enabled = ctx.config.nodes.filter((node) => node.enabled || isChainNode(node));
-  const onAws = enabled.filter((node) => isBackedUpOnAws(ctx, node));
-  const local = enabled.filter((node) => !isBackedUpOnAws(ctx, node));
+  const onAws = enabled.filter((node) => isBackedUpOnAws(ctx.config, node));
+  const local = enabled.filter((node) => !isBackedUpOnAws(ctx.config, node));
   for (const { name } of onAws) logProgress(ctx, `${name}: its runs and alarms are on AWS, not here`);
   for (const each of local) {
     if (isChainNode(each)) {

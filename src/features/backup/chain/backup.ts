@@ -1,3 +1,4 @@
+import { getDeploymentIfChainRunsOnAws } from '../../../config/from-aws.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import type { BlockRange, ChainRecord } from '../../../core/chain/chain.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
@@ -11,7 +12,7 @@ import { restartStoppedNodesOrWarn } from '../halted-nodes.ts';
 import type { BackupRequest } from '../run-backup.ts';
 import type { ChainProgress } from '../runtime/chain.ts';
 import { createWarningReporter } from '../warn.ts';
-import { getDeploymentIfChainRunsOnAws, runChainOnAws } from './on-aws.ts';
+import { runChainOnAws } from './on-aws.ts';
 import { type ChainDeps, type ChainResult, runChainBackupLocally } from './run.ts';
 import { type RunWarnings, readRunWarnings } from './run-warnings.ts';
 import { storeNodeFilesOrWarn } from './store-files.ts';

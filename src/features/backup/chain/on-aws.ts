@@ -1,36 +1,12 @@
-import { runsOnAws } from '../../../config/from-aws.ts';
-import type { AnyNode, EthereumNode, RpcNode, Secret } from '../../../config/nodes.ts';
-import { isChainNode } from '../../../config/order.ts';
-import type { Config } from '../../../config/schema.ts';
+import type { EthereumNode } from '../../../config/nodes.ts';
 import { ChainRun, hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
 import { getChainMachineName } from '../../../core/deployed-names.ts';
 import type { AwsEnvironment } from '../../../core/executions.ts';
-import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
 import type { BackupRequest } from '../run-backup.ts';
 import { runExecution } from '../run-execution.ts';
 import { type ChainResult, ChainWorkflowOutput, readSealedChainResult } from './run.ts';
-
-/**
- * Returns the AWS account and Region of a chain's stack. Undefined if the config has no `aws`, or if a Lambda could not
- * read one of the chain's addresses or credentials: such a chain has no stack.
- */
-export function getDeploymentIfChainRunsOnAws(
-  { aws }: Config,
-  { monitor, validators }: EthereumNode,
-): AwsEnvironment | undefined {
-  return [monitor, ...validators].flatMap(listRpcSettings).every(isReadableByLambda) ? aws : undefined;
-}
-
-/** Whether the deployed schedules run this node. */
-export const isBackedUpOnAws = ({ config }: LoadedConfig, node: AnyNode): boolean =>
-  isChainNode(node) ? getDeploymentIfChainRunsOnAws(config, node) !== undefined : runsOnAws(config, node);
-
-const listRpcSettings = ({ rpc, auth }: RpcNode): (string | Secret)[] => [rpc, ...Object.values(auth ?? {})];
-
-const isReadableByLambda = (value: string | Secret): boolean =>
-  typeof value === 'string' || value.secretsManager?.startsWith('arn:') === true;
 
 /** Starts the chain's run on AWS and waits for it. If the run fails, rejects with an error of the same name. */
 export async function runChainOnAws(

@@ -11,7 +11,6 @@ import { chooseGroups } from '../../../core/restore/rds-groups.ts';
 import { findSnapshotsRestorableInLocation } from '../../../vault/copies/usable-copy.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
-import { listRecoveryGaps } from '../../restore/drill/recovery-gaps.ts';
 import { placeCopy } from '../../restore/kinds/rds/other-region.ts';
 import { SnapshotGone } from '../../restore/shared/errors.ts';
 import type { CheckContext } from '../check.ts';
@@ -25,6 +24,7 @@ export async function checkSecondAccount(ctx: CheckContext): Promise<CheckFindin
     if (aws !== undefined && usesFormerSecondVault(config))
       findings.push(...(await catchErrorAsFinding(() => checkCopies(ctx, name, aws))));
     if (moveToSecondAccount(config) === undefined) continue;
+    const { listRecoveryGaps } = await import('../../restore/drill/recovery-gaps.ts');
     // Other checks report a vault that cannot be read.
     const { answer: gaps } = await queryWithFallback(() => listRecoveryGaps(config, vault, name), []);
     findings.push(...gaps.map(({ text, remedy }) => toWarnFinding(text, remedy)));

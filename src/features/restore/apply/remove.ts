@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { listChainCompanionNodes } from '../../../config/payloads.ts';
-import { findNodeInLeftoverName, LeftoverDatabase } from '../../../core/restore/leftover-databases.ts';
+import { findNodeInLeftoverName, LeftoverDatabaseJson } from '../../../core/restore/leftover-databases.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';
@@ -14,8 +14,6 @@ import { prepareNodeWithNewestSetFallback } from '../survey/parts.ts';
 export interface RemoveRequest {
   readonly databases: readonly string[];
 }
-
-export const LeftoverDatabaseJson = LeftoverDatabase.extend({ server: z.string(), bytes: z.number().nullable() });
 
 export const RemoveJson = z.strictObject({ databases: z.array(LeftoverDatabaseJson) });
 export type RemoveResult = Json<typeof RemoveJson>;

@@ -4,6 +4,7 @@ import { Backlog, Replaced } from '../../../core/chain/observations.ts';
 import { RecoveryTime } from '../../../core/chain/recovery-time.ts';
 import { Assessment } from '../../../core/findings.ts';
 import type { Finding } from '../../../core/proof.ts';
+import { LeftoverDatabaseJson } from '../../../core/restore/leftover-databases.ts';
 import { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import { Takeover } from '../../../core/restore/takeover.ts';
 import { DrillRecord, listUnopenedComponents } from '../../../core/sets/drill.ts';
@@ -14,7 +15,6 @@ import {
   toUnreadableMemberJson,
   UnreadableMemberJson,
 } from '../../members/json.ts';
-import { LeftoverDatabaseJson } from '../../restore/apply/remove.ts';
 import type { Json } from '../../shared/json.ts';
 import { IdentitiesJson, toIdentitiesField, VerdictStatus } from '../sets/json.ts';
 import type { ChainStatus } from './chain-status.ts';

@@ -5,7 +5,6 @@ import { buildTableLockedError, isLockTimeout, LOCK_WAIT_SECONDS } from './locks
 import { assertNotPoolerHost } from './pooler.ts';
 import { openPsqlSession } from './psql.ts';
 import { type Session } from './session-port.ts';
-import { openTcpSession } from './tcp.ts';
 import { ANSWER_MINUTES, GREETING_MINUTES, waitForAnswer } from './timeout.ts';
 
 /** With `await using`, it is closed at the end of the block. */
@@ -43,7 +42,10 @@ export const findLockHolder = (
 
 async function connect(connection: Connection, options: ToolOptions, answerMinutes: number): Promise<Session> {
   assertNotPoolerHost(connection);
-  const session = await (connection.via.length > 0 ? openPsqlSession(connection, options) : openTcpSession(connection));
+  const session =
+    connection.via.length > 0
+      ? await openPsqlSession(connection, options)
+      : await (await import('./tcp.ts')).openTcpSession(connection);
   try {
     await waitForAnswer(session.run(SET_LIMITS), GREETING_MINUTES, connection);
   } catch (error) {

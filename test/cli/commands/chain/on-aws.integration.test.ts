@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { getDeploymentIfChainRunsOnAws } from '../../../../src/config/from-aws.ts';
 import type { EthereumNode } from '../../../../src/config/nodes.ts';
 import { isChainNode } from '../../../../src/config/order.ts';
 import { Config } from '../../../../src/config/schema.ts';
 import { getChainMachineName } from '../../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../../src/core/executions.ts';
-import { getDeploymentIfChainRunsOnAws } from '../../../../src/features/backup/chain/on-aws.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { type FakeStepFunctions, startFakeStepFunctions } from '../../../fakes/aws/step-functions.ts';
 import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
