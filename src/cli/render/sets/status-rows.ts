@@ -58,6 +58,8 @@ export function buildDrillRows(
   ];
 }
 
+const PAUSED = 'backups are paused';
+
 /** A node's one line: `validator-1  restorable: yes, from validator-1/7; 3 h would be lost; restore tested 2 days ago`. */
 export function formatSummary(
   status: Pick<NodeStatus, 'node' | 'recovery' | 'enabled' | 'overdue' | 'lastFailure' | 'catchUpUntil'>,
@@ -70,7 +72,7 @@ export function formatSummary(
     `restorable: ${recovery === undefined ? 'unknown' : formatRecovery(recovery)}${formatOverdueSuffix(status)}`,
     ...(recovery?.restoreTested === undefined ? [] : [recovery.restoreTested.text]),
     ...[recovery?.read, recovery?.copied].flatMap((each) => (each?.isImpossible === true ? each.text : [])),
-    ...(isPaused ? ['backups are paused'] : next),
+    ...(isPaused ? [PAUSED] : next),
     ...(enabled ? [] : ['scheduled backups are off']),
     ...(catchUpUntil === undefined || recovery?.restorable === 'no'
       ? []
@@ -79,9 +81,13 @@ export function formatSummary(
   return `${node}  ${parts.join('; ')}`;
 }
 
-export const buildRecoveryRows = ({ recovery }: Pick<NodeStatus, 'recovery'>, now: Date): StatusRow[] => [
+export const buildRecoveryRows = (
+  { recovery }: Pick<NodeStatus, 'recovery'>,
+  now: Date,
+  isPaused = false,
+): StatusRow[] => [
   ['restorable', recovery && formatRecovery(recovery)],
   ['last tested', recovery && formatConfirmations(recovery)],
   ['second copy', recovery?.copied?.text],
-  ['next run', recovery && formatNextRun(recovery, now)],
+  ['next run', isPaused ? PAUSED : recovery && formatNextRun(recovery, now)],
 ];

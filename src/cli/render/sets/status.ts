@@ -64,7 +64,7 @@ const MORE = 'Add --verbose for details. `ledgerhold doctor` also tests logins a
 export const formatNodeStatus = (node: NodeStatus, now: Date, isVerbose: boolean, isPaused = false): string[] => [
   isVerbose ? `${node.node}  ${formatSchedule(node)}` : formatSummary(node, now, isPaused),
   ...formatRowsThatHaveText([
-    ...(isVerbose ? [...buildRecoveryRows(node, now), ...buildLastBackupRows(node, now)] : []),
+    ...(isVerbose ? [...buildRecoveryRows(node, now, isPaused), ...buildLastBackupRows(node, now)] : []),
     ...buildWarningRows(node),
     ...buildActivityRows(node, now, isVerbose),
     ...buildDrillRows(node, now, isVerbose),

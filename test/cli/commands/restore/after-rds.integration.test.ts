@@ -193,6 +193,7 @@ describe('during a restore of several nodes', () => {
     const lines = (await network.cli('status')).stdout.split('\n');
     const paused = lines.filter((line) => line.includes('; backups are paused'));
     expect(paused.map((line) => line.split(' ')[0])).toEqual(['bank', 'sync']);
+    expect((await network.cli('status', '--verbose')).stdout.match(/next run +backups are paused/g)).toHaveLength(2);
     await check(network);
     await expect(network.backUp('bank')).rejects.toMatchObject(unfinished);
 
