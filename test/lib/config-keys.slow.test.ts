@@ -142,6 +142,13 @@ test('`cdk synth` does not warn that vault, signing or encryption is unused if t
   );
 });
 
+test('`cdk synth` does not call a default unused', () => {
+  const { network, aws, nodes } = example;
+  const genesis = join(import.meta.dirname, '../fixtures/besu/qbft/genesis.json');
+  const chain = { ...nodes.at(-1), restore: { genesis } };
+  expect(synthesize({ network, aws: { ...aws, drills: undefined }, nodes: [chain] }).printed).not.toContain('args');
+});
+
 test('the config of a rehearsal cannot be deployed', () => {
   expect(() => synthesize({ ...example, rehearsal: true })).toThrow('is for a rehearsal');
 });

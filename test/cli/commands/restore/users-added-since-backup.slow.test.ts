@@ -88,6 +88,16 @@ test('a participant’s restore plan lists the users added since the backup, eve
   expect((await planned('again.json')).filter((line) => line.startsWith('added since: '))).toEqual(added);
 });
 
+test('`restore users` names the newer backup that it skips', async () => {
+  const key = 'vault/sets/users/manifests/00000003.json';
+  const signed = await readText(fixture, key);
+  await writeFile(join(fixture.folder, key), signed.replace('"manual"', '"schedule"'));
+  const { json, stderr } = await fixture.run(['restore', 'users']);
+  await writeFile(join(fixture.folder, key), signed);
+  expect(json).toMatchObject({ set: 'users/2' });
+  expect(stderr).toContain('users/3 is skipped');
+});
+
 test('restore planning succeeds even if backups of the participant’s user list are damaged', async () => {
   const manifest = (n: number) => join(fixture.folder, `vault/sets/users/manifests/0000000${n}.json`);
   await writeFile(manifest(4), '{');
