@@ -623,8 +623,8 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
     message: /the secret .*login-AbCdEf/,
     alarm: 'IDENTITY_UNREADABLE',
-    // No Lambda reaches a node on loopback, so it has no backup.
-    follows: ['aws-config', 'restorable'],
+    // No Lambda reaches a node on loopback.
+    follows: ['aws-config'],
     gauge: ['IdentityFaults', 0],
     refusal: ON_AWS,
   },

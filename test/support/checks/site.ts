@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { cp, rm, writeFile } from 'node:fs/promises';
+import { cp, rm, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { startAwsAccount } from '../../fakes/aws/aws-account.ts';
@@ -54,13 +54,12 @@ export async function openFakeSite() {
       return server;
     },
     /** Changes keys at the top of the config. Values are YAML. */
-    configure: (changes: Readonly<Record<string, string>>): Promise<void> =>
-      writeFile(
-        resolve('ledgerhold.yaml'),
-        Object.entries(Object.assign(settings, changes))
-          .map(([key, value]) => `${key}: ${value}\n`)
-          .join(''),
-      ),
+    async configure(changes: Readonly<Record<string, string>>): Promise<void> {
+      const lines = Object.entries(Object.assign(settings, changes)).map(([key, value]) => `${key}: ${value}\n`);
+      await writeFile(resolve('ledgerhold.yaml'), lines.join(''));
+      // The checks count a new node's time from the file's date, so it must be on the site's clock.
+      await utimes(resolve('ledgerhold.yaml'), now(), now());
+    },
     setNodes: (...nodes: string[]): Promise<void> => site.configure({ nodes: `[${nodes.join(', ')}]` }),
     cli: (...args: readonly string[]) => runCli(args, { cwd: folder, env, now }),
     load: () => loadTestContext({ cwd: folder, env, clock: { now } }),
