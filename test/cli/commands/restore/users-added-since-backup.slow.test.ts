@@ -88,10 +88,13 @@ test('a participant’s restore plan lists the users added since the backup, eve
   expect((await planned('again.json')).filter((line) => line.startsWith('added since: '))).toEqual(added);
 });
 
-test('`restore users` names the newer backup that it skips', async () => {
+test.each([
+  ['altered', (signed: string) => signed.replace('"manual"', '"schedule"')],
+  ['cut off', (signed: string) => signed.slice(0, 100)],
+])('`restore users` names the newer backup that it skips, if its manifest is %s', async (_, damage) => {
   const key = 'vault/sets/users/manifests/00000003.json';
   const signed = await readText(fixture, key);
-  await writeFile(join(fixture.folder, key), signed.replace('"manual"', '"schedule"'));
+  await writeFile(join(fixture.folder, key), damage(signed));
   const { json, stderr } = await fixture.run(['restore', 'users']);
   await writeFile(join(fixture.folder, key), signed);
   expect(json).toMatchObject({ set: 'users/2' });
@@ -101,9 +104,13 @@ test('`restore users` names the newer backup that it skips', async () => {
 test('restore planning succeeds even if backups of the participant’s user list are damaged', async () => {
   const manifest = (n: number) => join(fixture.folder, `vault/sets/users/manifests/0000000${n}.json`);
   await writeFile(manifest(4), '{');
-  expect(await planned('damaged.json')).toContainEqual(expect.stringContaining('--set users/3'));
+  expect(await planned('damaged.json')).toEqual(
+    expect.arrayContaining(['users/4 is skipped', '--set users/3'].map((text) => expect.stringContaining(text))),
+  );
   for (const n of [1, 2, 3]) await writeFile(manifest(n), '{');
-  expect((await planned('all-damaged.json')).filter((line) => line.includes('added since: '))).toEqual([]);
+  const lines = await planned('all-damaged.json');
+  expect(lines).toContainEqual(expect.stringContaining('users/3 is skipped'));
+  expect(lines.filter((line) => line.includes('added since: '))).toEqual([]);
 });
 
 const afterOf = ({ json }: Awaited<ReturnType<CliFixture['run']>>): string[] => {

@@ -63,13 +63,13 @@ async function choosePreRestoreUsersCapture(
   options: VerifySetOptions,
 ): Promise<{ readonly node: string; readonly seq: number }> {
   const now = ctx.clock.now();
-  const before = await findCaptureBeforeRestore(options.vault, ctx.config, node, now.toISOString());
+  const warn = (message: string) => ctx.report({ type: 'warning', message });
+  const before = await findCaptureBeforeRestore(options.vault, ctx.config, node, now.toISOString(), warn);
   if (before !== undefined) {
     const chosen = `${formatSetId(node, before.capture.seq)} is the last backup before the participant was restored`;
     const message = `${chosen}, at ${before.restoredAt}. To take a later one, name it with --set.`;
     ctx.report({ type: 'progress', message });
   }
-  const warn = (message: string) => ctx.report({ type: 'warning', message });
   return findNewestUsableSet(node, now, { ...options, upTo: before?.capture.seq, warn });
 }
 

@@ -40,7 +40,7 @@ export async function describeUsersAddedSinceSet(
     for (const state of await listParticipantCaptures(vault, node, seq)) {
       if (!components.some(({ component }) => component === state.component)) continue;
       const until = (await findFirstRestoreTimeAfterCapture(vault, node, state)) ?? ctx.clock.now().toISOString();
-      const captures = await findCapturesToCompare(vault, nodes, state, until);
+      const captures = await findCapturesToCompare(vault, nodes, state, until, (line) => lines.push(line));
       if (captures !== undefined) lines.push(...(await describeAddedUsers(ctx, captures, vault, identity)));
     }
     return lines;
@@ -62,9 +62,10 @@ async function findCapturesToCompare(
   nodes: readonly AnyNode[],
   { identity, at }: ParticipantState,
   latestCaptureTime: string,
+  warn: (message: string) => void,
 ): Promise<Captures | undefined> {
   for (const { name } of nodes) {
-    const newest = await findLastUnexpiredCaptureUpToTime(vault, name, latestCaptureTime);
+    const newest = await findLastUnexpiredCaptureUpToTime(vault, name, latestCaptureTime, warn);
     if (newest === undefined || (await readCapturedParticipantId(vault, newest)) !== identity) continue;
     return { newest, before: await findLastUnexpiredCaptureUpToTime(vault, name, at) };
   }

@@ -1,4 +1,6 @@
 import type { Config } from '../../../../../config/schema.ts';
+import { formatSetId } from '../../../../../core/names.ts';
+import type { Finding } from '../../../../../core/proof.ts';
 import type { Manifest } from '../../../../../core/sets/manifest.ts';
 import { getReadingIfKnown } from '../../../../../core/sets/positions.ts';
 import type { Vault } from '../../../../../core/vault.ts';
@@ -56,15 +58,19 @@ export async function findFirstRestoreTimeAfterCapture(
   return first;
 }
 
-/** Finds the last capture of users up to `time` that has not expired. Skips manifests that cannot be read. */
+/**
+ * Finds the last capture of users up to `time` that has not expired. Skips manifests that cannot be read, and tells
+ * `warn` of those that may be of a later one.
+ */
 export async function findLastUnexpiredCaptureUpToTime(
   vault: Vault,
   node: string,
   time: string,
+  warn?: (message: string) => void,
 ): Promise<Manifest | undefined> {
   const seqs = await listManifestSeqs(vault, node);
-  const readManifestIfValid = async (seq: number): Promise<Manifest | undefined> =>
-    (await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq)))?.value;
+  const readManifestIfValid = async (seq: number, findings: Finding[] = []): Promise<Manifest | undefined> =>
+    (await readOrAddFinding(findings, getManifestKey(node, seq), () => readManifest(vault, node, seq)))?.value;
   // Binary search, because there can be thousands of captures.
   let low = 0;
   let high = seqs.length;
@@ -74,7 +80,9 @@ export async function findLastUnexpiredCaptureUpToTime(
     else high = middle;
   }
   for (const seq of seqs.slice(0, low).toReversed()) {
-    const manifest = await readManifestIfValid(seq);
+    const findings: Finding[] = [];
+    const manifest = await readManifestIfValid(seq, findings);
+    for (const { text } of findings) warn?.(`${formatSetId(node, seq)} is skipped: ${text}`);
     if (manifest === undefined || manifest.sealedAt > time) continue;
     if ((await readTombstone(vault, node, seq)) === undefined) return manifest;
   }
@@ -87,6 +95,7 @@ export async function findCaptureBeforeRestore(
   { nodes }: Config,
   usersNodeName: string,
   now: string,
+  warn: (message: string) => void,
 ): Promise<{ readonly capture: Manifest; readonly restoredAt: string } | undefined> {
   const newest = await findLastUnexpiredCaptureUpToTime(vault, usersNodeName, now);
   const owner = newest && (await readCapturedParticipantId(vault, newest));
@@ -97,9 +106,9 @@ export async function findCaptureBeforeRestore(
     const states = await listParticipantCaptures(vault, name, Number(restore.set.split('/')[1]));
     const state = states.find(({ identity }) => identity === owner);
     const restoredAt = state && (await findFirstRestoreTimeAfterCapture(vault, name, state));
-    const capture =
-      restoredAt === undefined ? undefined : await findLastUnexpiredCaptureUpToTime(vault, usersNodeName, restoredAt);
-    if (restoredAt !== undefined && capture !== undefined) return { capture, restoredAt };
+    if (restoredAt === undefined) continue;
+    const capture = await findLastUnexpiredCaptureUpToTime(vault, usersNodeName, restoredAt, warn);
+    if (capture !== undefined) return { capture, restoredAt };
   }
   return undefined;
 }
