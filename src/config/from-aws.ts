@@ -18,12 +18,11 @@ export function runsOnAws({ aws }: Config, node: AnyNode): boolean {
  * Returns the AWS account and Region of a chain's stack. Undefined if the config has no `aws`, or if a Lambda could not
  * read one of the chain's addresses or credentials: such a chain has no stack.
  */
-export function getDeploymentIfChainRunsOnAws(
-  { aws }: Config,
-  { monitor, validators }: EthereumNode,
-): AwsEnvironment | undefined {
-  return [monitor, ...validators].flatMap(listRpcSettings).every(isReadableByLambda) ? aws : undefined;
-}
+export const getDeploymentIfChainRunsOnAws = ({ aws }: Config, node: EthereumNode): AwsEnvironment | undefined =>
+  canLambdaReadRpcSettings(node) ? aws : undefined;
+
+export const canLambdaReadRpcSettings = ({ monitor, validators }: EthereumNode): boolean =>
+  [monitor, ...validators].flatMap(listRpcSettings).every(isReadableByLambda);
 
 /** Whether the deployed schedules run this node. */
 export const isBackedUpOnAws = (config: Config, node: AnyNode): boolean =>

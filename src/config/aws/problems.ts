@@ -3,6 +3,7 @@ import { formatCount } from '../../core/format-count.ts';
 import { chooseDefaultRetention, formatRetention } from '../../core/snapshots/budget.ts';
 import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import { getCaptureSources } from '../capture-sources.ts';
+import { canLambdaReadRpcSettings } from '../from-aws.ts';
 import { listNodesWithReorderedVpc } from '../node-groups.ts';
 import type { EthereumNode, SetNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
@@ -98,8 +99,7 @@ function listCalledUrls(source: CaptureSource): string[] {
 
 function findChainProblems(node: EthereumNode, isDeploying: boolean): AwsProblem[] {
   const { name, monitor, validators, agreement } = node;
-  const values = [monitor, ...validators].flatMap(({ rpc, auth }) => [rpc, ...Object.values(auth ?? {})]);
-  if (values.some((value) => typeof value !== 'string' && value.secretsManager?.startsWith('arn:') !== true)) {
+  if (!canLambdaReadRpcSettings(node)) {
     // `serve` backs up such a chain, but `cdk` refuses it.
     if (!isDeploying) return [];
     const message = `a Lambda cannot read an address or a credential of ${name}, so it cannot be deployed`;

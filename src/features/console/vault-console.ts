@@ -46,7 +46,7 @@ export async function openVaultConsole(ctx: VaultContext, options: VaultConsoleO
   if (ctx.access.publicKey !== undefined) await ctx.readTrustedKeys();
   const secrets = await listKnownSecrets(ctx.childEnv, loaded);
   const isOffline = options.offline === true;
-  // The actions bring most of the program with them.
+  // A console that only reads starts faster without the code of its actions.
   const actions = options.allowActions ? (await import('./actions.ts')).createActions(ctx, configured) : {};
   return createConsoleService(ctx, options, (tools) =>
     createVaultSource({ ctx, configured, vault, secrets, isOffline, actions }, tools),
