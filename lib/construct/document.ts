@@ -2,6 +2,7 @@ import { Duration, Resource, Token } from 'aws-cdk-lib';
 import { type ISecret, SecretTargetAttachment } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
 import type { SetNode } from '../../src/config/nodes.ts';
+import { toDeploymentConfig } from '../operator/ecs-deployment.ts';
 import type {
   ChainProps,
   ComponentProps,
@@ -12,7 +13,6 @@ import type {
   Settings,
 } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
-import { toDeploymentConfig } from './ecs-deployment.ts';
 
 export type AnyNodeProps = NodeProps | ChainProps;
 

@@ -16,6 +16,9 @@ import { getStackName } from '../../src/core/deployed-names.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { createSecondVaultStack } from '../copies/second-vault-stack.ts';
 import { createSchedulesLast } from '../first-deployment.ts';
+import { buildEcsPermissions, listServiceConstructs } from '../operator/ecs-deployment.ts';
+import { type GrantContext, grantOperator } from '../operator/grants.ts';
+import { listGrantedDatabases } from '../operator/restore-grants.ts';
 import type { LedgerholdProps, ResourceProps, Settings } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { withConfigFile } from '../read-config.ts';
@@ -28,12 +31,10 @@ import type { Storage } from '../storage.ts';
 import { applyAdoptedVault, refuseEmptyVault } from './adopted-vault.ts';
 import { isChain, isPlainObject, merge, toConfigDocument } from './document.ts';
 import { assertUsableEarlierKeys, importRetainedKeys } from './earlier-stack.ts';
-import { buildEcsPermissions, listServiceConstructs } from './ecs-deployment.ts';
 import { assertUsableGenesisFiles, omitGenesisPaths } from './genesis.ts';
 import { listIdlePropRemarks } from './idle-props.ts';
 import { assertKnownProps } from './known-props.ts';
 import { NodeNetworks } from './node-networks.ts';
-import { type GrantContext, grantOperator } from './operator-grants.ts';
 import {
   allowDecryptingSecret,
   assertSameEnvironment,
@@ -42,7 +43,6 @@ import {
   explainRemovalPolicies,
   shareDatabaseKey,
 } from './own-resources.ts';
-import { listGrantedDatabases } from './restore-grants.ts';
 import { parseDocumentWithTokens } from './tokens.ts';
 
 /** CloudFormation's limit for a stack. */

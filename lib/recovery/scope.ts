@@ -2,7 +2,7 @@ import { isRecoveredByWorkflow, listRecoverySecretArns } from '../../src/config/
 import { getCaptureSources } from '../../src/config/capture-sources.ts';
 import type { Config } from '../../src/config/schema.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
-import type { GrantContext } from '../construct/operator-grants.ts';
+import type { GrantContext } from '../operator/grants.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 
 /** The nodes that the recovery workflow may restore, in all of a network's stacks. */

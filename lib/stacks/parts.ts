@@ -13,6 +13,7 @@ import { MemberApi } from '../members/api.ts';
 import { Delivery } from '../members/delivery.ts';
 import { buildDeliveryProps, buildMemberApiProps } from '../members/list.ts';
 import { UpgradedMemberApi } from '../members/upgraded-api.ts';
+import type { GrantContext } from '../operator/grants.ts';
 import { addRemarks, toRemark } from '../remarks.ts';
 import { buildReportsProps, Reports } from '../reports/reports.ts';
 
@@ -32,7 +33,7 @@ export interface PartsOptions extends Pick<GroupBackupProps, 'own' | 'document'>
   /** Puts tokens back into props that were computed from their stand-ins. */
   readonly restoreTokens?: <T>(props: T) => T;
   /** The app's databases and secrets, which allow narrower grants than their names. */
-  readonly grants?: NonNullable<GroupBackupProps['recovery']>['grants'];
+  readonly grants?: GrantContext;
 }
 
 /** Creates all that a config needs in its first account. Returns the first group, which has the vault. */
