@@ -49,6 +49,10 @@ export function parseWorkflowInput(value: unknown): WorkflowInput {
   return input;
 }
 
+/** Like `parseWorkflowInput`, but ignores keys whose value is undefined. */
+export const buildWorkflowInput = (values: object): WorkflowInput =>
+  parseWorkflowInput(Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined)));
+
 function describeIssue(issue: z.core.$ZodIssue): string {
   if (issue.code !== 'unrecognized_keys')
     return issue.path.length === 0 ? 'the input must be a JSON object' : `"${issue.path.join('.')}": ${issue.message}`;

@@ -9,7 +9,12 @@ import { RESTORE_LEDGERS } from '../../../features/restore/ledgers/ledgers.ts';
 import { CLOSE_CHANNELS } from '../../../features/restore/ledgers/lightning/files.ts';
 import { AbandonedJson, RecoveryRunJson, toRecoveryRunJson } from '../../../features/restore/run/json.ts';
 import { askForNewPage, describeLiveSchedulers } from '../../../features/restore/run/new-machine.ts';
-import { abandonRecovery, type RunRequest, runRecovery } from '../../../features/restore/run/run.ts';
+import {
+  abandonRecovery,
+  DEFAULT_TIMEOUT_SECONDS,
+  type RunRequest,
+  runRecovery,
+} from '../../../features/restore/run/run.ts';
 import { describeRunningNodes } from '../../../features/restore/run/running.ts';
 import { chooseRecoveryVault } from '../../../features/restore/run/vaults.ts';
 import { FenceMissing } from '../../../features/restore/shared/errors.ts';
@@ -45,8 +50,6 @@ interface RunFlags extends Omit<RestorePlanRequest, 'accept'>, VaultAccess, Fenc
   readonly abandon?: boolean;
   readonly workflow?: boolean;
 }
-
-const DEFAULT_TIMEOUT_SECONDS = 1800;
 
 const DETACH_HINT =
   'Closing the terminal stops this run. For a long one, use tmux, or detach it with setsid and --fenced.';

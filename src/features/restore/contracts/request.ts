@@ -41,6 +41,14 @@ export interface RestorePlanRequest extends ClientOverrides, PointOptions, RdsOp
   readonly compare?: readonly string[];
 }
 
+/** The nodes that a request names. Undefined if it leaves the node to the default. */
+export function listRequestedNodes({ lost, node, set }: NodeChoice): string[] | undefined {
+  const one = node ?? (set?.includes('/') === true ? set : undefined);
+  return (lost ?? (one === undefined ? undefined : [one]))?.map((name) => name.replace(/\/.*/, ''));
+}
+
+export type NodeChoice = { readonly [Key in 'lost' | 'node' | 'set']?: RestorePlanRequest[Key] | undefined };
+
 /**
  * The fields that a kind of plan cannot honour. The kind depends on the config and the vault, so the caller cannot
  * check this.

@@ -20,7 +20,7 @@ import { refuseOptions, UsageError } from '../../shared/usage-error.ts';
 import { assertChoiceMatchesPlan } from '../apply/apply.ts';
 import type { Recovery, Run, Step } from '../contracts/recovery.ts';
 import { PERMISSIONS_CHECK } from '../contracts/recovery.ts';
-import type { RestorePlanRequest } from '../contracts/request.ts';
+import { listRequestedNodes, type RestorePlanRequest } from '../contracts/request.ts';
 import type { ApplyResult } from '../contracts/results.ts';
 import { assertDeploymentsUsable } from '../deployment/control.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
@@ -46,6 +46,9 @@ import { findPlanFile, loadPlan, openVaultOfPlan, packPlan } from './plans.ts';
 import { runRecordedSteps } from './progress.ts';
 import { keepPointChoice, replacePlan } from './replan.ts';
 import { addMissingStanzas, planBestRoute } from './route.ts';
+
+/** How long to wait for one command, or for the node. */
+export const DEFAULT_TIMEOUT_SECONDS = 1800;
 
 export interface RunRequest extends LoopOptions, ActionOptions {
   /** A saved plan. Default: that of the unfinished run, or else a new one. */
@@ -273,10 +276,8 @@ async function choosePlan(
 const describeChoice = ({ set, to, at, only, lost, timeline, use, newNames }: RestorePlanRequest): string =>
   JSON.stringify({ set, to, at, only, lost: lost?.toSorted(), timeline, use: groupClassChoices(use).others, newNames });
 
-async function findOpenRun(ctx: Context, { node, lost, set }: RestorePlanRequest): Promise<RunEntry | undefined> {
-  const one = node ?? (set?.includes('/') === true ? set : undefined);
-  const names = (lost ?? (one === undefined ? undefined : [one]))?.map((name) => name.replace(/\/.*/, ''));
-  const [open, another] = selectOpenRuns(await listLastRuns(ctx), names);
+async function findOpenRun(ctx: Context, choice: RestorePlanRequest): Promise<RunEntry | undefined> {
+  const [open, another] = selectOpenRuns(await listLastRuns(ctx), listRequestedNodes(choice));
   if (another === undefined) return open;
   throw new UsageError(`the recoveries of ${open?.node} and ${another.node} are unfinished`, 'Name one with --node.');
 }

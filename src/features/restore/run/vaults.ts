@@ -22,6 +22,7 @@ import { createStateStore } from '../../shared/state.ts';
 import { formatVaultLocation, openVault } from '../../shared/vaults.ts';
 import { catchUpVault } from '../apply/catch-up.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
+import { listRequestedNodes } from '../contracts/request.ts';
 import { isOpenRun, listLastRuns, type RunEntry } from '../records/journal.ts';
 import type { RunResult } from './run.ts';
 
@@ -214,9 +215,9 @@ async function listNodesBehind(
   { config }: Context,
   vault: Vault,
   copy: Vault,
-  { node, lost }: VaultRequest,
+  request: VaultRequest,
 ): Promise<string[]> {
-  const names = (lost ?? [node]).map((name) => name?.split('/')[0]);
+  const names = listRequestedNodes(request) ?? [];
   const chosen = config.nodes.filter(({ name }) => names.includes(name));
   const behind = await mapConcurrent(chosen.length > 0 ? chosen : config.nodes, async (each) => {
     const { sets, chain } = getNodeLogs(each.name);

@@ -3,12 +3,13 @@ import { getRecoveryMachineName } from '../../../../core/deployed-names.ts';
 import type { ErrorKind } from '../../../../core/errors.ts';
 import { buildExecutionName, ExecutionAborted, type Executions, FailedOnAws } from '../../../../core/executions.ts';
 import { tryParseJson } from '../../../../core/json.ts';
-import { parseWorkflowInput, type WorkflowInput, WorkflowReport } from '../../../../core/restore/workflow.ts';
+import { buildWorkflowInput, type WorkflowInput, WorkflowReport } from '../../../../core/restore/workflow.ts';
 import { pause } from '../../../../local/timers.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { Context } from '../../../shared/context.ts';
 import { Interrupted } from '../../../shared/interrupted.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
+import { listRequestedNodes, type NodeChoice } from '../../contracts/request.ts';
 import { listLastRuns } from '../../records/journal.ts';
 import { isHeldByWorkflow, selectOpenRuns } from '../../records/open-recovery.ts';
 import type { FenceConfirmation } from '../../shared/fence-statement.ts';
@@ -20,10 +21,7 @@ export type WorkflowResult = z.infer<typeof RecoveryWorkflowJson>;
 
 export interface WorkflowRequest {
   /** The input of the dry run. Without a node: the default one. */
-  readonly input: Readonly<Record<string, unknown>> & {
-    readonly node: string | undefined;
-    readonly lost: readonly string[] | undefined;
-  };
+  readonly input: Readonly<Record<string, unknown>> & NodeChoice;
   readonly dryRun?: boolean | undefined;
   /** Called with the result of the dry run. Rejects unless a person confirms that no other copy of the nodes runs. */
   readonly confirm: (checked: WorkflowResult) => Promise<FenceConfirmation>;
@@ -34,18 +32,15 @@ const POLL_SECONDS = { first: 0.2, max: 10 };
 /** Follows the execution that holds a recovery. Without one, starts a dry run, and then the recovery that it shows. */
 export async function runInWorkflow(ctx: Context, request: WorkflowRequest): Promise<WorkflowResult> {
   const executions = await openWorkflow(ctx);
-  const { node, lost } = request.input;
-  const named = lost?.map((name) => name.replace(/\/.*/, '')) ?? (node === undefined ? undefined : [node]);
+  const named = listRequestedNodes(request.input);
   const [open] = selectOpenRuns(await listLastRuns(ctx), named);
   if (open !== undefined && request.dryRun !== true && (await isHeldByWorkflow(ctx, open))) {
     ctx.report({ type: 'warning', message: `${open.node} is already being recovered, so this only follows that` });
     return followExecution(ctx, executions, open.run.holder);
   }
-  const chosen =
-    named === undefined
-      ? { node: open?.node ?? (await applyDefaultNode<{ node?: string }>(ctx, {}, { isForRun: true })).node }
-      : {};
-  const input = parseWorkflowInput(JSON.parse(JSON.stringify({ ...request.input, ...chosen })));
+  const node =
+    named?.[0] ?? open?.node ?? (await applyDefaultNode<{ node?: string }>(ctx, {}, { isForRun: true })).node;
+  const input = buildWorkflowInput({ ...request.input, ...(request.input.lost === undefined && { node }) });
   assertRecoveredByWorkflow(ctx, named ?? [String(input.node)]);
   const execute = async (each: WorkflowInput, purpose: string) => {
     const name = buildExecutionName(each.node ?? 'network', purpose, ctx.clock.now());

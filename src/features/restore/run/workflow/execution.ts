@@ -3,22 +3,23 @@ import type { Sha256 } from '../../../../core/names.ts';
 import { readCheckpoint } from '../../../../core/restore/checkpoint.ts';
 import { findOutcome, PAUSE_STEP, type RecoveryOptions, type RunRecord } from '../../../../core/restore/run-record.ts';
 import {
+  buildWorkflowInput,
   findChoiceKey,
   RecoveryInputInvalid,
-  WorkflowInput,
+  type WorkflowInput,
   type WorkflowReport,
 } from '../../../../core/restore/workflow.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { Invocation } from '../../../shared/invocation.ts';
 import type { Recovery } from '../../contracts/recovery.ts';
-import type { RestorePlanRequest } from '../../contracts/request.ts';
+import { listRequestedNodes, type RestorePlanRequest } from '../../contracts/request.ts';
 import { NETWORK_PLAN_FILE } from '../../plan/network/plan-folder.ts';
 import { isOpenRun, listLastRuns, type RunEntry, readLastRun } from '../../records/journal.ts';
 import { assertNotRunning, explainStaleness, selectOpenRuns } from '../../records/open-recovery.ts';
 import { RecoveryConflict } from '../../shared/run-errors.ts';
 import { assertNewestSignerKnown } from '../../shared/unknown-signer.ts';
 import { findPlanFile, loadPlan, writePlans } from '../plans.ts';
-import { type RunRequest, runRecovery } from '../run.ts';
+import { DEFAULT_TIMEOUT_SECONDS, type RunRequest, runRecovery } from '../run.ts';
 import { describeRunningNodes } from '../running.ts';
 import { describeDryRun, describeRecovered, describeWait, describeWiderPlan } from './report.ts';
 import { assertRecoveredByWorkflow } from './scope.ts';
@@ -37,8 +38,6 @@ export interface Job {
   readonly assess: (ctx: Context, choice: RestorePlanRequest) => Promise<unknown>;
 }
 
-/** The default of `restore run --timeout`. */
-const TIMEOUT_SECONDS = 1800;
 const PLAN_HOURS = 24;
 
 /** No failure: the plan has grown, and nobody has confirmed that. */
@@ -56,7 +55,7 @@ function buildRequest({ ctx, input, reloadContext, staySeconds }: Job): RunReque
     choice: { ...(use && { use }) },
     options: {},
     identity: 'kms',
-    timeoutSeconds: TIMEOUT_SECONDS,
+    timeoutSeconds: DEFAULT_TIMEOUT_SECONDS,
     staySeconds,
     done,
     skip,
@@ -74,7 +73,7 @@ function buildRequest({ ctx, input, reloadContext, staySeconds }: Job): RunReque
 export async function runDryRun(job: Job): Promise<WorkflowReport> {
   const { ctx, input } = job;
   const { plan: _, done, skip, takeOver, fencedBy, because, ...choice } = input;
-  const names = (input.lost ?? [String(input.node)]).map((name) => name.replace(/\/.*/, ''));
+  const names = listRequestedNodes(input) ?? [];
   assertRecoveredByWorkflow(ctx, names);
   const [open] = selectOpenRuns(await listLastRuns(ctx), names);
   const request = { ...buildRequest(job), dryRun: true };
@@ -106,7 +105,7 @@ async function findOpenPlan({ ctx, input }: Job, open: RunEntry): Promise<string
 }
 
 const toInput = ({ nodes }: RunRecord, plan: Sha256, more: object): WorkflowInput =>
-  WorkflowInput.parse(JSON.parse(JSON.stringify({ node: nodes[0], plan, fenced: true, ...more })));
+  buildWorkflowInput({ node: nodes[0], plan, fenced: true, ...more });
 
 /** The input that continues after this record. The checks before the first change are repeated, and need their answers. */
 export function toResumeInput({ plan, run }: RunEntry, input: WorkflowInput): WorkflowInput {
