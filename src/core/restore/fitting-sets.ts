@@ -31,8 +31,8 @@ export interface SetComparison {
   readonly nodes: readonly string[];
   /** Lists a node's sets that have no objections, newest first. */
   listUsable(node: string): readonly string[];
-  /** Describes each conflict between `set` and `others`, which are sets of other nodes. */
-  findConflicts(setId: string, otherSetIds: readonly string[]): string[];
+  /** Describes each conflict between `set` and `others`, which are sets of other nodes. With `partIds`, only those of these parts. */
+  findConflicts(setId: string, otherSetIds: readonly string[], partIds?: readonly string[]): string[];
   /** Picks each node's newest set that is consistent with the sets in `fixed` and earlier picks, else its newest. */
   choose(nodes: readonly string[], fixedSetIds?: readonly string[]): string[];
 }
@@ -58,6 +58,7 @@ export function createSetComparison(
     { lower, upper, findConflict }: ReaderLink,
     setId: string,
     otherSetId: string,
+    partIds: readonly string[] | undefined,
   ): string[] => {
     const side = indexes[lower]?.has(setId) === true ? 'lower' : 'upper';
     const below = indexes[lower]?.get(side === 'lower' ? setId : otherSetId);
@@ -65,11 +66,12 @@ export function createSetComparison(
     const found = below === undefined || above === undefined ? undefined : findConflict(below, above);
     if (found === undefined) return [];
     const mine = parts[side === 'lower' ? lower : upper];
+    if (partIds !== undefined && !partIds.some((id) => id === mine?.id)) return [];
     const theirs = parts[side === 'lower' ? upper : lower];
     return [`${mine?.id}: ${describeStateConflict(found, side, `${theirs?.id} of ${otherSetId}`)}`];
   };
-  const findConflicts: SetComparison['findConflicts'] = (setId, otherSetIds) =>
-    otherSetIds.flatMap((other) => links.flatMap((link) => describeLinkConflict(link, setId, other)));
+  const findConflicts: SetComparison['findConflicts'] = (setId, otherSetIds, partIds) =>
+    otherSetIds.flatMap((other) => links.flatMap((link) => describeLinkConflict(link, setId, other, partIds)));
   const listUsable: SetComparison['listUsable'] = (node) => {
     const states = parts.filter((part) => part.node === node).flatMap((part) => part.states);
     const bySet = Map.groupBy(states, ({ choice }) => (choice.kind === 'set' ? choice.set : undefined));

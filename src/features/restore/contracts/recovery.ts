@@ -83,8 +83,10 @@ export type RunCondition = Condition<RunState>;
 
 /** What a runner has found out about its own access. A dry run reports the checks, but none of them holds up a run. */
 export interface Inspection {
-  /** Lines for the preview, which also name what could not be checked. */
+  /** Lines for the preview. */
   readonly summary: readonly string[];
+  /** The lines of `summary` that name what could not be checked. */
+  readonly unchecked?: readonly string[];
   readonly checks: readonly CheckedStep[];
 }
 

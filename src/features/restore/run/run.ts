@@ -76,6 +76,8 @@ export interface RunResult {
   readonly pending?: PendingStep | undefined;
   /** Of a dry run. */
   readonly checks?: readonly CheckedStep[];
+  /** What a dry run could not check. */
+  readonly unchecked?: readonly string[];
 }
 
 /** Plans a recovery and carries it out, or continues the one that is unfinished. */
@@ -168,6 +170,7 @@ async function carryOutPlan(
         ...(await checkWithoutChange(recovery, run, record, request.skip)),
         ...inspections.flatMap(({ checks }) => checks),
       ],
+      unchecked: inspections.flatMap(({ unchecked = [] }) => unchecked),
     };
   }
   const fenced = given ?? (await request.confirm(recovery, earlier !== undefined));

@@ -7,10 +7,15 @@ import type { SnapshotKind } from '../../../../core/snapshots/snapshots.ts';
 import { type Inspection, PERMISSIONS_CHECK, type RunState } from '../../contracts/recovery.ts';
 import { ConditionFailed } from '../../shared/run-errors.ts';
 
-const toUnchecked = (why: string): Inspection => ({
-  summary: [`Permissions: not checked, so a missing one would show only after the node has stopped (${why})`],
-  checks: [],
+/** `line` names what could not be checked. */
+export const toPartialInspection = (line: string, ...checks: Inspection['checks']): Inspection => ({
+  summary: [line],
+  unchecked: [line],
+  checks,
 });
+
+const toUnchecked = (why: string): Inspection =>
+  toPartialInspection(`Permissions: not checked, so a missing one would show only after the node has stopped (${why})`);
 
 /** RDS has no dry run, so this asks IAM's policy simulator. Rejects with `ConditionFailed` if it denies a call. */
 export async function inspectPermissions({ ctx, done }: RunState, plans: readonly RestorePlan[]): Promise<Inspection> {
@@ -23,10 +28,11 @@ export async function inspectPermissions({ ctx, done }: RunState, plans: readonl
   if (typeof result === 'string') return toUnchecked(result);
   const title = `${result.principal} may restore these databases in RDS`;
   if (result.denied.length === 0)
-    return {
-      summary: [`Permissions: ${title}. Its access to their KMS keys and groups is not checked`],
-      checks: [{ id: PERMISSIONS_CHECK, title: 'Simulate the calls to RDS in IAM', ...DONE }],
-    };
+    return toPartialInspection(`Permissions: ${title}. Its access to their KMS keys and groups is not checked`, {
+      id: PERMISSIONS_CHECK,
+      title: 'Simulate the calls to RDS in IAM',
+      ...DONE,
+    });
   const withStack = ctx.stack === undefined ? ' together with --stack NAME' : '';
   const remedy = `Use a role with \`grantRestore\`${withStack}, or allow these calls. If IAM’s policy simulator is wrong, add --done ${PERMISSIONS_CHECK}.`;
   const calls = new Set(result.denied.map(({ action, resource }) => `${action} on ${resource}`));

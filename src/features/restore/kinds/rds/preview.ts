@@ -15,7 +15,7 @@ import {
   listAffectedDatabases,
   listConfiguredDatabasesWithInvariants,
 } from '../../survey/parts.ts';
-import { inspectPermissions } from './permissions.ts';
+import { inspectPermissions, toPartialInspection } from './permissions.ts';
 
 /** Finds out, before the first change, which databases this runner can read, and whether it may restore them. */
 export async function inspectRdsAccess(run: RunState, { source, sets }: Recovering): Promise<Inspection> {
@@ -41,7 +41,7 @@ export async function inspectRdsAccess(run: RunState, { source, sets }: Recoveri
     summary.push(
       'You will have to confirm positions and connections yourself. To have them checked, give the node a `probe`, or run this in the VPC.',
     );
-  return { summary, checks };
+  return { summary, unchecked: results.flatMap((each) => each.unchecked ?? []), checks };
 }
 
 async function inspectDatabase(ctx: Context, part: ConfiguredPart, isReplaced: boolean): Promise<Inspection> {
@@ -60,12 +60,9 @@ async function inspectDatabase(ctx: Context, part: ConfiguredPart, isReplaced: b
     const isLost =
       isReplaced && hasLogin && (error.cause instanceof NoSuchDatabase || !(await isRunningInRds(ctx, part)));
     return isLost
-      ? {
-          summary: [
-            `Access: not checked, because the database of ${id} is gone. If its copy cannot be read ${route}, you will have to confirm positions and connections yourself`,
-          ],
-          checks: [],
-        }
+      ? toPartialInspection(
+          `Access: not checked, because the database of ${id} is gone. If its copy cannot be read ${route}, you will have to confirm positions and connections yourself`,
+        )
       : { summary: [`Access: ${error.message}`], checks: [{ ...toCheck(route), ...cannotTell(error.message) }] };
   }
 }

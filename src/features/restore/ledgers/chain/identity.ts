@@ -53,7 +53,7 @@ export async function checkOnlyCopy({ own, others = [], identity }: Job): Promis
   const isDown = (await readHeight(own)) < 0;
   const signs = others.map(async (node) => {
     // A monitor is often a validator under another address.
-    if (!isDown && [own?.name, node.name].includes('the monitor')) return [];
+    if (!isDown && (own?.isMonitor === true || node.isMonitor === true)) return [];
     if ((await readNodeId(node)) === id) return [node.name];
     return isDown && JSON.stringify((await tryCall(node, 'admin_peers')) ?? []).includes(id)
       ? [`a peer of ${node.name}`]

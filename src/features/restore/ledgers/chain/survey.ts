@@ -47,6 +47,7 @@ export interface Survey {
 /** A live node to compare with. `open` connects, and rejects with a `LedgerholdError` if its secret is missing. */
 export interface NamedNode {
   readonly name: string;
+  readonly isMonitor?: boolean;
   readonly open: () => Promise<LiveNode>;
 }
 
@@ -57,8 +58,9 @@ export function toNamedNode(cliOptionName: string, url: string, signal: AbortSig
 }
 
 export function listNamedNodes(ctx: LoadedConfig, node: EthereumNode, signal: AbortSignal): NamedNode[] {
-  return [{ ...node.monitor, name: 'the monitor' }, ...node.validators].map((each) => ({
+  return [{ ...node.monitor, name: 'the monitor' }, ...node.validators].map((each, index) => ({
     name: each.name,
+    isMonitor: index === 0,
     open: async () => openLiveNode(await resolveRpcAddressSecrets(ctx, each.name, each), signal),
   }));
 }

@@ -188,11 +188,10 @@ export function mapCrossNodeConflictsBySet(
   const parts = network.parts.filter(
     (part) => part.node === node && (onlyComponent === undefined || part.id === `${node}/${onlyComponent}`),
   );
+  const partIds = parts.map(({ id }) => id);
   return new Map(
     (parts[0]?.verdicts ?? []).map(({ id: set }, index) => {
-      const conflicts = sets
-        .findConflicts(set, sources)
-        .filter((text) => parts.some(({ id }) => text.startsWith(`${id}:`)));
+      const conflicts = sets.findConflicts(set, sources, partIds);
       return [set, { conflicts, isAgeless: parts.every(({ verdicts }) => verdicts[index]?.backup.isAgeless) }];
     }),
   );

@@ -28,14 +28,13 @@ const formatApproveCommand = (ctx: Context, plan: Sha256 | undefined): string =>
 
 export function describeDryRun(
   ctx: Context,
-  { recovery, checks = [] }: RunResult,
+  { recovery, checks = [], unchecked = [] }: RunResult,
   next: WorkflowInput,
 ): WorkflowReport {
   const hasPassed = checks.every(({ state }) => state === 'done');
   const verdict = hasPassed
     ? 'The listed checks have passed'
     : 'Some checks have not passed, so the recovery would stop there';
-  const unchecked = recovery.summary.filter((line) => line.includes('not checked'));
   const people = ctx.config.restore?.people ?? 1;
   return {
     status: 'CHECKED',
