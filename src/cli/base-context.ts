@@ -26,8 +26,8 @@ function createReporter(cli: CliContext): BaseContext['report'] {
   return ({ type, message }) => {
     if (type === 'detail' && cli.flags.verbose !== true && performance.now() - printedAt < LINE_EVERY_MS) return;
     printedAt = performance.now();
-    if (type === 'warning') cli.warn(message);
-    else cli.note(message);
+    if (type === 'warning') cli.warn(cli.renderAdvice(message));
+    else cli.note(cli.renderAdvice(message));
   };
 }
 

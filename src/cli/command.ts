@@ -3,6 +3,7 @@ import type * as z from 'zod';
 import type { Clock } from '../core/ports.ts';
 import type { Ask } from '../features/setup/discover/discovery.ts';
 import type { ExitCode } from './exit-codes.ts';
+import type { RenderAdvice } from './render/advice.ts';
 import type { ProgressView } from './render/progress.ts';
 
 /** Everything outside the process that a command may use. */
@@ -17,6 +18,7 @@ export interface CliContext {
   note(line: string): void;
   /** Writes a warning to stderr, also with `--quiet`. */
   warn(line: string): void;
+  readonly renderAdvice: RenderAdvice;
   /** Asks the person at the terminal. Absent without one, and with `--json`. */
   readonly ask?: Ask;
   /** Formats all later lines on stderr, including a failure of the command. */

@@ -1,5 +1,5 @@
 import { ConfigMissing } from '../config/missing.ts';
-import { loadConfig } from '../features/shared/config.ts';
+import { describeConfig, loadConfig } from '../features/shared/config.ts';
 import {
   type Context,
   createContext,
@@ -13,9 +13,10 @@ import { type CliContext } from './command.ts';
 
 /** Loads the config. Rejects with `ConfigMissing`, `ConfigInvalid` or `RehearsalOnly`. */
 export async function loadContext(cli: CliContext, access: VaultAccess = {}): Promise<Context> {
-  const { config: file, changingCommand } = cli.flags;
-  const loaded = await loadConfig(file, cli, undefined, { isOfStack: cli.flags.stack !== undefined });
-  if (loaded.config.rehearsal === true && changingCommand !== undefined) throw new RehearsalOnly(changingCommand, file);
+  const { config: file, stack, changingCommand } = cli.flags;
+  const loaded = await loadConfig(file, cli, undefined, { stack });
+  if (loaded.config.rehearsal === true && changingCommand !== undefined)
+    throw new RehearsalOnly(changingCommand, describeConfig({ ...loaded, stack }));
   return createContext(createBaseContext(cli), loaded, pickAccess(access));
 }
 

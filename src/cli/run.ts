@@ -114,7 +114,7 @@ function createCliContext(
   flags: GlobalFlags,
   signal: AbortSignal,
 ): CliContext {
-  const { note, warn, redraw, progress } = createScreen({ stdout, stderr, env, log }, flags);
+  const { note, warn, redraw, progress, renderAdvice } = createScreen({ stdout, stderr, env, log }, flags);
   const setLogFormat: CliContext['setLogFormat'] = (format) => void (log.format = format);
-  return { flags, cwd, env, clock, signal, note, warn, setLogFormat, redraw, progress };
+  return { flags, cwd, env, clock, signal, note, warn, setLogFormat, redraw, progress, renderAdvice };
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { createAdviceRenderer } from '../../src/cli/render/advice.ts';
 import { formatRestorePlan } from '../../src/cli/render/restore/plan.ts';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import { planRestore } from '../../src/features/restore/plan/plan.ts';
@@ -71,7 +72,11 @@ nodes:
     const result = await planRestore(ctx, { at, apart: APART, lost: ['sync/sequencer'] });
     if (result.kind !== 'servers') throw new Error(`planned ${result.kind}, not servers`);
     expect(result.status).toBe('planned');
-    return { plan: result.plan, folder: result.folder ?? '', text: formatRestorePlan(result).join('\n') };
+    return {
+      plan: result.plan,
+      folder: result.folder ?? '',
+      text: formatRestorePlan(result, false, createAdviceRenderer()).join('\n'),
+    };
   };
   const check = async (plans: string) => {
     const { exit, json } = await runCli(['restore', 'check', join(plans, 'network.json'), '--json'], {

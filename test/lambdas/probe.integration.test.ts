@@ -10,6 +10,7 @@ import { openProbe } from '../../src/aws/probe.ts';
 import { createCaptureDispatcher } from '../../src/aws/sets/deployed-captures.ts';
 import { createRdsSource, createRdsTracker } from '../../src/aws/snapshots/captures.ts';
 import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
+import { createAdviceRenderer } from '../../src/cli/render/advice.ts';
 import { formatSetBackup } from '../../src/cli/render/sets/backup.ts';
 import { ComponentName } from '../../src/core/names.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
@@ -366,7 +367,9 @@ describe('a snapshot backup with a probe', () => {
     async (error) => {
       const { backUp, check } = createValidator();
       const backup = { status: 'SEALED', manifest: { value: await backUp(error) } };
-      expect(formatSetBackup(backup as never).join('\n')).toMatch(`not checked  participant: ${error.message}`);
+      expect(formatSetBackup(backup as never, createAdviceRenderer()).join('\n')).toMatch(
+        `not checked  participant: ${error.message}`,
+      );
       expect(await check()).toMatchObject([{ level: 'ok' }, { level: 'warn', code: 'PROBE_FAILED' }]);
     },
   );

@@ -34,7 +34,7 @@ async function runDoctorCommand(cli: CliContext, options: Options): Promise<Comm
       ? await runPreDeployChecks(
           createContext(
             createBaseContext(cli),
-            await loadConfig(cli.flags.config, cli, parseConfigForCdkDeploy, { isBeforeDeploy: true }),
+            await loadConfig(cli.flags.config, cli, parseConfigForCdkDeploy, { ...cli.flags, isBeforeDeploy: true }),
           ),
           options,
         )
@@ -44,6 +44,6 @@ async function runDoctorCommand(cli: CliContext, options: Options): Promise<Comm
     code: report.status,
     data: toDoctorJson(report),
     schema: DoctorJson,
-    text: formatDoctorReport(report, cli.flags.verbose === true),
+    text: formatDoctorReport(report, cli.flags.verbose === true, cli.renderAdvice),
   };
 }

@@ -4,6 +4,7 @@ import {
   SigningKeyJson,
   type SigningKeyRequest,
 } from '../../features/keys/rotate-signing-key.ts';
+import { describeConfig } from '../../features/shared/config.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { formatKeyRotationNextSteps } from '../render/keys.ts';
@@ -25,7 +26,7 @@ async function runKeysRotate(cli: CliContext, flags: SigningKeyRequest): Promise
     code: 'ENDORSED',
     data: result,
     schema: SigningKeyJson,
-    text: formatKeyRotationNextSteps(result, ctx.configFile),
+    text: formatKeyRotationNextSteps(result, describeConfig(ctx)),
     details: [`current key  ${result.from}`, `next key     ${result.to}`],
   };
 }

@@ -27,6 +27,6 @@ async function runNotifyTest(cli: CliContext, { only }: { readonly only?: string
     code: exit === 0 ? 'SENT' : 'NOT_SENT',
     data: toNotifyTestJson(tests),
     schema: NotifyTestJson,
-    text: formatNotifyTest(tests),
+    text: formatNotifyTest(tests, cli.renderAdvice),
   };
 }

@@ -36,7 +36,7 @@ async function runReport(cli: CliContext, flags: WriteReportRequest & VaultAcces
     ...RESULT_CODES[data.report.result],
     data,
     schema: WrittenReport,
-    text: formatWrittenReport(data, cli.flags.verbose === true),
+    text: formatWrittenReport(data, cli.flags.verbose === true, cli.renderAdvice),
   };
 }
 

@@ -38,7 +38,7 @@ async function runBeginKeyRotation(cli: CliContext, flags: BeginFlags): Promise<
     ...toRotationOutcome(result.check),
     data: { ...toRotationCheckJson(result.check), key: result.key },
     schema: RotationBeginJson,
-    text: formatRotationCheck(result.check, result.key),
+    text: formatRotationCheck(result.check, result.key, cli.renderAdvice),
   };
 }
 
@@ -46,8 +46,19 @@ async function runKeyRotationStatus(cli: CliContext, flags: RotationStatusReques
   const { node, check } = await recheckNewestRotationSet(await loadContext(cli), flags);
   const schema = RotationStatusJson;
   if (check === undefined)
-    return { exit: 1, code: 'NO_ROTATION', data: { node }, schema, text: formatNoRotationBackupWarning(node) };
-  return { ...toRotationOutcome(check), data: toRotationCheckJson(check), schema, text: formatRotationCheck(check) };
+    return {
+      exit: 1,
+      code: 'NO_ROTATION',
+      data: { node },
+      schema,
+      text: formatNoRotationBackupWarning(node, cli.renderAdvice),
+    };
+  return {
+    ...toRotationOutcome(check),
+    data: toRotationCheckJson(check),
+    schema,
+    text: formatRotationCheck(check, undefined, cli.renderAdvice),
+  };
 }
 
 const toRotationOutcome = (check: RotationCheck): Pick<CommandResult, 'exit' | 'code' | 'details'> => ({

@@ -69,7 +69,7 @@ async function runServe(cli: CliContext, options: Options): Promise<CommandResul
       : { exit, code }),
     data: { ...toServeJson(result, mainError), assessment },
     schema: ServeJson,
-    text: formatServeResult(result),
+    text: formatServeResult(result, cli.renderAdvice),
   };
 }
 

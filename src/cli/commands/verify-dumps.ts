@@ -13,6 +13,6 @@ export async function runVerifyDumps(cli: CliContext, files: readonly string[]):
     ...(result.status === 'proven' && { code: 'ORDERED' }),
     data: toDumpsJson(result),
     schema: DumpsJson,
-    text: formatDumpsResult(result),
+    text: formatDumpsResult(result, cli.renderAdvice),
   };
 }

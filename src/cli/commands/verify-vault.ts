@@ -41,17 +41,17 @@ export async function runVerify(cli: CliContext, flags: VerifyFlags, sets: reado
   warnIfNotRecorded(ctx, result.recorded);
   // Only a repeated check of a copy asks for its age: after the operator is lost, an old copy must still verify.
   const isWatching = flags.vault !== undefined && flags.remember !== undefined;
-  return toVerifyCommandResult(isWatching ? await withStaleChains(ctx, result, flags.ended) : result);
+  return toVerifyCommandResult(cli, isWatching ? await withStaleChains(ctx, result, flags.ended) : result);
 }
 
-export function toVerifyCommandResult(result: VerifyResult): CommandResult {
+export function toVerifyCommandResult(cli: CliContext, result: VerifyResult): CommandResult {
   const { status } = result.report;
   return {
     ...STATUS_CODES[status],
     ...(status === 'proven' && { code: SUCCESS_CODES[result.mode] }),
     data: toVerifyJson(result),
     schema: VerifyJson,
-    text: formatVerifyResult(result),
+    text: formatVerifyResult(result, cli.renderAdvice),
     details: formatVerifyDetails(result),
   };
 }

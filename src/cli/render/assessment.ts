@@ -1,6 +1,7 @@
 import { createFirstOccurrenceFilter, NEEDS } from '../../core/checks/results.ts';
 import type { Assessment, HealthFinding, Recovery } from '../../core/findings.ts';
 import { formatSeconds, formatTable } from '../../features/shared/format.ts';
+import type { RenderAdvice } from './advice.ts';
 
 export const formatVerdict = ({ needsAttention, recovery }: Assessment): string =>
   `${needsAttention ? 'NEEDS ATTENTION. ' : ''}${formatRestorable(recovery)}.`;
@@ -21,18 +22,20 @@ export function formatLevel({ level, waits }: HealthFinding): string {
 }
 
 /** Says a message once, even if it concerns every node. Neighbours with the same advice share it. */
-export function formatFindings(findings: readonly HealthFinding[]): string[] {
-  const shown = findings.filter(createFirstOccurrenceFilter(({ message, runbook }) => `${message} ${runbook}`));
+export function formatFindings(findings: readonly HealthFinding[], render: RenderAdvice): string[] {
+  const shown = findings.filter(createFirstOccurrenceFilter(({ message, runbook }) => `${render(message)} ${runbook}`));
   return shown.flatMap((finding, index) => {
     const { severity, level, message, remedy, alarm, runbook } = finding;
     const word = level === 'page' && severity === 'warn' ? 'fail' : severity;
-    const line = `${word.padEnd(7)}  ${message}${formatLevel(finding)}`;
+    const line = `${word.padEnd(7)}  ${render(message)}${formatLevel(finding)}`;
     const next = shown[index + 1];
     if (next?.remedy === remedy && next?.runbook === runbook) return [line];
     return [
       line,
-      ...(remedy === undefined ? [] : [`         → ${remedy}`]),
-      ...(runbook === undefined ? [] : [`         → Runbook: \`ledgerhold status --runbook ${alarm}\` (${runbook})`]),
+      ...(remedy === undefined ? [] : [`         → ${render(remedy)}`]),
+      ...(runbook === undefined
+        ? []
+        : [render(`         → Runbook: \`ledgerhold status --runbook ${alarm}\` (${runbook})`)]),
     ];
   });
 }
@@ -66,18 +69,18 @@ const SUMMARIES: Readonly<Record<string, string>> = {
 };
 
 /** One line for each reason why checks did not run. That only `doctor` runs the probes is a detail. */
-export function formatNotChecked({ notChecked }: Assessment, isVerbose = true): string[] {
+export function formatNotChecked({ notChecked }: Assessment, isVerbose: boolean, render: RenderAdvice): string[] {
   const shown = notChecked.filter(({ reason }) => isVerbose || reason !== NEEDS.probe);
   return [...Map.groupBy(shown, ({ reason }) => reason)].map(
     ([reason, checks]) =>
-      `not checked: ${SUMMARIES[reason] ?? `${[...new Set(checks.map(({ title }) => title))].join(', ')} (${reason})`}`,
+      `not checked: ${render(SUMMARIES[reason] ?? `${[...new Set(checks.map(({ title }) => title))].join(', ')} (${reason})`)}`,
   );
 }
 
 /** The whole assessment, for a vault without a config. */
-export const formatAssessment = (assessment: Assessment): string[] => [
+export const formatAssessment = (assessment: Assessment, render: RenderAdvice): string[] => [
   formatVerdict(assessment),
-  ...formatFindings(assessment.findings),
+  ...formatFindings(assessment.findings, render),
   ...formatTable(
     assessment.recovery.flatMap((recovery) => {
       const known = formatConfirmations(recovery);
@@ -87,5 +90,5 @@ export const formatAssessment = (assessment: Assessment): string[] => [
       ];
     }),
   ),
-  ...formatNotChecked(assessment),
+  ...formatNotChecked(assessment, true, render),
 ];

@@ -2,12 +2,13 @@ import { WORST_SEVERITY_FIRST } from '../../core/checks/results.ts';
 import type { Severity } from '../../core/findings.ts';
 import { formatCount } from '../../core/format-count.ts';
 import type { DoctorReport } from '../../features/doctor/doctor.ts';
+import type { RenderAdvice } from './advice.ts';
 import { formatLevel } from './assessment.ts';
 
 type Finding = DoctorReport['checks'][number]['findings'][number];
 
 /** The verdict comes first, then the problems, each with its remedy. What is fine follows only with `isVerbose`, or as a note if it has advice. */
-export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): string[] {
+export function formatDoctorReport(report: DoctorReport, isVerbose: boolean, render: RenderAdvice): string[] {
   const all = report.checks.flatMap(({ check, findings }) => findings.map((finding) => ({ ...finding, check })));
   const causes = all.filter(({ check, level }) => check.id === 'databases' && level === 'fail');
   const repeated = all.filter((finding) => !isVerbose && causes.some((cause) => isCausedBy(finding, cause)));
@@ -25,12 +26,12 @@ export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): st
       ...(findings.length === 0 ? [] : ['']),
       ...findings.flatMap(({ level, check, text, remedy, followsDatabaseError }) => [
         // A finding about this machine has its advice in its text.
-        ...(check.id === 'machine' ? text.split(/(?<=\.) /) : [`${text}${getLevel(text)}`]).map(
+        ...(check.id === 'machine' ? render(text).split(/(?<=\.) /) : [`${render(text)}${getLevel(text)}`]).map(
           (line, index) =>
             `${(index === 0 ? `${(level === 'ok' && remedy !== undefined ? 'note' : level).padEnd(7)}  ${check.title}` : '').padEnd(9 + TITLE_WIDTH)}  ${line}`,
         ),
         // Its remedy is to run `doctor`.
-        ...(remedy === undefined || followsDatabaseError === true ? [] : [`         → ${remedy}`]),
+        ...(remedy === undefined || followsDatabaseError === true ? [] : [`         → ${render(remedy)}`]),
       ]),
     ],
   );

@@ -1,16 +1,18 @@
 import { describeError } from '../../features/shared/describe-error.ts';
 import { toErrorCode } from '../../features/shared/error-code.ts';
+import { createAdviceRenderer } from './advice.ts';
 
 /** An error for a person: its message, causes and remedy. */
-export function formatFailure(error: unknown, exitCode: number): string[] {
+export function formatFailure(error: unknown, exitCode: number, render = createAdviceRenderer()): string[] {
   const { name, message, remedy, because = [] } = describeError(error);
   const [first, ...others] = error instanceof Error && 'lines' in error ? (error.lines as string[]) : [message];
   return [
     `${name}: ${first}`,
-    ...others,
+    // The problems of a config say how to correct them.
+    ...others.map(render),
     ...(exitCode === 70 ? getStackLines(error) : []),
     ...because.flatMap((cause) => (message.includes(cause) ? [] : [`  because: ${cause}`])),
-    `  ${remedy}`,
+    `  ${render(remedy)}`,
   ];
 }
 
@@ -25,7 +27,7 @@ function getStackLines(error: unknown): string[] {
 }
 
 /** The fields of a failed command's JSON object, next to `ok`. */
-export function toFailureJson(error: unknown): { code: string; error: object } {
+export function toFailureJson(error: unknown, render = createAdviceRenderer()): { code: string; error: object } {
   const description = describeError(error);
-  return { code: toErrorCode(description.name), error: description };
+  return { code: toErrorCode(description.name), error: { ...description, remedy: render(description.remedy) } };
 }

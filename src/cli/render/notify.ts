@@ -1,14 +1,15 @@
 import type { ReceiverTest } from '../../features/serve/notifications/send-test.ts';
 import { formatTable } from '../../features/shared/format.ts';
+import type { RenderAdvice } from './advice.ts';
 
-export function formatNotifyTest(tests: readonly ReceiverTest[]): string[] {
+export function formatNotifyTest(tests: readonly ReceiverTest[], render: RenderAdvice): string[] {
   const listReceivers = (wanted: ReceiverTest['status']) =>
     tests.flatMap(({ status, receiver }) => (status === wanted ? receiver : [])).join(', ');
   const sent = listReceivers('sent');
   const failed = listReceivers('failed');
   const rows = tests.flatMap(({ status, receiver, reason, error }) => [
     ...(status === 'sent' ? [] : [[status, receiver, error?.message ?? reason ?? '']]),
-    ...(error === undefined ? [] : [['', '', `→ ${error.remedy}`]]),
+    ...(error === undefined ? [] : [['', '', `→ ${render(error.remedy)}`]]),
   ]);
   return [
     ...(failed === '' ? [] : [`The test alarm did not reach ${failed}.`]),

@@ -4,6 +4,7 @@ import { type Control, RESULT_LABELS, type Report } from '../../core/report/repo
 import type { WrittenReport } from '../../features/report/report.ts';
 import type { VerifiedReport } from '../../features/report/verify-report.ts';
 import { formatTable } from '../../features/shared/format.ts';
+import type { RenderAdvice } from './advice.ts';
 
 const MAX_ROWS_PER_CONTROL = 3;
 
@@ -20,24 +21,28 @@ function formatHeading(report: Pick<Report, 'network' | 'from' | 'to' | 'timeZon
 }
 
 /** Without `isVerbose`, lists only the requirements that are not known to be met. */
-export function formatWrittenReport({ report, files, stored }: WrittenReport, isVerbose: boolean): string[] {
+export function formatWrittenReport(
+  { report, files, stored }: WrittenReport,
+  isVerbose: boolean,
+  render: RenderAdvice,
+): string[] {
   const shown = report.controls.filter(({ result }) => isVerbose || result === 'not-met' || result === 'unknown');
   const [page, ...others] = files;
   return [
     formatHeading(report),
-    ...formatTable(shown.flatMap(buildControlRows)),
+    ...formatTable(shown.flatMap((each) => buildControlRows(each, render))),
     `${report.signer === null ? 'Wrote the report, without a signature' : 'Wrote and signed the report'}: ${page}`,
     `Keep it together with ${others.map((path) => basename(path)).join(' and ')}.`,
     ...(stored === null ? [] : [`Stored in the vault as ${stored}`]),
   ];
 }
 
-function buildControlRows({ title, result, rows }: Control): string[][] {
+function buildControlRows({ title, result, rows }: Control, render: RenderAdvice): string[][] {
   const problems = rows.filter((row) => row.result === 'not-met' || row.result === 'unknown');
   const more = problems.length - MAX_ROWS_PER_CONTROL;
   return [
     [`  ${RESULT_LABELS[result]}`, title],
-    ...problems.slice(0, MAX_ROWS_PER_CONTROL).map(({ subject, text }) => ['', `  ${subject}: ${text}`]),
+    ...problems.slice(0, MAX_ROWS_PER_CONTROL).map(({ subject, text }) => ['', `  ${subject}: ${render(text)}`]),
     ...(more > 0 ? [['', `  and ${more} more`]] : []),
   ];
 }

@@ -1,11 +1,10 @@
 import { isAbsolute } from 'node:path';
 import { LedgerholdError } from '../../core/errors.ts';
 import { escapeInvisible, toPrintableLine } from '../../core/printable.ts';
-import { MANUAL_FOLDER } from '../../features/shared/package-root.ts';
 import type { CliContext, CommandResult, GlobalFlags, LogFormat } from '../command.ts';
+import { createAdviceRenderer } from './advice.ts';
 import { colorStateWords, paint, shouldUseColor } from './color.ts';
 import { formatFailure, toFailureJson } from './failure.ts';
-import { adaptToStack, formatStackConfigHint } from './for-stack.ts';
 import { createLineBasedProgressView } from './progress.ts';
 import { wrapLines } from './wrap.ts';
 
@@ -28,10 +27,10 @@ export interface Streams {
 
 /**
  * All output goes through the screen: results to stdout, everything else to stderr. Control characters are escaped, so
- * that a message cannot span several lines. On a terminal, lines are wrapped, states are colored, and pages of the manual
- * get their full path.
+ * that a message cannot span several lines. On a terminal, lines are wrapped and states are colored. No word of a line is
+ * changed: advice has gone through `renderAdvice` before it becomes part of one.
  */
-export interface Screen extends Pick<CliContext, 'note' | 'warn' | 'redraw' | 'progress'> {
+export interface Screen extends Pick<CliContext, 'note' | 'warn' | 'redraw' | 'progress' | 'renderAdvice'> {
   result(outcome: CommandResult): void;
   failure(error: unknown, exit: number): void;
 }
@@ -41,22 +40,22 @@ export const getTerminalWidth = ({ columns = 0 }: Sink): number => (columns > 0 
 
 export function createScreen({ stdout, stderr, env = {}, log }: Streams, flags: GlobalFlags): Screen {
   const layOut = (sink: Sink, lines: readonly string[], color: typeof colorErrorName = colorStateWords): string => {
-    const escaped = lines.map((line) => toPrintableLine(adaptToStack(line, flags.stack, flags.config)));
-    const wrapped = sink.isTTY === true ? wrapLines(escaped.map(locateManual), getTerminalWidth(sink)) : escaped;
+    const escaped = lines.map((line) => toPrintableLine(line));
+    const wrapped = sink.isTTY === true ? wrapLines(escaped, getTerminalWidth(sink)) : escaped;
     const hasColor = shouldUseColor(sink.isTTY === true, env);
     return wrapped.map((line, index) => `${hasColor ? color(line, index) : line}\n`).join('');
   };
   const writeStderr = (text: string, ...entry: Parameters<LogFormat>) =>
     void stderr.write(log?.format === undefined ? text : `${log.format(...entry)}\n`);
   const note = (line: string) => (flags.quiet ? undefined : writeStderr(layOut(stderr, [line]), 'info', line));
+  const renderForProgram = createAdviceRenderer(flags.stack);
   // A remedy is a template for any setup. All other fields are data, which programs get unchanged.
   const replace = (key: string, value: unknown) =>
-    key === 'remedy' && typeof value === 'string'
-      ? adaptToStack(value, flags.stack, flags.config)
-      : replaceBigint(key, value);
+    key === 'remedy' && typeof value === 'string' ? renderForProgram(value) : replaceBigint(key, value);
   const writeJson = (value: object) => void stdout.write(`${escapeInvisible(JSON.stringify(value, replace))}\n`);
   return {
     note,
+    renderAdvice: createAdviceRenderer(flags.stack, stdout.isTTY === true && !flags.json),
     warn: (line) => writeStderr(layOut(stderr, [`warning: ${line}`]), 'warn', line),
     redraw: (lines) => {
       const text = `${stdout.isTTY === true ? CLEAR : ''}${layOut(stdout, lines)}`;
@@ -70,12 +69,11 @@ export function createScreen({ stdout, stderr, env = {}, log }: Streams, flags: 
     },
     result: ({ exit, code, data, text, details = [], isDocument }) => {
       if (flags.json) writeJson({ ok: exit === 0, code, ...data });
-      else if (isDocument === true)
-        for (const line of text) stdout.write(`${escapeInvisible(adaptToStack(line, flags.stack, flags.config))}\n`);
+      else if (isDocument === true) for (const line of text) stdout.write(`${escapeInvisible(line)}\n`);
       else stdout.write(layOut(stdout, flags.verbose === true ? [...text, ...details] : text));
     },
     failure: (error, exit) => {
-      const lines = formatFailure(error, exit);
+      const lines = formatFailure(error, exit, createAdviceRenderer(flags.stack, stderr.isTTY));
       // `config` is the path of the fetched copy once the stack has been found.
       if (
         flags.stack !== undefined &&
@@ -83,17 +81,19 @@ export function createScreen({ stdout, stderr, env = {}, log }: Streams, flags: 
         error instanceof LedgerholdError &&
         error.kind === 'usage'
       )
-        lines.push(formatStackConfigHint(flags.stack));
+        lines.push(`  To change the config of stack ${flags.stack}, edit its CDK app and deploy it.`);
       // A service is stopped by a signal in the normal course of things.
       const level = exit > 128 ? 'info' : 'error';
-      writeStderr(layOut(stderr, lines, colorErrorName), level, lines.join('\n'), toFailureJson(error));
+      writeStderr(
+        layOut(stderr, lines, colorErrorName),
+        level,
+        lines.join('\n'),
+        toFailureJson(error, renderForProgram),
+      );
       if (flags.json) writeJson({ ok: false, ...toFailureJson(error) });
     },
   };
 }
-
-const locateManual = (line: string): string =>
-  line.replace(/(?<![\w/.-])docs\/(?=[\w/-]+\.md)/g, () => `${MANUAL_FOLDER}/`);
 
 const colorErrorName = (line: string, index: number): string =>
   index === 0 ? line.replace(/^\w+/, (name) => paint('red', name)) : line;

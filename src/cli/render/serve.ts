@@ -2,14 +2,14 @@ import { getErrorMessage } from '../../core/errors.ts';
 import { type ServeResult } from '../../features/serve/serve.ts';
 import { describeOrder, hasRaised, type RunResult, type SlotResult } from '../../features/serve/slot-work.ts';
 import { describeError } from '../../features/shared/describe-error.ts';
+import type { RenderAdvice } from './advice.ts';
 import { formatFindings } from './assessment.ts';
 
 /** Says each cause once, although a run, a later step and several checks may all have met it. */
-export function formatServeResult({
-  slots,
-  failures,
-  assessment,
-}: Pick<ServeResult, 'slots' | 'failures' | 'assessment'>): string[] {
+export function formatServeResult(
+  { slots, failures, assessment }: Pick<ServeResult, 'slots' | 'failures' | 'assessment'>,
+  render: RenderAdvice,
+): string[] {
   const said: string[] = [];
   const sayOnce = (error: unknown): string => {
     const message = getErrorMessage(error);
@@ -21,7 +21,7 @@ export function formatServeResult({
     ...slots.map(({ node, slot, end }) => `${node}: the backup for ${slot} ${describeSlotResult(end, sayOnce)}`),
     ...failures.flatMap(({ step, subject, error }) => [
       `${subject === undefined ? '' : `${subject}: `}${step} failed: ${sayOnce(error)}`,
-      `  ${describeError(error).remedy}`,
+      `  ${render(describeError(error).remedy)}`,
     ]),
   ];
   const findings = assessment.findings.flatMap((finding) => {
@@ -30,7 +30,7 @@ export function formatServeResult({
     const isSaid = said.some((each) => message.endsWith(each)) || slots.some((slot) => hasRaised(slot, finding));
     return isSaid ? { ...finding, message: `${subject}: see the error above` } : finding;
   });
-  return [...lines, ...formatFindings(findings)];
+  return [...lines, ...formatFindings(findings, render)];
 }
 
 function describeSlotResult(result: SlotResult, describe: (error: unknown) => string): string {

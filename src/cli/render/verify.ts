@@ -5,9 +5,10 @@ import type { Comparison } from '../../core/sets/positions.ts';
 import type { MemberReport, SetReport } from '../../core/verify-report.ts';
 import type { VerifyResult } from '../../features/verify/verify-backups.ts';
 import type { HistoryReport } from '../../vault/chain/verify-history.ts';
+import type { RenderAdvice } from './advice.ts';
 
 /** The verdict, each problem, and what was not checked. */
-export function formatVerifyResult(result: VerifyResult): string[] {
+export function formatVerifyResult(result: VerifyResult, render: RenderAdvice): string[] {
   const { status, sets, chains, members, claimed, skipped } = result.report;
   const all = listFindings(result);
   const snapshots = claimed.filter(({ code }) => ['SNAPSHOTS', 'VOLUMES', 'PGBACKREST'].includes(code));
@@ -15,12 +16,12 @@ export function formatVerifyResult(result: VerifyResult): string[] {
   const hasChainFailed = [...chains, ...members].some((each) => each.status === 'violated');
   return [
     status === 'proven' ? formatSuccess(result) : formatProblems(result),
-    ...new Set(all.filter(({ code }) => code !== 'EXPIRED').map(formatFinding)),
+    ...new Set(all.filter(({ code }) => code !== 'EXPIRED').map((each) => formatFinding(each, render))),
     ...(isOtherKey ? ['Check that this is the vault’s public key. After a key rotation, give the old one too.'] : []),
-    ...(result.mode === 'structure' || isOtherKey ? [] : formatIntactBackups(sets)),
-    ...(hasChainFailed ? ['What to do about each problem of a chain: docs/members.md#verify-your-copy'] : []),
+    ...(result.mode === 'structure' || isOtherKey ? [] : formatIntactBackups(sets, render)),
+    ...(hasChainFailed ? [render('What to do about each problem of a chain: docs/members.md#verify-your-copy')] : []),
     ...formatComparedCopies(result),
-    ...[...skipped, ...snapshots].map(({ text }) => `Not checked: ${text}`),
+    ...[...skipped, ...snapshots].map(({ text }) => `Not checked: ${render(text)}`),
   ];
 }
 
@@ -28,8 +29,8 @@ const listFindings = ({ report: { sets, chains, members, findings } }: VerifyRes
   [...sets, ...chains, ...members].flatMap((each) => each.findings).concat(findings);
 
 /** The manual explains a finding by its code. The routine note on a chain’s signatures needs none. */
-export const formatFinding = ({ level, code, text }: Finding): string =>
-  `  ${level === 'violation' ? 'problem' : level}: ${text}${code === 'BLOCKS_COMMITTED' ? '' : ` [${code}]`}`;
+export const formatFinding = ({ level, code, text }: Finding, render: RenderAdvice): string =>
+  `  ${level === 'violation' ? 'problem' : level}: ${render(text)}${code === 'BLOCKS_COMMITTED' ? '' : ` [${code}]`}`;
 
 /** One line for each backup, chain and member. */
 export function formatVerifyDetails(result: VerifyResult): string[] {
@@ -106,13 +107,13 @@ function formatProblems(result: VerifyResult): string {
 }
 
 /** The next step for each node with a backup that failed. */
-function formatIntactBackups(sets: readonly SetReport[]): string[] {
+function formatIntactBackups(sets: readonly SetReport[], render: RenderAdvice): string[] {
   return [...Map.groupBy(sets, ({ set }) => set.split('/')[0])].flatMap(([node, own]) => {
     if (!own.some(({ status }) => status === 'violated')) return [];
     const intact = own.findLast(({ status, expired }) => status === 'proven' && !expired);
     return intact === undefined
-      ? `Take a new backup of ${node}. \`ledgerhold status\` shows whether an older one can be restored.`
-      : `${intact.set} is intact. For the backups that failed, see docs/runbooks/set-damaged.md.`;
+      ? render(`Take a new backup of ${node}. \`ledgerhold status\` shows whether an older one can be restored.`)
+      : render(`${intact.set} is intact. For the backups that failed, see docs/runbooks/set-damaged.md.`);
   });
 }
 

@@ -20,7 +20,7 @@ import { resumeHaltedNodes } from '../backup/halted-nodes.ts';
 import { createCheckRunner } from '../checks/assess.ts';
 import { haltedCheck } from '../checks/halted.ts';
 import { IDENTITY_HERE } from '../checks/machine.ts';
-import { requireNamedOrOnlyNode, selectNamedOrEnabledNodes } from '../shared/config.ts';
+import { describeConfig, requireNamedOrOnlyNode, selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import { detectSetup } from '../shared/setup.ts';
@@ -126,7 +126,7 @@ export async function runPreDeployChecks(
   return toReport(results, detectSetup(ctx));
 }
 
-const toValidConfigFinding = ({ configFile }: Context): CheckFinding => toOkFinding(`${configFile} is valid`);
+const toValidConfigFinding = (ctx: Context): CheckFinding => toOkFinding(`${describeConfig(ctx)} is valid`);
 
 const toDisabledFinding = (node: string): CheckFinding =>
   toWarnFinding(

@@ -27,6 +27,10 @@ export interface LoadedConfig {
   readonly secrets: SecretSources;
 }
 
+/** How a message names the config. The file of a stack's config is a fetched copy, which nobody should edit. */
+export const describeConfig = ({ configFile, stack }: { configFile: string; stack?: string | undefined }): string =>
+  stack === undefined ? configFile : `the config of stack ${stack}`;
+
 export const UnknownNode = defineError('UnknownNode', 'usage');
 
 /** The config needs something that this version, or this command, does not support. */
@@ -37,7 +41,7 @@ export async function loadConfig(
   configFile: string,
   { cwd, env }: { readonly cwd: string; readonly env: SecretSources['env'] },
   parse: (file: string, text: string) => Config = parseConfig,
-  { isBeforeDeploy = false, isOfStack = false } = {},
+  { isBeforeDeploy = false, stack }: { readonly isBeforeDeploy?: boolean; readonly stack?: string | undefined } = {},
 ): Promise<LoadedConfig> {
   const file = resolveUserPath(cwd, configFile);
   const text = await readTextFile(file, MAX_CONFIG_BYTES).catch((cause: unknown) => {
@@ -47,17 +51,18 @@ export async function loadConfig(
     if (getErrorCode(cause) === 'ENOENT') throw new ConfigMissing(`there is no config file ${file}`, remedy);
     throw new ConfigMissing(`the config file ${file} cannot be read`, remedy, { cause });
   });
-  assertNoPlaceholders(configFile, text, { isBeforeDeploy });
+  const name = describeConfig({ configFile, stack });
+  assertNoPlaceholders(name, text, { isBeforeDeploy });
   // The file of a stack's config is in our state folder, where the user has no scripts or certificates.
-  const folder = isOfStack ? cwd : dirname(file);
+  const folder = stack === undefined ? dirname(file) : cwd;
   const resolveFromConfigFolder = (relative: string) => resolveUserPath(folder, relative);
   const secrets: SecretSources = {
     env,
-    readFile: (name) => readTextFile(resolveFromConfigFolder(name)),
+    readFile: (path) => readTextFile(resolveFromConfigFolder(path)),
     // Loads the AWS SDK only if it is needed.
     secretsManager: async (id) => (await import('../../aws/read-secret.ts')).readSecretValue(id),
   };
-  return { configFile, configText: text, config: parse(configFile, text), path: resolveFromConfigFolder, secrets };
+  return { configFile, configText: text, config: parse(name, text), path: resolveFromConfigFolder, secrets };
 }
 
 /** The named node, or the only one. Throws `UnknownNode`. */

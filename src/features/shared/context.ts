@@ -13,6 +13,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export interface ProgressEvent {
   /** A `detail` is progress that a quick command does not print. */
   readonly type: 'progress' | 'detail' | 'warning';
+  /** Can give advice, which it writes as a `Remedy` does. */
   readonly message: string;
   /** The message without what the command's result says too. */
   readonly brief?: string;

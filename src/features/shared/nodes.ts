@@ -21,7 +21,7 @@ import {
 } from '../../io/postgres/connection.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
-import { type LoadedConfig, NotSupportedYet } from './config.ts';
+import { describeConfig, type LoadedConfig, NotSupportedYet } from './config.ts';
 import { queryDatabaseName } from './effective-database.ts';
 import { UsageError } from './usage-error.ts';
 
@@ -64,10 +64,10 @@ export async function prepareSetNode(
   const refused = findFirstCaptureOrderConflict(components, protocol, getQuiesceStatus(node));
   if (refused !== undefined) {
     const message = `${refused.error.message}. ${refused.error.remedy}`;
-    const problem = createProblem(refused.path, message, parseWithSourceMap(ctx.configFile, ctx.configText), {
+    const problem = createProblem(refused.path, message, parseWithSourceMap(describeConfig(ctx), ctx.configText), {
       atKey: true,
     });
-    throw new ConfigInvalid(ctx.configFile, [problem], { cause: refused.error });
+    throw new ConfigInvalid(describeConfig(ctx), [problem], { cause: refused.error });
   }
   const plan = sortIntoWaves(components, protocol, getQuiesceStatus(node));
   if (node.chain === undefined) return { node, protocol, components, databases, plan };

@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
 import { formatDoctorReport } from '../../../src/cli/render/doctor.ts';
 import { toUnreadDatabaseFinding } from '../../../src/core/checks/results.ts';
 import type { DoctorReport } from '../../../src/features/doctor/doctor.ts';
@@ -13,7 +14,7 @@ const OTHERS = {
 
 function format(findings: object, isVerbose: boolean): string[] {
   const checks = Object.entries(findings).map(([id, finding]) => ({ check: { id, title: id }, findings: [finding] }));
-  return formatDoctorReport({ checks, restarted: [] } as unknown as DoctorReport, isVerbose);
+  return formatDoctorReport({ checks, restarted: [] } as unknown as DoctorReport, isVerbose, createAdviceRenderer());
 }
 
 const listShownChecks = (findings: object, isVerbose: boolean): string[] =>

@@ -1,11 +1,12 @@
 import { expect, test } from '@jest/globals';
+import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
 import { formatServeResult } from '../../../src/cli/render/serve.ts';
 import { toServeJson } from '../../../src/features/serve/json.ts';
 import { type ServedSlot } from '../../../src/features/serve/slot-work.ts';
 import { toTestAssessment } from '../../support/alarms/assessment.ts';
 
 const formatServedSlots = (slots: ServedSlot[], assessment = toTestAssessment()) =>
-  formatServeResult({ slots, failures: [], assessment });
+  formatServeResult({ slots, failures: [], assessment }, createAdviceRenderer());
 
 test('`serve` logs a backup as successful even if deleting old backups fails afterwards', () => {
   const run = { outcome: 'sealed', set: 'bank/3', verdict: 'proven' } as const;

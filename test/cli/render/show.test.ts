@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
 import { formatSetDetails } from '../../../src/cli/render/sets/show.ts';
 import type { SetDetails } from '../../../src/features/status/sets/details.ts';
 
@@ -13,6 +14,8 @@ test('`show` does not print a database’s pg_dump version twice', () => {
   };
   const end = { value: { startedAt: at, endedAt: at, artifacts: [], versions: { pg_dump: '16.1' }, notes: {} } };
   const set = { manifest: { value, sha256: '' }, receipts: new Map([['app', { end }]]) } as unknown as SetDetails;
-  const lines = formatSetDetails(set, new Date(at), true).filter((line) => line.includes('pg_dump'));
+  const lines = formatSetDetails(set, new Date(at), true, createAdviceRenderer()).filter((line) =>
+    line.includes('pg_dump'),
+  );
   expect(lines.map((line) => line.split(/ +/).join(' '))).toEqual(['ledger.pg_dump 17.2', ' pg_dump 16.1']);
 });

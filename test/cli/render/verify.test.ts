@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
 import { formatVerifyResult } from '../../../src/cli/render/verify.ts';
 import type { VerifyResult } from '../../../src/features/verify/verify-backups.ts';
 
@@ -14,7 +15,7 @@ test.each([
     const sets = [{ set: 'bank/1', status, bytes: 0, findings: [] }];
     const report = { status, sets, chains: [], members: [], findings: [], claimed: [], skipped: [] };
     const result = { mode: 'bytes', secondVault, compared: [], report } as unknown as VerifyResult;
-    expect(formatVerifyResult(result)[0]).toBe(verdict);
+    expect(formatVerifyResult(result, createAdviceRenderer())[0]).toBe(verdict);
   },
 );
 
@@ -23,7 +24,7 @@ test('if a chain fails verification, `verify` links to the docs page with the ne
   const chains = [{ node: 'main', status: 'violated', findings }];
   const report = { status: 'violated', sets: [], chains, members: [], findings: [], claimed: [], skipped: [] };
   const result = { mode: 'bytes', compared: [], report } as unknown as VerifyResult;
-  expect(formatVerifyResult(result).at(-1)).toContain('docs/members.md#verify-your-copy');
+  expect(formatVerifyResult(result, createAdviceRenderer()).at(-1)).toContain('docs/members.md#verify-your-copy');
 });
 
 test('with the wrong public key, `verify` blames the key instead of advising a new backup', () => {
@@ -31,5 +32,7 @@ test('with the wrong public key, `verify` blames the key instead of advising a n
   const sets = [{ set: 'bank/1', status: 'violated', findings }];
   const report = { status: 'violated', sets, chains: [], members: [], findings: [], claimed: [], skipped: [] };
   const result = { mode: 'bytes', compared: [], report } as unknown as VerifyResult;
-  expect(formatVerifyResult(result).slice(2)).toEqual([expect.stringContaining('the vault’s public key')]);
+  expect(formatVerifyResult(result, createAdviceRenderer()).slice(2)).toEqual([
+    expect.stringContaining('the vault’s public key'),
+  ]);
 });

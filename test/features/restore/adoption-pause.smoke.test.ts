@@ -2,6 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
 import { formatResumedBackups } from '../../../src/cli/render/restore/resume.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { WHOLE_NODE } from '../../../src/core/restore/backup-guard.ts';
@@ -57,7 +58,7 @@ test('after a take-over, giving a restore up keeps backups paused, until `restor
   await lose('app');
   await append('begun');
   const first = await unblockBackupsAfterRestore(ctx, {});
-  expect(formatResumedBackups(first).join()).toContain('its databases may be empty');
+  expect(formatResumedBackups(first, createAdviceRenderer()).join()).toContain('its databases may be empty');
   expect(await isPaused()).toBe(true);
   expect(await unblockBackupsAfterRestore(ctx, {})).toMatchObject({ status: 'STILL_REFUSED', ended: null });
   expect(await isPaused()).toBe(true);

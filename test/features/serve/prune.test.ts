@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { describe, expect, test } from '@jest/globals';
+import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
 import { formatPruneResult } from '../../../src/cli/render/sets/prune.ts';
 import { getReadAt } from '../../../src/core/evidence/queries.ts';
 import { PruneJson, pruneBackups, toPruneJson } from '../../../src/features/serve/prune.ts';
@@ -37,16 +38,20 @@ test('a dry run of prune changes nothing, and lists what the real run then remov
   const before = await listKeys();
   const dry = await pruneBackups(ctx, { dryRun: true });
   expect(await listKeys()).toEqual(before);
-  expect(formatPruneResult(dry).join('\n')).toMatch(/would remove 2 backups[^]*toy-1\/3 +kept: one of the last 1/);
+  expect(formatPruneResult(dry, false, createAdviceRenderer()).join('\n')).toMatch(
+    /would remove 2 backups[^]*toy-1\/3 +kept: one of the last 1/,
+  );
   const real = await pruneBackups(ctx, {});
   expect(real.nodes).toMatchObject([{ expired: ['toy-1/1', 'toy-1/2'] }, { node: 'consortium', skipped: 'chain' }]);
   expect(real.nodes).toMatchObject([...dry.nodes]);
-  expect(formatPruneResult(real)).toEqual([
+  expect(formatPruneResult(real, false, createAdviceRenderer())).toEqual([
     expect.stringMatching(/^Removed 2 backups \(.*\), and kept 1\.$/),
     'consortium: kept in full: a restore needs every block',
   ]);
   assertMatchesSchema(PruneJson, toPruneJson(real));
-  expect(formatPruneResult(await pruneBackups(ctx, { node: 'consortium' }))[0]).toBe('Removed no backup.');
+  expect(formatPruneResult(await pruneBackups(ctx, { node: 'consortium' }), false, createAdviceRenderer())[0]).toBe(
+    'Removed no backup.',
+  );
   expect((await pruneBackups(ctx, { node: 'toy-1' })).nodes).toMatchObject([
     { expired: [], kept: [{ id: 'toy-1/3' }] },
   ]);

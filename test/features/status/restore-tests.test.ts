@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
 import { formatNodeStatus } from '../../../src/cli/render/sets/status.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
@@ -42,7 +43,9 @@ async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?
     inProgress: undefined,
     leftDatabases: { answer: [] },
   };
-  const rows = formatNodeStatus(node, now, true).filter((line) => /^ +(newer )?restore test /.test(line));
+  const rows = formatNodeStatus(node, now, true, createAdviceRenderer()).filter((line) =>
+    /^ +(newer )?restore test /.test(line),
+  );
   return { rows: rows.map((row) => row.trim().replaceAll(/ +/g, ' ')), json: toNodeStatusJson(node) };
 }
 

@@ -29,7 +29,7 @@ async function runImportHistory(
     code: 'IMPORTED',
     data: toImportedHistoryJson(result),
     schema: ImportedHistoryJson,
-    text: formatImportedHistory(result),
+    text: formatImportedHistory(result, cli.renderAdvice),
     details: formatChainBackupDetails(result),
   };
 }

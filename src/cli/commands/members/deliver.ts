@@ -22,6 +22,6 @@ export function define(command: Command, act: HandlerFactory): void {
 
 export async function runDeliver(cli: CliContext, request: DeliverRequest): Promise<CommandResult> {
   const result = await runDelivery(await loadContext(cli), request);
-  const text = formatDelivery(result, cli.flags.verbose === true);
+  const text = formatDelivery(result, cli.flags.verbose === true, cli.renderAdvice);
   return { exit: EXITS[result.status], code: result.status, data: toDeliverJson(result), schema: DeliverJson, text };
 }

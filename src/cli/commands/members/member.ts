@@ -15,7 +15,7 @@ import { toVerifyCommandResult } from '../verify-vault.ts';
 import { addSubscriptionOptions, type SubscriptionFlags } from './members.ts';
 import { addTemplateOptions, toPolicyCommandResult } from './policy.ts';
 
-type Client = own.MemberClient & { readonly isVerbose: boolean };
+type Client = own.MemberClient & Pick<CliContext, 'renderAdvice'> & { readonly isVerbose: boolean };
 type Run<Flags> = (client: Client, flags: Flags, cli: CliContext) => Promise<CommandResult>;
 
 const NO_WAIT = ['--no-wait', 'do not wait for the result of the check'] as const;
@@ -30,7 +30,7 @@ export function define(command: Command, act: HandlerFactory): void {
       .action(
         act<Flags & Partial<MemberApiAddress>>(async (cli, flags) => {
           const client = await own.openMemberClient(createBaseContext(cli), requireAddress(cli, flags));
-          return run({ ...client, isVerbose: cli.flags.verbose === true }, flags, cli);
+          return run({ ...client, isVerbose: cli.flags.verbose === true, renderAdvice: cli.renderAdvice }, flags, cli);
         }),
       );
   add('status', 'show whether your copy is up to date, and what to do next', async (client) =>
@@ -102,7 +102,7 @@ const runFiles: Run<{ chain?: string }> = async (client, { chain }) => {
 
 const runVerify: Run<OwnCopyRequest> = async (client, flags, cli) => {
   const request = { ...flags, trackFiles: createFileProgressTracker(cli) };
-  return toVerifyCommandResult(await verifyOwnCopy(createBaseContext(cli), client, request));
+  return toVerifyCommandResult(cli, await verifyOwnCopy(createBaseContext(cli), client, request));
 };
 
 async function toCheckResult(client: Client, requested: own.OwnStatus, wait: boolean) {
@@ -112,10 +112,10 @@ async function toCheckResult(client: Client, requested: own.OwnStatus, wait: boo
   return { ...result, exit: wait ? 3 : 0, code: 'CHECK_PENDING' } as const;
 }
 
-const toStatusResult = ({ clock, isVerbose }: Client, data: own.OwnStatus): CommandResult => ({
+const toStatusResult = ({ clock, isVerbose, renderAdvice }: Client, data: own.OwnStatus): CommandResult => ({
   exit: data.needsAttention ? 1 : 0,
   code: data.needsAttention ? 'NEEDS_ATTENTION' : (data.status?.state.toUpperCase() ?? 'NOT_REGISTERED'),
   data,
   schema: own.OwnStatus,
-  text: formatOwnStatus(data, clock.now(), isVerbose),
+  text: formatOwnStatus(data, clock.now(), isVerbose, renderAdvice),
 });

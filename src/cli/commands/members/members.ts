@@ -113,7 +113,7 @@ function parseChainNameList(text: string): readonly string[] {
 async function runListMembers(cli: CliContext): Promise<CommandResult> {
   const list = await listMembers(await loadContext(cli));
   const exit = list.status === 'DAMAGED' ? 1 : 0;
-  const text = formatMemberList(list, cli.clock.now(), cli.flags.verbose === true);
+  const text = formatMemberList(list, cli.clock.now(), cli.flags.verbose === true, cli.renderAdvice);
   return { exit, code: list.status, data: json.toMemberListJson(list), schema: json.MemberListJson, text };
 }
 
@@ -124,7 +124,7 @@ async function runCheckMemberDestinations(cli: CliContext, _: object, [member]: 
   const checks = await testMemberDestinations(await loadContext(cli), { member });
   const exits = checks.unchecked.map(({ fault }) => getExitCode(fault));
   const exit = pickWorstExitCode([checks.status === 'CHECK_FAILED' ? 1 : 0, ...exits]);
-  const text = formatMemberChecks(checks, cli.clock.now(), cli.flags.verbose === true);
+  const text = formatMemberChecks(checks, cli.clock.now(), cli.flags.verbose === true, cli.renderAdvice);
   return { exit, code: checks.status, data: json.toMemberChecksJson(checks), schema: json.MemberChecksJson, text };
 }
 
@@ -156,11 +156,11 @@ async function runExportReceipts(cli: CliContext, { out }: { out?: string }, [me
   return { exit: 0, code, data: json.toMemberReceiptsJson(result), schema: json.MemberReceiptsJson, text } as const;
 }
 
-const toCommandResult = ({ clock }: CliContext, result: MemberResult): CommandResult => ({
+const toCommandResult = (cli: CliContext, result: MemberResult): CommandResult => ({
   exit: result.isRefused === true ? 5 : result.status === 'CHECK_FAILED' ? 1 : 0,
   code: result.status,
   data: json.toMemberResultJson(result),
   schema: json.MemberResultJson,
-  text: formatMemberResult(result, clock.now()),
+  text: formatMemberResult(result, cli.clock.now(), cli.renderAdvice),
   details: result.execution === undefined ? [] : [`Execution on AWS: ${result.execution}`],
 });

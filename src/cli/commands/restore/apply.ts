@@ -85,7 +85,12 @@ export async function runApply(
   assertChoiceMatchesPlan(plan, { only, set, node });
   const ctx = isOwnPlan(plan) ? await loadContextWithOptionalConfig(cli, flags) : await loadContext(cli, flags);
   const result = await applyRestore(ctx, { ...request, plan });
-  return { ...OUTCOMES[result.status], data: toApplyJson(result), schema: ApplyJson, text: renderApplyResult(result) };
+  return {
+    ...OUTCOMES[result.status],
+    data: toApplyJson(result),
+    schema: ApplyJson,
+    text: renderApplyResult(result, cli.renderAdvice),
+  };
 }
 
 /** Works without a config too, since a chain's plan names its vault. Trusted keys then need --public-key or --vault. */

@@ -27,6 +27,8 @@ async function runApprove(cli: CliContext, flags: Flags, [file = '']: readonly s
   const ctx = await loadContext(cli, flags);
   const results = [];
   for (const plan of plans) results.push({ plan, ...(await approveRestore(ctx, { plan, because: flags.because })) });
-  const text = results.flatMap(({ plan, approval }) => formatApproval(plan, approval, digest !== undefined));
+  const text = results.flatMap(({ plan, approval }) =>
+    formatApproval(plan, approval, digest !== undefined, cli.renderAdvice),
+  );
   return { exit: 0, code: 'APPROVED', data: { approval: results[0]?.approval }, schema: ApprovalJson, text };
 }

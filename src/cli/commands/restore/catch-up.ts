@@ -17,7 +17,7 @@ export function define(command: Command, act: HandlerFactory): void {
 
 async function runCatchUp(cli: CliContext, flags: CatchUpRequest & VaultAccess): Promise<CommandResult> {
   const { errors, ...data } = await catchUpVault(await loadContext(cli, flags), flags);
-  const result = { data, schema: CatchUpJson, text: formatCatchUp(data) };
+  const result = { data, schema: CatchUpJson, text: formatCatchUp(data, cli.renderAdvice) };
 
   if (errors.length > 0) return { ...result, exit: pickWorstExitCode(errors.map(getExitCode)), code: 'COPY_FAILED' };
   if (!data.copies.some(({ state }) => state === 'newer')) return { ...result, exit: 0, code: 'UP_TO_DATE' };

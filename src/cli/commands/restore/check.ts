@@ -57,7 +57,7 @@ async function runRestoreCheck(
     const ctx = await loadVaultContext(cli, { vault: plan.vault });
     const result = await getOwnRestore(plan).check(ctx, { plan, rpc, wait });
     const steps = rpc === undefined ? await checkRecoverySteps(ctx, file) : [];
-    const text = [...formatChainCheck(result, plan), ...formatCheckedSteps(steps)];
+    const text = [...formatChainCheck(result, plan, cli.renderAdvice), ...formatCheckedSteps(steps, cli.renderAdvice)];
     return { ...OUTCOMES[result.status], data: { ...result, steps }, schema: ChainCheckJson, text };
   }
   if (rpc !== undefined)
@@ -70,7 +70,7 @@ async function runRestoreCheck(
     const isDone = own.every(({ state }) => state === 'done');
     const text = [
       isDone ? 'The node is recovered.' : 'Not every step is known to be done.',
-      ...formatCheckedSteps(own),
+      ...formatCheckedSteps(own, cli.renderAdvice),
     ];
     const schema = RestoreCheckJson.pick({ steps: true });
     return { ...OUTCOMES[isDone ? 'fits' : 'not-compared'], data: { steps: own }, schema, text };
@@ -86,6 +86,6 @@ async function runRestoreCheck(
     ...OUTCOMES[result.status],
     data: { ...toRestoreCheckJson(result), steps },
     schema: RestoreCheckJson,
-    text: [...formatRestoreCheck(result), ...formatCheckedSteps(steps)],
+    text: [...formatRestoreCheck(result), ...formatCheckedSteps(steps, cli.renderAdvice)],
   };
 }

@@ -76,6 +76,6 @@ export async function runDrillCommand(cli: CliContext, flags: DrillFlags): Promi
     code: `DRILL_${outcome.toUpperCase()}`,
     data: toDrillJson(report),
     schema: DrillJson,
-    text: formatDrillReport(report, cli.flags.verbose),
+    text: formatDrillReport(report, cli.flags.verbose === true, cli.renderAdvice),
   };
 }

@@ -48,6 +48,6 @@ async function runRestoreFailover(cli: CliContext, flags: FailoverFlags): Promis
     ...OUTCOMES[result.status],
     data: toFailoverJson(result),
     schema: FailoverJson,
-    text: formatFailoverPlan(result),
+    text: formatFailoverPlan(result, cli.renderAdvice),
   };
 }

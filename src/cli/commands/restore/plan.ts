@@ -92,7 +92,7 @@ export async function runRestorePlan(
     ...OUTCOMES[result.status],
     data: { ...toRestorePlanJson(result), assessment },
     schema: AssessedPlanJson,
-    text: formatRestorePlan(result, cli.flags.verbose),
+    text: formatRestorePlan(result, cli.flags.verbose === true, cli.renderAdvice),
   };
 }
 

@@ -22,6 +22,6 @@ async function runResumeBackups(cli: CliContext, request: ResumeBackupsRequest):
   const ctx = await loadContext(cli);
   const result = await unblockBackupsAfterRestore(ctx, request);
   const exit = result.status === 'RESUMED' ? 0 : 5;
-  const text = formatResumedBackups(result);
+  const text = formatResumedBackups(result, cli.renderAdvice);
   return { exit, code: result.status, data: toResumedBackupsJson(result), schema: ResumedBackupsJson, text };
 }

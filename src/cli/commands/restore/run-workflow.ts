@@ -17,12 +17,13 @@ export async function runRestoreInWorkflow(
 ): Promise<CommandResult> {
   const warned = new Set<string>();
   const warn = ({ warnings = [] }: { readonly warnings?: readonly string[] | undefined }) => {
-    for (const warning of warnings) if (!warned.has(warning) && warned.add(warning)) cli.warn(warning);
+    for (const warning of warnings)
+      if (!warned.has(warning) && warned.add(warning)) cli.warn(cli.renderAdvice(warning));
   };
   const result = await runInWorkflow(ctx, {
     ...request,
     confirm: (checked) => {
-      for (const line of formatWorkflowPlan(checked)) cli.note(line);
+      for (const line of formatWorkflowPlan(checked, cli.renderAdvice)) cli.note(line);
       warn(checked);
       return confirm(String(checked.next?.node));
     },
@@ -30,5 +31,11 @@ export async function runRestoreInWorkflow(
   warn(result);
   const { status, checks = [] } = result;
   const exit = status !== 'WAITING' && checks.every(({ state }) => state === 'done') ? 0 : 3;
-  return { exit, code: status, data: result, schema: RecoveryWorkflowJson, text: formatWorkflowResult(result) };
+  return {
+    exit,
+    code: status,
+    data: result,
+    schema: RecoveryWorkflowJson,
+    text: formatWorkflowResult(result, cli.renderAdvice),
+  };
 }

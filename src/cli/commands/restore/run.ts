@@ -116,7 +116,7 @@ export async function runRestore(
       code: 'ABANDONED',
       data: { nodes: record.nodes, plan: record.file },
       schema: AbandonedJson,
-      text: formatAbandoned(record),
+      text: formatAbandoned(record, ctx.formatCommand),
     };
   }
   // With --quiet, a question would come without what it is about.
@@ -141,8 +141,8 @@ export async function runRestore(
         warnOfIgnoredOptions(ctx, { datadir }, 'no node is restored into a folder');
     }
     if (isContinued) return;
-    for (const message of await describeRunningNodes(ctx, recovery)) cli.warn(message);
-    for (const message of await describeLiveSchedulers(ctx, recovery.nodes)) cli.warn(message);
+    for (const message of await describeRunningNodes(ctx, recovery)) cli.warn(cli.renderAdvice(message));
+    for (const message of await describeLiveSchedulers(ctx, recovery.nodes)) cli.warn(cli.renderAdvice(message));
   };
   const request: RunRequest = {
     ...flags,
@@ -161,11 +161,11 @@ export async function runRestore(
     maySetAside: createSetAsideQuestion(ask, flags.setAside),
     openProgress: (components) => openRestoreProgress(cli, components),
     onPlan: () => assessBeforeRestore(ctx, choice).then(() => assertNewestSignerKnown(ctx, choice)),
-    onStep: (event) => print(formatStepEvent(event, cli.flags.verbose)),
+    onStep: (event) => print(formatStepEvent(event, cli.flags.verbose === true, cli.renderAdvice)),
     askDone:
       ask && (async () => /^y(es)?$/i.test(await ask('      Is this done, or is there nothing to do? (yes/no) '))),
     confirm: async (recovery, isContinued) => {
-      print(formatRecoveryPreview(recovery, isContinued));
+      print(formatRecoveryPreview(recovery, isContinued, cli.renderAdvice));
       if ((cli.env['TMUX'] ?? cli.env['STY']) === undefined) cli.note(DETACH_HINT);
       await warn(recovery, isContinued);
       return toFenceConfirmation(flags) ?? (await askForFence(ask, recovery.nodes, ctx.config.network));
@@ -178,10 +178,17 @@ export async function runRestore(
     const { recovery, record, checks = [] } = result;
     const isContinued = record.steps.length > 0;
     await warn(recovery, isContinued);
-    const text = [...formatRecoveryPreview(recovery, isContinued), ...formatDryRun(checks)];
+    const text = [
+      ...formatRecoveryPreview(recovery, isContinued, cli.renderAdvice),
+      ...formatDryRun(checks, cli.renderAdvice),
+    ];
     return { ...output, exit: checks.every(({ state }) => state === 'done') ? 0 : 3, text };
   }
-  const text = formatRunResult(data, result.pending?.step.isConditional === true && cli.flags.verbose !== true);
+  const text = formatRunResult(
+    data,
+    result.pending?.step.isConditional === true && cli.flags.verbose !== true,
+    cli.renderAdvice,
+  );
   return { ...output, exit: result.status === 'RECOVERED' ? 0 : 3, text };
 }
 

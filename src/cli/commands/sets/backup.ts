@@ -62,8 +62,8 @@ export async function runBackupCommand(
     data: toNodeBackupJson(result),
     schema: NodeBackupJson,
     text: [
-      ...formatNodeBackup(result, performance.now() - startedAt),
-      ...(isFirst ? [firstHint] : hasLocalRetention(ctx, options.node) ? [RETENTION_HINT] : []),
+      ...formatNodeBackup(result, performance.now() - startedAt, cli.renderAdvice),
+      ...(isFirst ? [firstHint] : hasLocalRetention(ctx, options.node) ? [cli.renderAdvice(RETENTION_HINT)] : []),
     ],
     details: formatNodeBackupDetails(result),
   };

@@ -33,7 +33,7 @@ async function runImportDumps(cli: CliContext, options: Options, args: readonly 
     code: result.status,
     data: toSetBackupJson(result),
     schema: SetBackupJson,
-    text: formatSetBackup(result),
+    text: formatSetBackup(result, cli.renderAdvice),
     details: formatSetBackupDetails(result),
   };
 }

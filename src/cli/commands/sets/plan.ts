@@ -24,7 +24,7 @@ export async function runBackupPlanCommand(
 ): Promise<CommandResult> {
   const ctx = createContext(
     createBaseContext(cli),
-    await loadConfig(cli.flags.config, cli, parseConfigWithPlaceholderVault),
+    await loadConfig(cli.flags.config, cli, parseConfigWithPlaceholderVault, cli.flags),
   );
   const result = await planBackups(ctx, { ...options, ...overrides });
   return {
@@ -32,6 +32,6 @@ export async function runBackupPlanCommand(
     code: hasFailingNode(result) ? 'CANNOT_RUN' : 'PLANNED',
     data: toBackupPlanJson(result),
     schema: BackupPlanJson,
-    text: formatBackupPlan(result),
+    text: formatBackupPlan(result, cli.renderAdvice),
   };
 }

@@ -37,6 +37,6 @@ async function runPrune(cli: CliContext, request: PruneRequest): Promise<Command
     code: mainError === undefined ? successCode : toFailureJson(mainError).code,
     data: toPruneJson(result, mainError),
     schema: PruneJson,
-    text: formatPruneResult(result, cli.flags.verbose),
+    text: formatPruneResult(result, cli.flags.verbose === true, cli.renderAdvice),
   };
 }

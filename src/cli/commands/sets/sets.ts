@@ -37,6 +37,8 @@ async function runListSets(cli: CliContext, options: Options): Promise<CommandRe
     code: list.status,
     data: toSetListJson(list),
     schema: SetListJson,
-    text: formatChainBackupList(histories, cli.clock.now()) ?? formatSetList(list, cli.clock.now(), options.node),
+    text:
+      formatChainBackupList(histories, cli.clock.now(), cli.renderAdvice) ??
+      formatSetList(list, cli.clock.now(), options.node, cli.renderAdvice),
   };
 }

@@ -38,7 +38,7 @@ async function runShowSet(
   const request = { set, node: options.node };
   const chain = await findChainBackupDetails(ctx, request);
   if (chain !== undefined) {
-    const text = formatChainManifest(chain, cli.clock.now());
+    const text = formatChainManifest(chain, cli.clock.now(), cli.renderAdvice);
     const exit = getSignatureExitCode(chain.signature);
     return { exit, code: 'SET', data: toChainBackupDetailsJson(chain), schema: ChainBackupDetailsJson, text };
   }
@@ -48,6 +48,6 @@ async function runShowSet(
     code: 'SET',
     data: toSetDetailsJson(details),
     schema: SetDetailsJson,
-    text: formatSetDetails(details, cli.clock.now(), cli.flags.verbose === true),
+    text: formatSetDetails(details, cli.clock.now(), cli.flags.verbose === true, cli.renderAdvice),
   };
 }

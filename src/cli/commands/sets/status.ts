@@ -32,7 +32,7 @@ export function define(command: Command, act: HandlerFactory): void {
 }
 
 async function runStatus(cli: CliContext, options: Options): Promise<CommandResult> {
-  if (options.runbook !== undefined) return printRunbook(options.runbook);
+  if (options.runbook !== undefined) return printRunbook(cli, options.runbook);
   const read = await (options.vault === undefined ? openNetworkStatus : openVaultStatus)(cli, options);
   for (;;) {
     const { assessment, ...result } = await read();
@@ -45,9 +45,10 @@ async function runStatus(cli: CliContext, options: Options): Promise<CommandResu
   }
 }
 
-async function printRunbook(name: string): Promise<CommandResult> {
+async function printRunbook(cli: CliContext, name: string): Promise<CommandResult> {
   const data = await readRunbook({ name });
-  const text = data.markdown.trimEnd().split('\n');
+  // A runbook is advice from its first line to its last.
+  const text = cli.renderAdvice(data.markdown).trimEnd().split('\n');
   return { exit: 0, code: 'RUNBOOK', data, schema: RunbookJson, text, isDocument: true };
 }
 
@@ -63,7 +64,7 @@ async function openNetworkStatus(cli: CliContext, options: Options): Promise<Sta
       code: status,
       data: toStatusJson(result),
       schema: StatusJson,
-      text: formatNetworkStatus(result, cli.flags.verbose === true),
+      text: formatNetworkStatus(result, cli.flags.verbose === true, cli.renderAdvice),
     };
   };
 }
@@ -77,7 +78,7 @@ async function openVaultStatus(cli: CliContext, options: Options): Promise<Statu
       code: 'ASSESSED',
       data: { assessment },
       schema: VaultStatusJson,
-      text: formatAssessment(assessment),
+      text: formatAssessment(assessment, cli.renderAdvice),
     };
   };
 }

@@ -5,6 +5,7 @@ import type { ChainBackupOutcome } from '../../../features/backup/chain/backup.t
 import type { ImportedHistory } from '../../../features/backup/import/import-history.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
 import { formatTable } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 
 /** The first line of a backup's result, for sets and chains alike. */
 export function formatBackupHeading({ outcome, manifest }: ChainBackupOutcome | SetBackup, summary: string): string {
@@ -53,11 +54,11 @@ function formatRemainingBlocks(remainingBlockCount: number | undefined, headBloc
   return `More to come: ${blocks}. A run exports at most ${FILES_PER_RUN} files. Run it again, or let \`serve\` continue.`;
 }
 
-export function formatImportedHistory({ manifest, records }: ImportedHistory): string[] {
+export function formatImportedHistory({ manifest, records }: ImportedHistory, render: RenderAdvice): string[] {
   const { node, seq, head } = manifest.value;
   return [
     `Imported and verified blocks 0 to ${head?.number ?? 'none'} as backup ${node}/${seq}: ${formatCount(records.length, 'file')}, ${formatTotalSize(records)}.`,
-    'The next run of `ledgerhold backup` continues from there.',
+    render('The next run of `ledgerhold backup` continues from there.'),
   ];
 }
 

@@ -2,6 +2,7 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainHistory } from '../../../features/status/history/history.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatTotalSize } from './backup.ts';
 
 export function formatHistory(history: ChainHistory): string[] {
@@ -17,7 +18,11 @@ export function formatHistory(history: ChainHistory): string[] {
 }
 
 /** One row for each backup of these chains. Undefined if they have none. */
-export function formatChainBackupList(histories: readonly ChainHistory[], now: Date): string[] | undefined {
+export function formatChainBackupList(
+  histories: readonly ChainHistory[],
+  now: Date,
+  render: RenderAdvice,
+): string[] | undefined {
   const rows = histories.flatMap(({ manifests, entries }) =>
     manifests.map(({ value: { node, seq, slot, sealedAt, reason } }) => {
       const added = entries.filter((entry) => entry.seq === seq);
@@ -31,7 +36,7 @@ export function formatChainBackupList(histories: readonly ChainHistory[], now: D
   return [
     ...formatTable([['BACKUP', 'SCHEDULED', 'FINISHED', 'NEW BLOCKS', 'SIZE', 'REASON'], ...rows]),
     '',
-    `${formatCount(rows.length, 'backup')} in ${histories[0]?.vault}. Files and signatures were not checked: \`ledgerhold verify\` does that.`,
+    `${formatCount(rows.length, 'backup')} in ${histories[0]?.vault}. Files and signatures were not checked: ${render('`ledgerhold verify`')} does that.`,
   ];
 }
 

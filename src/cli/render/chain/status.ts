@@ -5,6 +5,7 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainStatus } from '../../../features/status/network/chain-status.ts';
+import type { RenderAdvice } from '../advice.ts';
 import {
   buildDrillRows,
   buildRecoveryRows,
@@ -18,7 +19,7 @@ import {
 
 const UNFINISHED = `more to come: the last run reached its limit of ${FILES_PER_RUN} files, and the next one continues`;
 
-export function formatChainStatus(chain: ChainStatus, now: Date, isVerbose: boolean): string[] {
+export function formatChainStatus(chain: ChainStatus, now: Date, isVerbose: boolean, render: RenderAdvice): string[] {
   const { last, files, bytes, orphaned, failed } = chain;
   const head = last?.value.head ?? undefined;
   const details = [
@@ -41,10 +42,10 @@ export function formatChainStatus(chain: ChainStatus, now: Date, isVerbose: bool
       ['would lose', formatChainRpo(chain)],
       ...chain.replaced.map((each) => [
         'REPLACED',
-        `${formatTimeAgo(each.at, now)}: ${describeReplacedFinalBlocks(each)}`,
+        `${formatTimeAgo(each.at, now)}: ${render(describeReplacedFinalBlocks(each))}`,
       ]),
       ['recovery time', formatRecoveryTime(chain)],
-      ...buildDrillRows(chain, now, isVerbose),
+      ...buildDrillRows(chain, now, isVerbose, render),
       ...chain.damaged.map(({ text }) => ['DAMAGED', text]),
       ...chain.running.map((lease) => ['running', formatActiveRun(lease, now)]),
       ['failed', failed && formatFailedRun(failed, now, isVerbose)],

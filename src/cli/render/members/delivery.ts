@@ -1,6 +1,7 @@
 import { formatCount } from '../../../core/format-count.ts';
 import type { DeliverResult } from '../../../features/members/deliver.ts';
 import type { DeliveryResult } from '../../../vault/members/deliver.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { ADD_MEMBER, buildFaultRows, formatIndentedLabelTable, formatUnreadableMember } from './members.ts';
 
 const OUTCOME_LABELS: Readonly<Record<DeliveryResult['outcome'], string>> = {
@@ -23,8 +24,8 @@ const VERDICTS: Partial<Record<DeliverResult['status'], string>> = {
 };
 
 /** Without `isVerbose`, members that are up to date or skipped are only counted. */
-export function formatDelivery(result: DeliverResult, isVerbose: boolean): string[] {
-  const started = result.execution === undefined ? [] : [STARTED, ...(isVerbose ? [result.execution] : [])];
+export function formatDelivery(result: DeliverResult, isVerbose: boolean, render: RenderAdvice): string[] {
+  const started = result.execution === undefined ? [] : [render(STARTED), ...(isVerbose ? [result.execution] : [])];
   if (result.status === 'STARTED') return started;
   const { status, results, unreadable, damages } = result;
   const count = (wanted: string) => results.filter(({ outcome }) => outcome === wanted).length;
@@ -35,13 +36,13 @@ export function formatDelivery(result: DeliverResult, isVerbose: boolean): strin
   const shown = results.filter(({ outcome }) => isVerbose || (outcome !== 'whole' && outcome !== 'off'));
   return [
     VERDICTS[status] ?? `${status === 'DELIVERED' ? '' : 'FAILED: '}${summary}`,
-    ...(status === 'NOBODY_TO_DELIVER_TO' ? [results.length === 0 ? ADD_MEMBER : SEE_MEMBERS] : []),
+    ...(status === 'NOBODY_TO_DELIVER_TO' ? [render(results.length === 0 ? ADD_MEMBER : SEE_MEMBERS)] : []),
     ...shown.flatMap(({ member, outcome, fault }) => [
-      `${member} ${OUTCOME_LABELS[outcome].replace('ID', member)}`,
-      ...formatIndentedLabelTable(buildFaultRows({ fault: fault ?? null, check: null })),
+      `${member} ${render(OUTCOME_LABELS[outcome].replace('ID', member))}`,
+      ...formatIndentedLabelTable(buildFaultRows({ fault: fault ?? null, check: null }, render)),
     ]),
-    ...unreadable.flatMap(formatUnreadableMember),
-    ...damages.flatMap(({ name, message, remedy }) => [`${name}: ${message}`, `  ${remedy}`]),
+    ...unreadable.flatMap((each) => formatUnreadableMember(each, render)),
+    ...damages.flatMap(({ name, message, remedy }) => [`${name}: ${message}`, `  ${render(remedy)}`]),
     ...started,
   ];
 }

@@ -4,6 +4,7 @@ import type { StatusView } from '../../../core/members/api.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { OwnFiles, OwnStatus } from '../../../features/members/client/member.ts';
 import { formatTable } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 import {
   buildCheckRow,
   buildDeliveredRow,
@@ -15,12 +16,17 @@ import {
 } from './members.ts';
 
 /** The verdict, what is wrong or missing, and the next step. */
-export function formatOwnStatus({ member, api, status, next }: OwnStatus, now: Date, isVerbose: boolean): string[] {
+export function formatOwnStatus(
+  { member, api, status, next }: OwnStatus,
+  now: Date,
+  isVerbose: boolean,
+  render: RenderAdvice,
+): string[] {
   const address = ['--api', api, '--member', member];
   const command = next?.argv && `  ledgerhold ${[...next.argv, ...address].map(quoteShellArg).join(' ')}`;
   return [
     `${member} ${status === null ? 'is not registered yet' : describeState(status)}.`,
-    ...(status === null ? [] : formatIndentedLabelTable(buildStatusRows(status, now, isVerbose))),
+    ...(status === null ? [] : formatIndentedLabelTable(buildStatusRows(status, now, isVerbose, render))),
     next?.text ?? 'To check the files themselves, run `ledgerhold member verify --public-key OPERATOR.pem`.',
     ...(command ? [command] : []),
   ];
@@ -39,13 +45,13 @@ function describeState(status: StatusView): string {
   return `receives ${backups}${behind.some(({ manifests }) => manifests > 0) ? '' : ', and is up to date'}`;
 }
 
-function buildStatusRows(status: StatusView, now: Date, isVerbose: boolean): string[][] {
+function buildStatusRows(status: StatusView, now: Date, isVerbose: boolean, render: RenderAdvice): string[][] {
   const { retry, behind, readBack, environmentBackupTarget: isOn } = status;
   const lag = isVerbose || isOn ? buildLagRows(status, { ...status, chains: behind }, now) : [];
   return [
     ['destination', formatDestination(status)],
     ...(isVerbose ? [buildCheckRow(status, now)] : []),
-    ...buildFaultRows(status),
+    ...buildFaultRows(status, render),
     ...(retry === null ? [] : [['next retry', `at ${retry.at}`]]),
     ...(isVerbose || (isOn && lag.length === 0) ? [buildDeliveredRow(status, now)] : []),
     ...(isVerbose || readBack?.fault ? buildReadBackRows(status, now) : []),

@@ -10,6 +10,7 @@ import type { MemberReceipts } from '../../../features/members/receipts.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
+import type { RenderAdvice } from '../advice.ts';
 
 export const formatDestination = ({ destination }: Pick<Member, 'destination'>): string => {
   if (destination === null) return 'no destination yet';
@@ -23,16 +24,16 @@ export const formatDestination = ({ destination }: Pick<Member, 'destination'>):
 export function isUpToDate({ status, isDisabled }: MemberList['members'][number]): boolean {
   const { member, chains, readBack } = status;
   const isReceiving = member.state === 'active' && member.environmentBackupTarget && !isDisabled;
-  const hasErrors = buildProblemRows(member).length > 0 || (readBack?.fault ?? null) !== null;
+  const hasErrors = buildProblemRows(member, (advice) => advice).length > 0 || (readBack?.fault ?? null) !== null;
   return isReceiving && !hasErrors && chains.every(({ manifests }) => manifests === 0);
 }
 
 /** Without `isVerbose`, a member that is up to date takes one line. */
-export function formatMemberList(list: MemberList, now: Date, isVerbose: boolean): string[] {
+export function formatMemberList(list: MemberList, now: Date, isVerbose: boolean, render: RenderAdvice): string[] {
   const isBrief = !isVerbose && list.warnings.length === 0;
   const brief = list.members.filter((each) => isBrief && isUpToDate(each) && each.status.totals.unproven === 0);
   return [
-    formatMemberListVerdict(list),
+    render(formatMemberListVerdict(list)),
     ...formatTable(
       brief.map(({ status }) => [
         status.member.member,
@@ -42,10 +43,12 @@ export function formatMemberList(list: MemberList, now: Date, isVerbose: boolean
     ),
     ...list.members
       .filter((each) => !brief.includes(each))
-      .flatMap(({ status, isDisabled }) => ['', ...formatMemberStatus(status, now, isDisabled)]),
-    ...list.unreadable.flatMap((each) => ['', ...formatUnreadableMember(each)]),
+      .flatMap(({ status, isDisabled }) => ['', ...formatMemberStatus(status, now, isDisabled, render)]),
+    ...list.unreadable.flatMap((each) => ['', ...formatUnreadableMember(each, render)]),
     ...list.warnings,
-    ...list.unregistered.map((id) => `${id} is only in the config: register it with \`ledgerhold members add ${id}\``),
+    ...list.unregistered.map((id) =>
+      render(`${id} is only in the config: register it with \`ledgerhold members add ${id}\``),
+    ),
   ];
 }
 
@@ -60,25 +63,34 @@ function formatMemberListVerdict({ members, unreadable, warnings }: MemberList):
   return `${members.filter(isUpToDate).length} of ${formatCount(total, 'member has', 'members have')} an up-to-date copy.`;
 }
 
-export const formatMemberResult = ({ member, isDisabled, execution, remedy }: MemberResult, now: Date): string[] => [
-  ...formatMemberDetails(member, now, isDisabled),
-  ...(execution === undefined ? [] : [remedy ?? formatCheckStarted(member.member)]),
+export const formatMemberResult = (
+  { member, isDisabled, execution, remedy }: MemberResult,
+  now: Date,
+  render: RenderAdvice,
+): string[] => [
+  ...formatMemberDetails(member, now, render, isDisabled),
+  ...(execution === undefined ? [] : [render(remedy ?? formatCheckStarted(member.member))]),
 ];
 
 const formatCheckStarted = (id: string): string =>
   `The check of ${id} has started on AWS: \`ledgerhold members list\` shows the result.`;
 
 /** The verdict, and the members that have a problem. */
-export function formatMemberChecks({ checked, unchecked, started }: MemberChecks, now: Date, isVerbose: boolean) {
+export function formatMemberChecks(
+  { checked, unchecked, started }: MemberChecks,
+  now: Date,
+  isVerbose: boolean,
+  render: RenderAdvice,
+) {
   const total = checked.length + unchecked.length;
-  if (total + started.length === 0) return [NO_MEMBERS];
+  if (total + started.length === 0) return [render(NO_MEMBERS)];
   const shown = checked.filter((member) => isVerbose || !['active', 'checked'].includes(member.state));
   const verdict = `${checked.filter(hasPassedCheck).length} of ${formatCount(total, 'destination')} passed the check.`;
   return [
     ...(total === 0 ? [] : [verdict]),
-    ...shown.flatMap((member) => formatMemberDetails(member, now)),
-    ...unchecked.flatMap(({ id, fault }) => [`${id} was not checked: ${fault.message}`, `  ${fault.remedy}`]),
-    ...started.map(formatCheckStarted),
+    ...shown.flatMap((member) => formatMemberDetails(member, now, render)),
+    ...unchecked.flatMap(({ id, fault }) => [`${id} was not checked: ${fault.message}`, `  ${render(fault.remedy)}`]),
+    ...started.map(formatCheckStarted).map(render),
   ];
 }
 
@@ -91,13 +103,19 @@ export function formatReceiptCountSummary({ member, receipts, objects, proofs, f
   ];
 }
 
-const formatMemberDetails = (member: Member, now: Date, isDisabled = false, more: string[][] = []): string[] => [
-  formatMemberStateHeading(member, isDisabled),
+const formatMemberDetails = (
+  member: Member,
+  now: Date,
+  render: RenderAdvice,
+  isDisabled = false,
+  more: string[][] = [],
+): string[] => [
+  formatMemberStateHeading(member, isDisabled, render),
   ...formatIndentedLabelTable([
     ['destination', formatDestination(member)],
     ...(member.chains === null ? [] : [['chains', member.chains.join(', ') || 'none']]),
     ...(isAwaited(member) ? [] : [buildCheckRow(member, now)]),
-    ...buildProblemRows(member),
+    ...buildProblemRows(member, render),
     ...more,
   ]),
 ];
@@ -116,55 +134,62 @@ const STATE_LABELS: Readonly<Record<Member['state'], string>> = {
   left: 'is removed: it gets no more files, and keeps those it has',
 };
 
-function formatMemberStateHeading(member: Member, isDisabled: boolean): string {
+function formatMemberStateHeading(member: Member, isDisabled: boolean, render: RenderAdvice): string {
   const { member: id, state } = member;
   const label = `${id} ${STATE_LABELS[state]}${wantsChainFiles(member) ? '' : ' (manifests only: no blocks to restore from)'}`;
   if (state === 'left') return `${id} ${STATE_LABELS[state]}`;
   if (isDisabled) return `${id} gets no files: it is disabled in the config`;
   if (state === 'invited' && isAwaited(member)) return `${id} is invited: deliveries begin when its bucket exists`;
-  return state === 'checked' ? `${label}, but gets no files until you run \`ledgerhold members resume ${id}\`` : label;
+  return state === 'checked'
+    ? render(`${label}, but gets no files until you run \`ledgerhold members resume ${id}\``)
+    : label;
 }
 
 export const formatIndentedLabelTable = (rows: readonly string[][]): string[] =>
   formatTable(rows.map(([a = '', b = '']) => [`  ${a}`, b]));
 
-export const buildFaultRows = ({ check, fault }: Pick<Member, 'check' | 'fault'>): string[][] =>
+export const buildFaultRows = ({ check, fault }: Pick<Member, 'check' | 'fault'>, render: RenderAdvice): string[][] =>
   [...(fault === null ? [] : [fault]), ...(check?.faults ?? []).filter(({ name }) => name !== fault?.name)].flatMap(
     ({ name, message, remedy }) => [
       [name, message],
-      ['', remedy],
+      ['', render(remedy)],
     ],
   );
 
-function buildProblemRows(member: Member): string[][] {
+function buildProblemRows(member: Member, render: RenderAdvice): string[][] {
   const { state, fault, retry } = member;
   // Until the member has deployed its invitation, this is the expected answer.
   if (isAwaited(member) && fault?.name === 'NO_SUCH_BUCKET') return [];
-  const faults = buildFaultRows(member);
+  const faults = buildFaultRows(member, render);
   // The remedy of a suspension by an operator names the command already.
   const isStopped = (state === 'suspended' || state === 'invited') && fault?.name !== MANUAL_SUSPENSION_FAULT;
   const command = `ledgerhold members ${state === 'invited' ? 'check' : 'resume'} ${member.member}`;
   return [
     ...faults,
     ...(retry ? [['next retry', `at ${retry.at}, after ${formatCount(retry.failures, 'failure')} in a row`]] : []),
-    ...(isStopped && faults.length > 0 ? [['next step', `when that is fixed, run \`${command}\``]] : []),
+    ...(isStopped && faults.length > 0 ? [['next step', render(`when that is fixed, run \`${command}\``)]] : []),
   ];
 }
 
 /** Formats a member's delivery progress for the `status` command, which does not show the member's destination. */
-export const formatMemberDeliverySummary = (status: MemberStatus, now: Date, isDisabled: boolean): string[] => [
-  formatMemberStateHeading(status.member, isDisabled),
+export const formatMemberDeliverySummary = (
+  status: MemberStatus,
+  now: Date,
+  isDisabled: boolean,
+  render: RenderAdvice,
+): string[] => [
+  formatMemberStateHeading(status.member, isDisabled, render),
   ...formatIndentedLabelTable([
-    ...buildProblemRows(status.member),
+    ...buildProblemRows(status.member, render),
     buildDeliveredRow(status, now),
     ...buildLagRows(status.member, status, now),
   ]),
 ];
 
-function formatMemberStatus(status: MemberStatus, now: Date, isDisabled: boolean): string[] {
+function formatMemberStatus(status: MemberStatus, now: Date, isDisabled: boolean, render: RenderAdvice): string[] {
   const { member, totals } = status;
   const unverified = `${formatCount(totals.unproven, 'file')} found there before delivery, and not compared`;
-  return formatMemberDetails(member, now, isDisabled, [
+  return formatMemberDetails(member, now, render, isDisabled, [
     buildDeliveredRow(status, now),
     ...(totals.unproven === 0 ? [] : [['not verified', unverified]]),
     ...buildReadBackRows(status, now),
@@ -206,7 +231,7 @@ export function buildReadBackRows({ readBack }: { readonly readBack: ReadBackVie
   return [['read back', `${formatTimeAgo(at, now)}: ${found}${left}`]];
 }
 
-export const formatUnreadableMember = ({ id, fault }: UnreadableMember): string[] => [
+export const formatUnreadableMember = ({ id, fault }: UnreadableMember, render: RenderAdvice): string[] => [
   `${id}: its records in the vault cannot be read`,
-  ...formatIndentedLabelTable(buildFaultRows({ fault, check: null })),
+  ...formatIndentedLabelTable(buildFaultRows({ fault, check: null }, render)),
 ];

@@ -2,6 +2,7 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { ChainRestorePlan, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { ChainPreviewed, ChainRestored } from '../../../features/restore/contracts/results.ts';
 import { formatTable } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 export const formatChainRestoreDryRun = ({ plan, datadir, survivors }: ChainPreviewed): string[] => [
@@ -16,7 +17,7 @@ const PRIVATE_STATE_ROWS: Readonly<Record<ChainRestored['privateState'], readonl
   'left-out': [['  private state', 'none: to get it, restore into a new directory while Tessera runs']],
 };
 
-export function renderRestoredChain(result: ChainRestored): string[] {
+export function renderRestoredChain(result: ChainRestored, render: RenderAdvice): string[] {
   const { plan, datadir, head, privateState, start } = result;
   return [
     `${plan.node} is restored from ${plan.set} into ${datadir}, up to block ${head.number}${privateState === 'left-out' ? ', without private state' : ''}.`,
@@ -24,9 +25,9 @@ export function renderRestoredChain(result: ChainRestored): string[] {
       ...PRIVATE_STATE_ROWS[privateState],
       ...result.conflicts.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
-    ...formatBulletSectionIfAny('Before you start the node:', listPreparations(plan, result.after)),
+    ...formatBulletSectionIfAny('Before you start the node:', listPreparations(plan, result.after.map(render))),
     ...(hasNetworkGrown(result)
-      ? [...formatNodeStartCommands({ join: start.join, network: [] }), '', IF_HALTED]
+      ? [...formatNodeStartCommands({ join: start.join, network: [] }), '', render(IF_HALTED)]
       : [...formatSurvivors(result.survivors), ...formatNodeStartCommands(start)]),
   ];
 }

@@ -5,6 +5,7 @@ import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
 import type { ApplyResult, DatabasesPreviewed, UndoPreviewed } from '../../../features/restore/contracts/results.ts';
 import type { RestoredDatabase, UndoneDatabase } from '../../../features/restore/shared/outcomes.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 export const formatSetValidNothingChangedLine = ({ set }: RestorePlan): string =>
@@ -52,19 +53,16 @@ interface RestoredView {
   readonly removeCommand?: string | undefined;
 }
 
-export function renderRestoredDatabases({
-  status,
-  plan,
-  databases,
-  undoCommand,
-  removeCommand,
-}: RestoredView): string[] {
+export function renderRestoredDatabases(
+  { status, plan, databases, undoCommand, removeCommand }: RestoredView,
+  render: RenderAdvice,
+): string[] {
   const { node, set, deployment, after, partOf } = plan;
   const isIncomplete = status === 'incomplete';
   const [since = ''] = databases.map(({ inPlaceSince }) => inPlaceSince ?? '').toSorted();
   const alreadyRestored = [
     `${node} was already restored from ${set}, at ${since}. Nothing was changed now.`,
-    'To restore it again, make a new plan: `ledgerhold restore plan`.',
+    render('To restore it again, make a new plan: `ledgerhold restore plan`.'),
   ];
   return [
     ...(since === ''
@@ -84,7 +82,7 @@ export function renderRestoredDatabases({
             isIncomplete ? 'When that is done, start it:' : 'Now start it:',
             deployment.start,
           ),
-          ...formatBulletSectionIfAny('And afterwards:', after),
+          ...formatBulletSectionIfAny('And afterwards:', after.map(render)),
           ...formatCommandSectionIfAny(
             'If it does not run well, stop it again. Then:',
             toCommandListIfDefined(

@@ -1,6 +1,7 @@
 import { type FenceEvidence, formatStatement } from '../../../core/restore/takeover.ts';
 import type { NodePreviewed, NodeRestored } from '../../../features/restore/contracts/results.ts';
 import { formatTable, toKebabCase } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatSetValidNothingChangedLine } from './apply-databases.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
@@ -18,7 +19,10 @@ export const formatNodeRestoreDryRun = ({ plan, fence }: NodePreviewed): string[
   ...formatBulletSectionIfAny(FENCE_TITLES[fence.state], [...fence.seen, ...fence.missing]),
 ];
 
-export const renderRestoredNode = ({ status, plan, components, fence, statement }: NodeRestored): string[] => [
+export const renderRestoredNode = (
+  { status, plan, components, fence, statement }: NodeRestored,
+  render: RenderAdvice,
+): string[] => [
   `${plan.node} is restored from ${plan.set}${status === 'incomplete' ? ', BUT SOMETHING IS MISSING' : ''}.`,
   ...components.flatMap(({ component, at, result }) => [
     `  ${component}, into the node at ${at}:`,
@@ -28,6 +32,6 @@ export const renderRestoredNode = ({ status, plan, components, fence, statement 
     ...fence.seen,
     ...(statement === undefined ? [] : [`the old one is stopped, says ${formatStatement(statement)}`]),
   ]),
-  ...formatBulletSectionIfAny('And afterwards:', plan.after),
+  ...formatBulletSectionIfAny('And afterwards:', plan.after.map(render)),
   ...formatCommandSectionIfAny('Then:', plan.deployment.start),
 ];

@@ -2,6 +2,7 @@ import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import { type CopyStep, takesOldNames } from '../../../core/restore/rds.ts';
 import type { RdsPreviewed, RdsRestored, RdsUndone } from '../../../features/restore/contracts/results.ts';
 import { describeFailedClientQueries } from '../../../features/restore/kinds/rds/old-clients.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatDatabaseRestoreDryRun, renderRestoredDatabases, renderUndoneDatabases } from './apply-databases.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
@@ -34,7 +35,7 @@ const DEPLOY_LINES: Readonly<Record<RdsRestored['deploy'], readonly string[]>> =
   ],
 };
 
-export function renderRestoredRds(result: RdsRestored): string[] {
+export function renderRestoredRds(result: RdsRestored, render: RenderAdvice): string[] {
   const { status, plan, copies, positionsUnknown, databases, isRecorded, undoCommand, removeCommand } = result;
   const { node, set, deployment, loses, after, partOf } = plan;
   const to = findEarliestRestorePoint(plan);
@@ -50,24 +51,24 @@ export function renderRestoredRds(result: RdsRestored): string[] {
     ...checkLines,
     ...formatBulletSectionIfAny(
       takesOldNames(plan)
-        ? 'Run `ledgerhold restore run` with this plan, which gives these the names of the old ones:'
+        ? render('Run `ledgerhold restore run` with this plan, which gives these the names of the old ones:')
         : 'Switch the node to these endpoints, and name their databases in the config:',
       copies.map(({ component, identifier, old, endpoint: { host, port } }) => {
         return `${component}: ${host}:${port} (${identifier}, in place of ${old})`;
       }),
     ),
     isRecorded ? 'Backups of the old ones are refused.' : 'Backups of the old ones are not blocked: keep them stopped.',
-    ...DEPLOY_LINES[takesOldNames(plan) ? 'none' : result.deploy],
+    ...DEPLOY_LINES[takesOldNames(plan) ? 'none' : result.deploy].map(render),
     ...formatBulletSectionIfAny('Settings that did not come back:', result.dropped),
     ...formatBulletSectionIfAny('It loses:', loses),
     ...(partOf === undefined
       ? [
           ...formatCommandSectionIfAny('Then start it:', deployment.start),
-          ...formatBulletSectionIfAny('And afterwards:', after),
+          ...formatBulletSectionIfAny('And afterwards:', after.map(render)),
         ]
       : ['', `Do not start it yet. First restore the other nodes of ${partOf}, and run its \`restore check\`.`]),
     ...(isRecorded ? ['', 'To go back to the old instances, stop the node and run:', `  ${undoCommand}`] : []),
-    ...(databases.length === 0 ? [] : renderRestoredDatabases({ status, plan, databases, removeCommand })),
+    ...(databases.length === 0 ? [] : renderRestoredDatabases({ status, plan, databases, removeCommand }, render)),
   ];
 }
 

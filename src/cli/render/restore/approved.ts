@@ -1,8 +1,14 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import { getTargetForm } from '../../../core/restore/targets.ts';
+import type { RenderAdvice } from '../advice.ts';
 
-export const formatApproval = (plan: RestorePlan, { by, until }: RestoreEntry, isOfWorkflow = false): string[] => [
+export const formatApproval = (
+  plan: RestorePlan,
+  { by, until }: RestoreEntry,
+  isOfWorkflow: boolean,
+  render: RenderAdvice,
+): string[] => [
   `This restore of ${plan.node} is approved until ${until}, by ${by}`,
   `  from ${plan.set}, taken ${plan.sealedAt}`,
   ...plan.components.flatMap(({ component, target }) => {
@@ -11,5 +17,7 @@ export const formatApproval = (plan: RestorePlan, { by, until }: RestoreEntry, i
   }),
   isOfWorkflow
     ? 'The recovery workflow can carry out this plan when enough people have approved it.'
-    : 'Another user can now run `ledgerhold restore apply` with the same file. If it changes, it needs a new approval.',
+    : render(
+        'Another user can now run `ledgerhold restore apply` with the same file. If it changes, it needs a new approval.',
+      ),
 ];

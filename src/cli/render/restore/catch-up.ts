@@ -1,15 +1,20 @@
 import { formatCount } from '../../../core/format-count.ts';
 import type { CatchUpResult } from '../../../features/restore/apply/catch-up.ts';
+import type { RenderAdvice } from '../advice.ts';
 
 type Result = Omit<CatchUpResult, 'errors'>;
 
-export function formatCatchUp({ vault, dryRun, copies, ownBackups }: Result): string[] {
+export function formatCatchUp({ vault, dryRun, copies, ownBackups }: Result, render: RenderAdvice): string[] {
   const own = ownBackups.map(({ fork, was, now }) =>
     now === undefined
       ? `This vault’s own ${was} is only in ${fork}: restore it with --vault ${vault}/${fork} --set ${was}`
       : `This vault’s own ${was} is now ${now}.`,
   );
-  return [formatConclusion({ dryRun, copies }), ...copies.flatMap((copy) => formatCopy(copy, dryRun)), ...own];
+  return [
+    render(formatConclusion({ dryRun, copies })),
+    ...copies.flatMap((copy) => formatCopy(copy, dryRun, render)),
+    ...own,
+  ];
 }
 
 const STATES = {
@@ -20,7 +25,7 @@ const STATES = {
   failed: 'was not used',
 } as const;
 
-function formatCopy(copy: Result['copies'][number], dryRun: boolean): string[] {
+function formatCopy(copy: Result['copies'][number], dryRun: boolean, render: RenderAdvice): string[] {
   const { url, state, logs, objects, fork, setAside, damage, error } = copy;
   const [take, move] = dryRun ? ['would copy', 'would set aside'] : ['copied', 'set aside'];
   const details = [
@@ -32,7 +37,7 @@ function formatCopy(copy: Result['copies'][number], dryRun: boolean): string[] {
     ...setAside.map((folder) => `${move} this vault’s records in ${folder}: repeat these changes or tests`),
     ...(fork === undefined ? [] : [`everything that was set aside is kept in ${fork}`]),
     ...damage.map((text) => `damaged: ${text}`),
-    ...(error === undefined ? [] : [`${error.name}: ${error.message}`, error.remedy]),
+    ...(error === undefined ? [] : [`${error.name}: ${error.message}`, render(error.remedy)]),
   ];
   return [`${url} ${STATES[state]}`, ...details.map((line) => `  ${line}`)];
 }

@@ -5,6 +5,7 @@ import { describePlannedTime } from '../../../features/restore/ledgers/chain/rec
 import { explainLateNode, LATE_NODE } from '../../../features/restore/ledgers/chain/steps.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatSurvivors } from './apply-chain.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny, formatRecoverySteps } from './steps.ts';
 
@@ -12,7 +13,7 @@ import { formatBulletSectionIfAny, formatCommandSectionIfAny, formatRecoveryStep
 const MAX_STEPS = 12;
 
 /** Without `isVerbose`, all that concerns only a restore by hand is left out. */
-export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boolean): string[] {
+export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boolean, render: RenderAdvice): string[] {
   const { plan, file, genesis, now } = result;
   const { set, sealedAt, files, head, steps, accepted } = plan;
   const bytes = files.reduce((sum, each) => sum + each.file.size, 0);
@@ -32,15 +33,15 @@ export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boole
     ...formatSurvivors(plan.survivors ?? []),
     ...formatBulletSectionIfAny(
       'Do not restore yet; `restore apply` refuses this plan, unless --accept names the hazard:',
-      (plan.conflicts ?? []).map(({ hazard, why, remedy }) => `${hazard}: ${why}. ${remedy}`),
+      (plan.conflicts ?? []).map(({ hazard, why, remedy }) => `${hazard}: ${why}. ${render(remedy)}`),
     ),
-    ...formatBulletSectionIfAny('Beware:', hazards),
-    ...formatRecoverySteps(result.steps, result.run),
+    ...formatBulletSectionIfAny('Beware:', hazards.map(render)),
+    ...formatRecoverySteps(result.steps, result.run, render),
     ...(isVerbose
       ? formatCommandSectionIfAny('The import, with the client’s own commands:', steps.slice(0, MAX_STEPS))
       : []),
     ...(isVerbose && more > 0 ? [`  … and ${more} more: \`steps\` in ${file} has them all`] : []),
-    ...formatBulletSectionIfAny('And afterwards:', [`${LATE_NODE}: ${explainLateNode(plan)}.`]),
+    ...formatBulletSectionIfAny('And afterwards:', [`${LATE_NODE}: ${render(explainLateNode(plan))}.`]),
     '',
     `Written to ${file}, which also has the client’s commands for a restore by hand. Nothing has been changed.`,
   ];

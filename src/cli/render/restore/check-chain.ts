@@ -1,8 +1,13 @@
 import type { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
 import type { ChainCheck } from '../../../features/restore/ledgers/chain/check.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { explainMonitor } from './apply-chain.ts';
 
-export function formatChainCheck({ status, block, nodes }: ChainCheck, { saved }: ChainRestorePlan): string[] {
+export function formatChainCheck(
+  { status, block, nodes }: ChainCheck,
+  { saved }: ChainRestorePlan,
+  render: RenderAdvice,
+): string[] {
   const verdicts = {
     fits: `All checked nodes have reached block ${block}, and none has forked.`,
     forked: 'Stop: the nodes are on different branches.',
@@ -18,6 +23,6 @@ export function formatChainCheck({ status, block, nodes }: ChainCheck, { saved }
     unknown: 'Start the nodes that do not answer, or name the others with --rpc.',
   };
   const states = new Set<string>(nodes.map(({ state }) => state));
-  const needed = Object.entries(remedies).flatMap(([state, remedy]) => (states.has(state) ? remedy : []));
+  const needed = Object.entries(remedies).flatMap(([state, remedy]) => (states.has(state) ? render(remedy) : []));
   return [verdicts[status], ...nodes.map(({ text }) => `  ${explainMonitor(text)}`), ...needed];
 }

@@ -3,6 +3,7 @@ import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { DrillReport } from '../../../features/restore/drill/run-drill.ts';
 import type { DrillResult } from '../../../features/restore/shared/drill-steps.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 
 const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {
   passed: 'passed its restore test: the restored data matches the backup',
@@ -20,7 +21,11 @@ const OMISSIONS: Readonly<Record<string, string>> = {
 };
 
 /** Unless `isVerbose`, a test that passed shows only its last step, if that is not the routine check of positions. */
-export function formatDrillReport({ result, record, unrecorded, execution }: DrillReport, isVerbose = false): string[] {
+export function formatDrillReport(
+  { result, record, unrecorded, execution }: DrillReport,
+  isVerbose: boolean,
+  render: RenderAdvice,
+): string[] {
   const where = execution === undefined ? 'on this machine' : 'on AWS';
   const { set, outcome, rtoMilliseconds } = result;
   const { steps, coverage } = splitCoverage(result.steps);
@@ -31,7 +36,7 @@ export function formatDrillReport({ result, record, unrecorded, execution }: Dri
   const saved =
     unrecorded === undefined
       ? `The result is saved in the vault${isComplete ? `: ${record}` : '.'}`
-      : `The result was not saved: ${unrecorded.reason}`;
+      : `The result was not saved: ${render(unrecorded.reason)}`;
   return [
     `${set} ${VERDICTS[outcome]}.`,
     ...formatTable(
@@ -39,13 +44,13 @@ export function formatDrillReport({ result, record, unrecorded, execution }: Dri
         `  ${getStepLabel(name)}`,
         how,
         formatMilliseconds(milliseconds),
-        text,
+        render(text),
       ]),
     ),
     ...(isVerbose && coverage ? [`Of the recovery’s steps, it ${describeCoverage(coverage)}.`] : []),
     ...omitted.flatMap((id) => OMISSIONS[id] ?? []),
     ...(unopened.length > 0 ? [`Not opened, so not tested: ${unopened.join(' and ')}.`] : []),
-    ...(outcome === 'failed' ? ['What to do: docs/runbooks/drill-failed.md'] : []),
+    ...(outcome === 'failed' ? [render('What to do: docs/runbooks/drill-failed.md')] : []),
     outcome === 'passed' ? `${formatRecoveryTime(rtoMilliseconds, where)} ${saved}` : saved,
   ];
 }

@@ -8,9 +8,13 @@ import {
   OUTSIDE_MEMBERS_TITLE,
 } from '../../../features/restore/shared/wording.ts';
 import { formatTable } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
-export function formatFailoverPlan({ plan, assessment, file, check, repair }: FailoverResult): string[] {
+export function formatFailoverPlan(
+  { plan, assessment, file, check, repair }: FailoverResult,
+  render: RenderAdvice,
+): string[] {
   const { forks, open, compared: comparedCount } = assessment;
   const lines = [
     `Failover of ${plan.network} to the standbys`,
@@ -28,15 +32,15 @@ export function formatFailoverPlan({ plan, assessment, file, check, repair }: Fa
     ),
     ...formatBulletSectionIfAny(
       'Not ready:',
-      open.map(({ id, text, remedy }) => `${id}: ${text}. ${remedy}`),
+      open.map(({ id, text, remedy }) => `${id}: ${text}. ${render(remedy)}`),
     ),
   ];
   if (file !== null)
     return [
       ...lines,
-      ...formatPromotionSteps(plan, comparedCount, check),
+      ...formatPromotionSteps(plan, comparedCount, check, render),
       '',
-      'To have these steps carried out, give the plan to `ledgerhold restore run`.',
+      render('To have these steps carried out, give the plan to `ledgerhold restore run`.'),
       `Written to ${file}. Nothing has been changed.`,
     ];
   if (open.length > 0 || repair === undefined) return [...lines, '', 'Promote nothing yet. Nothing has been changed.'];
@@ -85,6 +89,7 @@ const formatPromotionSteps = (
   plan: FailoverPlan,
   comparedCount: number,
   checkCommand: string | undefined,
+  render: RenderAdvice,
 ): string[] => [
   '',
   `No component would be ahead of what it reads from (${comparedCount} compared).`,
@@ -98,7 +103,7 @@ const formatPromotionSteps = (
   ...formatCommandSectionIfAny('Then start, in this order:', plan.start),
   ...formatLastSteps(plan, checkCommand),
   ...formatBulletSectionIfAny('And afterwards:', [
-    'Write the new addresses into the config, and run `ledgerhold backup` for each node that has moved.',
+    render('Write the new addresses into the config, and run `ledgerhold backup` for each node that has moved.'),
     'Give each new primary a standby. An old server may come back only as one, after pg_rewind or pg_basebackup.',
   ]),
 ];

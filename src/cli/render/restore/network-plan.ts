@@ -10,9 +10,13 @@ import {
   SERVER_TROUBLESHOOTING,
 } from '../../../features/restore/shared/wording.ts';
 import { formatTable } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatBulletSectionIfAny, formatRecoverySteps } from './steps.ts';
 
-export function formatNetworkPlan({ kind, plan, folder, steps, run }: NetworkPlanResult): string[] {
+export function formatNetworkPlan(
+  { kind, plan, folder, steps, run }: NetworkPlanResult,
+  render: RenderAdvice,
+): string[] {
   const { network, parts, servers, waits } = plan;
   const repairs = parts.flatMap((part) => (part.choice.kind === 'repair' ? [{ ...part, how: part.choice.how }] : []));
   const lost = parts.filter((part) => part.lost).map(formatPartId);
@@ -24,16 +28,16 @@ export function formatNetworkPlan({ kind, plan, folder, steps, run }: NetworkPla
     ...formatRejectedChoices(parts),
     ...formatBulletSectionIfAny(
       'No backup of these is consistent with the rest. What you can do instead:',
-      repairs.map(({ how, ...part }) => `${formatPartId(part)}: ${how}`),
+      repairs.map(({ how, ...part }) => `${formatPartId(part)}: ${render(how)}`),
     ),
     ...(folder === null
       ? ['', 'Nothing was written. To restore the others anyway, add --with-repairs.']
       : [
-          ...formatBulletSectionIfAny(OTHER_NODES_TITLE, listOtherNodeCautionTexts(plan)),
+          ...formatBulletSectionIfAny(OTHER_NODES_TITLE, listOtherNodeCautionTexts(plan).map(render)),
           ...formatBulletSectionIfAny('This is lost:', servers === undefined ? [] : plan.loses),
-          ...formatBulletSectionIfAny('Before you begin:', listSetCautions(plan)),
-          ...formatRecoverySteps(steps, run),
-          ...formatBulletSectionIfAny('And afterwards:', describeAfterStart(plan)),
+          ...formatBulletSectionIfAny('Before you begin:', listSetCautions(plan).map(render)),
+          ...formatRecoverySteps(steps, run, render),
+          ...formatBulletSectionIfAny('And afterwards:', describeAfterStart(plan).map(render)),
           ...(waits.length === 0 ? [] : ['`restore check` shows when these waits are over.']),
           ...formatBulletSectionIfAny('If something goes wrong:', servers === undefined ? [] : SERVER_TROUBLESHOOTING),
           '',

@@ -3,12 +3,13 @@ import { describeTarget, goesIntoRunningNode, listPlacedComponents } from '../..
 import type { NodePlanResult } from '../../../features/restore/plan/node/plan.ts';
 import { formatForkWarning, OTHER_NODES_TITLE } from '../../../features/restore/shared/wording.ts';
 import { formatMilliseconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatBulletSectionIfAny, formatRecoverySteps } from './steps.ts';
 
-export function formatNodePlan(result: NodePlanResult): string[] {
+export function formatNodePlan(result: NodePlanResult, render: RenderAdvice): string[] {
   const { plan, names, file, conflicts, passedOver, drill, full, now, until, preview, fetchConfig } = result;
   const { set, sealedAt, manifest, accepted, components, loses, returns = [], after } = plan;
-  const others = result.otherNodes.map(({ advice }) => advice);
+  const others = result.otherNodes.map(({ advice }) => render(advice));
   const applies = listPlacedComponents(plan).length > 0;
   const at = findEarliestRestorePoint(plan);
   const duration = drill
@@ -39,17 +40,17 @@ export function formatNodePlan(result: NodePlanResult): string[] {
     'It restores:',
     ...components.flatMap(({ component, target, notes = [] }) => [
       `  - ${component}: ${describeTarget(target, names.get(component))}`,
-      ...notes.map((note) => `    ${note}`),
+      ...notes.map((note) => `    ${render(note)}`),
     ]),
     ...formatBulletSectionIfAny('The node recovers these by itself:', returns),
     ...formatBulletSectionIfAny('It loses:', loses),
-    ...formatBulletSectionIfAny(formatForkWarning(plan), conflicts),
+    ...formatBulletSectionIfAny(render(formatForkWarning(plan)), conflicts),
     ...formatBulletSectionIfAny(OTHER_NODES_TITLE, others),
-    ...formatRecoverySteps(result.steps, fetchConfig === undefined ? result.run : undefined),
+    ...formatRecoverySteps(result.steps, fetchConfig === undefined ? result.run : undefined, render),
     ...(fetchConfig === undefined
       ? []
       : ['', 'For `restore run` to carry them out, first fetch your config from the vault:', `  ${fetchConfig}`]),
-    ...formatBulletSectionIfAny('And afterwards:', after),
+    ...formatBulletSectionIfAny('And afterwards:', after.map(render)),
     '',
     `Written to ${file}. Nothing has been changed.`,
     ...(applies ? [`To check it, now or later: ${preview}`] : []),

@@ -1,20 +1,21 @@
 import type { RestorePlanResult } from '../../../features/restore/plan/plan.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatChainRestorePlan } from './chain.ts';
 import { formatNetworkPlan } from './network-plan.ts';
 import { formatNodePlan } from './node-plan.ts';
 
-export function formatRestorePlan(result: RestorePlanResult, isVerbose = false): string[] {
+export function formatRestorePlan(result: RestorePlanResult, isVerbose: boolean, render: RenderAdvice): string[] {
   switch (result.kind) {
     case 'node':
-      return formatNodePlan(result);
+      return formatNodePlan(result, render);
     case 'chain':
-      return formatChainRestorePlan(result, isVerbose);
+      return formatChainRestorePlan(result, isVerbose, render);
     case 'network':
     case 'servers':
-      return formatNetworkPlan(result);
+      return formatNetworkPlan(result, render);
     case 'nodes':
       return [
-        ...result.plans.flatMap((each) => [...formatRestorePlan(each, isVerbose), '']),
+        ...result.plans.flatMap((each) => [...formatRestorePlan(each, isVerbose, render), '']),
         ...formatRestoreAdvice(result.conflicts),
       ];
   }

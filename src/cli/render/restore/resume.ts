@@ -1,20 +1,17 @@
 import type { ResumedBackups } from '../../../features/restore/run/resume.ts';
+import type { RenderAdvice } from '../advice.ts';
 
-export const formatResumedBackups = ({
-  status,
-  node,
-  ended,
-  abandoned,
-  reused,
-  replaced,
-}: ResumedBackups): string[] => [
+export const formatResumedBackups = (
+  { status, node, ended, abandoned, reused, replaced }: ResumedBackups,
+  render: RenderAdvice,
+): string[] => [
   ...(ended === null ? [] : [`The restore that began at ${ended} is closed for ${node}, without a \`restore check\`.`]),
   ...(abandoned.length === 0
     ? []
     : [`The recovery of ${abandoned.join(', ')} is given up: \`restore run\` would begin a new one.`]),
   ...abandoned
     .filter((each) => each !== node)
-    .map((each) => `For the backups of ${each}, run: ledgerhold restore resume --node ${each}`),
+    .map((each) => render(`For the backups of ${each}, run \`ledgerhold restore resume --node ${each}\`.`)),
   status === 'RESUMED'
     ? `Backups of ${node} can run: no restore blocks them.`
     : replaced.length === 0

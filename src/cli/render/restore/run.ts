@@ -6,13 +6,19 @@ import type { Recovery } from '../../../features/restore/contracts/recovery.ts';
 import type { StepEvent } from '../../../features/restore/loop/loop.ts';
 import type { toRecoveryRunJson } from '../../../features/restore/run/json.ts';
 import { formatStepTitle } from '../../../features/restore/shared/wording.ts';
+import type { BaseContext } from '../../../features/shared/context.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatBulletSectionIfAny, formatDirections } from './steps.ts';
 
 /** What a person reads before the first change: the route, and every command from the config that will run. */
-export const formatRecoveryPreview = ({ summary, facts, loses, steps }: Recovery, isContinued: boolean): string[] => [
+export const formatRecoveryPreview = (
+  { summary, facts, loses, steps }: Recovery,
+  isContinued: boolean,
+  render: RenderAdvice,
+): string[] => [
   ...(isContinued ? ['This continues an unfinished recovery.'] : []),
-  ...summary,
+  ...summary.map(render),
   ...facts,
   ...formatBulletSectionIfAny('It loses:', isContinued ? [] : loses),
   '',
@@ -35,7 +41,7 @@ const ASK_FOR_DIRECTIONS = [
   '  If any were added, do not start the node yet. For instructions, run this again with --verbose.',
 ];
 
-export function formatStepEvent(event: StepEvent, isVerbose = false): string[] {
+export function formatStepEvent(event: StepEvent, isVerbose: boolean, render: RenderAdvice): string[] {
   const { step } = event;
   const title = `${event.number}/${event.of} ${step.title}`;
   if (event.type === 'acting') return [`  → ${title}`];
@@ -43,7 +49,7 @@ export function formatStepEvent(event: StepEvent, isVerbose = false): string[] {
     const note = OUTCOMES[event.how] || (event.milliseconds < 1000 ? '' : formatMilliseconds(event.milliseconds));
     return [`  ${event.how === 'skipped' ? '-' : '✓'} ${title}${note && ` (${note})`}`];
   }
-  const directions = event.isConditional && !isVerbose ? ASK_FOR_DIRECTIONS : formatDirections(step);
+  const directions = event.isConditional && !isVerbose ? ASK_FOR_DIRECTIONS : formatDirections(step, render);
   const isNew = event.isFirst && (step.by === 'person' || step.by === 'wait');
   return [
     ...(isNew
@@ -52,13 +58,14 @@ export function formatStepEvent(event: StepEvent, isVerbose = false): string[] {
           ...directions.map((line) => `    ${line}`),
         ]
       : []),
-    ...(event.detail ? [`      ${event.detail}`] : []),
+    ...(event.detail ? [`      ${render(event.detail)}`] : []),
   ];
 }
 
 export function formatRunResult(
   { nodes, steps, step, recoveryMilliseconds, after }: ReturnType<typeof toRecoveryRunJson>,
-  hidesDirections = false,
+  hidesDirections: boolean,
+  render: RenderAdvice,
 ): string[] {
   const names = nodes.join(', ');
   if (step === null) {
@@ -71,15 +78,15 @@ export function formatRunResult(
     const hasBackup = steps.some(({ id, outcome }) => id.startsWith('backup-') && outcome !== 'skipped');
     return [
       `${isUnseen ? 'Restored and started' : 'Recovered'} ${names}. ${time}${hasBackup ? ', and there is a new backup' : ''}.`,
-      ...formatBulletSectionIfAny('Afterwards:', after),
+      ...formatBulletSectionIfAny('Afterwards:', after.map(render)),
     ];
   }
   // A condition is not among the steps.
   const at = steps.findIndex(({ id }) => id === step.id);
   return [
     `The recovery of ${names} waits${at < 0 ? '' : ` at step ${at + 1} of ${steps.length}`}: ${step.title}`,
-    ...(step.detail ? [`  ${step.detail}`] : []),
-    ...(step.by === 'ledgerhold' ? [] : hidesDirections ? ASK_FOR_DIRECTIONS : formatDirections(step)),
+    ...(step.detail ? [`  ${render(step.detail)}`] : []),
+    ...(step.by === 'ledgerhold' ? [] : hidesDirections ? ASK_FOR_DIRECTIONS : formatDirections(step, render)),
     '',
     step.state === 'unknown'
       ? `No check can tell when that is done. When it is, or if there is nothing to do, run this again with --done ${step.id}`
@@ -87,19 +94,19 @@ export function formatRunResult(
   ];
 }
 
-export const formatAbandoned = (record: RunRecord): string[] => [
+export const formatAbandoned = (record: RunRecord, formatCommand: BaseContext['formatCommand']): string[] => [
   `The recovery of ${record.nodes.join(', ')} is given up. Nothing was stopped, started or undone.`,
   ...(isPausingBackups(record)
     ? [
         'Backups stay paused until another recovery ends, or until you run:',
-        ...record.nodes.map((node) => `  ledgerhold restore resume --node ${node}`),
+        ...record.nodes.map((node) => `  ${formatCommand(['restore', 'resume', '--node', node])}`),
       ]
     : []),
 ];
 
 const STATES = { done: 'done', 'not-done': 'not done', unknown: 'cannot tell' };
 
-export const formatCheckedSteps = (steps: readonly CheckedStep[]): string[] =>
+export const formatCheckedSteps = (steps: readonly CheckedStep[], render: RenderAdvice): string[] =>
   steps.length === 0
     ? []
     : [
@@ -108,7 +115,7 @@ export const formatCheckedSteps = (steps: readonly CheckedStep[]): string[] =>
         ...formatTable(
           steps.map(({ title, state, detail }) => [
             `  ${STATES[state]}`,
-            state === 'not-done' && detail ? `${title}: ${detail}` : title,
+            state === 'not-done' && detail ? `${title}: ${render(detail)}` : title,
           ]),
         ),
       ];

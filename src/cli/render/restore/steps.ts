@@ -2,6 +2,7 @@ import type { Command } from '../../../core/restore/plan.ts';
 import type { ListedStep } from '../../../core/restore/steps.ts';
 import { isByHand } from '../../../core/restore/steps.ts';
 import { formatStepTitle } from '../../../features/restore/shared/wording.ts';
+import type { RenderAdvice } from '../advice.ts';
 
 export const formatBulletSectionIfAny = (title: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  - ${line}`)];
@@ -18,14 +19,32 @@ export const formatCommandSectionIfAny = (title: string, steps: readonly Command
 /** zsh runs a pasted comment as a command, so it must have no special characters. */
 const toShellSafeComment = (text: string): string => `# ${text.replaceAll(';', ',').replaceAll(/[`'"$&|<>()\\]/g, '')}`;
 
+/** A direction's sentences are advice. A command line is data. */
+const renderDirection = (direction: Command, render: RenderAdvice): Command => ({
+  run: isByHand(direction) ? render(direction.run) : direction.run,
+  why: render(direction.why),
+});
+
 /** A step's directions: sentences as bullets, and each command below its purpose. */
-export const formatDirections = ({ directions }: { readonly directions: readonly Command[] }): string[] =>
-  directions.flatMap((each) => (isByHand(each) ? [`  - ${each.run.slice(2)}: ${each.why}`] : formatPastable(each)));
+export const formatDirections = (
+  { directions }: { readonly directions: readonly Command[] },
+  render: RenderAdvice,
+): string[] =>
+  directions
+    .map((each) => renderDirection(each, render))
+    .flatMap((each) => (isByHand(each) ? [`  - ${each.run.slice(2)}: ${each.why}`] : formatPastable(each)));
 
 /** The numbered steps of a plan. `run` is the command that carries out all of them. */
-export const formatRecoverySteps = (steps: readonly ListedStep[], run: string | undefined): string[] => [
+export const formatRecoverySteps = (
+  steps: readonly ListedStep[],
+  run: string | undefined,
+  render: RenderAdvice,
+): string[] => [
   '',
   'The steps:',
-  ...steps.flatMap((step, at) => [`${at + 1}. ${formatStepTitle(step)}`, ...step.directions.flatMap(formatPastable)]),
+  ...steps.flatMap((step, at) => [
+    `${at + 1}. ${formatStepTitle(step)}`,
+    ...step.directions.flatMap((each) => formatPastable(renderDirection(each, render))),
+  ]),
   ...(run === undefined ? [] : ['', `To run these steps, with a prompt at each manual step: ${run}`]),
 ];

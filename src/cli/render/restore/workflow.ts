@@ -1,18 +1,22 @@
 import type { WorkflowResult } from '../../../features/restore/run/workflow/client.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatChecks } from './dry-run.ts';
 import { formatBulletSectionIfAny } from './steps.ts';
 
 /** What a person reads before the first change. */
-export const formatWorkflowPlan = ({ summary = [], loses = [], steps = [], checks = [] }: WorkflowResult): string[] => [
-  ...summary,
+export const formatWorkflowPlan = (
+  { summary = [], loses = [], steps = [], checks = [] }: WorkflowResult,
+  render: RenderAdvice,
+): string[] => [
+  ...summary.map(render),
   ...formatBulletSectionIfAny('It loses:', loses),
   ...(steps.length === 0 ? [] : ['', ...steps.map((step, at) => `  ${at + 1}. ${step}`), '']),
-  ...formatChecks(checks),
+  ...formatChecks(checks, render),
 ];
 
-export function formatWorkflowResult(result: WorkflowResult): string[] {
+export function formatWorkflowResult(result: WorkflowResult, render: RenderAdvice): string[] {
   const { message, instructions, next } = result;
-  const lines = [...formatWorkflowPlan(result), message, ...instructions.map((line) => `  ${line}`)];
+  const lines = [...formatWorkflowPlan(result, render), message, ...instructions.map((line) => `  ${render(line)}`)];
   if (next === undefined) return lines;
   const done = next.done === undefined ? '' : ` --done ${next.done.join(' ')}`;
   return [

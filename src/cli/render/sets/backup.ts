@@ -3,21 +3,22 @@ import { getProbeFailures } from '../../../core/sets/probed.ts';
 import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
 import { formatComparison, formatMilliseconds, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatBackupHeading, formatChainBackup, formatChainBackupDetails } from '../chain/backup.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 import { formatSetSize } from './sets.ts';
 
-export function formatNodeBackup(backup: NodeBackup, milliseconds: number): string[] {
+export function formatNodeBackup(backup: NodeBackup, milliseconds: number, render: RenderAdvice): string[] {
   const duration = formatMilliseconds(milliseconds);
-  if (backup.kind === 'set') return formatSetBackup(backup.set, duration);
+  if (backup.kind === 'set') return formatSetBackup(backup.set, render, duration);
   const { chain, payloads } = backup;
-  return [...formatChainBackup(chain, duration), ...(payloads === undefined ? [] : formatSetBackup(payloads))];
+  return [...formatChainBackup(chain, duration), ...(payloads === undefined ? [] : formatSetBackup(payloads, render))];
 }
 
 export const formatNodeBackupDetails = (backup: NodeBackup): string[] =>
   backup.kind === 'set' ? formatSetBackupDetails(backup.set) : formatChainBackupDetails(backup.chain);
 
-export function formatSetBackup(backup: SetBackup, duration?: string): string[] {
+export function formatSetBackup(backup: SetBackup, render: RenderAdvice, duration?: string): string[] {
   const { value: manifest } = backup.manifest;
   const { verdict } = manifest;
   const took = duration === undefined ? '' : ` in ${duration}`;
@@ -27,12 +28,12 @@ export function formatSetBackup(backup: SetBackup, duration?: string): string[] 
   return [
     formatBackupHeading(backup, `${formatSetSize(manifest)}${took}, ${ORDER_WORDS[verdict.status]}`),
     ...formatTable([
-      ...(verdict.status === 'unknown' ? verdict.reasons.map((reason) => ['  because', reason]) : []),
+      ...(verdict.status === 'unknown' ? verdict.reasons.map((reason) => ['  because', render(reason)]) : []),
       ...(unread.length === 0 ? [] : [['  by the order of capture only', unread.join(', ')]]),
-      ...[...getProbeFailures(manifest)].map(([component, why]) => ['  not checked', `${component}: ${why}`]),
-      ...buildAbsentIdentitiesRows(manifest).map(([name, text]) => [`  ${name}`, text]),
+      ...[...getProbeFailures(manifest)].map(([component, why]) => ['  not checked', `${component}: ${render(why)}`]),
+      ...buildAbsentIdentitiesRows(manifest, render).map(([name, text]) => [`  ${name}`, text]),
     ]),
-    ...(backup.status === 'SEALED_INCOMPLETE' ? backup.omitted : []),
+    ...(backup.status === 'SEALED_INCOMPLETE' ? backup.omitted.map(render) : []),
   ];
 }
 

@@ -1,9 +1,13 @@
 import { type Comparison, formatMicrosAsSeconds } from '../../../core/sets/positions.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import type { DumpsResult } from '../../../features/verify/verify-dumps.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatFinding } from '../verify.ts';
 
-export function formatDumpsResult({ nodes, status, comparisons, findings }: DumpsResult): string[] {
+export function formatDumpsResult(
+  { nodes, status, comparisons, findings }: DumpsResult,
+  render: RenderAdvice,
+): string[] {
   return [
     VERDICTS[status],
     ...formatTable(
@@ -18,9 +22,9 @@ export function formatDumpsResult({ nodes, status, comparisons, findings }: Dump
     ),
     ...comparisons.filter(({ difference }) => BigInt(difference) <= 0n).map(formatInOrderLagLine),
     ...findings.flatMap((finding, at) => [
-      formatFinding(finding),
+      formatFinding(finding, render),
       // Consecutive findings with the same remedy show it once.
-      ...(findings[at + 1]?.remedy === finding.remedy ? [] : [`    ${finding.remedy}`]),
+      ...(findings[at + 1]?.remedy === finding.remedy ? [] : [`    ${render(finding.remedy)}`]),
     ]),
   ];
 }

@@ -4,6 +4,7 @@ import { formatRetention } from '../../../core/snapshots/budget.ts';
 import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { NodeBackupPlan, RetentionDecision } from '../../../features/status/plan/node-plan.ts';
 import { type BackupPlan, hasFailingNode } from '../../../features/status/plan/plan.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatChainPlan } from '../chain/plan.ts';
 import { formatCost } from '../cost.ts';
 import { formatSnapshotBudgets } from './snapshot-budget.ts';
@@ -11,8 +12,8 @@ import { formatSnapshotBudgets } from './snapshot-budget.ts';
 /** The most sets whose retention is listed. The JSON has all of them. */
 const MAX_SHOWN_SETS = 20;
 
-export function formatBackupPlan(plan: BackupPlan): string[] {
-  const starter = plan.isVaultPending ? 'After `cdk deploy`, its schedule' : '`ledgerhold backup`';
+export function formatBackupPlan(plan: BackupPlan, render: RenderAdvice): string[] {
+  const starter = plan.isVaultPending ? 'After `cdk deploy`, its schedule' : render('`ledgerhold backup`');
   return [
     `This is a preview: nothing was changed. ${hasFailingNode(plan) ? 'Correct the errors below first.' : `${starter} takes this backup.`}`,
     ...formatTable([
@@ -21,19 +22,22 @@ export function formatBackupPlan(plan: BackupPlan): string[] {
       ['encrypted', plan.encrypted],
       ['signed with', plan.signingKey],
     ]),
-    ...plan.nodes.flatMap(formatNodePlan),
+    ...plan.nodes.flatMap((node) => formatNodePlan(node, render)),
     ...plan.chains.flatMap(formatChainPlan),
-    ...formatSnapshotBudgets(plan.snapshotBudgets, plan.copyBudgets),
+    ...formatSnapshotBudgets(plan.snapshotBudgets, plan.copyBudgets, render),
     ...formatCost(plan.cost),
     ...plan.problems.flatMap(({ severity, message, remedy }) => [
       '',
       `${severity === 'fail' ? 'error' : 'warning'}: ${message}`,
-      `  ${remedy}`,
+      `  ${render(remedy)}`,
     ]),
   ];
 }
 
-function formatNodePlan({ prepared, everySeconds, calls, logs, keep, retention, warnings }: NodeBackupPlan): string[] {
+function formatNodePlan(
+  { prepared, everySeconds, calls, logs, keep, retention, warnings }: NodeBackupPlan,
+  render: RenderAdvice,
+): string[] {
   const { node, protocol, plan } = prepared;
   const every = formatSeconds(everySeconds);
   return [
@@ -49,8 +53,10 @@ function formatNodePlan({ prepared, everySeconds, calls, logs, keep, retention, 
       ['  every', `${every}, so a restore loses at most ${every} of changes, plus the time that a backup takes`],
       ...describeLogRestoreDataLoss(logs).map((loss) => ['  by log', `${loss}; \`status --verbose\` measures it`]),
       ['  retention', `${formatRetention(keep) || 'keeps all backups'}; ${summarizeRetention(retention)}`],
-      ...(retention ?? []).slice(0, MAX_SHOWN_SETS).map((each) => [`    ${each.set}`, formatRetentionDecision(each)]),
-      ...warnings.map((warning) => ['  warning', warning]),
+      ...(retention ?? [])
+        .slice(0, MAX_SHOWN_SETS)
+        .map((each) => [`    ${each.set}`, formatRetentionDecision(each, render)]),
+      ...warnings.map((warning) => ['  warning', render(warning)]),
     ]),
   ];
 }
@@ -72,7 +78,7 @@ function summarizeRetention(retention: NodeBackupPlan['retention']): string {
   return `of ${formatCount(retention.length, 'backup')} ${formatCount(kept, 'is', 'are')} kept, ${removed} would be removed`;
 }
 
-function formatRetentionDecision({ keep, reasons, snapshots }: RetentionDecision): string {
-  if (keep) return `kept: ${reasons.join('; ')}`;
+function formatRetentionDecision({ keep, reasons, snapshots }: RetentionDecision, render: RenderAdvice): string {
+  if (keep) return `kept: ${render(reasons.join('; '))}`;
   return `removed: ${reasons.join('; ')}${snapshots.length === 0 ? '' : `, and the snapshots ${snapshots.join(', ')}`}`;
 }

@@ -2,11 +2,12 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { PrunedNode, PruneResult } from '../../../features/serve/prune.ts';
 import { formatTable } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 
 const SKIPPED = { chain: 'kept in full: a restore needs every block', aws: 'its retention runs on AWS, not here' };
 
 /** The verdict, and what was skipped or failed. Nodes and backups are listed in a dry run, and with `isVerbose`. */
-export function formatPruneResult({ dryRun, nodes }: PruneResult, isVerbose = false): string[] {
+export function formatPruneResult({ dryRun, nodes }: PruneResult, isVerbose: boolean, render: RenderAdvice): string[] {
   const count = nodes.reduce((sum, { expired }) => sum + expired.length, 0);
   const bytes = nodes.reduce((sum, node) => sum + node.bytes, 0);
   const gone = count === 0 ? 'no backup' : `${formatCount(count, 'backup')} (${formatBytes(bytes)})`;
@@ -15,20 +16,20 @@ export function formatPruneResult({ dryRun, nodes }: PruneResult, isVerbose = fa
   const verdict = dryRun ? `Dry run: would remove ${removed}. Nothing was changed.` : `Removed ${removed}.`;
   return [
     `${nodes.some(({ error }) => error !== undefined) ? 'INCOMPLETE: ' : ''}${verdict}`,
-    ...nodes.flatMap((node) => formatPrunedNode(node, dryRun, dryRun || isVerbose)),
+    ...nodes.flatMap((node) => formatPrunedNode(node, dryRun, dryRun || isVerbose, render)),
   ];
 }
 
-function formatPrunedNode(pruned: PrunedNode, dryRun: boolean, listsBackups: boolean): string[] {
+function formatPrunedNode(pruned: PrunedNode, dryRun: boolean, listsBackups: boolean, render: RenderAdvice): string[] {
   const { node, skipped, expired, kept, snapshots = [], busySnapshots = [], error } = pruned;
   if (skipped !== undefined) return [`${node}: ${SKIPPED[skipped]}`];
-  const failure = error === undefined ? [] : [`${node}: ${error.name}: ${error.message}`, `  ${error.remedy}`];
+  const failure = error === undefined ? [] : [`${node}: ${error.name}: ${error.message}`, `  ${render(error.remedy)}`];
   if (error !== undefined && expired.length + kept.length === 0) return failure;
   const verb = dryRun ? 'to remove' : 'removed';
   const summary = `${node}: ${formatCount(expired.length, 'backup')} ${verb}, ${kept.length} kept`;
   const backups = [
     ...expired.map((id) => [`  ${id}`, verb]),
-    ...kept.map(({ id, reasons }) => [`  ${id}`, `kept: ${reasons.join('; ')}`]),
+    ...kept.map(({ id, reasons }) => [`  ${id}`, `kept: ${render(reasons.join('; '))}`]),
     ...snapshots.map((id) => [`  ${id}`, 'snapshot deleted']),
   ];
   return [

@@ -7,22 +7,25 @@ import type { Manifest } from '../../../core/sets/manifest.ts';
 import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import { isDataGone, type ListedSet, type ReadableSet, type SetList } from '../../../features/status/sets/list.ts';
+import type { RenderAdvice } from '../advice.ts';
 
 const HEADER = ['BACKUP', 'SCHEDULED', 'FINISHED', 'DATABASE ORDER', 'SIZE', 'REASON', 'SIGNATURE'];
 
-export function formatSetList(list: SetList, now: Date, node?: string): string[] {
+export function formatSetList(list: SetList, now: Date, node: string | undefined, render: RenderAdvice): string[] {
   const { vault, sets } = list;
   if (sets.length === 0 && node !== undefined)
     return [`No backups of ${node} in ${vault}. Leave out --node to see those of all nodes.`];
-  if (sets.length === 0) return [`No backups in ${vault} yet. Take the first with \`ledgerhold backup\`.`];
+  if (sets.length === 0) return [`No backups in ${vault} yet. Take the first with ${render('`ledgerhold backup`')}.`];
   const rows = [HEADER, ...sets.map((set) => buildSetTableRow(set, now))];
   return [
     ...formatTable(list.areSignaturesChecked ? rows : rows.map((row) => row.slice(0, -1))),
     '',
-    ...sets.flatMap((set) => ('fault' in set ? [`${set.id}: ${set.fault.message}. ${set.fault.remedy}`] : [])),
+    ...sets.flatMap((set) => ('fault' in set ? [`${set.id}: ${set.fault.message}. ${render(set.fault.remedy)}`] : [])),
     ...formatPhysicalBackupProblems(sets.filter((set): set is ReadableSet => !('fault' in set))),
-    ...list.chains.map((name) => `The backups of ${name} are listed apart: \`ledgerhold list --node ${name}\`.`),
-    `${formatCount(sets.length, 'backup')} in ${vault}. Their files were not read: \`ledgerhold verify\` does that.`,
+    ...list.chains.map((name) =>
+      render(`The backups of ${name} are listed apart: \`ledgerhold list --node ${name}\`.`),
+    ),
+    `${formatCount(sets.length, 'backup')} in ${vault}. Their files were not read: ${render('`ledgerhold verify`')} does that.`,
   ];
 }
 

@@ -12,37 +12,40 @@ import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainBackupDetails } from '../../../features/status/sets/chain-details.ts';
 import type { SetDetails } from '../../../features/status/sets/details.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatHistoryFiles } from '../chain/history.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 
 /** Positions, versions, recipients and the ledger’s other facts are shown only with `isVerbose`. */
-export function formatSetDetails(set: SetDetails, now: Date, isVerbose: boolean): string[] {
+export function formatSetDetails(set: SetDetails, now: Date, isVerbose: boolean, render: RenderAdvice): string[] {
   const { receipts } = set;
   const { value } = set.manifest;
   const order = value.waves.map((wave) => wave.join(' + ')).join(' → ');
   const areIdentitiesAbsent = findIdentitiesAbsence(value) !== undefined;
   return [
-    ...(set.isDamaged === true ? [`${set.id} is DAMAGED: \`ledgerhold status\` says why, and what to do.`] : []),
+    ...(set.isDamaged === true
+      ? [render(`${set.id} is DAMAGED: \`ledgerhold status\` says why, and what to do.`)]
+      : []),
     ...formatTable([
       ...buildSealRows(set, now),
       ...(set.tombstone === undefined ? [] : [['expired', set.tombstone.value.reasons.join('; ')]]),
       ['database order', `${order} (${ORDER_WORDS[value.verdict.status]})`],
       ...(isVerbose ? [['time span', `all parts were started within ${formatSeconds(value.spreadSeconds)}`]] : []),
-      ...buildAbsentIdentitiesRows(value),
+      ...buildAbsentIdentitiesRows(value, render),
       ...buildSignerRows(set),
       // The facts of a component, `component.name`, are shown with its receipt.
       ...listFactsWithoutAbsenceFields(value.facts, areIdentitiesAbsent).filter(
         ([name]) => isVerbose && receipts.get(name.split('.')[0] ?? '')?.end === undefined,
       ),
     ]),
-    ...value.components.flatMap(({ component, role }) => formatComponent(component, role, receipts, isVerbose)),
-    ...formatOrderVerdict(value.verdict),
+    ...value.components.flatMap(({ component, role }) => formatComponent(component, role, receipts, isVerbose, render)),
+    ...formatOrderVerdict(value.verdict, render),
     '',
-    NOT_VERIFIED,
+    render(NOT_VERIFIED),
   ];
 }
 
-export function formatChainManifest(backup: ChainBackupDetails, now: Date): string[] {
+export function formatChainManifest(backup: ChainBackupDetails, now: Date, render: RenderAdvice): string[] {
   const { head, orphaned } = backup.manifest.value;
   const replaced = `${formatCount(orphaned.length, 'earlier file')}, after a reorganisation`;
   return [
@@ -55,7 +58,7 @@ export function formatChainManifest(backup: ChainBackupDetails, now: Date): stri
     '',
     ...(backup.entries.length === 0 ? ['  no new blocks'] : formatHistoryFiles(backup.entries)),
     '',
-    NOT_VERIFIED,
+    render(NOT_VERIFIED),
   ];
 }
 
@@ -83,6 +86,7 @@ function formatComponent(
   role: string,
   receipts: SetDetails['receipts'],
   isVerbose: boolean,
+  render: RenderAdvice,
 ): string[] {
   const { start, end } = receipts.get(component) ?? {};
   const predecessors = start?.value.predecessors.map((each) => each.component) ?? [];
@@ -98,7 +102,7 @@ function formatComponent(
       ['  taken', `${startedAt} to ${endedAt} (${took})`],
       ...(predecessors.length === 0 ? [] : [['  after', predecessors.join(', ')]]),
       ...artifacts.map((artifact) => ['  file', formatArtifact(artifact, notes)]),
-      ...(isVerbose || reading?.status === 'unknown' ? buildReadingRows(reading) : []),
+      ...(isVerbose || reading?.status === 'unknown' ? buildReadingRows(reading, render) : []),
       ...(isVerbose ? facts.map(([name, text]) => [`  ${name}`, text]) : []),
     ]),
   ];
@@ -111,9 +115,9 @@ const formatArtifact = (artifact: Artifact, notes: EndReceipt['notes']): string 
   return `${artifact.key}, ${formatBytes(artifact.plain.size)}, stored as ${formatBytes(stored)}`;
 };
 
-function buildReadingRows(reading: EndReceipt['reading']): string[][] {
+function buildReadingRows(reading: EndReceipt['reading'], render: RenderAdvice): string[][] {
   if (reading === undefined) return [];
-  if (reading.status === 'unknown') return [['  position', `unknown: ${reading.reason}`]];
+  if (reading.status === 'unknown') return [['  position', `unknown: ${render(reading.reason)}`]];
   return [
     ...(reading.identity === null ? [] : [['  identity', reading.identity]]),
     ...reading.counters.map(({ name, scope, value, unit }) => [
@@ -123,7 +127,7 @@ function buildReadingRows(reading: EndReceipt['reading']): string[][] {
   ];
 }
 
-function formatOrderVerdict(verdict: Verdict): string[] {
+function formatOrderVerdict(verdict: Verdict, render: RenderAdvice): string[] {
   const why = verdict.status === 'unknown' ? verdict.reasons : verdict.status === 'violated' ? verdict.violations : [];
   return [
     ...(verdict.comparisons.length === 0 ? [] : ['']),
@@ -131,6 +135,6 @@ function formatOrderVerdict(verdict: Verdict): string[] {
       ({ law, lower, upper }) =>
         `${lower.component} (at ${lower.value}) must not be ahead of ${upper.component} (at ${upper.value}): ${law}`,
     ),
-    ...why.map((reason) => `${verdict.status}: ${reason}`),
+    ...why.map((reason) => `${verdict.status}: ${render(reason)}`),
   ];
 }

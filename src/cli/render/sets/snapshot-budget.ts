@@ -1,8 +1,13 @@
 import { describeSnapshotBudget, type SnapshotBudget } from '../../../core/snapshots/budget.ts';
 import type { CheckedBudget } from '../../../features/backup/snapshot-budget.ts';
 import { formatTable } from '../../../features/shared/format.ts';
+import type { RenderAdvice } from '../advice.ts';
 
-export function formatSnapshotBudgets(budgets: readonly CheckedBudget[], copies: readonly SnapshotBudget[]): string[] {
+export function formatSnapshotBudgets(
+  budgets: readonly CheckedBudget[],
+  copies: readonly SnapshotBudget[],
+  render: RenderAdvice,
+): string[] {
   if (budgets.length === 0) return [];
   return [
     '',
@@ -13,7 +18,7 @@ export function formatSnapshotBudgets(budgets: readonly CheckedBudget[], copies:
           ? []
           : [
               ['  warning', budget.overrun.text],
-              ['', budget.overrun.remedy],
+              ['', render(budget.overrun.remedy)],
             ]),
       ]),
       ...copies.map(({ kind, most, limit }) => [

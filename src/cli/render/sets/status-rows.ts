@@ -3,6 +3,7 @@ import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { Lease } from '../../../core/sets/manifest.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatConfirmations, formatNextRun, formatRecovery, formatTimeUntil } from '../assessment.ts';
 
 /** A label and its text. A row without text is left out. */
@@ -29,12 +30,12 @@ export const formatFailedRun = ({ slot, at, error }: Lease, now: Date, isVerbose
   `backup for ${slot}, ${formatTimeAgo(at, now)}: ${error?.name}${isVerbose ? `: ${error?.message}` : ''}`;
 
 /** Why a drill did not pass; or how long the recovery took, and which components were not opened. */
-function formatDrill(drill: DrillRecord, now: Date, isVerbose: boolean): string {
+function formatDrill(drill: DrillRecord, now: Date, isVerbose: boolean, render: RenderAdvice): string {
   const { set, outcome, endedAt, rtoMilliseconds, steps } = drill;
   const ended = `${outcome}, ${set}, ${formatTimeAgo(endedAt, now)}`;
   if (outcome !== 'passed') {
     const { name = 'no step', text = '' } = findDecidingStep(steps) ?? {};
-    return isVerbose ? `${ended}: ${getStepLabel(name)}: ${text}` : ended;
+    return isVerbose ? `${ended}: ${getStepLabel(name)}: ${render(text)}` : ended;
   }
   const took =
     rtoMilliseconds === 0 ? 'nothing was restored' : `recovery took ${formatSeconds(rtoMilliseconds / 1000)}`;
@@ -49,12 +50,13 @@ export function buildDrillRows(
   { drill, laterDrill }: Pick<NodeStatus, 'drill' | 'laterDrill'>,
   now: Date,
   isVerbose: boolean,
+  render: RenderAdvice,
 ): StatusRow[] {
   const isRoutine = drill === undefined || (drill.outcome === 'passed' && listUnopenedComponents(drill).length === 0);
-  const text = drill === undefined ? NO_DRILL : formatDrill(drill, now, isVerbose);
+  const text = drill === undefined ? render(NO_DRILL) : formatDrill(drill, now, isVerbose, render);
   return [
     ['restore test', isRoutine && !isVerbose ? undefined : text],
-    ['newer restore test', laterDrill && formatDrill(laterDrill, now, true)],
+    ['newer restore test', laterDrill && formatDrill(laterDrill, now, true, render)],
   ];
 }
 

@@ -7,6 +7,7 @@ import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
 import type { NetworkStatus } from '../../../features/status/network/status.ts';
 import type { Holder } from '../../../protocols/fence.ts';
+import type { RenderAdvice } from '../advice.ts';
 import { formatFindings, formatNotChecked, formatVerdict } from '../assessment.ts';
 import { formatChainStatus } from '../chain/status.ts';
 import { formatMemberDeliverySummary, formatUnreadableMember, isUpToDate } from '../members/members.ts';
@@ -25,25 +26,25 @@ import {
 } from './status-rows.ts';
 
 /** The verdict, the findings, and a line for each node. Whatever is wrong or under way is shown without `isVerbose` too. */
-export function formatNetworkStatus(result: NetworkStatus, isVerbose: boolean): string[] {
+export function formatNetworkStatus(result: NetworkStatus, isVerbose: boolean, render: RenderAdvice): string[] {
   const { now, assessment } = result;
-  const findings = formatFindings(assessment.findings);
+  const findings = formatFindings(assessment.findings, render);
   const current = result.members.filter(({ status }) => isVerbose || status.member.state !== 'left');
   const members = current.filter((member) => isVerbose || result.unknownProgress.length > 0 || !isUpToDate(member));
   const upToDate = current.length - members.length;
   const isPaused = ({ node }: NodeStatus) =>
     assessment.findings.some(({ subject, code }) => subject === node && code === 'RestoreUnfinished');
   const sections = [
-    ...result.nodes.map((node) => formatNodeStatus(node, now, isVerbose, isPaused(node))),
-    ...result.chains.map((chain) => formatChainStatus(chain, now, isVerbose)),
-    ...members.map(({ status, isDisabled }) => formatMemberDeliverySummary(status, now, isDisabled)),
-    ...result.unreadableMembers.map((member) => formatUnreadableMember(member)),
+    ...result.nodes.map((node) => formatNodeStatus(node, now, isVerbose, render, isPaused(node))),
+    ...result.chains.map((chain) => formatChainStatus(chain, now, isVerbose, render)),
+    ...members.map(({ status, isDisabled }) => formatMemberDeliverySummary(status, now, isDisabled, render)),
+    ...result.unreadableMembers.map((member) => formatUnreadableMember(member, render)),
     upToDate === 0 ? [] : [`${formatCount(upToDate, 'member has', 'members have')} an up-to-date copy.`],
-    formatNotChecked(assessment, isVerbose),
+    formatNotChecked(assessment, isVerbose, render),
   ];
   const body = isVerbose
     ? [[`Network ${result.network}, vault ${result.vault}`], findings, ...sections]
-    : [[...findings, ...sections.flat(), ...formatIdleSchedules(assessment), MORE]];
+    : [[...findings, ...sections.flat(), ...formatIdleSchedules(assessment), render(MORE)]];
   const paragraphs = body.filter((lines) => lines.length > 0);
   const lacking = result.chains.filter(({ lacksGenesis, recovery }) => lacksGenesis && recovery?.restorable === 'yes');
   const needs = lacking.map(({ node }) => ` A restore of ${node} also needs its genesis file, which is not backed up.`);
@@ -61,13 +62,19 @@ function formatIdleSchedules({ recovery }: NetworkStatus['assessment']): string[
 
 const MORE = 'Add --verbose for details. `ledgerhold doctor` also tests logins and keys.';
 
-export const formatNodeStatus = (node: NodeStatus, now: Date, isVerbose: boolean, isPaused = false): string[] => [
+export const formatNodeStatus = (
+  node: NodeStatus,
+  now: Date,
+  isVerbose: boolean,
+  render: RenderAdvice,
+  isPaused = false,
+): string[] => [
   isVerbose ? `${node.node}  ${formatSchedule(node)}` : formatSummary(node, now, isPaused),
   ...formatRowsThatHaveText([
     ...(isVerbose ? [...buildRecoveryRows(node, now, isPaused), ...buildLastBackupRows(node, now)] : []),
-    ...buildWarningRows(node),
-    ...buildActivityRows(node, now, isVerbose),
-    ...buildDrillRows(node, now, isVerbose),
+    ...buildWarningRows(node, render),
+    ...buildActivityRows(node, now, isVerbose, render),
+    ...buildDrillRows(node, now, isVerbose, render),
   ]),
 ];
 
@@ -89,13 +96,13 @@ function buildLastBackupRows(node: NodeStatus, now: Date): StatusRow[] {
   ];
 }
 
-function buildWarningRows({ last, age, upgraded, logLag }: NodeStatus): StatusRow[] {
+function buildWarningRows({ last, age, upgraded, logLag }: NodeStatus, render: RenderAdvice): StatusRow[] {
   if (last === undefined) return [];
   return [
     ['databases', last.value.verdict.status === 'proven' ? undefined : ORDER_WORDS[last.value.verdict.status]],
     ['age', age && getAgeWarning(age)],
     ['upgraded', upgraded],
-    ...buildAbsentIdentitiesRows(last.value),
+    ...buildAbsentIdentitiesRows(last.value, render),
     ['transaction log', formatUnknownReasonIfAny(logLag?.unasked)],
   ];
 }
@@ -115,7 +122,7 @@ const formatRunStep = (step: string): string =>
     .replace(/^capturing /, 'backing up ')
     .replace('between captures, or sealing', 'between two databases, or signing');
 
-function buildActivityRows(node: NodeStatus, now: Date, isVerbose: boolean): StatusRow[] {
+function buildActivityRows(node: NodeStatus, now: Date, isVerbose: boolean, render: RenderAdvice): StatusRow[] {
   const { failed, inProgress, executionsError, leftDatabases, takeover, restored, holders } = node;
   return [
     ...node.damaged.map(({ level, text }) => [level === 'violation' ? 'DAMAGED' : 'unreadable', text]),
@@ -131,7 +138,7 @@ function buildActivityRows(node: NodeStatus, now: Date, isVerbose: boolean): Sta
     ...node.running.map((lease) => ['running', `${formatActiveRun(lease, now)}, ${lease.holder}`]),
     ['failed', failed && formatFailedRun(failed, now, isVerbose)],
     ['may send', takeover && describeTakeover(takeover)],
-    ['senders', holders && formatKeyHolders(holders)],
+    ['senders', holders && formatKeyHolders(holders, render)],
     ['restored', isVerbose ? restored && describeRestoreEntry(restored) : undefined],
     ...renderLeftoverRows(leftDatabases.answer),
     ['old databases', isVerbose ? formatUnknownReasonIfAny(leftDatabases.unasked) : undefined],
@@ -141,10 +148,10 @@ function buildActivityRows(node: NodeStatus, now: Date, isVerbose: boolean): Sta
 const HOLDER_STATES = { active: 'may send', paused: 'is paused', unknown: 'cannot be asked' } as const;
 
 /** Says which of the nodes that share the same keys may send transactions. */
-function formatKeyHolders(holders: readonly Holder[]): string {
+function formatKeyHolders(holders: readonly Holder[], render: RenderAdvice): string {
   const text = holders.map(({ at, state }) => `${at} ${HOLDER_STATES[state]}`).join(', ');
   const areSeveralActive = holders.filter(({ state }) => state === 'active').length > 1;
   return areSeveralActive
-    ? `BOTH CAN SPEND THE SAME ASSETS: ${text}; run \`ledgerhold doctor\` before you pause one`
+    ? `BOTH CAN SPEND THE SAME ASSETS: ${text}; run ${render('`ledgerhold doctor`')} before you pause one`
     : text;
 }

@@ -68,7 +68,7 @@ function requirePlanFile(ctx: Context, result: RestorePlanResult): string {
     part.choice.kind === 'repair' ? `${formatPartId(part)}: ${part.choice.how}` : [],
   );
   throw new RepairNeeded(
-    `no backups of ${ctx.config.network} fit together. What you can do instead: ${repairs.join('; ')}`,
-    'To restore the others anyway, add --with-repairs.',
+    `no backups of ${ctx.config.network} fit together`,
+    `What you can do instead: ${repairs.join('; ')}. To restore the others anyway, add --with-repairs.`,
   );
 }

@@ -70,9 +70,9 @@ export const ForeignSubscription = defineError(
 export const NotReadyToRestore = defineError(
   'NotReadyToRestore',
   'refused',
-  (component: string, missing: readonly LeftOut[]) => [
+  (component: string, missing: readonly LeftOut[], otherRemedy?: string) => [
     `${component} cannot be restored yet: ${missing.map(({ what, why }) => `${what} is missing: ${why}`).join('; ')}`,
-    `Repeat this command after a superuser has run this on the server: ${missing.map(({ make }) => make).join(' ')}`,
+    `${otherRemedy === undefined ? '' : `${otherRemedy} `}Repeat this command after a superuser has run this on the server: ${missing.map(({ make }) => make).join(' ')}`,
   ],
 );
 

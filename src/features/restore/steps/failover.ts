@@ -137,7 +137,7 @@ const buildSourcesStep = (plan: FailoverPlan, moves: readonly string[]): Step =>
     byHand('in the config, move the address from `replication.standby` to `postgres`', why),
   ),
   check: async ({ ctx }) => {
-    const now = await loadConfig(ctx.configFile, { cwd: ctx.resolvePath('.'), env: ctx.secrets.env });
+    const now = await loadConfig(ctx.configFile, { cwd: ctx.resolvePath('.'), env: ctx.secrets.env }, undefined, ctx);
     for (const move of plan.moves)
       if ((await resolveStandby(now, move)).old !== undefined)
         return notDone(`\`postgres\` of ${move.id} is not ${move.to}`);

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
+import { describeConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { describeError } from '../../shared/describe-error.ts';
 import { ErrorJson } from '../../shared/error-json.ts';
@@ -40,7 +41,7 @@ export async function sendTestNotifications(ctx: Context, only?: string): Promis
   const receivers = createReceivers(ctx).filter(([key]) => isChosen(key));
   if (receivers.length === 0) {
     throw new UsageError(
-      `${ctx.configFile} has no ${only === undefined ? 'receiver that this machine sends to' : `notify.${only}`}`,
+      `${describeConfig(ctx)} has no ${only === undefined ? 'receiver that this machine sends to' : `notify.${only}`}`,
       'Add slack, teams, pagerDuty, webhook or command under `notify`: see docs/notifications.md.',
     );
   }

@@ -26,6 +26,7 @@ async function started(args: readonly string[]) {
     signal: end.signal,
     note: resolve,
     warn: () => undefined,
+    renderAdvice: (advice) => advice,
     clock: { now: () => new Date() },
   };
   const act: HandlerFactory = (run) => async (options) => void (await run(shell as CliContext, options as never, []));

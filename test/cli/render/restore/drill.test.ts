@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { createAdviceRenderer } from '../../../../src/cli/render/advice.ts';
 import { formatDrillReport } from '../../../../src/cli/render/restore/drill.ts';
 import { createDrillProgress } from '../../../../src/cli/render/restore/drill-progress.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../../src/core/names.ts';
@@ -27,10 +28,10 @@ function buildPassedResult(...names: string[]) {
 
 test('the restore test report for a keys-only backup mentions no database server', () => {
   const result = buildPassedResult('prove the set', 'open keys');
-  const text = formatDrillReport({ result, record: 'drills/master/1.json' });
+  const text = formatDrillReport({ result, record: 'drills/master/1.json' }, false, createAdviceRenderer());
   expect(text[0]).toBe('master/1 passed its restore test: the restored data matches the backup.');
   expect(text.filter((line) => line.startsWith('  '))).toEqual([expect.stringMatching(/^ {2}open keys +passed/)]);
-  expect(formatDrillReport({ result, record: 'drills/master/1.json' }, true)[1]).toMatch(
+  expect(formatDrillReport({ result, record: 'drills/master/1.json' }, true, createAdviceRenderer())[1]).toMatch(
     /^ {2}verify the backup +passed/,
   );
   expect(text.join('\n')).not.toContain('server');
@@ -38,9 +39,9 @@ test('the restore test report for a keys-only backup mentions no database server
 
 test('a routine restore test that passed is reported in two lines', () => {
   const result = buildPassedResult('prove the set', 'restore participant', 'check positions and identity');
-  expect(formatDrillReport({ result, record: 'drills/master/1.json' }).slice(1)).toEqual([
-    'Measured recovery time: 5 ms, on this machine. The result is saved in the vault.',
-  ]);
+  expect(formatDrillReport({ result, record: 'drills/master/1.json' }, false, createAdviceRenderer()).slice(1)).toEqual(
+    ['Measured recovery time: 5 ms, on this machine. The result is saved in the vault.'],
+  );
 });
 
 test.each([
@@ -56,7 +57,7 @@ test.each([
 
 test('a failed restore test names its runbook', () => {
   const result = { ...buildPassedResult('restore participant'), outcome: 'failed' as const };
-  expect(formatDrillReport({ result, record: 'drills/master/1.json' })).toContain(
+  expect(formatDrillReport({ result, record: 'drills/master/1.json' }, false, createAdviceRenderer())).toContain(
     'What to do: docs/runbooks/drill-failed.md',
   );
 });

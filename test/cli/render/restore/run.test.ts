@@ -1,10 +1,15 @@
 import { expect, test } from '@jest/globals';
+import { createAdviceRenderer } from '../../../../src/cli/render/advice.ts';
 import { formatRecoveryPreview, formatStepEvent } from '../../../../src/cli/render/restore/run.ts';
 
 test('the preview of a run prints each line of a command on its own', () => {
   const directions = [{ run: 'cd /srv/node\n./stop.sh\n', why: 'stop it' }];
   const steps = [{ id: 'stop', title: 'Stop', action: 'commands', directions }] as const;
-  const lines = formatRecoveryPreview({ nodes: [], summary: [], facts: [], loses: [], after: [], steps }, false);
+  const lines = formatRecoveryPreview(
+    { nodes: [], summary: [], facts: [], loses: [], after: [], steps },
+    false,
+    createAdviceRenderer(),
+  );
   expect(lines.slice(2)).toEqual(['       cd /srv/node', '       ./stop.sh', '']);
 });
 
@@ -25,7 +30,9 @@ test('a question shows its procedure only with --verbose', () => {
     isConditional: true,
     detail: undefined,
   } as const;
-  expect(formatStepEvent({ ...event, isConditional: false }).join()).toContain('each DAR');
-  expect(formatStepEvent(event).join()).toMatch(/^(?!.*each DAR).*--verbose/);
-  expect(formatStepEvent(event, true).join()).toContain('each DAR');
+  expect(formatStepEvent({ ...event, isConditional: false }, false, createAdviceRenderer()).join()).toContain(
+    'each DAR',
+  );
+  expect(formatStepEvent(event, false, createAdviceRenderer()).join()).toMatch(/^(?!.*each DAR).*--verbose/);
+  expect(formatStepEvent(event, true, createAdviceRenderer()).join()).toContain('each DAR');
 });

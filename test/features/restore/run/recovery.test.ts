@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { createAdviceRenderer } from '../../../../src/cli/render/advice.ts';
 import type { RecoveredNode } from '../../../../src/features/restore/deployment/node.ts';
 import type { StepEvent } from '../../../../src/features/restore/loop/loop.ts';
 import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
@@ -163,7 +164,9 @@ describe('the conditions of a Canton recovery', () => {
     world.staysOffline = true;
     const json = toRecoveryRunJson({ ...(await world.run({ skip: ['moving-bank'] })), applied: [] });
     expect(json.recoveryMilliseconds).toBeNull();
-    expect(formatRunResult(json)[0]).toMatch(/^Restored and started bank. No new ledger activity was observed/);
+    expect(formatRunResult(json, false, createAdviceRenderer())[0]).toMatch(
+      /^Restored and started bank. No new ledger activity was observed/,
+    );
   });
 
   test('time alone does not end that wait for a participant that is not connected', async () => {

@@ -57,7 +57,7 @@ async function* openAnsweringServers(ctx: Context, plan: RestorePlan): AsyncGene
       const statements = (plan.foreseen ?? []).filter(({ when, make }) => when === 'before' && !make.startsWith('--'));
       if (statements.length === 0) throw error;
       const make = statements.map((each) => each.make).join(' ');
-      throw new NotReadyToRestore(plan.node, [{ what: 'a login', why: `${error.message}. ${error.remedy}`, make }]);
+      throw new NotReadyToRestore(plan.node, [{ what: 'a login', why: error.message, make }], error.remedy);
     }
   }
 }

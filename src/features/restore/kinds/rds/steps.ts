@@ -185,7 +185,12 @@ async function compareNames(
     ctx.stack === undefined
       ? undefined
       : await (await import('../../../shared/stack-config.ts')).refreshStackConfig(ctx.stack, ctx.configFile);
-  const { config } = await loadConfig(ctx.configFile, { cwd: ctx.resolvePath('.'), env: ctx.secrets.env });
+  const { config } = await loadConfig(
+    ctx.configFile,
+    { cwd: ctx.resolvePath('.'), env: ctx.secrets.env },
+    undefined,
+    ctx,
+  );
   const [other] = restored.flatMap(({ plan, component, id }) => {
     const named = findRdsComponent(config, plan.node, component)?.id;
     return named === id ? [] : `the config names ${named ?? 'nothing'} for ${component}, not ${id}`;

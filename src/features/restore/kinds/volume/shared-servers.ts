@@ -27,7 +27,7 @@ export async function buildSharedServerSteps(
     phase: 'stop',
     directions: databases.map(({ component, server }) =>
       byHand(
-        `stop ${node}, and restore it too before it starts again: ledgerhold restore plan --node ${node}`,
+        `stop ${node}, and restore it too before it starts again: \`ledgerhold restore plan --node ${node}\``,
         `its ${component} is on ${server}, and goes back in time with it`,
       ),
     ),

@@ -42,7 +42,7 @@ export async function buildChainRecovery(source: StepSource, plan: ChainRestoreP
 
 export const LATE_NODE = 'If an old node turns up later, keep it off the network';
 export const explainLateNode = ({ client }: ChainRestorePlan): string =>
-  `start it ${CLIENT_COMMANDS[client].withoutPeers}, run ledgerhold backup, and compare it with ledgerhold restore plan --survivor URL. If that node has forked, restore the backup into a new data directory for it, and keep its old directory as the only copy of the fork`;
+  `start it ${CLIENT_COMMANDS[client].withoutPeers}, run \`ledgerhold backup\`, and compare it with \`ledgerhold restore plan --survivor URL\`. If that node has forked, restore the backup into a new data directory for it, and keep its old directory as the only copy of the fork`;
 
 /** The field `start` of a plan and of its result. */
 export function toStartCommands(job: Job): NonNullable<ChainRestorePlan['start']> {
@@ -167,11 +167,11 @@ function listSurvivorDirections(plan: ChainRestorePlan): Command[] {
   );
   const save = byHand(
     'Save those blocks before any node connects to another, because a crashed node would drop them',
-    `start each surviving node ${CLIENT_COMMANDS[client].withoutPeers}, and run ledgerhold restore plan again, with --survivor URL for each node and --compare FOLDER for each backup`,
+    `start each surviving node ${CLIENT_COMMANDS[client].withoutPeers}, and run \`ledgerhold restore plan\` again, with --survivor URL for each node and --compare FOLDER for each backup`,
   );
   const unsaved = byHand(
     `Stop here until the newest blocks of ${highest?.name} are saved`,
-    `run ledgerhold restore plan again while that node runs with no peers. If that fails, export blocks ${head + 1} to ${highest?.head} with its client, and give the file to restore plan with --survivor FILE`,
+    `run \`ledgerhold restore plan\` again while that node runs with no peers. If that fails, export blocks ${head + 1} to ${highest?.head} with its client, and give the file to restore plan with --survivor FILE`,
   );
   const unfit = survivors.filter(
     ({ kind, state, shown }) => kind === 'node' && (state === 'other-branch' || shown !== undefined),

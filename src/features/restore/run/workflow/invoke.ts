@@ -117,7 +117,7 @@ async function openJob(
       ['ledgerhold', ...argv, '--stack', stack, ...(identity === undefined ? [] : ['--identity', identity])].join(' '),
   };
   const file = await fetchStackConfig(stack, { cwd, env });
-  const load = () => loadConfig(file, { cwd, env }, undefined, { isOfStack: true });
+  const load = () => loadConfig(file, { cwd, env }, undefined, { stack });
   const loaded = await load();
   return {
     ctx: { ...createContext(base, keepOnlyEcsDeployments(loaded)), invocation },
