@@ -3,6 +3,7 @@ import type { ExitCode } from '../../../src/cli/exit-codes.ts';
 import { type CliDeps, runCommandLine } from '../../../src/cli/run.ts';
 import type { TerminationSignal } from '../../../src/features/shared/interrupted.ts';
 import { assertMatchesSchema } from '../json-result.ts';
+import { assertAdviceNamesStack } from './stack-advice.ts';
 
 export interface CliResult {
   readonly exit: ExitCode;
@@ -65,5 +66,6 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
   const run = () => runCommandLine(args, fixture);
   const isNamedByRealTime = args.includes('backup') && !args.includes('--slot') && options.now === undefined;
   const exit = await (isNamedByRealTime ? runInNewSecond(options.cwd, run) : run());
+  assertAdviceNamesStack(args, written);
   return { exit, ...written, json: () => JSON.parse(written.stdout.trimEnd().split('\n').at(-1) ?? '') };
 }
