@@ -1,16 +1,17 @@
-import { execFile, execFileSync } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, rm, symlink, truncate, writeFile } from 'node:fs/promises';
+import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createFolderDestination } from '../../src/local/members/folder-destination.ts';
-import { assertFileSystemSupportsVault } from '../../src/local/probe-disk.ts';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 
-const run = promisify(execFile);
+const { mkdir, mkdtemp, readdir, rm, symlink, writeFile } = fs;
+const open = jest.fn(fs.open);
+jest.unstable_mockModule('node:fs/promises', () => ({ ...fs, open }));
+const { createFolderDestination } = await import('../../src/local/members/folder-destination.ts');
+const { assertFileSystemSupportsVault } = await import('../../src/local/probe-disk.ts');
 
 let home: string;
 beforeEach(async () => {
+  open.mockImplementation(fs.open);
   home = await mkdtemp(join(tmpdir(), 'ledgerhold-disk-'));
 });
 afterEach(() => rm(home, { recursive: true }));
@@ -35,35 +36,15 @@ test('a vault path gets a specific error if it is a file, or a link to an unmoun
   expect(await readdir(home)).toEqual(['file', 'link']);
 });
 
-/** Mounts an NTFS that takes the names of Windows alone; false where this process may not, or has no such program. */
-async function mountNtfs(folder: string): Promise<(() => Promise<unknown>) | undefined> {
-  const disk = join(home, 'disk');
-  await writeFile(disk, '');
-  await truncate(disk, 16 * 2 ** 20);
-  try {
-    await run('/usr/sbin/mkntfs', ['-F', '-Q', disk]);
-    const loop = execFileSync('losetup', ['-f', '--show', disk], { encoding: 'utf8' }).trim();
-    const release = () => run('losetup', ['-d', loop]);
-    await run('ntfs-3g', ['-o', 'windows_names', loop, folder]).catch((error: unknown) =>
-      release().then(() => Promise.reject(error)),
-    );
-    return () => run('umount', [folder]).then(release);
-  } catch {
-    return undefined;
-  }
-}
-
 test('a disk that forbids colons in names is refused, for a vault and for a consortium member’s copy', async () => {
-  const folder = join(home, 'windows');
-  await mkdir(folder);
-  const unmount = await mountNtfs(folder);
-  if (unmount === undefined) return;
-  try {
-    const colon = expect.stringContaining('no colon');
-    await expect(assertFileSystemSupportsVault(folder)).rejects.toMatchObject({ name: 'VaultUnfit', message: colon });
-    const found = await createFolderDestination(folder, 'acme', 'bank-a').check();
-    expect(found).toMatchObject([{ name: 'NOT_WRITABLE', message: colon }]);
-  } finally {
-    await unmount();
-  }
+  // As NTFS does when it is mounted with `windows_names`.
+  open.mockImplementation((path, ...rest) =>
+    String(path).includes(':')
+      ? Promise.reject(Object.assign(new Error('invalid argument'), { code: 'EINVAL' }))
+      : fs.open(path, ...rest),
+  );
+  const colon = expect.stringContaining('no colon');
+  await expect(assertFileSystemSupportsVault(home)).rejects.toMatchObject({ name: 'VaultUnfit', message: colon });
+  const found = await createFolderDestination(home, 'acme', 'bank-a').check();
+  expect(found).toMatchObject([{ name: 'NOT_WRITABLE', message: colon }]);
 });
