@@ -1,7 +1,7 @@
 import type { Keccak } from './keccak.ts';
 import { encodeRlp, type RlpItem } from './rlp-write.ts';
 
-/** All keys of a trie have the same length. */
+/** All keys of a trie have the same length. Of entries with the same key, the last one counts. */
 export interface TrieEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -16,22 +16,21 @@ interface Leaf {
 /** Computes the root of a trie (yellow paper, appendix D) in memory. Only for the accounts of a genesis. */
 export function computeTrieRoot(entries: readonly TrieEntry[], keccak: Keccak): Uint8Array {
   const leaves = entries.map(({ key, value }) => ({ path: Buffer.from(key).toString('hex'), value }));
-  leaves.sort((a, b) => (a.path < b.path ? -1 : 1));
-  return keccak(encodeRlp(leaves.length === 0 ? EMPTY : buildNode(leaves, 0, keccak)));
+  return keccak(encodeRlp(buildNode(leaves, 0, keccak)));
 }
 
 const EMPTY = new Uint8Array();
 
-/** Builds the trie node for these sorted leaves, whose paths are equal before `depth`. */
+/** Builds the trie node for these leaves, whose paths are equal before `depth`. */
 function buildNode(leaves: readonly Leaf[], depth: number, keccak: Keccak): RlpItem {
-  const first = leaves[0];
   const last = leaves.at(-1);
-  if (first === undefined || last === undefined) return EMPTY;
-  if (first === last) return [encodeHexPrefix(first.path.slice(depth), true), first.value];
-  let fork = depth;
-  while (first.path[fork] === last.path[fork]) fork += 1;
+  if (last === undefined) return EMPTY;
+  const isShared = (at: number): boolean => leaves.every(({ path }) => path[at] === last.path[at]);
+  let fork = leaves.length === 1 ? last.path.length : depth;
+  while (fork < last.path.length && isShared(fork)) fork += 1;
+  if (fork === last.path.length) return [encodeHexPrefix(last.path.slice(depth), true), last.value];
   if (fork > depth)
-    return [encodeHexPrefix(first.path.slice(depth, fork), false), buildNodeReference(leaves, fork, keccak)];
+    return [encodeHexPrefix(last.path.slice(depth, fork), false), buildNodeReference(leaves, fork, keccak)];
   // A branch has a child for each nibble, and a value that stays empty because all keys have the same length.
   const branch = Array<RlpItem>(17).fill(EMPTY);
   for (const [nibble, children] of Map.groupBy(leaves, ({ path }) => path.charAt(depth)))

@@ -5,11 +5,10 @@ import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/kecca
 import { computeTrieRoot } from '../../../../src/protocols/ethereum/blocks/trie-root.ts';
 
 describe('the root of a trie', () => {
-  test('a Merkle tree’s root hash matches the EthereumJS library for any keys of equal length', async () => {
+  test('a Merkle tree’s root hash matches the EthereumJS library for any keys of equal length, also repeated ones', async () => {
     const keccak = await createKeccak256();
     const key = fc.uint8Array({ minLength: 3, maxLength: 3, max: 3 });
-    const entries = fc.uniqueArray(fc.record({ key, value: fc.uint8Array({ minLength: 1, maxLength: 40 }) }), {
-      selector: (entry) => Buffer.from(entry.key).toString('hex'),
+    const entries = fc.array(fc.record({ key, value: fc.uint8Array({ minLength: 1, maxLength: 40 }) }), {
       maxLength: 30,
     });
     await fc.assert(
