@@ -46,24 +46,34 @@ const UNIT_SECONDS: Readonly<Record<string, number>> = { ms: 0.001, s: 1, m: 60,
 const TIME_UNIT = `${ignoreCase('(?:second|sec|minute|min|hour|hr|day|week)s?|s|h|d|w')}|ms?`;
 /** Never three decimals, because `1.500` is 1500 in many countries. */
 const AMOUNT = String.raw`(?:0|[1-9]\d{0,6})(?:\.(?:\d{1,2}|\d{4,6}))?`;
-const DURATION = new RegExp(`^(?=.*[1-9])(?:${AMOUNT} ?(?:${TIME_UNIT}) ?){1,4}$`);
+const DURATION = `(?:${AMOUNT} ?(?:${TIME_UNIT}) ?){1,4}$`;
+const WRITE_DURATION = 'write a number and a unit, such as 30 minutes, 4 hours or 2 days';
 
 function sumSeconds(duration: string): number {
   let seconds = 0;
   for (const [, amount, unit = ''] of duration.toLowerCase().matchAll(/([\d.]+) ?(ms|[a-z])/g))
     seconds += Number(amount) * (UNIT_SECONDS[unit] ?? 0);
-  return Math.max(1, Math.round(seconds));
+  return seconds === 0 ? 0 : Math.max(1, Math.round(seconds));
 }
 
-/** A duration such as `4 hours`, `1.5h` or `1h30m`, rounded to whole seconds. At least 1. */
+/** A duration such as `4 hours`, `1.5h` or `1h30m`, rounded to whole seconds. Only zero gives 0. */
+export const SecondsOrZero = z
+  .string()
+  .regex(new RegExp(`^${DURATION}`), { error: WRITE_DURATION })
+  .transform(sumSeconds);
+
+/** A duration of at least 1 second. The pattern excludes zero, so that the JSON Schema does too. */
 export const Seconds = z
   .string()
-  .regex(DURATION, { error: 'write a number and a unit, such as 30 minutes, 4 hours or 2 days' })
+  .regex(new RegExp(`^(?=.*[1-9])${DURATION}`), {
+    error: ({ input }) =>
+      SecondsOrZero.safeParse(input).success ? 'write a duration longer than 0 s' : WRITE_DURATION,
+  })
   .transform(sumSeconds);
 
 /** For an option in seconds: a whole number, or a duration. Undefined for other text, and for more than `max`. */
 export function parseSecondsOption(text: string, max: number): number | undefined {
-  const seconds = /^\d+$/.test(text) ? Number(text) : Seconds.safeParse(text).data;
+  const seconds = /^\d+$/.test(text) ? Number(text) : SecondsOrZero.safeParse(text).data;
   return seconds !== undefined && seconds <= max ? seconds : undefined;
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { createTimeFormatter } from '../../src/core/report/period.ts';
-import { parseUserTime } from '../../src/core/time/parse-time.ts';
+import { parseExactTime, parseUserTime } from '../../src/core/time/parse-time.ts';
 import { parseSlot } from '../../src/features/shared/nodes.ts';
 import { formatPosition, formatTime } from '../../src/web/page/format.ts';
 
@@ -71,6 +71,11 @@ test('every printed time can be typed back in, also when the clocks go back', ()
       expect(new Date(parseSlot(printed, zone))).toEqual(instant);
       expect(parseUserTime(formatTime(time.toISOString()), zone)).toEqual({ instant });
       expect(parseUserTime(formatPosition(`${time.getTime()}123`, 'microseconds'), zone)).toEqual({ instant: time });
+      const utc = time.toISOString().replace('Z', '123Z');
+      for (const exact of [utc, formatPosition(`${time.getTime()}123`, 'microseconds')])
+        expect(parseExactTime(exact)).toEqual({ utc });
+      for (const zoned of [`${printed} (${zone})`, formatTime(time.toISOString())])
+        expect(parseExactTime(zoned)).toEqual({ utc: instant.toISOString().replace('.000', '') });
     }),
     {
       examples: [

@@ -1,8 +1,9 @@
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
+import { parseAmountOfTime, parseDuration } from '../../src/cli/durations.ts';
 import { formatMicrosAsSeconds } from '../../src/core/sets/positions.ts';
 import { formatMilliseconds, formatSeconds } from '../../src/features/shared/format.ts';
-import { BytesPerSecond, parseSecondsOption, Seconds } from '../../src/protocols/values.ts';
+import { BytesPerSecond, parseSecondsOption, Seconds, SecondsOrZero } from '../../src/protocols/values.ts';
 import { formatAge, formatDuration } from '../../src/web/page/format.ts';
 
 test.each([
@@ -23,12 +24,15 @@ test.each([
   expect(Seconds.parse(text)).toBe(seconds);
 });
 
-test.each(['', '4', '0s', '1M', '1 month', '1.500s', '1,5h', '0.0h', '-4h', 'h'])(
-  '"%s" is rejected as a duration',
-  (text) => {
-    expect(Seconds.safeParse(text).success).toBe(false);
-  },
-);
+test.each(['', '4', '1M', '1 month', '1.500s', '1,5h', '-4h', 'h'])('"%s" is rejected as a duration', (text) => {
+  expect(Seconds.safeParse(text).error?.message).toContain('write a number and a unit');
+});
+
+test.each(['0 s', '0s', '0.0h'])('"%s" is zero, and is refused as such where zero has no meaning', (text) => {
+  expect(SecondsOrZero.parse(text)).toBe(0);
+  expect(Seconds.safeParse(text).error?.message).toContain('longer than 0 s');
+  expect(() => parseDuration(text)).toThrow('longer than 0 s');
+});
 
 test.each([
   ['50 MB/s', 50e6],
@@ -43,18 +47,20 @@ test.each([
 
 test('every printed duration can be typed back in', () => {
   fc.assert(
-    fc.property(fc.integer({ min: 1 }), fc.integer({ min: 1, max: 120_000 }), (seconds, milliseconds) => {
-      expect(formatSeconds(Seconds.parse(formatSeconds(seconds)))).toBe(formatSeconds(seconds));
-      expect(Seconds.parse(formatAge(seconds))).toBeLessThanOrEqual(seconds);
+    fc.property(fc.nat(), fc.nat(120_000), (seconds, milliseconds) => {
+      expect(formatSeconds(SecondsOrZero.parse(formatSeconds(seconds)))).toBe(formatSeconds(seconds));
+      expect(SecondsOrZero.parse(formatAge(seconds))).toBeLessThanOrEqual(seconds);
       const exact = formatMicrosAsSeconds(BigInt(milliseconds) * 1000n);
       for (const printed of [formatMilliseconds(milliseconds), formatDuration(milliseconds / 1000), exact])
-        expect(Math.abs(Seconds.parse(printed) - milliseconds / 1000)).toBeLessThan(1);
+        expect(Math.abs(SecondsOrZero.parse(printed) - milliseconds / 1000)).toBeLessThan(1);
     }),
+    { examples: [[0, 0]] },
   );
 });
 
 test.each([
   ['0', 0],
+  ['0 s', 0],
   ['90', 90],
   ['1 min 30 s', 90],
   ['2h', undefined],
@@ -62,4 +68,13 @@ test.each([
   ['', undefined],
 ])('an option of at most 3600 seconds reads "%s" as %s', (text, seconds) => {
   expect(parseSecondsOption(text, 3600)).toBe(seconds);
+});
+
+test.each([
+  ['36', 36],
+  ['0.5', 0.5],
+  ['1 day 12 h', 36],
+  ['soon', Number.NaN],
+])('an option in hours reads "%s" as %s', (text, hours) => {
+  expect(parseAmountOfTime(text, 3600)).toBe(hours);
 });

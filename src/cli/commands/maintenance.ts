@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { MAX_MAINTENANCE_SECONDS } from '../../core/maintenance.ts';
 import {
   announceMaintenance,
@@ -7,9 +7,9 @@ import {
   type MaintenanceRequest,
 } from '../../features/backup/maintenance.ts';
 import { PageDeadline, readPageDeadlines } from '../../features/checks/page-deadlines.ts';
-import { Seconds } from '../../protocols/values.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
+import { parseDuration } from '../durations.ts';
 import { formatAnnouncedMaintenance, formatEndedMaintenance } from '../render/maintenance.ts';
 
 interface NodeFlags {
@@ -30,7 +30,7 @@ export function defineMaintenance(command: Command, act: HandlerFactory): void {
     .requiredOption('--reason <text>', 'what is done; `status` and the report show it')
     .addOption(
       new Option('--for <time>', `how long it lasts, such as 2h; at most ${MAX_MAINTENANCE_SECONDS / 3600} hours`)
-        .argParser(parseDuration)
+        .argParser((text) => parseDuration(text))
         .conflicts('until'),
     )
     .option('--until <time>', 'when it ends, such as 18:00 or 2026-11-21T08:00, by default in the config’s time zone')
@@ -41,12 +41,6 @@ export function defineMaintenance(command: Command, act: HandlerFactory): void {
     .argument('[node...]', 'default: all nodes')
     .option(...NODE_OPTION)
     .action(act<NodeFlags>(runEnd));
-}
-
-function parseDuration(text: string): number {
-  const seconds = Seconds.safeParse(text).data;
-  if (seconds === undefined) throw new InvalidArgumentError('write a number and a unit, such as 30m or 2h.');
-  return seconds;
 }
 
 async function runAnnounce(cli: CliContext, flags: Flags, args: readonly string[]): Promise<CommandResult> {

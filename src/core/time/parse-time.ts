@@ -29,6 +29,18 @@ export function parseUserTime(text: string, timeZone: string, after?: Date): Par
   return parseIsoTime(`${timeOfDay > now ? today : tomorrow} ${timeOfDay}`, zone);
 }
 
+/** Like `parseUserTime`, for a time that must have a time of day and a zone. Returns UTC, with every decimal as typed. */
+export function parseExactTime(text: string): { readonly utc: string } | { readonly wrong: string } {
+  const time = parseUserTime(text, 'UTC');
+  if ('wrong' in time) return time;
+  if (!/\d[T ]\d\d:/i.test(text)) return { wrong: 'it has no time of day' };
+  const elsewhere = parseUserTime(text, 'Etc/GMT-1');
+  if ('wrong' in elsewhere || elsewhere.instant.getTime() !== time.instant.getTime())
+    return { wrong: 'it has no time zone, such as Z or +01:00' };
+  const decimals = /[.,](\d+)/.exec(text)?.[1];
+  return { utc: `${time.instant.toISOString().slice(0, 19)}${decimals === undefined ? '' : `.${decimals}`}Z` };
+}
+
 /** Adds the UTC offset to a local time that occurs twice, so that `parseUserTime` accepts it. */
 export function disambiguateLocalTime(local: string, instant: Date, timeZone: string): string {
   if ('instant' in parseIsoTime(local, timeZone)) return local;

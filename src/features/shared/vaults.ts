@@ -1,7 +1,7 @@
 import type { VaultLocation } from '../../config/schema.ts';
 import { findSecretReferences, readSecret } from '../../config/secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { Instant } from '../../core/names.ts';
+import { parseExactTime } from '../../core/time/parse-time.ts';
 import { isSameVault, type Vault, type VaultJanitor } from '../../core/vault.ts';
 import { assertFolderStillMounted, openStore as openFolderStore, recordFolderMount } from '../../stores/folder/open.ts';
 import type { Store, StoreOpener, StoreSources } from '../../stores/kind.ts';
@@ -139,9 +139,13 @@ export function parseVaultLocation(text: string, cwd: string): VaultLocation {
     throw new UsageError(`"${text}" is not the address of a vault`, `Give ${ADDRESS_FORMS}.`);
   const location = { [name]: settings } as VaultLocation;
   const asOf = getBucketSettings(location)?.asOf;
-  if (asOf !== undefined && !Instant.safeParse(asOf).success)
-    throw new UsageError(`"${asOf}" is not a time in UTC`, 'Write it like asOf=2026-11-21T08:00:00Z.');
-  return location;
+  if (asOf === undefined) return location;
+  const time = parseExactTime(asOf);
+  if ('utc' in time) return withBucketSettings(location, { asOf: time.utc });
+  throw new UsageError(
+    `"${asOf}" is not a time with its zone: ${time.wrong}`,
+    'Write it like asOf=2026-11-21T08:00:00Z.',
+  );
 }
 
 /** The reverse of `parseVaultLocation`. Unlike `Vault.url`, it has the Region and the endpoint. */

@@ -85,5 +85,6 @@ test('a vault opened to show its contents at a past time refuses writes and dele
 test('a vault URL that asks for the vault as of a past time keeps that time when printed and parsed', () => {
   expect(locate(formatVaultLocation(locate(), String))).toEqual(locate());
   expect(locate(address.replace('asOf', 'as-of'))).toEqual(locate());
+  expect(locate('s3://second?asOf=2026-11-21 08:00 UTC').s3?.asOf).toBe('2026-11-21T08:00:00Z');
   expect(() => locate('s3://second?asOf=yesterday')).toThrow('"yesterday" is not a time');
 });

@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type ReplicaRequest, runReplica } from '../../../features/lightning/use-cases/replica.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { HandlerFactory } from '../../command.ts';
-import { parsePositive } from './options.ts';
+import { parseHours, parsePositive } from './options.ts';
 
 type PinsByNode = ReadonlyMap<string, readonly string[]>;
 
@@ -22,7 +22,7 @@ export function defineReplica(command: Command, act: HandlerFactory): void {
     )
     .option('--folder <path>', 'where the databases are stored', 'lightning-replica')
     .option('--compact-at <megabytes>', 'snapshot a node’s database after this much change', parsePositive, 256)
-    .option('--verify-every <hours>', 'how often to rebuild and check each database', parsePositive, 24)
+    .option('--verify-every <hours>', 'how often to rebuild and check each database', parseHours, 24)
     .option('--vault <url>', 'for a node without a second machine: each change waits until this vault has it, too')
     .option('--recipient <age1...>', 'with --vault: age public keys to encrypt the changes for')
     .option('--identity <file>', 'with --vault, on a new machine: the age identity that decrypts the vault')

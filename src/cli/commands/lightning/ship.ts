@@ -1,11 +1,11 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { ShipJson, toShipJson } from '../../../features/lightning/use-cases/json.ts';
 import { type ShipRequest, shipToVault } from '../../../features/lightning/use-cases/ship.ts';
-import { Seconds } from '../../../protocols/values.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { parseAmountOfTime } from '../../durations.ts';
 import { formatShipResult } from '../../render/lightning/results.ts';
-import { parsePositive } from './options.ts';
+import { parseHours } from './options.ts';
 
 export function defineShip(command: Command, act: HandlerFactory): void {
   command
@@ -15,7 +15,7 @@ export function defineShip(command: Command, act: HandlerFactory): void {
     .requiredOption('--recipient <age1...>', 'age public keys to encrypt the changes for')
     .option('--folder <path>', 'the replica’s folder', 'lightning-replica')
     .option('--every <seconds>', 'how often to copy new changes', parseIntervalSeconds, 60)
-    .option('--check-every <hours>', 'how often to verify the vault: new files, and some older ones', parsePositive, 24)
+    .option('--check-every <hours>', 'how often to verify the vault: new files, and some older ones', parseHours, 24)
     .option('--once', 'exit as soon as the vault has everything')
     .action(act(runShipToVault));
 }
@@ -27,7 +27,7 @@ async function runShipToVault(cli: CliContext, request: ShipRequest): Promise<Co
 }
 
 function parseIntervalSeconds(text: string): number {
-  const number = Seconds.safeParse(text).data ?? Number(text);
+  const number = parseAmountOfTime(text, 1);
   if (!(number >= 1 && number <= 86_400)) throw new InvalidArgumentError('it must be from 1 to 86400 seconds.');
   return number;
 }

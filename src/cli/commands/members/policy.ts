@@ -4,6 +4,7 @@ import { type MemberPolicy, MemberPolicyJson } from '../../../features/members/p
 import { buildMemberTemplate, type PolicyRequest } from '../../../features/members/policy/policy.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
+import { parseAmountOfTime } from '../../durations.ts';
 
 type Flags = Omit<PolicyRequest, 'kind'> & { readonly for: TemplateKind };
 
@@ -31,9 +32,13 @@ export const addTemplateOptions = (command: Command, bucketHelp: string): Comman
 
 export const addBucketOptions = (command: Command): Command =>
   command
-    .option('--object-lock-days <days>', 'lock delivered files for this many days, in governance mode', Number)
+    .option('--object-lock-days <days>', 'lock delivered files for this many days, in governance mode', (text) =>
+      parseAmountOfTime(text, 86_400),
+    )
     .option('--alarm <to>', 'notify this email address or SNS topic ARN when deliveries stop')
-    .option('--alarm-hours <hours>', 'with --alarm: after this many hours without a delivery; default: 36', Number)
+    .option('--alarm-hours <hours>', 'with --alarm: after this many hours without a delivery; default: 36', (text) =>
+      parseAmountOfTime(text, 3600),
+    )
     .option('--grant-reads', 'allow the operator to read delivered files, to verify that they have not changed');
 
 async function runPrintPolicyTemplate(cli: CliContext, { for: kind, ...flags }: Flags): Promise<CommandResult> {

@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { isChainNode } from '../../../config/order.ts';
 import { CHAIN_HAZARDS } from '../../../core/restore/chain-plan.ts';
 import { ACCEPTABLE_HAZARDS } from '../../../core/restore/objections.ts';
@@ -22,9 +22,10 @@ import type { FenceConfirmation } from '../../../features/restore/shared/fence-s
 import { assertNewestSignerKnown } from '../../../features/restore/shared/unknown-signer.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
-import { Seconds } from '../../../protocols/values.ts';
+import { Seconds, SecondsOrZero } from '../../../protocols/values.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
+import { parseDuration } from '../../durations.ts';
 import { JOBS_OPTION } from '../../options.ts';
 import { openRestoreProgress } from '../../render/restore/apply-progress.ts';
 import { formatDryRun } from '../../render/restore/dry-run.ts';
@@ -35,6 +36,8 @@ import type { FenceFlags } from './fence-options.ts';
 import { addFenceOptions, toFenceConfirmation } from './fence-options.ts';
 import { addChoiceOptions } from './plan.ts';
 import { parseTolerance, TOLERANCE_OPTION } from './tolerance-option.ts';
+
+const MAX_WAIT_SECONDS = 7 * 86_400;
 
 interface RunFlags extends Omit<RestorePlanRequest, 'accept'>, VaultAccess, FenceFlags {
   readonly accept?: string[];
@@ -73,24 +76,19 @@ export function defineRun(command: Command, act: HandlerFactory): void {
     .option(...JOBS_OPTION)
     .option('--done <step...>', 'confirm that you have done these steps, where no check can tell')
     .option('--skip <step...>', 'skip these steps; refused for a step that prevents a fork')
-    .option('--timeout <time>', 'how long to wait for one command, or for the node; default: 30 minutes', parseTimeout)
+    .option('--timeout <time>', 'how long to wait for one command, or for the node; default: 30 minutes', (text) =>
+      parseDuration(text, Seconds, MAX_WAIT_SECONDS),
+    )
     .addOption(
       new Option('--stay <time>', 'how long the node must stay up to count as recovered; default: 10 seconds')
         .env('LEDGERHOLD_STAY')
-        .argParser((text) => (/^0s?$/.test(text) ? 0 : parseTimeout(text))),
+        .argParser((text) => (text === '0' ? 0 : parseDuration(text, SecondsOrZero, MAX_WAIT_SECONDS))),
     )
     .option(...TOLERANCE_OPTION)
     .option('--take-over', 'continue a recovery whose process on another machine has ended')
     .option('--workflow', 'on AWS: run it in the recovery workflow, or follow the execution that runs it')
     .option('--abandon', 'give up the unfinished recovery; changes no node')
     .action(act<RunFlags>(runRestore));
-}
-
-function parseTimeout(text: string): number {
-  const seconds = Seconds.safeParse(text).data;
-  if (seconds === undefined || seconds > 7 * 86_400)
-    throw new InvalidArgumentError('write a time of at most 7 days, such as 90s or "2 hours".');
-  return seconds;
 }
 
 export async function runRestore(

@@ -1,5 +1,5 @@
 import { UsageError } from '../../../features/shared/usage-error.ts';
-import { Seconds } from '../../../protocols/values.ts';
+import { SecondsOrZero } from '../../../protocols/values.ts';
 
 export const TOLERANCE_OPTION = [
   '--tolerance <duration>',
@@ -9,7 +9,7 @@ export const TOLERANCE_OPTION = [
 /** Parses a duration such as `90 seconds` into seconds. */
 export function parseTolerance(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
-  const seconds = Seconds.safeParse(text);
+  const seconds = SecondsOrZero.safeParse(text);
   if (seconds.success) return seconds.data;
   throw new UsageError(`--tolerance ${text} is not a duration`, 'Write a number and a unit, such as 90 seconds.');
 }

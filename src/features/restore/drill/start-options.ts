@@ -1,4 +1,4 @@
-import { Seconds } from '../../../protocols/values.ts';
+import { SecondsOrZero } from '../../../protocols/values.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { StartOptions } from './start-node.ts';
@@ -33,7 +33,7 @@ export function resolveStartOptions(
       'Write it as http://127.0.0.1:7000/health.',
     );
   }
-  const seconds = Seconds.safeParse(stay ?? '60 seconds');
+  const seconds = SecondsOrZero.safeParse(stay ?? '60 seconds');
   if (!seconds.success) throw new UsageError(`--stay ${stay} is not a duration`, 'Write it as 90 seconds.');
   // Throws for an invalid config: its secrets are unknown then, so `childEnv` would pass them to the command.
   ctx.findConfig();

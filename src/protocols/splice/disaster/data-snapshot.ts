@@ -1,5 +1,6 @@
 import { toInstant } from '../../../core/names.ts';
 import { findParticipantId } from '../../../core/sets/absent-identities.ts';
+import { parseExactTime } from '../../../core/time/parse-time.ts';
 import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../ledger-command.ts';
 import { ForeignParticipant } from '../identities-errors.ts';
 import type { SpliceNode } from '../schema.ts';
@@ -20,7 +21,11 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
   summary:
     'before Splice 0.6.2, if the network is lost: store the validator’s state as of the time the network restarts from',
   options: [
-    { flags: '--at <time>', about: 'the time that the super validators have confirmed, in UTC', isRequired: true },
+    {
+      flags: '--at <time>',
+      about: 'the time that the super validators have confirmed, with its zone',
+      isRequired: true,
+    },
     {
       flags: '--force',
       about: 'take the state even if it is not final at that time; use it if the super validators say so',
@@ -32,7 +37,7 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
   ],
   run: async (node, ports) => {
     const { options, records, now, person } = ports;
-    const confirmed = validatePastUtcTimestamp(String(options['at']), now());
+    const confirmed = parseConfirmedTime(String(options['at']), now());
     const migrationId = parseMigrationId(options['migrationId']);
     const health = await checkParticipantReachedConfirmedTime(confirmed, ports);
     if (health.status === 'behind') ports.warn(health.seen);
@@ -88,16 +93,13 @@ function formatSnapshotSummary(record: SnapshotRecord, { formatCommand }: Ledger
   ];
 }
 
-/** The time is passed on exactly as typed, because the super validators specify it down to nanoseconds. */
-const UTC_TIME_PATTERN = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?Z$/;
-
-function validatePastUtcTimestamp(text: string, now: Date): string {
-  const time = UTC_TIME_PATTERN.test(text) ? new Date(text.replace(/(\.\d{3})\d+/, '$1')) : undefined;
-  if (time === undefined) throw new TimeRefused(text, 'it is not a time in UTC with seconds and Z');
-  const isReal = !Number.isNaN(time.getTime()) && time.toISOString().startsWith(text.slice(0, 19));
-  if (!isReal) throw new TimeRefused(text, 'there is no such time');
-  if (time > now) throw new TimeRefused(text, 'it is in the future');
-  return text;
+/** Keeps the decimals, because the super validators specify the time down to nanoseconds. */
+function parseConfirmedTime(text: string, now: Date): string {
+  const time = parseExactTime(text);
+  if ('wrong' in time) throw new TimeRefused(text, time.wrong);
+  if (/\.\d{10}/.test(time.utc)) throw new TimeRefused(text, 'it has more than nine decimals');
+  if (new Date(time.utc) > now) throw new TimeRefused(text, 'it is in the future');
+  return time.utc;
 }
 
 function parseMigrationId(optionValue: LedgerCommandOptions[string]): string | undefined {

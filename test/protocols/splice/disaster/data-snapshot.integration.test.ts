@@ -180,16 +180,27 @@ describe('splice data-snapshot', () => {
   });
 
   test.each([
-    '2026-12-23',
-    '2026-12-23T19:12:02',
-    '2026-12-23T19:12:02+01:00',
-    '2026-02-30T00:00:00Z',
-    '2027-01-01T00:00:00Z',
-    '',
-  ])('exporting a Splice validator’s state as of %j is refused before any request', async (at) => {
+    ['2026-12-23T19:12:02.123456789Z', '2026-12-23T19:12:02.123456789Z'],
+    ['2026-12-23 19:12:02.123456 UTC', '2026-12-23T19:12:02.123456Z'],
+    ['2026-12-23T20:12:02+01:00', AT],
+  ])('`splice data-snapshot` reads %j as %s', async (at, confirmed) => {
+    await using validator = await startSpliceValidator();
+    expect((await verb.run(nodeAt(validator), fixture.ports({ at }))).data).toMatchObject({ confirmed });
+  });
+
+  test.each([
+    ['2026-12-23 UTC', 'no time of day'],
+    ['2026-12-23T19:12:02', 'no time zone'],
+    ['2 h ago', 'not a date or time'],
+    ['2026-12-23T19:12:02.1234567891Z', 'nine decimals'],
+    ['2026-02-30T00:00:00Z', 'there is no'],
+    ['2027-01-01T00:00:00Z', 'in the future'],
+    ['', 'not a date or time'],
+  ])('exporting a Splice validator’s state as of %j is refused before any request', async (at, cause) => {
     await using validator = await startSpliceValidator();
     expect(await captureRejection(verb.run(nodeAt(validator), fixture.ports({ at })))).toMatchObject({
       name: 'TimeRefused',
+      message: expect.stringContaining(cause),
     });
     expect(validator.asked).toEqual([]);
   });
