@@ -140,6 +140,27 @@ describe('a Canton node’s ledger position', () => {
     expect(read('sequencer', { ...sequencer, ...blocks, ...facts })).toMatchObject({ status: 'known', counters });
   });
 
+  // Without its watermark, a sequencer's newest block would count as delivered, although it may not be.
+  test.each([
+    ['participant', 'common_sequenced_events', 'ts'],
+    ['mediator', 'common_sequenced_events', 'ts'],
+    ['sequencer', 'seq_block_height', 'latest_event_ts'],
+    ['sequencer', 'sequencer_watermarks', 'watermark_ts'],
+  ] as const)(
+    'a Canton %s’s ledger position is unknown without the table %s or its column %s',
+    (role, table, column) => {
+      const facts = loadRecordedFacts('a')[role];
+      expect(read(role, { ...facts, [table]: [] })).toEqual({
+        status: 'unknown',
+        reason: `no schema has a table ${table}`,
+      });
+      expect(read(role, { ...facts, [table]: [{ schema: 'public', status: 'no-such-column', column }] })).toEqual({
+        status: 'unknown',
+        reason: `table public.${table} has no column ${column}`,
+      });
+    },
+  );
+
   test('how far a Canton dump got in the ledger is unknown if its network’s id is missing or listed twice', () => {
     const strings = (...ids: string[]) => buildRows(...ids.map((id) => ({ id, string: 'sync::1220ab::35-0' })));
     const events = buildRows({ physical_synchronizer_idx: '2', ts: '5' }, { physical_synchronizer_idx: '3', ts: '6' });
