@@ -342,6 +342,16 @@ describe('copying a file to a member’s bucket', () => {
     ]);
   });
 
+  test.each<[string, Fault]>([
+    ['the start of the upload is throttled', { status: 503, code: 'SlowDown' }],
+    ['the connection drops at the start of the upload', 'drop'],
+  ])('a server-side copy is retried if %s', async (_, fault) => {
+    fixture.fake.plan('CreateMultipartUpload', fault, 2);
+    expect(await put(fixture.copying)).toMatchObject({ outcome: 'written' });
+    expect(fixture.seen('CreateMultipartUpload')).toHaveLength(3);
+    expect(fixture.held(KEY)).toEqual(body);
+  });
+
   test('a multipart copy retries its parts after dropped connections', async () => {
     layLarge();
     fixture.fake.plan('UploadPartCopy', 'drop', 10);
