@@ -13,6 +13,7 @@ export const createBaseContext = (cli: CliContext): BaseContext => ({
   actor: readUserName(),
   stack: cli.flags.stack,
   clock: cli.clock,
+  convertFileTime: cli.convertFileTime,
   signal: cli.signal,
   childEnv: cli.env,
   report: createReporter(cli),

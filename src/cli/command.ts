@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type * as z from 'zod';
-import type { Clock } from '../core/ports.ts';
+import type { Clock, ConvertFileTime } from '../core/ports.ts';
 import type { Ask } from '../features/setup/discover/discovery.ts';
 import type { ExitCode } from './exit-codes.ts';
 import type { RenderAdvice } from './render/advice.ts';
@@ -12,6 +12,7 @@ export interface CliContext {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
+  readonly convertFileTime?: ConvertFileTime | undefined;
   /** Aborts on Ctrl-C or SIGTERM. The command then stops its work cleanly and rejects. */
   readonly signal: AbortSignal;
   /** Writes a line of progress to stderr, except with `--quiet`. */

@@ -1,5 +1,5 @@
 import { type Command, CommanderError } from 'commander';
-import type { Clock } from '../core/ports.ts';
+import type { Clock, ConvertFileTime } from '../core/ports.ts';
 import { Interrupted, type TerminationSignal } from '../features/shared/interrupted.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, GlobalFlags } from './command.ts';
@@ -13,6 +13,7 @@ export interface CliDeps extends Streams {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
+  readonly convertFileTime?: ConvertFileTime | undefined;
   /** Absent unless a person is at a terminal. */
   createAsk?(signal: AbortSignal): NonNullable<CliContext['ask']>;
   /** Sees a command's result before it is printed. */
@@ -110,11 +111,11 @@ function toReportedError(error: unknown, parser: Command, signal: AbortSignal): 
 }
 
 function createCliContext(
-  { cwd, env, clock, stdout, stderr, log = {} }: CliDeps,
+  { cwd, env, clock, convertFileTime, stdout, stderr, log = {} }: CliDeps,
   flags: GlobalFlags,
   signal: AbortSignal,
 ): CliContext {
   const { note, warn, redraw, progress, renderAdvice } = createScreen({ stdout, stderr, env, log }, flags);
   const setLogFormat: CliContext['setLogFormat'] = (format) => void (log.format = format);
-  return { flags, cwd, env, clock, signal, note, warn, setLogFormat, redraw, progress, renderAdvice };
+  return { flags, cwd, env, clock, convertFileTime, signal, note, warn, setLogFormat, redraw, progress, renderAdvice };
 }

@@ -10,6 +10,9 @@ export interface Clock {
   now(): Date;
 }
 
+/** Converts a file's date to the time that a `Clock` showed then. Only a clock that is not the system's needs one. */
+export type ConvertFileTime = (fileTime: Date) => Date;
+
 /** Structured fields of a log line. Only names and numbers, never captured data. */
 export type LogFields = Readonly<Record<string, string | number | boolean>>;
 

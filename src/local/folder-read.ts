@@ -69,7 +69,7 @@ export async function statObject(tree: FolderTree, key: string): Promise<StoredO
 async function statFile(tree: FolderTree, path: string, key: string): Promise<StoredObject | undefined> {
   const stats = await ignoreMissing(tree.root, lstat(path));
   const file = stats === undefined ? undefined : getStatsIfRegularFile(path, stats);
-  return file === undefined ? undefined : { key, size: file.size, modifiedAt: file.mtime };
+  return file === undefined ? undefined : { key, size: file.size, modifiedAt: tree.convertFileTime(file.mtime) };
 }
 
 /** An object, or the key of a file or folder (ending in `/`) that has not been read yet. */
@@ -92,7 +92,8 @@ export async function* listObjects(tree: FolderTree, prefix: string, startAfter 
   const readEntry = async (entry: Entry, info: PathInfo | undefined) => {
     if (typeof entry !== 'string') return entry;
     if (Array.isArray(info)) return toSortedKeys(entry, info).filter(isWanted);
-    if (info !== undefined) return { key: entry, size: info.size, modifiedAt: new Date(info.time) };
+    if (info !== undefined)
+      return { key: entry, size: info.size, modifiedAt: tree.convertFileTime(new Date(info.time)) };
     return entry.endsWith('/') ? listFolder(entry) : statFile(tree, join(tree.root, entry), entry);
   };
   const readPart = async (part: readonly Entry[]) => {

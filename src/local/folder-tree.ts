@@ -1,6 +1,7 @@
 import type { Stats } from 'node:fs';
 import { lstat, mkdir, realpath } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import type { ConvertFileTime } from '../core/ports.ts';
 import { syncFolder } from '../io/system/replace-file.ts';
 import { assertValidKey, InvalidKey, UNFINISHED } from '../vault/keys.ts';
 import {
@@ -28,15 +29,21 @@ export interface FolderTree {
   real: string | undefined;
   /** Rejects if the vault root must not be used. Called whenever no folder below it is known to exist. */
   readonly guard: () => Promise<void>;
+  readonly convertFileTime: ConvertFileTime;
 }
 
-export const createFolderTree = (path: string, assertRootUsable: FolderTree['guard'] = async () => {}): FolderTree => ({
+export const createFolderTree = (
+  path: string,
+  assertRootUsable: FolderTree['guard'] = async () => {},
+  convertFileTime: ConvertFileTime = (time) => time,
+): FolderTree => ({
   root: resolve(path),
   settled: new Set(),
   syncs: new Map(),
   lookups: new Map(),
   real: undefined,
   guard: assertRootUsable,
+  convertFileTime,
 });
 
 /** The path of `key`; undefined if its folder does not exist. */

@@ -1,6 +1,7 @@
 import { lstat, readdir, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type { ConvertFileTime } from '../core/ports.ts';
 import { KeyTaken, type Vault, type VaultJanitor, VaultUnavailable } from '../core/vault.ts';
 import { toByteStream } from '../io/chunks.ts';
 import { readSmallObject } from '../vault/get-small.ts';
@@ -25,8 +26,11 @@ import { RESERVE } from './reserve.ts';
  * Once the folder had content, calls reject with `VaultUnavailable` while all of that is gone, as under a bare mount
  * point. Vaults that share `seenNames` share that knowledge.
  */
-export const createFolderVault = (path: string, seenNames = new Set<string>()): Vault =>
-  createTreeVault(createFolderTree(path, () => assertFolderNotVanished(path, seenNames)));
+export const createFolderVault = (
+  path: string,
+  seenNames = new Set<string>(),
+  convertFileTime?: ConvertFileTime,
+): Vault => createTreeVault(createFolderTree(path, () => assertFolderNotVanished(path, seenNames), convertFileTime));
 
 async function assertFolderNotVanished(path: string, seenNames: Set<string>): Promise<void> {
   // Taken first: a concurrent write may add a name that is newer than the listing.
@@ -59,8 +63,8 @@ export function createTreeVault(tree: FolderTree): Vault {
 }
 
 /** Provides the delete operations for a folder vault. */
-export function createFolderJanitor(path: string): VaultJanitor {
-  const tree = createFolderTree(path);
+export function createFolderJanitor(path: string, convertFileTime?: ConvertFileTime): VaultJanitor {
+  const tree = createFolderTree(path, undefined, convertFileTime);
   return {
     remove: (key) => removeObject(tree, key),
     sweepUnfinished: (before) => removeAbandonedTempFiles(tree, before),
@@ -87,7 +91,7 @@ export async function removeAbandonedTempFiles(tree: FolderTree, modifiedBefore:
     const path = join(folder, name);
     // An active writer updates its file with every block, so an old file is abandoned.
     const stats = await ignoreMissing(tree.root, lstat(path));
-    if (stats === undefined || stats.mtime >= modifiedBefore) continue;
+    if (stats === undefined || tree.convertFileTime(stats.mtime) >= modifiedBefore) continue;
     await ignoreMissing(tree.root, unlink(path));
     swept += 1;
   }

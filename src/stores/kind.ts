@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { ConvertFileTime } from '../core/ports.ts';
 import type { Vault, VaultJanitor } from '../core/vault.ts';
 import type { Secret } from '../protocols/values.ts';
 
@@ -21,6 +22,7 @@ export interface VaultKind<Settings> {
 export interface StoreSources {
   readonly path: (path: string) => string;
   readonly readSecret: (secret: Secret) => Promise<string>;
+  readonly convertFileTime?: ConvertFileTime | undefined;
 }
 
 /** What `openStore` in a kind's `open.ts` returns. Opening makes no request, and reads no secret. */

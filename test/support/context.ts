@@ -10,6 +10,7 @@ import {
   type VaultAccess,
   type VaultContext,
 } from '../../src/features/shared/context.ts';
+import { readTestTime, toTestTime } from './clock.ts';
 
 export interface TestContextOptions extends Partial<Pick<BaseContext, 'clock' | 'signal'>> {
   /** Has ledgerhold.yaml, if the context needs one. Paths of requests start here. */
@@ -19,10 +20,6 @@ export interface TestContextOptions extends Partial<Pick<BaseContext, 'clock' | 
   readonly events?: ProgressEvent[];
 }
 
-/** Set by jest.config.js for the unit tests. Other tests share the real time with servers and child processes. */
-const { FIXED_TIME } = globalThis as { FIXED_TIME?: string };
-const readDefaultTime = (): Date => new Date(FIXED_TIME ?? Date.now());
-
 /** A context as a caller other than the command line would build it. */
 export const createTestContext = ({
   cwd,
@@ -31,8 +28,8 @@ export const createTestContext = ({
   ...ports
 }: TestContextOptions): BaseContext => ({
   actor: 'tester',
-  clock: ports.clock ?? { now: readDefaultTime },
-  ...(FIXED_TIME !== undefined && { readFileTime: async () => readDefaultTime() }),
+  clock: ports.clock ?? { now: readTestTime },
+  convertFileTime: toTestTime,
   signal: ports.signal ?? new AbortController().signal,
   childEnv: env,
   report: (event) => void events.push(event),

@@ -27,8 +27,8 @@ export async function listConfiguredCheckedNodes(
   watchedSince: Date | undefined,
   queued?: ReadonlyMap<string, Date>,
 ): Promise<CheckedNode[]> {
-  const { config, readFileTime = async (path) => (await stat(path)).mtime } = ctx;
-  const since = watchedSince ?? (await readFileTime(ctx.resolvePath(ctx.configFile)));
+  const { config, convertFileTime = (time) => time } = ctx;
+  const since = watchedSince ?? convertFileTime((await stat(ctx.resolvePath(ctx.configFile))).mtime);
   const deployed =
     config.aws === undefined
       ? []

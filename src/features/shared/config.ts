@@ -9,7 +9,7 @@ import type { SecretSources } from '../../config/secrets.ts';
 import { defineError, getErrorCode } from '../../core/errors.ts';
 import { MAX_CONFIG_BYTES } from '../../core/input-limits.ts';
 import { formatSuggestion } from '../../core/nearest.ts';
-import type { Encryption, Signer } from '../../core/ports.ts';
+import type { ConvertFileTime, Encryption, Signer } from '../../core/ports.ts';
 import { FileTooLarge } from '../../io/file-errors.ts';
 import { noEncryption } from '../../io/no-encryption.ts';
 import { readTextFile } from '../../io/text-file.ts';
@@ -25,6 +25,8 @@ export interface LoadedConfig {
   /** Makes a path of the config absolute. Relative paths start at its folder, or with a stack at the working one. */
   readonly path: (path: string) => string;
   readonly secrets: SecretSources;
+  /** For the config's folder vaults. `createContext` sets it. */
+  readonly convertFileTime?: ConvertFileTime | undefined;
 }
 
 /** How a message names the config. The file of a stack's config is a fetched copy, which nobody should edit. */

@@ -1,5 +1,5 @@
 import { omitSecretVariables } from '../../config/secrets.ts';
-import type { Clock, Decryption } from '../../core/ports.ts';
+import type { Clock, ConvertFileTime, Decryption } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { LoadedConfig } from './config.ts';
 import type { DatabaseAccess } from './database-access.ts';
@@ -46,8 +46,7 @@ export interface BaseContext {
   /** Present only in the Lambda of the recovery workflow. */
   readonly invocation?: Invocation | undefined;
   readonly clock: Clock;
-  /** When a file was last changed, by `clock`. Default: the file system's date. */
-  readonly readFileTime?: (path: string) => Promise<Date>;
+  readonly convertFileTime?: ConvertFileTime | undefined;
   /** When it aborts, the use case stops its work cleanly and rejects. */
   readonly signal: AbortSignal;
   /** The environment for child processes, without the config's secrets. */
@@ -79,7 +78,8 @@ export interface VaultContext extends BaseContext {
 /** For use cases that need the config. */
 export interface Context extends VaultContext, LoadedConfig {}
 
-export function createContext(base: BaseContext, loaded: LoadedConfig, access: VaultAccess = {}): Context {
+export function createContext(base: BaseContext, given: LoadedConfig, access: VaultAccess = {}): Context {
+  const loaded = { ...given, convertFileTime: base.convertFileTime };
   const childEnv = omitSecretVariables(base.childEnv, loaded.config);
   const { config } = loaded;
   if (config.rehearsal !== true) return { ...createVaultContext(base, access, () => loaded), ...loaded, childEnv };

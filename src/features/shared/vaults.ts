@@ -13,10 +13,11 @@ import { resolveUserPath } from './paths.ts';
 import { UsageError } from './usage-error.ts';
 
 /** Resolves the paths and secrets of a location. One that was read from an address has no secrets. */
-export type VaultSources = Pick<LoadedConfig, 'path'> & Partial<Pick<LoadedConfig, 'secrets'>>;
+export type VaultSources = Pick<LoadedConfig, 'path'> & Partial<Pick<LoadedConfig, 'secrets' | 'convertFileTime'>>;
 
-export const toStoreSources = ({ path, secrets }: VaultSources): StoreSources => ({
+export const toStoreSources = ({ path, secrets, convertFileTime }: VaultSources): StoreSources => ({
   path,
+  convertFileTime,
   readSecret: (secret) =>
     secrets === undefined ? Promise.reject(new Error('credentials need a config')) : readSecret(secret, secrets),
 });
@@ -70,7 +71,7 @@ export async function assertDiskStillMounted(
   if (folder !== undefined) await assertFolderStillMounted(folder, toAbsolutePath);
 }
 
-interface AddressContext {
+interface AddressContext extends Pick<VaultSources, 'convertFileTime'> {
   readonly findConfig?: () => LoadedConfig | undefined;
   readonly resolvePath: (path: string) => string;
 }
@@ -78,7 +79,7 @@ interface AddressContext {
 /** Opens the vault at an address. If the config has credentials for it, and this machine has their secrets, uses them. */
 export async function openVaultAt(ctx: AddressContext, address: string): Promise<Vault> {
   const location = parseVaultLocation(address, ctx.resolvePath('.'));
-  const named = await openVault(location, { path: (path) => path });
+  const named = await openVault(location, { path: (path) => path, convertFileTime: ctx.convertFileTime });
   const loaded = location.folder === undefined ? findValidConfig(ctx) : undefined;
   if (loaded === undefined) return named;
   for (const each of [loaded.config.vault, loaded.config.secondVault]) {
@@ -101,7 +102,8 @@ export function findValidConfig({ findConfig }: AddressContext): LoadedConfig | 
   }
 }
 
-interface PlanVaultContext extends Required<AddressContext> {
+interface PlanVaultContext extends AddressContext {
+  readonly findConfig: () => LoadedConfig | undefined;
   readonly watchVault?: (vault: Vault) => Vault;
   readonly access: { readonly vault?: string };
 }

@@ -15,14 +15,14 @@ type ToAbsolutePath = StoreSources['path'];
  */
 const seenByCommand = new WeakMap<ToAbsolutePath, Map<string, Set<string>>>();
 
-export const openStore: StoreOpener<string> = (folder, { path: toAbsolutePath }) => {
+export const openStore: StoreOpener<string> = (folder, { path: toAbsolutePath, convertFileTime }) => {
   const path = toAbsolutePath(folder);
   const seenByPath = seenByCommand.get(toAbsolutePath) ?? new Map<string, Set<string>>();
   const seenNames = seenByPath.get(path) ?? new Set<string>();
   seenByCommand.set(toAbsolutePath, seenByPath.set(path, seenNames));
   return {
-    vault: withResumedReads(createFolderVault(path, seenNames)),
-    janitor: createFolderJanitor(path),
+    vault: withResumedReads(createFolderVault(path, seenNames, convertFileTime)),
+    janitor: createFolderJanitor(path, convertFileTime),
     probe: () => probeFolder(folder, toAbsolutePath),
   };
 };

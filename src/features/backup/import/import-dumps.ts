@@ -68,12 +68,13 @@ export async function importDumps(ctx: Context, request: ImportDumpsRequest): Pr
 
 /** Rejects dumps older than the vault's newest set. Ignores identities: an import fetches them, so they are newer. */
 async function assertNoNewerSet(
-  { config, path, secrets, clock }: Context,
+  ctx: Context,
   node: string,
   dumps: ReadonlyMap<string, DatedDump>,
   oldestAt: string,
 ): Promise<void> {
-  const vault = await openWritableVault(config.vault, { path, secrets });
+  const { config, clock } = ctx;
+  const vault = await openWritableVault(config.vault, ctx);
   const { capturedAt, last } = await readNodeBackupStatus(vault, node, clock.now());
   const newestAt = [...dumps.keys()]
     .flatMap((component) => capturedAt[component] ?? [])
