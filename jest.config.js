@@ -31,7 +31,12 @@ const shared = {
     '^\\.\\./locales/index\\.js$': '<rootDir>/test/runner/no-locales.js',
   },
   clearMocks: true,
+  // See test/support/clock.ts.
+  globals: { TEST_CLOCK: 'running' },
 };
+
+// Real servers and the built program have their own clocks.
+const inRealTime = { ...shared, globals: { TEST_CLOCK: 'real' } };
 
 export default {
   projects: [
@@ -39,31 +44,30 @@ export default {
     {
       ...shared,
       displayName: 'unit',
-      // The default clock of `createTestContext`, and the date of the files that its use cases read.
-      globals: { FIXED_TIME: '2026-12-30T12:00:00Z' },
+      globals: { TEST_CLOCK: 'stopped' },
       testMatch: ['<rootDir>/test/**/*.test.ts'],
       testPathIgnorePatterns: ['\\.(smoke|integration|slow|model|long|live)\\.test\\.ts$'],
     },
     // The main paths through the whole product, with only what npm installs. `npm test` runs them with the unit tests.
     { ...shared, displayName: 'smoke', testMatch: ['<rootDir>/test/**/*.smoke.test.ts'] },
     // With what a unit test may not use, against mocks. Also a file that computes for more than about four seconds.
-    { ...shared, displayName: 'integration', testMatch: ['<rootDir>/test/**/*.integration.test.ts'] },
+    { ...inRealTime, displayName: 'integration', testMatch: ['<rootDir>/test/**/*.integration.test.ts'] },
     // Against real PostgreSQL, S3, geth and AWS emulators, or with the built CLI. The tests of a file run in order.
     {
-      ...shared,
+      ...inRealTime,
       displayName: 'slow',
       testMatch: ['<rootDir>/test/**/*.slow.test.ts'],
     },
     // Seeded runs, by the thousand in virtual time and some dozens over real stores: they compute for the most part.
     {
-      ...shared,
+      ...inRealTime,
       displayName: 'model',
       testMatch: ['<rootDir>/test/**/*.model.test.ts'],
     },
     // The benchmarks, at a tiny size, and whole files that repeat what the gate shows. Only `npm run test:long` runs them.
-    { ...shared, displayName: 'long', testMatch: ['<rootDir>/test/**/*.long.test.ts'] },
+    { ...inRealTime, displayName: 'long', testMatch: ['<rootDir>/test/**/*.long.test.ts'] },
     // The stories of test/stories on real nodes, which the user names in the environment. Not part of the gate.
-    { ...shared, displayName: 'live', testMatch: ['<rootDir>/test/**/*.live.test.ts'] },
+    { ...inRealTime, displayName: 'live', testMatch: ['<rootDir>/test/**/*.live.test.ts'] },
   ],
   showSeed: true,
   testSequencer: '<rootDir>/test/runner/sequencer.js',

@@ -41,6 +41,7 @@ import { createLoopbackCertificate } from '../support/certificate.ts';
 import { buildToyChain } from '../support/chain/toy-chain.ts';
 import { buildBranch } from '../support/chain/toy-network.ts';
 import { runCli } from '../support/cli/cli.ts';
+import { useRealTime } from '../support/clock.ts';
 import { type Deployment, deploy } from '../support/deployment/deployment.ts';
 import { listDenials } from '../support/deployment/policies.ts';
 import { createDeletionHandlers } from '../support/drills/deletions.ts';
@@ -48,6 +49,9 @@ import { serveTls } from '../support/loopback.ts';
 import { buildApiEvent } from '../support/members/api-event.ts';
 import { password, startNodeWithAllKeys } from '../support/multichain.ts';
 import { buildSvIdentities } from '../support/sets/sv-identities.ts';
+
+// The Lambda handlers read the system's clock.
+useRealTime();
 
 // Every Lambda of a deployment with all features runs with its own bundle, environment and role. IAM's rules then judge
 // each request that it has made.

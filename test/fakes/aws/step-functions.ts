@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { readTestTime } from '../../support/clock.ts';
 import { readRequestBody } from '../../support/loopback.ts';
 
 export type SfnFault = { readonly status: number; readonly type: string } | 'drop' | 'drop after';
@@ -161,7 +162,7 @@ const OPERATIONS: Readonly<Record<string, (body: Body, fixture: ServiceState) =>
 };
 
 function createExecution(arn: string, name: string, input: string): Stored {
-  const start = Math.floor(Date.now() / 1000);
+  const start = Math.floor(readTestTime().getTime() / 1000);
   const events: Body[] = [];
   const add = (type: string, details: Body = {}) =>
     events.push({ id: events.length + 1, previousEventId: events.length, timestamp: start, type, ...details });

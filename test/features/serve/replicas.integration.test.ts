@@ -11,6 +11,7 @@ import type { Notification } from '../../../src/features/serve/alarm-board.ts';
 import { refreshAlarms } from '../../../src/features/serve/monitor.ts';
 import { prepareServe } from '../../../src/features/serve/ports.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
+import { readTestTime } from '../../support/clock.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
@@ -39,7 +40,7 @@ notify: { command: [tee, -a, notices] }
   const spool = Spool.open(getSpoolFolder(folder, 'alice'));
   const signal = AbortSignal.any([]);
   try {
-    let now = Date.now();
+    let now = readTestTime().getTime();
     const { ports } = await prepareServe(await loadTestContext({ cwd, signal, clock: { now: () => new Date(now) } }));
     const notices = async (): Promise<Notification[]> => {
       now += 60_000;

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ExitCode } from '../../../src/cli/exit-codes.ts';
 import { type CliDeps, runCommandLine } from '../../../src/cli/run.ts';
 import type { TerminationSignal } from '../../../src/features/shared/interrupted.ts';
+import { readTestTime, toTestTime } from '../clock.ts';
 import { assertMatchesSchema } from '../json-result.ts';
 import { assertAdviceNamesStack } from './stack-advice.ts';
 
@@ -16,6 +17,7 @@ export interface CliResult {
 export interface CliOptions {
   readonly cwd: string;
   readonly env?: Readonly<Record<string, string | undefined>>;
+  /** Default: `readTestTime`. The dates of files follow that clock in any case. */
   readonly now?: () => Date;
   /** Is handed what sends a signal to the command line. */
   readonly onStart?: (send: (signal: TerminationSignal) => void) => void;
@@ -54,7 +56,8 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
     version: '0.0.0-test',
     cwd: options.cwd,
     env: options.env ?? process.env,
-    clock: { now: options.now ?? (() => new Date()) },
+    clock: { now: options.now ?? readTestTime },
+    convertFileTime: toTestTime,
     stdout: createSink('stdout'),
     stderr: createSink('stderr'),
     onResult: ({ schema, data }) => assertMatchesSchema(schema, data),
@@ -64,8 +67,8 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
     },
   };
   const run = () => runCommandLine(args, fixture);
-  const isNamedByRealTime = args.includes('backup') && !args.includes('--slot') && options.now === undefined;
-  const exit = await (isNamedByRealTime ? runInNewSecond(options.cwd, run) : run());
+  const isNamedByDefaultClock = args.includes('backup') && !args.includes('--slot') && options.now === undefined;
+  const exit = await (isNamedByDefaultClock ? runInNewSecond(options.cwd, run) : run());
   assertAdviceNamesStack(args, written);
   return { exit, ...written, json: () => JSON.parse(written.stdout.trimEnd().split('\n').at(-1) ?? '') };
 }

@@ -6,6 +6,7 @@ import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { type FakeExecution, startFakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { readTestTime } from '../clock.ts';
 import { buildToyRun, createToySteps, generateKeys, type ToyFixture } from '../sets/toy-sets.ts';
 
 export const DEPLOYMENT = { account: '111111111111', region: 'eu-central-1' };
@@ -30,11 +31,11 @@ export async function startAwsFixture() {
   const fixture: ToyFixture = {
     vault: createFolderVault(join(cwd, 'vault')),
     keys: generateKeys(),
-    now: () => new Date(),
+    now: readTestTime,
   };
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
   await writeFile(join(cwd, 'signing-key.pem'), fixture.keys.privateKey, { mode: 0o600 });
-  const rds = createFakeRds({ now: () => new Date() });
+  const rds = createFakeRds({ now: readTestTime });
   rds.addInstance('app-db');
   const database = await rds.serve();
   const before = { ...process.env };

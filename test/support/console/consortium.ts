@@ -5,6 +5,7 @@ import { buildToyChain } from '../chain/toy-chain.ts';
 import { buildBranch } from '../chain/toy-network.ts';
 import { runCli } from '../cli/cli.ts';
 import { type CliFixture, startCliFixture } from '../cli/fixture.ts';
+import { readTestTime } from '../clock.ts';
 import { readRequestBody, serve } from '../loopback.ts';
 
 /** A toy validator on PostgreSQL and a chain, with one config for both. Nothing is backed up yet. */
@@ -57,7 +58,7 @@ export async function startConsortium({
 `,
   );
   const run: Consortium['run'] = async (args, hoursAgo = 0) => {
-    const now = () => new Date(Date.now() - hoursAgo * 3_600_000);
+    const now = () => new Date(readTestTime().getTime() - hoursAgo * 3_600_000);
     const { exit, stdout, stderr } = await runCli(args, { cwd, env: { ...process.env, ...env }, now });
     if (exit !== 0) throw new Error(`${args.join(' ')} has exited with ${exit}: ${stdout}${stderr}`);
   };

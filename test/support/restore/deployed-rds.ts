@@ -17,8 +17,12 @@ import { databaseCalls } from '../../fakes/snapshots/databases.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { type Handlers, holdStatus } from '../../fakes/snapshots/state.ts';
 import { runCli } from '../cli/cli.ts';
+import { useRealTime } from '../clock.ts';
 import { serve } from '../loopback.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
+
+// The AWS SDK repeats a refused call if the date of the response is far from the system's clock.
+useRealTime();
 
 const HEAD = `network: acme
 aws: { account: '111111111111', region: eu-central-1 }

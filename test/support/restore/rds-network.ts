@@ -9,8 +9,12 @@ import { databaseCalls } from '../../fakes/snapshots/databases.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { type Handlers, holdStatus } from '../../fakes/snapshots/state.ts';
 import { type CliResult, runCli } from '../cli/cli.ts';
+import { useRealTime } from '../clock.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
 import { createSnapshotCaptures } from '../snapshots/sets.ts';
+
+// The AWS SDK repeats a refused call if the date of the response is far from the system's clock.
+useRealTime();
 
 const NODES = { sync: ['mediator', 'sequencer'], bank: ['app', 'participant'] } as const;
 export type RdsNode = keyof typeof NODES;

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type pg from 'pg';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { readTestTime } from '../clock.ts';
 import { connectPostgres } from '../sets/demo-network.ts';
 
 const SCOPE = `toy::1220${'ab'.repeat(32)}::34-0`;
@@ -172,7 +173,7 @@ type Query = (role: ToyRole, text: string, values?: unknown[]) => Promise<Record
 
 /** One event: the sequencer orders it, its members receive it, the participant puts it on its ledger, the app reads it. */
 async function processEvent(query: Query): Promise<void> {
-  const now = String(BigInt(Date.now()) * 1000n);
+  const now = String(BigInt(readTestTime().getTime()) * 1000n);
   await query(
     'sequencer',
     `WITH event AS (INSERT INTO events SELECT greatest($1::bigint, coalesce(max(ts), 0) + 1) FROM events RETURNING ts),

@@ -6,6 +6,7 @@ import {
   startDemoNetwork,
 } from '../../../src/cli/demo/network/network.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { readTestTime } from '../clock.ts';
 
 export interface DemoNetwork extends Network {
   readonly server: ThrowawayPostgres;
@@ -23,7 +24,7 @@ export async function startPostgresDemoNetwork(options: Partial<NetworkOptions> 
   const network = await startDemoNetwork({
     megabytes: 1,
     updatesPerSecond: 5,
-    now: () => new Date(),
+    now: readTestTime,
     ...options,
     engine,
   });

@@ -11,6 +11,7 @@ import { buildQbftSeal, buildToyChain, type ToyChain } from '../../../support/ch
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
 import { loadTestContext } from '../../../support/context.ts';
 import '../../../support/no-pauses.ts';
+import { readTestTime } from '../../../support/clock.ts';
 
 /** Raft, blocks 0 to 17. */
 let chain: ToyChain;
@@ -117,7 +118,7 @@ test('a QBFT chain whose genesis delays empty blocks may be idle for that long',
   const genesis = JSON.stringify({ config: { qbft: { emptyblockperiodseconds: 7200 } } });
   const source = { genesis, monitor: {} } as ChainSource;
   await storeGenesisIfChanged(
-    { vault, clock: { now: () => new Date() }, signer: await openSigner(await loadTestContext({ cwd: network.cwd })) },
+    { vault, clock: { now: readTestTime }, signer: await openSigner(await loadTestContext({ cwd: network.cwd })) },
     head!.value,
     source,
   );

@@ -11,6 +11,7 @@ import { type FakeStepFunctions, startFakeStepFunctions } from '../../../fakes/a
 import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
 import { createHistoryRunner } from '../../../support/chain/toy-history.ts';
 import { DEPLOYMENT } from '../../../support/cli/on-aws.ts';
+import { readTestTime } from '../../../support/clock.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const MACHINE = buildStateMachineArn(DEPLOYMENT, getChainMachineName('acme', 'consortium'));
@@ -38,7 +39,7 @@ describe('backup of a chain that is deployed', () => {
 
   test('`backup` of a chain deployed on AWS runs there, and prints the same result as locally', async () => {
     const place = { vault: createFolderVault(join(here.cwd, 'vault')), keys: generateKeys(), network: 'acme' };
-    const history = await createHistoryRunner({ ...place, now: () => new Date() }, 20);
+    const history = await createHistoryRunner({ ...place, now: readTestTime }, 20);
     fake.onStart = async (execution) => {
       execution.enter('LockRun');
       execution.succeed(await history.run(JSON.parse(execution.input).run.slot));

@@ -11,6 +11,7 @@ import { readMember, updateMember } from '../../../../src/vault/members/members.
 import { startFakeStepFunctions } from '../../../fakes/aws/step-functions.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { DEPLOYMENT } from '../../../support/cli/on-aws.ts';
+import { readTestTime } from '../../../support/clock.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const CONFIG = `network: acme
@@ -62,7 +63,7 @@ const endAll = () => {
 };
 const check = async (faults: { name: string; message: string; remedy: string }[]) => {
   const vault = createFolderVault(join(cwd, 'vault'));
-  const registry = { vault, clock: { now: () => new Date() }, network: 'acme' as never, by: 'delivery' };
+  const registry = { vault, clock: { now: readTestTime }, network: 'acme' as never, by: 'delivery' };
   const report = { at: Instant.parse('2026-11-01T00:00:00.000Z'), faults };
   await updateMember(registry, 'bank-a', { what: 'check', report });
   if (faults[0] !== undefined) await updateMember(registry, 'bank-a', { what: 'suspend', fault: faults[0] });
@@ -107,13 +108,13 @@ describe('members of a deployed network', () => {
   describe('members whose delivery has failed', () => {
     const vault = () => createFolderVault(join(cwd, 'vault'));
     const fail = async (member: string) => {
-      const registry = { vault: vault(), clock: { now: () => new Date() }, network: 'acme' as never, by: 'delivery' };
+      const registry = { vault: vault(), clock: { now: readTestTime }, network: 'acme' as never, by: 'delivery' };
       await updateMember(registry, member, { what: 'degrade', fault: { name: 'X', message: 'm', remedy: 'r' } });
       return isDueNow(member);
     };
     const isDueNow = async (id: string) => {
       const found = (await readMember(vault(), id))?.value;
-      return found !== undefined && isDeliveryDue(found, new Date());
+      return found !== undefined && isDeliveryDue(found, readTestTime());
     };
 
     test('on AWS, a manual `deliver` retries failed uploads to consortium members without backoff', async () => {

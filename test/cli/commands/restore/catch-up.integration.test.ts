@@ -6,6 +6,7 @@ import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
 import { createHistoryRunner } from '../../../support/chain/toy-history.ts';
 import { runCli } from '../../../support/cli/cli.ts';
+import { readTestTime } from '../../../support/clock.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const CONFIG = `network: acme
@@ -31,7 +32,7 @@ async function run(...args: string[]) {
 }
 
 async function backUp(blocks: number, slot: string): Promise<void> {
-  const place = { vault: openVault('vault'), keys, network: 'acme', now: () => new Date() };
+  const place = { vault: openVault('vault'), keys, network: 'acme', now: readTestTime };
   await (await createHistoryRunner(place, blocks)).run(slot);
 }
 

@@ -5,6 +5,7 @@ import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault
 import { readEvidenceWithKeys } from '../../../../src/vault/evidence.ts';
 import { planRetention } from '../../../../src/vault/sets/retain.ts';
 import { runCli } from '../../../support/cli/cli.ts';
+import { readTestTime } from '../../../support/clock.ts';
 import { changeBytes } from '../../../support/kinds/cli-site.ts';
 import { healthy, runToyBackup } from '../../../support/sets/toy-sets.ts';
 import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../../support/status-folder.ts';
@@ -64,7 +65,7 @@ async function expireAfterRead() {
   await copy();
   const listDamaged = async () => {
     await run('verify', '--all');
-    return new Set((await readEvidenceWithKeys(firstVault, [], 'toy-1', new Date())).damage.map(({ seq }) => seq));
+    return new Set((await readEvidenceWithKeys(firstVault, [], 'toy-1', readTestTime())).damage.map(({ seq }) => seq));
   };
   return { firstVault, copy, listDamaged };
 }
@@ -73,7 +74,7 @@ test.each(['app.bin', '*.bin'])('losing %s in a second folder is damage until `p
   const { firstVault, listDamaged } = await expireAfterRead();
   for await (const file of glob(folder.resolve(`second/sets/*/runs/one/1/${name}`))) await rm(file);
   const vault = createFolderVault(folder.resolve('second'));
-  const request = { vault, firstVault, network: 'toy-net', node: 'toy-1', timeZone: 'UTC', now: new Date() };
+  const request = { vault, firstVault, network: 'toy-net', node: 'toy-1', timeZone: 'UTC', now: readTestTime() };
   expect(await planRetention({ ...request, publicKeys: [folder.keys.publicKey], keep: { keepLast: 2 } })).toMatchObject(
     {
       sets: [{ keep: true }, { keep: true }],

@@ -12,6 +12,7 @@ import { updateMember } from '../../../../src/vault/members/members.ts';
 import { startChainCli } from '../../../support/chain/cli.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { startAwsFixture } from '../../../support/cli/on-aws.ts';
+import { readTestTime } from '../../../support/clock.ts';
 import { buildToyRun, createToySteps } from '../../../support/sets/toy-sets.ts';
 
 let on: Awaited<ReturnType<typeof startAwsFixture>>;
@@ -181,7 +182,7 @@ members:
       backfill: expect.closeTo(bytes / 1000, 3),
     });
     const vault = createFolderVault(join(chain.cwd, 'vault'));
-    const clock = { now: () => new Date() };
+    const clock = { now: readTestTime };
     const registry = { vault, clock, network: NetworkName.parse('acme'), by: 'a test' };
     const bucket = { bucket: 'bank-b-files', region: 'us-east-1', account: '333333333333' };
     await updateMember(registry, 'bank-b', { what: 'register', destination: { kind: 'bucket', ...bucket } });
