@@ -70,6 +70,18 @@ test.each([
   },
 );
 
+test.each([
+  ['a validator', validator('https://10.0.0.5/api/validator'), 'so its backups lack its keys'],
+  [
+    'a validator on loopback',
+    validator('https://localhost/api/validator', { vpc }),
+    'so its backups lack its keys there',
+  ],
+  ['a chain', chain('http://172.20.0.5:8545'), 'so its runs fail'],
+])('if AWS cannot reach %s, the message says what is lost', (_, node, consequence) => {
+  expect(findAwsProblems(parse([node])).map(({ message }) => message.split(', ').at(-1))).toEqual([consequence]);
+});
+
 test('without an `aws` section, nodes unreachable from AWS are reported only when deploying', () => {
   const config = parse([validator('https://10.0.0.5/api/validator'), chain({ env: 'RPC' })], {});
   expect(summarize(config)).toEqual([]);

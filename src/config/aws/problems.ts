@@ -68,8 +68,18 @@ const findCaptureProblems = (node: SetNode, sources: Sources): AwsProblem[] => [
   ...findUncapturableComponents(node, sources),
   ...findDumpedVolumes(node, sources),
   ...findPlainHttp(node, sources),
-  ...findUnreachableHosts(node, Object.values(sources).flatMap(listCalledUrls), 'capture'),
+  ...findUnreachableHosts(node, listCalledUrlsOf(sources, false), 'capture'),
+  ...findUnreachableHosts(node, listCalledUrlsOf(sources, true), 'capture', 'its backups lack its keys'),
 ];
+
+/** If a Splice app does not answer, the run still stores the databases. Any other source fails it. */
+const isSpliceApp = (source: CaptureSource): boolean =>
+  'identities' in source || ('fetched' in source && source.fetched.protocol === 'splice-sv');
+
+const listCalledUrlsOf = (sources: Sources, spliceApps: boolean): string[] =>
+  Object.values(sources)
+    .filter((source) => isSpliceApp(source) === spliceApps)
+    .flatMap(listCalledUrls);
 
 const findDumpedVolumes = ({ name, components }: SetNode, sources: Sources): AwsProblem[] =>
   Object.entries(components)
@@ -148,6 +158,7 @@ function findUnreachableHosts(
   { name, vpc }: SetNode | EthereumNode,
   urls: readonly string[],
   caller: 'capture' | 'chain',
+  consequence: string = 'its runs fail',
 ): AwsProblem[] {
   const hosts = new Set(urls.flatMap((url) => URL.parse(url)?.hostname.replace(/^\[(.*)\]$/, '$1') || []));
   return [...hosts].flatMap((host): AwsProblem[] => {
@@ -156,12 +167,12 @@ function findUnreachableHosts(
     const problem = { id: 'unreachable', subject: name };
     // Outside a private network, captures refuse all of these, and every IP address.
     if (vpc === undefined && (isLoopback ? caller === 'capture' : isPrivate)) {
-      const message = `${name} has no \`vpc\`, and without one no Lambda can call ${host}, so its runs fail`;
+      const message = `${name} has no \`vpc\`, and without one no Lambda can call ${host}, so ${consequence}`;
       return [{ ...problem, severity: 'fail', message, remedy: VPC_REMEDY }];
     }
     if (!isLoopback) return [];
     // Only a warning, because an emulator's Lambdas do reach it.
-    const message = `on AWS, ${host} is not the machine of ${name}, so its runs fail there`;
+    const message = `on AWS, ${host} is not the machine of ${name}, so ${consequence} there`;
     return [{ ...problem, severity: 'warn', message, remedy: 'Write the address that it has in its `vpc`.' }];
   });
 }
