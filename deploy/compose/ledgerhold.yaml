@@ -17,7 +17,7 @@ nodes:
     identities:
       url: http://validator:5003/api/validator
       # Splice's default, without authentication. After `start.sh -a`, see docs/protocols/splice-identities.md.
-      auth: { unsafe: { user: ledger-api-user, audience: 'https://canton.network.global' } }
+      auth: { unsafe: { user: ledger-api-user, audience: 'https://validator.example.com' } }
     components:
       # The file has SPLICE_DB_PASSWORD of Splice's .env.
       validator-app:

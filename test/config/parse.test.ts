@@ -174,7 +174,7 @@ describe('a config that is not valid', () => {
   test.each([
     [
       'a plain-text secret',
-      '{ unsafe: { user: administrator, audience: https://canton.network.global } }',
+      '{ unsafe: { user: ledger-api-user, audience: https://validator.example.com } }',
       '{ tokenUrl: https://t.example.com, clientId: me, clientSecret: hunter2-sentinel }',
     ],
     [

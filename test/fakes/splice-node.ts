@@ -12,6 +12,12 @@ export const SPLICE_VERSION = '0.7.3';
 /** The wallet user of the validator's own party. Splice onboards it at every start. */
 export const OPERATOR = 'administrator';
 
+/** The app's own user. Only it administers the participant, so only it may call `v0/admin`. */
+const APP_USER = 'ledger-api-user';
+
+/** As in the `.env` of Splice's Compose files. */
+const AUDIENCE = 'https://validator.example.com';
+
 /** The app's settings, from Helm values or from the options of `start.sh`. */
 export interface SpliceSettings {
   readonly partyHint: string;
@@ -89,12 +95,13 @@ export class FakeSpliceNode {
       return sendJson(response, 200, { version: SPLICE_VERSION, commit_ts: '2026-01-01T00:00:00Z' });
     if (this.#state !== 'ready') return sendJson(response, 404, { error: 'The requested resource could not be found' });
     const claims = request.headers.authorization?.split('.')[1] ?? '';
-    const user = String(JSON.parse(Buffer.from(claims, 'base64url').toString()).sub);
+    const { sub: user, aud }: { sub: string; aud: string } = JSON.parse(Buffer.from(claims, 'base64url').toString());
+    if (aud !== AUDIENCE) return sendJson(response, 401, { error: 'The supplied authentication is invalid' });
     if (path === 'v0/register') return sendJson(response, 200, { party_id: await this.#onboard(user, user) });
     const { rows } = await this.#engine.databases.participant.query('SELECT FROM lapi_users WHERE user_id = $1', [
       user,
     ]);
-    if (rows.length === 0 || (path?.startsWith('v0/admin/') && user !== OPERATOR))
+    if (path?.startsWith('v0/admin/') ? user !== APP_USER : rows.length === 0)
       return sendJson(response, 403, { error: `Authorization Failed for ${user}` });
     if (path === 'v0/admin/users') return sendJson(response, 200, { usernames: [...this.#wallets.keys()] });
     if (path === 'v0/admin/participant/identities')

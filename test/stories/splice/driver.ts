@@ -7,7 +7,7 @@ import * as z from 'zod';
 export const SpliceDriver = z.strictObject({
   /** Such as `http://wallet.localhost/api/validator`. */
   url: z.string(),
-  audience: z.string().default('https://canton.network.global'),
+  audience: z.string().default('https://validator.example.com'),
   /** Addresses of the databases, with a user who may drop them. They must be reachable also while only PostgreSQL runs. */
   appDatabase: z.string(),
   participantDatabase: z.string(),

@@ -28,7 +28,7 @@ export async function createOperator(driver: SpliceDriver, cwd: string) {
     const node = {
       name: 'validator-1',
       protocol: 'splice',
-      identities: { url, auth: { unsafe: { user: 'administrator', audience } } },
+      identities: { url, auth: { unsafe: { user: 'ledger-api-user', audience } } },
       deployment: { compose },
       components: {
         'validator-app': { postgres: { url: { env: 'APP_DB' } } },

@@ -102,7 +102,7 @@ describeWithPostgres('a Splice validator whose app does not get ready', () => {
     await using closed = await serve((request) => request.socket.destroy());
     await operator.configure({
       deployment: { commands: { dir: compose.dir, start: compose.start, stop: './stop.sh' } },
-      identities: { url: closed.origin, auth: { unsafe: { user: 'administrator', audience } } },
+      identities: { url: closed.origin, auth: { unsafe: { user: 'ledger-api-user', audience } } },
     });
     expect(await restore()).toMatchObject({
       code: 'RECOVERED',
