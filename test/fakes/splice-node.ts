@@ -116,9 +116,13 @@ export class FakeSpliceNode {
   async #createMissingDatabases(): Promise<boolean> {
     const admin = await connectPostgres(this.#engine.server.url('postgres'));
     try {
+      const { rows } = await admin.query<{ datname: string }>('SELECT datname FROM pg_database');
+      const existing = rows.map(({ datname }) => datname);
+      // As in Splice's Compose files and Helm charts. A database that a restore has kept counts too.
+      if (!existing.includes(PARTICIPANT_DATABASE) && existing.some((name) => name.startsWith('participant')))
+        throw new Error('no participant database is created beside another one');
       for (const name of [APP_DATABASE, PARTICIPANT_DATABASE])
-        if ((await admin.query('SELECT FROM pg_database WHERE datname = $1', [name])).rowCount === 0)
-          await admin.query(`CREATE DATABASE ${name}`);
+        if (!existing.includes(name)) await admin.query(`CREATE DATABASE ${name}`);
     } finally {
       await admin.end();
     }

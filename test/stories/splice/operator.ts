@@ -42,6 +42,19 @@ export async function createOperator(driver: SpliceDriver, cwd: string) {
   }
   await configure();
 
+  async function dropDatabases(createsAgain: boolean): Promise<void> {
+    for (const database of [driver.appDatabase, driver.participantDatabase]) {
+      const admin = await connectPostgres(new URL('/postgres', database).href);
+      const name = admin.escapeIdentifier(new URL(database).pathname.slice(1));
+      try {
+        await admin.query(`DROP DATABASE ${name} WITH (FORCE)`);
+        if (createsAgain) await admin.query(`CREATE DATABASE ${name}`);
+      } finally {
+        await admin.end();
+      }
+    }
+  }
+
   return {
     cwd,
     configure,
@@ -57,17 +70,9 @@ export async function createOperator(driver: SpliceDriver, cwd: string) {
       });
       return { status: response.status, text: response.body.toString() };
     },
-    async loseDatabases() {
-      for (const database of [driver.appDatabase, driver.participantDatabase]) {
-        const admin = await connectPostgres(new URL('/postgres', database).href);
-        const name = admin.escapeIdentifier(new URL(database).pathname.slice(1));
-        try {
-          await admin.query(`DROP DATABASE ${name} WITH (FORCE)`);
-        } finally {
-          await admin.end();
-        }
-      }
-    },
+    loseDatabases: () => dropDatabases(false),
+    /** The step of `splice recover` that has no command: the new participant and its app get empty databases. */
+    emptyDatabases: () => dropDatabases(true),
   };
 }
 

@@ -1,7 +1,10 @@
 import { readFile } from 'node:fs/promises';
-import { describe } from '@jest/globals';
+import { describe, jest } from '@jest/globals';
 import { SpliceDriver } from './driver.ts';
 import { defineStories } from './stories.ts';
+
+// A story starts the validator up to three times, and Splice allows each start ten minutes.
+jest.setTimeout(40 * 60_000);
 
 const file = process.env['LEDGERHOLD_SPLICE'];
 

@@ -1,6 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { parseAllDocuments } from 'yaml';
 import { APP_DATABASE, PARTICIPANT_DATABASE, startPostgresEngine } from '../../../src/cli/demo/network/engines.ts';
 import { readRequestBody } from '../../../src/cli/demo/network/loopback-server.ts';
 import { FakeSpliceNode, SPLICE_VERSION } from '../../fakes/splice-node.ts';
@@ -26,7 +27,10 @@ export async function startStandIn(stack: AsyncDisposableStack) {
     const options = { s: text, o: text, p: text, P: text, i: text, w: { type: 'boolean' } } as const;
     const { p: partyHint = '', P: nodeIdentifier = partyHint, i: file, w: waits } = parseArgs({ args, options }).values;
     const identities = file && (await readFile(file, 'utf8'));
-    const partiesToMigrate = findPartiesToMigrate(await readFile(restoreFile, 'utf8'));
+    // Compose merges the documents of a file, and reads this one only with `-i`.
+    const documents = file === undefined ? [] : parseAllDocuments(await readFile(restoreFile, 'utf8'));
+    const variables = documents.flatMap((each): string[] => each.toJS().services.validator.environment);
+    const partiesToMigrate = findPartiesToMigrate(variables.findLast((each) => each.startsWith('ADDITIONAL_CONFIG')));
     await node.start({ partyHint, nodeIdentifier, identities, migratesParties: file !== undefined, partiesToMigrate });
     if (waits && !Array.from({ length: 10 }, () => node.pollReadiness()).at(-1)) throw new Error(node.log.at(-1));
   }

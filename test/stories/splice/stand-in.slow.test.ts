@@ -44,6 +44,16 @@ describeWithPostgres('a Splice validator whose app does not get ready', () => {
   const becomesReady = () => Array.from({ length: 10 }, () => standIn.node.pollReadiness()).at(-1);
   const withoutKeys = (url?: string) => ({ keptElsewhere: 'in the safe', url });
 
+  test.each(['examples/splice-validator/ledgerhold.yaml', 'deploy/compose/ledgerhold.yaml'])(
+    'the login in %s may fetch the identities, unlike the operator’s wallet user',
+    async (file) => {
+      const { user, audience } = parse(await readFile(file, 'utf8')).nodes[0].identities.auth.unsafe;
+      const { call } = await createOperator({ ...standIn.driver, audience }, stack.use(await createTempFolder()).path);
+      expect(await call(user, 'v0/admin/participant/identities')).toMatchObject({ status: 200 });
+      expect(await call('administrator', 'v0/admin/participant/identities')).toMatchObject({ status: 403 });
+    },
+  );
+
   testRecorded('the fake answers as the real app did (needs LEDGERHOLD_FIXTURES)', async () => {
     const replies = await readFile(getRecording('replies.txt'), 'utf8');
     const expectRecorded = async (title: string, user: string, path: string) => {
@@ -118,7 +128,7 @@ describeWithPostgres('a Splice validator whose app does not get ready', () => {
     await runJson('backup', '--slot', 'with-keys');
     for (const attempt of ['first', 'second']) {
       await standIn.node.stop();
-      await operator.loseDatabases();
+      await operator.emptyDatabases();
       const { file, valuesFile } = RecoverJson.parse(await runJson('splice', 'recover', ...KEY, '--new-id', attempt));
       const values = parse(await readFile(valuesFile ?? '', 'utf8'));
       const permanent = { ...usual, nodeIdentifier: values.participantIdentitiesDumpImport.newParticipantIdentifier };

@@ -1,8 +1,7 @@
 import { existsSync } from 'node:fs';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { parse, stringify } from 'yaml';
 import { splitShellWords } from '../../../src/io/postgres/shell-words.ts';
 import { RecoverJson } from '../../../src/protocols/splice/disaster/json.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
@@ -16,7 +15,7 @@ export function defineStories(openDriver: (stack: AsyncDisposableStack) => Promi
   const stack = new AsyncDisposableStack();
   let driver: SpliceDriver;
   let operator: SpliceOperator;
-  let balances: number[];
+  let balances: number[] | undefined;
 
   beforeAll(async () => {
     driver = await openDriver(stack);
@@ -52,16 +51,9 @@ export function defineStories(openDriver: (stack: AsyncDisposableStack) => Promi
     return { ...result, lines: result.steps.flatMap(({ lines }) => lines) };
   }
 
-  /** Follows a printed line: a command, or an entry for the compose file. */
+  /** Runs a printed line as it is. */
   async function follow(line: string): Promise<void> {
-    if (line.startsWith('- ')) {
-      const file = join(driver.compose.dir, 'compose-restore-from-id.yaml');
-      const original = await readFile(file, 'utf8');
-      stack.defer(() => writeFile(file, original));
-      const compose = parse(original);
-      compose.services.validator.environment.push(...parse(line));
-      await writeFile(file, stringify(compose));
-    } else if (line.startsWith('ledgerhold '))
+    if (line.startsWith('ledgerhold '))
       expect(await operator.ledgerhold(splitShellWords(line).slice(1))).toMatchObject({ exit: 0 });
     else await operator.shell(line);
   }
@@ -85,7 +77,11 @@ export function defineStories(openDriver: (stack: AsyncDisposableStack) => Promi
   });
 
   test('from its identities alone, it has them too, although its first replacement was lost before any backup', async () => {
-    await operator.loseDatabases();
+    if (balances === undefined) throw new Error('the first story made no backup, so the databases are not dropped');
+    const readRestoreFile = async () =>
+      (await readFile(join(driver.compose.dir, 'compose-restore-from-id.yaml'), 'utf8')).trimEnd();
+    const original = await readRestoreFile();
+    await operator.emptyDatabases();
     const first = await planOnboarding();
     expect(first.partiesToMigrate).toBeNull();
     for (const line of first.lines.slice(
@@ -94,12 +90,13 @@ export function defineStories(openDriver: (stack: AsyncDisposableStack) => Promi
     ))
       await follow(line);
 
-    await operator.loseDatabases();
+    await operator.emptyDatabases();
     const second = await planOnboarding();
     expect(second.walletUsers).toEqual(expect.arrayContaining(['alice', 'bob']));
     expect(second.walletUsers).not.toContain('administrator');
     for (const line of second.lines) await follow(line);
     expect(existsSync(second.file)).toBe(false);
+    expect(await readRestoreFile()).toBe(original);
     for (const user of ['alice', 'bob']) {
       expect(await isLockedOut(user)).toBe(true);
       await register(user);

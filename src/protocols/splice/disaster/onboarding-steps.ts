@@ -41,7 +41,7 @@ interface DeploymentSteps {
   readonly onboard: readonly ManualStep[];
   /** Restarts the validator without the identities, so that they can be deleted. */
   readonly settle: ManualStep;
-  /** Commands that delete further copies of the temporary files. */
+  /** Commands that delete further copies of the temporary files, and temporary settings. */
   readonly remove: readonly string[];
 }
 
@@ -66,7 +66,10 @@ export function buildOnboardingSteps(node: SpliceNode, onboarding: Onboarding): 
     { title: describeRegistration(who, node.identities.url, walletUsers), lines: [] },
     // Until the backup has finished, the file may be the only copy.
     { ...settle, title: `When that backup has finished, ${settle.title}` },
-    { title: 'Remove the unencrypted keys:', lines: [inPod(podExec, `rm ${podExec ? '-f ' : ''}${files}`), ...remove] },
+    {
+      title: `Remove the unencrypted keys${remove.length > 0 ? ' and the temporary settings' : ''}:`,
+      lines: [inPod(podExec, `rm ${podExec ? '-f ' : ''}${files}`), ...remove],
+    },
   ];
 }
 
@@ -81,6 +84,22 @@ const formatPartiesSetting = (parties: readonly string[]): string =>
 
 const WHY_PARTIES =
   'An earlier replacement may host the parties, and Splice then moves only those in `parties-to-migrate`. Add any party that the list lacks, such as one without a wallet or from after the backup. If no earlier replacement was ever started, leave the setting out.';
+
+const RESTORE_FILE = 'compose-restore-from-id.yaml';
+const PARTIES_VARIABLE = 'ADDITIONAL_CONFIG_PARTIES_TO_MIGRATE';
+
+/** BSD's `sed` needs the suffix. */
+const REMOVE_PARTIES = `sed -i.bak /${PARTIES_VARIABLE}/d ${RESTORE_FILE} && rm ${RESTORE_FILE}.bak`;
+
+/**
+ * `start.sh` takes no further compose file. So the list becomes a second YAML document, of one line, in the file that
+ * `-i` adds. Compose merges the documents of a file in order.
+ */
+function formatAddParties(parties: readonly string[]): string {
+  const environment = [`${PARTIES_VARIABLE}=${formatPartiesSetting(parties)}`];
+  const document = `--- ${JSON.stringify({ services: { validator: { environment } } })}`;
+  return `${REMOVE_PARTIES} && printf '\\n%s\\n' ${quoteShellArg(document)} >> ${RESTORE_FILE}`;
+}
 
 function buildComposeSteps(
   { identities }: SpliceNode,
@@ -104,8 +123,8 @@ function buildComposeSteps(
     buildStartCommand(compose, defaults, [...hint, '-o', '', ...args, '-P', name, '-w']);
   const start = formatStart('-i', file);
   const parties = partiesToMigrate && {
-    title: `${WHY_PARTIES} In ${compose.dir}/compose-restore-from-id.yaml, add this to the \`environment\` of \`validator\`, in place of any earlier list:`,
-    lines: [`- ADDITIONAL_CONFIG_PARTIES_TO_MIGRATE=${formatPartiesSetting(partiesToMigrate)}`],
+    title: `${WHY_PARTIES} This command adds it to ${RESTORE_FILE}, in place of any earlier list:`,
+    lines: [wrapInComposeDir(compose, formatAddParties(partiesToMigrate))],
   };
   return {
     onboard: [
@@ -118,10 +137,10 @@ function buildComposeSteps(
       { title: `Start the new one. It needs no new onboarding secret.${explainPlaceholders(start)}`, lines: [start] },
     ],
     settle: {
-      title: `start the validator without the identities, which its container still mounts.${parties ? ' Take the list of parties out of the compose file.' : ''} Use these options at every later start, and as \`deployment.compose.start\` in the config:`,
+      title: `start the validator without the identities, which its container still mounts. Use these options at every later start, and as \`deployment.compose.start\` in the config:`,
       lines: [formatStart()],
     },
-    remove: [],
+    remove: parties === undefined ? [] : [wrapInComposeDir(compose, REMOVE_PARTIES)],
   };
 }
 
@@ -176,7 +195,7 @@ function buildKubernetesSteps(
       ...(parties === undefined ? [] : [parties]),
       {
         title:
-          'Set these permanently in your values of splice-validator, and `nodeIdentifier` in those of splice-participant too:',
+          'Set these permanently in your values of splice-validator. If those of splice-participant have `nodeIdentifier`, change it too:',
         lines: [`nodeIdentifier: ${name}`, `validatorPartyHint: ${partyHint}`],
       },
       {
