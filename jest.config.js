@@ -51,7 +51,7 @@ export default {
     // The main paths through the whole product, with only what npm installs. `npm test` runs them with the unit tests.
     { ...shared, displayName: 'smoke', testMatch: ['<rootDir>/test/**/*.smoke.test.ts'] },
     // With what a unit test may not use, against mocks. Also a file that computes for more than about four seconds.
-    { ...inRealTime, displayName: 'integration', testMatch: ['<rootDir>/test/**/*.integration.test.ts'] },
+    { ...shared, displayName: 'integration', testMatch: ['<rootDir>/test/**/*.integration.test.ts'] },
     // Against real PostgreSQL, S3, geth and AWS emulators, or with the built CLI. The tests of a file run in order.
     {
       ...inRealTime,

@@ -3,6 +3,7 @@ import { Instant } from '../../../src/core/names.ts';
 import { compareBlockWithValidators } from '../../../src/protocols/ethereum/nodes/agreement.ts';
 import type { ChainNode } from '../../../src/protocols/ethereum/nodes/chain-node.ts';
 import type { ChainSource } from '../../../src/protocols/ethereum/nodes/chain-source.ts';
+import { readTestTime } from '../clock.ts';
 import { buildToyChain, buildToyTransactions, type ToyBlock, type ToyChain } from './toy-chain.ts';
 
 /** A node that holds one toy chain, which a test may lengthen, replace or cut. */
@@ -77,7 +78,7 @@ export function createToySource(
     compression,
     fetchHeight: monitor.fetchHead,
     agree,
-    queryValidators: (block) => compareBlockWithValidators([monitor], block, { clock: { now: () => new Date() } }),
+    queryValidators: (block) => compareBlockWithValidators([monitor], block, { clock: { now: readTestTime } }),
     readHeads: async () => [],
   };
 }
