@@ -1,8 +1,9 @@
 import * as z from 'zod';
 import { Instant, NodeName, toInstant } from '../../../core/names.ts';
 import { Artifact } from '../../../core/sets/receipts.ts';
+import { parseExactTime } from '../../../core/time/parse-time.ts';
 import type { LedgerRecords } from '../../ledger-records.ts';
-import { NoSnapshot } from './errors.ts';
+import { NoSnapshot, TimeRefused } from './errors.ts';
 
 /** Whether the participant had reached the confirmed time when the snapshot was taken. */
 const Health = z.strictObject({ status: z.enum(['caught-up', 'behind', 'unknown']), seen: z.string() });
@@ -47,8 +48,12 @@ const getSnapshotPrefix = (node: string): string => `data-snapshots/${node}/`;
 /** Removes trailing zeros from the fraction of a second: `12:02.000Z` becomes `12:02Z`. */
 const trimFractionalZeros = (timestamp: string): string => timestamp.replace(/(\.\d*?)0+Z$/, '$1Z').replace('.Z', 'Z');
 
-const passesTimeFilter = ({ confirmed }: SnapshotRecord, wantedTime: string | undefined): boolean =>
-  wantedTime === undefined || trimFractionalZeros(confirmed) === trimFractionalZeros(wantedTime);
+function passesTimeFilter({ confirmed }: SnapshotRecord, wantedTime: string | undefined): boolean {
+  if (wantedTime === undefined) return true;
+  const wanted = parseExactTime(wantedTime);
+  if ('wrong' in wanted) throw new TimeRefused(wantedTime, wanted.wrong);
+  return trimFractionalZeros(confirmed) === trimFractionalZeros(wanted.utc);
+}
 
 const listStems = (names: readonly string[], extension: string): string[] =>
   names.filter((name) => name.endsWith(extension)).map((name) => name.slice(0, -extension.length));

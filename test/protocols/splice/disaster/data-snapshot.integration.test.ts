@@ -330,7 +330,7 @@ describe('splice data-snapshot', () => {
     const others = stored();
     const later = { now: () => new Date('2026-12-23T23:11:00.000Z') };
     await verb.run(node, fixture.ports({ at: '2026-12-23T18:00:00Z' }, later));
-    const { data } = await removeSnapshot.run(node, fixture.ports({ at: '2026-12-23T18:00:00.000Z' }));
+    const { data } = await removeSnapshot.run(node, fixture.ports({ at: '2026-12-23 19:00:00.000+01:00' }));
     expect(data).toMatchObject({ removed: ['data-snapshots/validator-1/2026-12-23T231100.000Z'], remains: [] });
     expect(stored()).toEqual(others);
     const again = await captureRejection(removeSnapshot.run(node, fixture.ports({ at: '2026-12-23T18:00:00Z' })));
