@@ -13,5 +13,7 @@ export function buildComposeEnvironment({ databases, variables, imageTag }: Comp
     MIGRATION_ID: /^participant-(\d+)$/.exec(name)?.[1] ?? MIGRATION_ID,
     // Any value works, because the PostgreSQL version comes from `.env`.
     IMAGE_TAG: imageTag ?? IMAGE_TAG ?? 'unknown',
+    // If the participant's database is lost, one that an earlier restore has kept would prevent PostgreSQL's start.
+    ENABLE_PARTICIPANT_DB_CONFLICT_CHECK: 'false',
   };
 }

@@ -86,7 +86,9 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
 
   test('the printed restore plan restores the node when pasted into a shell line by line', async () => {
     const { stdout } = await shell('ledgerhold restore plan --out "my plan.json" --identity identity.txt');
-    expect(stdout).toContain("PARTICIPANT_DB_NAME=participant MIGRATION_ID='' IMAGE_TAG=0.7.4 docker compose up -d");
+    expect(stdout).toContain(
+      "PARTICIPANT_DB_NAME=participant MIGRATION_ID='' IMAGE_TAG=0.7.4 ENABLE_PARTICIPANT_DB_CONFLICT_CHECK=false docker compose up -d",
+    );
     await fixture.network.halt();
     const [, steps = ''] = /\n(The steps:\n.*)\nAnd afterwards:/s.exec(stdout) ?? [];
     const lines = steps.split('\n').filter((line) => line.startsWith('  '));
