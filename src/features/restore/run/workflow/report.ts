@@ -17,6 +17,8 @@ import type { RunResult } from '../run.ts';
 const FENCE_NOTE =
   '"fenced": true confirms that every old copy of the node is stopped, or is stopped by these steps. The input applies once.';
 
+const PLAN_NOTES = 'The summary names any group or KMS key whose state could not be read';
+
 const describePlan = ({ summary, facts, loses, steps }: Recovery) => ({
   summary: [...summary, ...facts],
   loses: [...loses],
@@ -38,7 +40,7 @@ export function describeDryRun(
   const people = ctx.config.restore?.people ?? 1;
   return {
     status: 'CHECKED',
-    message: `This was a dry run, and ${recovery.nodes.join(', ')} is unchanged. ${[verdict, ...unchecked].join('. ')}.`,
+    message: `This was a dry run, and ${recovery.nodes.join(', ')} is unchanged. ${[verdict, ...unchecked, PLAN_NOTES].join('. ')}.`,
     instructions: [
       ...(people > 1 ? [`${people} people must each run: ${formatApproveCommand(ctx, next.plan)}`] : []),
       `To ${next.resume === undefined ? 'recover' : 'continue the open recovery'}, start an execution with the input in "next".`,
