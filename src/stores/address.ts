@@ -8,11 +8,12 @@ export interface BucketSettings {
 }
 
 /** Reads them from an address. `path` is what follows the bucket's name. */
-export function parseBucketSettings({ searchParams }: URL, path: string): BucketSettings {
+export function parseBucketSettings({ search, searchParams }: URL, path: string): BucketSettings {
   const prefix = decodeURIComponent(path.replace(/^\//, ''));
   const endpoint = searchParams.get('endpoint');
-  // A misspelt `asOf` must not pass for one that works.
-  const [, asOf] = [...searchParams].find(([name]) => /^as.?of$/i.test(name)) ?? [];
+  // A misspelt `asOf` must not pass for one that works. Its `+` starts a UTC offset, and is no space.
+  const [, asOf] =
+    [...new URLSearchParams(search.replaceAll('+', '%2B'))].find(([name]) => /^as.?of$/i.test(name)) ?? [];
   return {
     ...(prefix !== '' && { prefix }),
     ...(endpoint !== null && { endpoint }),

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { ConvertFileTime } from '../core/ports.ts';
+import { parseExactTime } from '../core/time/parse-time.ts';
 import type { Vault, VaultJanitor } from '../core/vault.ts';
 import type { Secret } from '../protocols/values.ts';
 
@@ -40,8 +41,14 @@ export interface Store {
 
 export type StoreOpener<Settings> = (settings: Settings, sources: StoreSources) => Store;
 
-export const AsOf = z.iso
-  .datetime({ offset: true, error: 'write a time with its zone, such as 2026-11-21T08:00:00Z' })
+export const AsOf = z
+  .string()
+  .transform((text, context) => {
+    const time = parseExactTime(text);
+    if ('utc' in time) return time.utc;
+    context.addIssue(`write a time with its zone, such as 2026-11-21T08:00:00Z: ${time.wrong}`);
+    return z.NEVER;
+  })
   .optional()
   .describe('After the theft of the signing key: ignore all that was written from this time on, and write nothing');
 

@@ -7,6 +7,8 @@ const ISO_TIME =
 /** A time zone's name after a time, as in `2026-11-21 08:00 (Europe/Zurich)`. Abbreviations such as IST are ambiguous. */
 const NAMED_ZONE = /^(?<time>.*\S) (?:\((?<enclosed>[\w/+:-]+)\)|(?<bare>[a-z]+\/[\w/+-]+|UTC))$/i;
 
+const UTC_OFFSET = /^(?:Z|UTC|[+-](?:0\d|1[0-4])(?::?[0-5]\d)?)$/;
+
 const TIME_OF_DAY = /^\d\d?:\d\d(?::\d\d)?$/;
 
 /** The result of parsing a user's time: an instant, or an error message (`wrong`) with an optional hint (`write`). */
@@ -59,6 +61,7 @@ function parseIsoTime(text: string, timeZone: string): ParsedTime {
   }
   const seconds = Number(hour ?? 0) * 3600 + Number(minute) * 60 + Number(second);
   const milliseconds = Number(fraction.padEnd(3, '0'));
+  if (zone !== undefined && !UTC_OFFSET.test(zone)) return { wrong: `no time zone has the offset ${zone}` };
   if (zone !== undefined)
     return { instant: new Date(midnight + (seconds - parseUtcOffset(zone)) * 1000 + milliseconds) };
   const dayNumber = createCalendar('UTC').getDayNumber(new Date(midnight));

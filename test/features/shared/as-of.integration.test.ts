@@ -10,6 +10,7 @@ import {
   openWritableVault,
   parseVaultLocation,
 } from '../../../src/features/shared/vaults.ts';
+import { AsOf } from '../../../src/stores/kind.ts';
 import { listManifestSeqs, readManifest, readTombstone } from '../../../src/vault/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { endorseKey, resolveTrustedKeys } from '../../../src/vault/trust.ts';
@@ -86,5 +87,9 @@ test('a vault URL that asks for the vault as of a past time keeps that time when
   expect(locate(formatVaultLocation(locate(), String))).toEqual(locate());
   expect(locate(address.replace('asOf', 'as-of'))).toEqual(locate());
   expect(locate('s3://second?asOf=2026-11-21 08:00 UTC').s3?.asOf).toBe('2026-11-21T08:00:00Z');
+  expect(locate('s3://second?asOf=2026-11-21T09:00:00+01:00').s3?.asOf).toBe('2026-11-21T08:00:00Z');
+  expect(() => locate('s3://second?asOf=2026-11-21T09:00:00+99:99')).toThrow('no time zone has the offset +99:99');
+  expect(AsOf.parse('2026-11-21 09:00 (Europe/Zurich)')).toBe('2026-11-21T08:00:00Z');
+  expect(() => AsOf.parse('2026-11-21 09:00')).toThrow('it has no time zone');
   expect(() => locate('s3://second?asOf=yesterday')).toThrow('"yesterday" is not a time');
 });
