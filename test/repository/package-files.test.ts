@@ -39,7 +39,8 @@ describe('the repository', () => {
   });
 
   test('all runtime dependencies have permissive licenses', () => {
-    const permissive = /^(Apache-2\.0|MIT|ISC|BSD-[23]-Clause|0BSD|BlueOak-1\.0\.0|Unlicense|PostgreSQL|CC0-1\.0)$/;
+    const permissive =
+      /^(Apache-2\.0|MIT|MIT-0|ISC|BSD-[23]-Clause|0BSD|BlueOak-1\.0\.0|Unlicense|PostgreSQL|CC0-1\.0)$/;
     const offenders = [...runtimePackages()]
       .map((name) => ({ name, licence: String(json(`node_modules/${name}/package.json`)['license']) }))
       .filter(
