@@ -81,7 +81,7 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject({ code: 'PROVEN', heads: [{ node: 'master' }, { node: 'replica' }] });
   });
 
-  test.each(['third', 'fourth', 'fifth', 'sixth', 'seventh'])(
+  test.each(['third', 'fourth', 'fifth', 'sixth', 'seventh', 'eighth'])(
     'an off-site vault written by an earlier release (%s) still verifies',
     async (release) => {
       expect((await verify(release, 'second')).json()).toMatchObject({ code: 'PROVEN' });
@@ -94,6 +94,7 @@ describe('what the releases stored', () => {
     ['fifth', 'reports/report-20261229T083641Z-fa45a5e7.html'],
     ['sixth', 'reports/report-20261230T050508Z-767fb84a.html'],
     ['seventh', 'reports/report-20261231T034706Z-bdb593ff.html'],
+    ['eighth', 'reports/report-20261231T143810Z-96c8be9b.html'],
   ])('a signed compliance report from an earlier release (%s) still verifies', async (release, report) => {
     const args = ['verify', '--report', report, '--public-key', 'public-key.pem'];
     expect((await runCli(args, { cwd: join(folder, release), now })).exit).toBe(0);
@@ -130,6 +131,7 @@ describe('what the releases stored', () => {
     ['fifth/restore.json', RestorePlan],
     ['sixth/restore.json', RestorePlan],
     ['seventh/restore.json', RestorePlan],
+    ['eighth/restore.json', RestorePlan],
   ])('the restore plan %s of an earlier release is still read with all its fields', (file, schema) => {
     const plan = JSON.parse(readFileSync(join(folder, file), 'utf8')) as Record<string, unknown>;
     expect(schema.parse(plan)).toMatchObject(plan);
@@ -180,7 +182,7 @@ describe('what the releases stored', () => {
     },
   );
 
-  test.each(['third', 'fifth', 'sixth', 'seventh'])(
+  test.each(['third', 'fifth', 'sixth', 'seventh', 'eighth'])(
     'a Lightning replica of the %s release is restored up to its last database change',
     async (release) => {
       const [row] = await queryReplica(release, 'shop', "SELECT intval FROM vars WHERE name = 'data_version'");

@@ -69,6 +69,7 @@ describe('a restore test passes on what a release stored', () => {
       ['fifth', 'unfinished'],
       ['sixth', 'unfinished'],
       ['seventh', 'unfinished'],
+      ['eighth', 'unfinished'],
     ])('of the %s, with the steps of its stored config', async (release, site) => {
       unpackRelease(release, folder);
       expect(await runTest(join(folder, site))).toMatchObject({

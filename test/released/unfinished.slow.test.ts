@@ -35,6 +35,7 @@ const OPEN_RECOVERIES = [
   { release: 'fifth', startedAt: '2026-12-29T09:47:34.934Z' },
   { release: 'sixth', startedAt: '2026-12-30T06:26:31.719Z' },
   { release: 'seventh', startedAt: '2026-12-31T06:32:25.145Z' },
+  { release: 'eighth', startedAt: '2026-12-31T16:31:59.944Z' },
 ];
 
 describeWithPostgres('a recovery that a release left open', () => {
