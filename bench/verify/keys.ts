@@ -7,7 +7,7 @@ import secp256k1 from 'secp256k1';
 import { runInWorkerThreads } from '../../src/io/worker-pool.ts';
 import type { ChainFileReport } from '../../src/protocols/ethereum/report.ts';
 import { parseConsensus } from '../../src/protocols/ethereum/seals/consensus.ts';
-import type { RecoverKey } from '../../src/protocols/ethereum/seals/recover-key.ts';
+import type { RecoverKey } from '../../src/protocols/ethereum/seals/signer.ts';
 import { loadWasmKeyRecovery } from '../../src/protocols/ethereum/seals/wasm-recovery.ts';
 import type { VerifyFileTask } from '../../src/protocols/ethereum/verify-file-worker.ts';
 import { buildSealedChain, createMembers } from '../../test/support/chain/sealed-chain.ts';

@@ -6,16 +6,8 @@ import { createAdviceRenderer } from './advice.ts';
 import { colorStateWords, paint, shouldUseColor } from './color.ts';
 import { formatFailure, toFailureJson } from './failure.ts';
 import { createLineBasedProgressView } from './progress.ts';
+import type { Sink } from './sink.ts';
 import { wrapLines } from './wrap.ts';
-
-/** The part of a process stream that the screen needs. */
-export interface Sink {
-  /** Calls `done` when the text is written, or with an error. */
-  write(text: string, done?: (error?: Error | null) => void): unknown;
-  readonly isTTY?: boolean;
-  /** The width of a terminal. */
-  readonly columns?: number;
-}
 
 export interface Streams {
   readonly stdout: Sink;

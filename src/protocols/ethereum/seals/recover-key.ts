@@ -1,8 +1,6 @@
 import { createRequire } from 'node:module';
 import type secp256k1 from 'secp256k1';
-
-/** Recovers the 65-byte public key from a signature. Undefined if the signature is invalid. */
-export type RecoverKey = (hash: Uint8Array, signature: Uint8Array, recovery: 0 | 1) => Uint8Array | undefined;
+import type { RecoverKey } from './signer.ts';
 
 /** libsecp256k1, native if npm has a binary for this machine, else in WebAssembly. */
 export const loadKeyRecovery = async (): Promise<RecoverKey> =>

@@ -1,6 +1,8 @@
 import { type Keccak, toHex } from '../blocks/keccak.ts';
 import { type RecoverSigner, SEAL_BYTES } from './read-seals.ts';
-import type { RecoverKey } from './recover-key.ts';
+
+/** Recovers the 65-byte public key from a signature. Undefined if the signature is invalid. */
+export type RecoverKey = (hash: Uint8Array, signature: Uint8Array, recovery: 0 | 1) => Uint8Array | undefined;
 
 export const createSignerRecovery =
   (keccak: Keccak, recoverKey: RecoverKey): RecoverSigner =>

@@ -1,0 +1,8 @@
+/** The part of a process stream that the screen needs. */
+export interface Sink {
+  /** Calls `done` when the text is written, or with an error. */
+  write(text: string, done?: (error?: Error | null) => void): unknown;
+  readonly isTTY?: boolean;
+  /** The width of a terminal. */
+  readonly columns?: number;
+}
