@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { HandlerFactory } from '../../command.ts';
 import { listOwnOptions } from '../../help/help.ts';
+import { shortenHelp } from '../../help/short-help.ts';
 
 const VAULT = ['--vault', '--public-key'];
 const BACKUP = ['--node', '--set', '--identity', '--no-record', ...VAULT];
@@ -47,16 +48,20 @@ const MEANINGS: Readonly<Record<string, readonly (readonly [flags: string, descr
 
 /** In the order of the help. Any other option comes first, under `Options`. */
 const GROUPS = Object.entries({
-  'What to restore:': 'node lost set to older only at apart timeline with-repairs accept',
+  'What to restore:': 'node lost set to older only at accept',
   'The old node:': 'fenced because fenced-by set-aside look-only',
-  'Waiting and continuing:': 'done skip timeout stay tolerance take-over abandon',
+  'Waiting and continuing:': 'done skip timeout stay take-over abandon',
   'Vault and keys:': 'identity vault public-key no-record',
-  'Chains and data directories:': 'datadir client binary genesis survivor compare rpc',
-  'RDS:': 'use new-names',
+  'Canton and Splice:': 'apart timeline with-repairs tolerance jobs',
+  'Databases in RDS:': 'use new-names workflow',
+  'Geth, Quorum and Besu:': 'client binary genesis survivor compare rpc',
+  'Chains, MultiChain and Lightning:': 'datadir',
 });
 
 const findGroup = (option: Option): number => GROUPS.findIndex(([, names]) => names.split(' ').includes(option.name()));
 const hasOption = ({ options }: Command, long: string | undefined): boolean => options.some((own) => own.long === long);
+
+const COMMON_RUN_OPTIONS = ['dry-run', 'node', 'at', 'set', 'identity', 'fenced', 'done', 'abandon'];
 
 /** A shorter list needs no headings. */
 const MIN_GROUPED_OPTIONS = 8;
@@ -78,6 +83,7 @@ export function arrangeOptions(restore: Command): void {
       groupItems: (_, visible, getHeading) =>
         Map.groupBy(visible, (item) => (item instanceof Option && GROUPS[findGroup(item)]?.[0]) || getHeading(item)),
     });
+    if (command.name() === 'run') shortenHelp(command, COMMON_RUN_OPTIONS);
   }
 }
 

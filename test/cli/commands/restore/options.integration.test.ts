@@ -31,8 +31,19 @@ test.each([
 });
 
 test('the help of a restore command has only its own options, in groups', async () => {
-  const { stdout } = await restore('run --help');
+  const { stdout } = await restore('run --help --verbose');
   expect(stdout).toMatch(/Options:.*--dry-run.*What to restore:.*--to <time>.*Vault and keys:.*--identity/s);
   expect(stdout).not.toContain('--look-only');
   expect((await restore('remove --help')).stdout).not.toContain('--fenced');
+});
+
+test('the help of `restore run` describes the common options in 45 lines, and names all others', async () => {
+  const listOptions = (text: string) =>
+    new Set(text.slice(0, text.search(/^(Global Options|Examples):/m)).match(/--[a-z-]+/g));
+  const { stdout } = await restore('run --help');
+  expect(stdout.split('\n').length).toBeLessThanOrEqual(45);
+  expect(stdout).toMatch(/--fenced +confirm that the node is stopped/);
+  expect(stdout).toMatch(/Geth, Quorum and Besu: .*--genesis/);
+  const all = listOptions((await restore('run --help --verbose')).stdout);
+  expect([...all].filter((option) => option !== '--stack' && !listOptions(stdout).has(option))).toEqual([]);
 });
