@@ -48,7 +48,8 @@ function toProblemWithPosition(
   { path, message, candidates, word, atKey }: Finding,
   sourceMap: SourceMap,
 ): ConfigProblem {
-  const value = atKey === true ? undefined : sourceMap.formatValue(path);
+  const value =
+    atKey === true || (path.length === 0 && sourceMap.root === null) ? undefined : sourceMap.formatValue(path);
   const suggestion = candidates === undefined || word === undefined ? undefined : findNearestWord(word, candidates);
   return {
     file: sourceMap.file,
@@ -117,8 +118,15 @@ function describeTypeMismatch(expected: string, value: unknown, path: Path): str
   if (value === undefined) return MISSING;
   if (expected === 'object' && /password|passphrase|secret|accessKey/i.test(String(path.at(-1))))
     return 'write { env: NAME } or { file: PATH }, not the secret itself';
-  const quote = expected === 'string' && typeof value === 'number' ? ': put it in quotes' : '';
-  return `should be ${TYPES[expected] ?? expected}${quote}`;
+  if (path.length === 0 && value === null) return 'the config is empty: `ledgerhold init` writes one';
+  return `should be ${TYPES[expected] ?? expected}${suggestQuoting(expected, value)}`;
+}
+
+function suggestQuoting(expected: string, value: unknown): string {
+  if (expected === 'string' && typeof value === 'number') return ': put it in quotes';
+  const unquoted = expected === 'boolean' ? /^(true|false)$/ : /^-?\d+(\.\d+)?$/;
+  const isQuoted = ['int', 'number', 'boolean'].includes(expected) && typeof value === 'string' && unquoted.test(value);
+  return isQuoted ? ': remove the quotes' : '';
 }
 
 const TYPES: Readonly<Record<string, string>> = {

@@ -34,11 +34,19 @@ export function parseYamlDocument(text: string, lines: LineCounter): { document:
   const composer = new Composer({ merge: true, uniqueKeys: false, logLevel: 'error' });
   const [document = new Document(), ...others] = composer.compose(tokens, true, text.length);
   const second = others.find(({ contents }) => !isScalar(contents) || contents.value !== null);
+  const fences = document.errors.length === 0 ? [] : findMarkdownFences(text);
+  if (fences.length > 0) return { document, problems: fences };
   const problems: TextProblem[] = [...document.errors, ...findNodeProblems(document)];
   if (second !== undefined) problems.push({ message: 'a second document begins here: write one', pos: second.range });
   if (problems.length === 0) normalizeAccountIds(document);
   return { document, problems };
 }
+
+const findMarkdownFences = (text: string): TextProblem[] =>
+  Array.from(text.matchAll(/^[ \t]*(?:`{3,}|~{3,})[\w \t]*$/gm), ({ index }) => ({
+    message: 'this is a Markdown code fence, not YAML: remove the line',
+    pos: [index],
+  }));
 
 /** Reads account ids from the source text, because YAML takes an unquoted one for a number and drops its leading zeros. */
 function normalizeAccountIds(document: Document): void {

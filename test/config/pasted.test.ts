@@ -1,0 +1,27 @@
+import { expect, test } from '@jest/globals';
+import { parseConfig } from '../../src/config/parse.ts';
+
+const CONFIG = `network: lab
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./key.pem }
+nodes:
+  - { name: bank, protocol: canton, components: { participant: { postgres: { url: { env: URL } } } } }
+`;
+const FENCE = 'this is a Markdown code fence, not YAML: remove the line';
+
+test.each([
+  ['an empty file', '', /:1:1 the config is empty: `ledgerhold init` writes one$/],
+  ['only a comment', '# soon\n', /the config is empty/],
+  ['a quoted number', `${CONFIG}retention: { daily: "7" }`, /retention.daily: should be a number: remove the quotes/],
+  ['a quoted boolean', `${CONFIG}rehearsal: "true"`, /should be true or false: remove the quotes/],
+  ['a word for a number', `${CONFIG}retention: { daily: seven }`, /should be a number \(it says/],
+  ['both fences', `\`\`\`yaml\n${CONFIG}\`\`\`\n`, new RegExp(`2 problems:\n.*:1:1 ${FENCE}\n.*:8:1 ${FENCE}$`)],
+  [
+    'a closing fence with CRLF',
+    `${CONFIG}\`\`\`\n`.replaceAll('\n', '\r\n'),
+    new RegExp(`1 problem:\n.*:7:1 ${FENCE}$`),
+  ],
+])('the error for a config with %s names the cause', (_, text, message) => {
+  expect(() => parseConfig('ledgerhold.yaml', text)).toThrow(message);
+});
