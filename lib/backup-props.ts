@@ -1,5 +1,6 @@
+import type { RetainPolicy } from '../lambdas/retain-node/contract.ts';
 import { findAwsProblems } from '../src/config/aws/problems.ts';
-import { getSnapshotRetention, listRdsNodes } from '../src/config/aws/snapshots.ts';
+import { getOwnRetentions, getSnapshotRetention, listRdsNodes } from '../src/config/aws/snapshots.ts';
 import { hasRdsSnapshotSources } from '../src/config/aws/watched-nodes.ts';
 import { getRegionIfUsedInNames } from '../src/config/named-region.ts';
 import { groupNodesIntoStacks } from '../src/config/node-groups.ts';
@@ -61,6 +62,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
     ...(config.aws?.recoveryWorkflow === true && { recovery: buildRecoveryScope(config) }),
     retained: config.aws?.retained,
     readBackBytesPerDay: config.readBack?.perDay,
+    ownRetentions: groupOwnRetentions(config),
     pruningWindows: compactPruningWindows(getPruningWindows(config.nodes)),
     namedRegion: getRegionIfUsedInNames(config),
     ...(earlier.fingerprints.length > 0 && { earlierKeys: earlier.fingerprints }),
@@ -97,6 +99,22 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   });
   if (first === undefined) throw new RangeError('a network has at least one group of nodes, be it empty');
   return [first, ...others];
+}
+
+/** What is left of Lambda's 4 KB for all variables, beside the pruning windows. */
+const MAX_OWN_RETENTIONS_LENGTH = 1400;
+
+/** Groups the nodes that have the same policy of their own. Throws `PropsInvalid`. */
+function groupOwnRetentions(config: Config): RetainPolicy['own'] {
+  const groups = Map.groupBy(getOwnRetentions(config), ([, keep]) => JSON.stringify(keep));
+  const own = [...groups.values()].map((group) => ({ nodes: group.map(([name]) => name), keep: group[0]?.[1] ?? {} }));
+  const { length } = JSON.stringify(own);
+  if (length > MAX_OWN_RETENTIONS_LENGTH)
+    throw new PropsInvalid(
+      `the nodes’ own \`retention\` takes ${length} characters, and the Lambda that applies it has room for ${MAX_OWN_RETENTIONS_LENGTH}`,
+      'Make the most common policy the network’s `retention`, and remove it from those nodes.',
+    );
+  return own.length === 0 ? undefined : own;
 }
 
 /** Builds the props for each chain of a config. Throws `RpcOutOfReach`. */

@@ -134,6 +134,11 @@ export interface RetentionProps {
    */
   readonly keepLast?: number;
   /**
+   * Every backup of this period before the newest one.
+   * @default - none by this rule
+   */
+  readonly within?: Duration;
+  /**
    * Days of which one backup is kept.
    * @default - none by this rule
    */
@@ -143,6 +148,26 @@ export interface RetentionProps {
    * @default - none by this rule
    */
   readonly weekly?: number;
+  /**
+   * Months of which one backup is kept.
+   * @default - none by this rule
+   */
+  readonly monthly?: number;
+  /**
+   * Years of which one backup is kept.
+   * @default - none by this rule
+   */
+  readonly yearly?: number;
+  /**
+   * The fewest backups that contain all transactions of this period. It needs another rule, and dumps.
+   * @default - none by this rule
+   */
+  readonly history?: Duration;
+  /**
+   * Like `history`, without an end.
+   * @default false
+   */
+  readonly historyForever?: boolean;
 }
 
 /** A member of the consortium. */
@@ -445,6 +470,11 @@ export interface NodeProps extends CommonNodeProps {
    * @default - gaps of up to 30 days
    */
   readonly pruningWindow?: Duration;
+  /**
+   * Replaces the network's `retention` for this node, but not the second vault's.
+   * @default - the network's
+   */
+  readonly retention?: RetentionProps;
   /**
    * Deploys a Lambda that reads its RDS databases for backups, `doctor` and recoveries. It logs in with `positions`.
    * @default - none: backups do not detect an emptied database, a changed identity or a stalled node

@@ -4,12 +4,11 @@ import { describeMissingProbe, lacksProbe } from '../src/config/aws/probes.ts';
 import type { AwsProblem } from '../src/config/aws/problems.ts';
 import { isSetNode } from '../src/config/order.ts';
 import type { Config } from '../src/config/schema.ts';
+import { formatRetention, type RetentionPolicy } from '../src/core/sets/retention-policy.ts';
 import {
   computeSnapshotBudgets,
   describeBudgetOverrun,
   describeSnapshotBudget,
-  formatRetention,
-  type RetentionCounts,
   type SnapshotNode,
 } from '../src/core/snapshots/budget.ts';
 
@@ -59,7 +58,7 @@ export function listMissingProbeRemarks({ nodes }: Config): Remark[] {
 export const listSnapshotQuotaRemarks = (
   { retention }: Pick<Config, 'retention'>,
   nodes: readonly SnapshotNode[],
-  effectiveRetention: RetentionCounts | undefined,
+  effectiveRetention: RetentionPolicy | undefined,
 ): Remark[] =>
   computeSnapshotBudgets(nodes, effectiveRetention).map((budget) => {
     const usesDefault = retention === undefined && effectiveRetention !== undefined;

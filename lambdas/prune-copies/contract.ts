@@ -1,12 +1,13 @@
 import * as z from 'zod';
 import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
+import { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** The variable `RETENTION`, as JSON. */
 export const CopyRetention = z.object({
-  keep: z.object({ keepLast: z.int(), daily: z.int(), weekly: z.int() }).partial(),
+  keep: RetentionPolicy,
   timeZone: z.string(),
   /** Set if a chain stores its state, of which two stay. */
   hasStates: z.literal(true).optional(),

@@ -10,7 +10,8 @@ import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { listIdentities } from '../../src/core/sets/node-identities.ts';
 import { findPruningWindowHours, type PruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { markSetsThatCloseGaps } from '../../src/core/sets/retention.ts';
-import { formatBackup, type StoredCopy } from '../../src/core/snapshots/copy-retention.ts';
+import { getAnchoringRules, type PeriodNames, type RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
+import { formatBackup, type StoredCopy, selectExpiredCopies } from '../../src/core/snapshots/copy-retention.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import type { CopiedFiles } from '../../src/vault/copies/copied-files.ts';
@@ -28,8 +29,8 @@ interface Request {
   readonly network: string;
   readonly now: Date;
   readonly pruningWindows: PruningWindows | undefined;
-  /** Applies the policy to some of the copies. */
-  readonly selectExpired: (copies: readonly Copy[]) => readonly Copy[];
+  readonly keep: RetentionPolicy;
+  readonly calendar: PeriodNames;
 }
 
 /**
@@ -38,7 +39,7 @@ interface Request {
  */
 export async function listProtectedBackups(
   copies: readonly Copy[],
-  { vault, network, now, pruningWindows, selectExpired }: Request,
+  { vault, network, now, pruningWindows, keep, calendar }: Request,
 ): Promise<ReadonlySet<string>> {
   const store = { name: vault.url, network: (await readVaultFormat(vault))?.network, role: 'second' } as const;
   const found = new Set<string>();
@@ -75,17 +76,19 @@ export async function listProtectedBackups(
       .filter(({ isWhole, isVerified }) => isWhole && isVerified)
       .filter(({ seq, manifest }) => listFaults(describeManifest(seq, manifest, evidence)).length === 0)
       .sort((a, b) => b.seq - a.seq);
-    const selectKept = (some: typeof usable) => {
-      const expired = new Set(selectExpired(some.flatMap(({ parts }) => parts)).map(({ seq }) => seq));
-      return some.filter(({ seq }) => !expired.has(seq));
-    };
+    // Extra backups take the place of no other.
+    const scheduled = usable.filter(({ manifest }) => manifest !== undefined && !isExtraBackup(manifest));
+    const selectKept = (rules: RetentionPolicy) =>
+      [usable, scheduled].flatMap((some) => {
+        const parts = some.flatMap((each) => each.parts);
+        const expired = new Set(selectExpiredCopies(parts, rules, calendar, now).map(({ seq }) => seq));
+        return some.filter(({ seq }) => !expired.has(seq));
+      });
     const withIdentities = usable.find(({ hasIdentities }) => hasIdentities);
     const kept = [
       ...backups.filter(({ seq, isPinned }) => isPinned || holds.has(seq) || refusals.has(seq)),
       ...(withIdentities === undefined ? [] : [withIdentities]),
-      ...selectKept(usable),
-      // Extra backups take the place of no other.
-      ...selectKept(usable.filter(({ manifest }) => manifest !== undefined && !isExtraBackup(manifest))),
+      ...selectKept(getAnchoringRules(keep)),
     ];
     for (const { seq } of kept) found.add(formatBackup({ node, seq }));
     markSetsThatCloseGaps(
@@ -94,6 +97,8 @@ export async function listProtectedBackups(
       findPruningWindowHours(pruningWindows, node, usable[0]?.manifest),
       (backup) => found.add(formatBackup(backup)),
     );
+    // These anchor no gap.
+    for (const { seq } of selectKept(keep)) found.add(formatBackup({ node, seq }));
   }
   return found;
 }

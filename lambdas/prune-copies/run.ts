@@ -38,16 +38,10 @@ export async function run(
     files.push(...(await listCopiedFiles(vault, node, chosenAt)));
   const all = [...snapshots, ...files];
   const now = clock.now();
-  const selectExpired = (among: Readonly<typeof all>) =>
-    selectExpiredCopies(among, policy.keep, createCalendar(policy.timeZone), now);
-  const expired = selectExpired(all);
-  const spared = await listProtectedBackups(all, {
-    vault,
-    network,
-    now,
-    pruningWindows: policy.pruningWindows,
-    selectExpired,
-  });
+  const { keep, pruningWindows } = policy;
+  const calendar = createCalendar(policy.timeZone);
+  const expired = selectExpiredCopies(all, keep, calendar, now);
+  const spared = await listProtectedBackups(all, { vault, network, now, keep, calendar, pruningWindows });
   const count = { removed: 0, removedFiles: 0 };
   for (const [backup, parts] of Map.groupBy(expired, formatBackup)) {
     if (spared.has(backup)) continue;

@@ -2,20 +2,18 @@ import * as z from 'zod';
 import { KmsUnavailable } from '../../src/core/kms.ts';
 import { NodeName, Sha256 } from '../../src/core/names.ts';
 import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
+import { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
-const keep = z.int().min(1).max(10_000).optional();
-
 /** How many sets to keep of each node: `retention` and `timeZone` of the config. Default: all. */
 export const RetainPolicy = z.strictObject({
-  keep: z.strictObject({
-    keepLast: keep,
-    daily: keep,
-    weekly: keep,
+  keep: RetentionPolicy.extend({
     /** Only for nodes with snapshots in RDS, because these have a quota. Other nodes keep all sets. */
     onlyWithSnapshots: z.literal(true).optional(),
   }),
+  /** The nodes with a policy of their own, which replaces `keep`. */
+  own: z.array(z.strictObject({ nodes: z.array(z.string()), keep: RetentionPolicy })).optional(),
   timeZone: z.string(),
   pruningWindows: PruningWindows.optional(),
   /** Fingerprints of earlier signing keys: `signing.earlier` of the config. Sets of unknown keys are kept. */

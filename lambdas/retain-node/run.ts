@@ -21,6 +21,7 @@ export async function run(
 ): Promise<OutputOf<typeof retainNode>> {
   const { vault, network, signer, clock, snapshots, policy, lookupProtocol } = ports;
   const { onlyWithSnapshots, ...keep } = policy.keep;
+  const own = policy.own?.find(({ nodes }) => nodes.includes(node))?.keep;
   const nodeSnapshots = await snapshots.list(node);
   const publicKeys = [await signer.publicKeyPem(), ...(policy.earlierKeys ?? [])];
   const plan = await planRetention({
@@ -28,7 +29,7 @@ export async function run(
     network,
     node,
     timeZone: policy.timeZone,
-    keep: onlyWithSnapshots === true && nodeSnapshots.length === 0 ? {} : keep,
+    keep: own ?? (onlyWithSnapshots === true && nodeSnapshots.length === 0 ? {} : keep),
     now: clock.now(),
     publicKeys,
     snapshots: nodeSnapshots,

@@ -9,7 +9,7 @@ import type { LedgerholdProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
 import type { Storage } from '../storage.ts';
-import { merge } from './document.ts';
+import { type AnyNodeProps, isChain, merge } from './document.ts';
 
 /** Turns `adoptedVault` into the props that it stands for, and drops those of the lost account. Throws `PropsInvalid`. */
 export function applyAdoptedVault(scope: Construct, props: LedgerholdProps): LedgerholdProps {
@@ -37,6 +37,7 @@ export function applyAdoptedVault(scope: Construct, props: LedgerholdProps): Led
   const kept = isUnreviewed ? { ...settings, secondVault: undefined, retention: undefined } : settings;
   return {
     ...others,
+    ...(isUnreviewed && { nodes: props.nodes.map(withoutRetention) }),
     ...(!isUnreviewed && { ...(secondVault && { secondVault }), ...(retention && { retention }) }),
     earlierKeys: [...new Set([...earlierKeys, ...(props.earlierKeys ?? [])])],
     retained: {
@@ -48,6 +49,12 @@ export function applyAdoptedVault(scope: Construct, props: LedgerholdProps): Led
     },
     settings: merge(kept, { aws: { regionInNames } }),
   };
+}
+
+function withoutRetention(node: AnyNodeProps): AnyNodeProps {
+  if (isChain(node)) return node;
+  const { retention: _, settings, ...others } = node;
+  return { ...others, ...(settings && { settings: { ...settings, retention: undefined } }) };
 }
 
 /**

@@ -10,6 +10,7 @@ import type {
   LedgerholdProps,
   NodeProps,
   PositionsProps,
+  RetentionProps,
   Settings,
 } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
@@ -79,7 +80,7 @@ export function toConfigDocument(
   const document = {
     network,
     timeZone,
-    retention,
+    retention: toRetention(retention),
     members,
     notify,
     restore: otherRegion && { otherRegion },
@@ -139,7 +140,7 @@ const toChainKeys = ({
 });
 
 function toNodeKeys(
-  { every, pruningWindow, identities, components }: NodeProps,
+  { every, pruningWindow, retention, identities, components }: NodeProps,
   toComponent: (given: Database | ComponentProps) => object,
 ): Settings {
   const entries = Object.entries(components ?? {}).map(([name, each]) => [name, toComponent(each)] as const);
@@ -149,10 +150,20 @@ function toNodeKeys(
   return {
     every,
     pruningWindow,
+    retention: toRetention(retention),
     identities: isLogin ? toLogin(identities) : identities,
     components: components && Object.fromEntries(entries),
     fargate: entries.some(([, each]) => 'postgres' in each) ? {} : undefined,
   };
+}
+
+function toRetention(props: RetentionProps | undefined): Settings | undefined {
+  if (props === undefined) return undefined;
+  const { historyForever, ...rules } = props;
+  if (historyForever !== true) return rules;
+  if (rules.history !== undefined)
+    throw new PropsInvalid('a `retention` has both `history` and `historyForever`', 'Give only one of them.');
+  return { ...rules, history: 'forever' };
 }
 
 /** Merges objects at every depth. Of other values, the second wins. */
@@ -198,5 +209,5 @@ const toSecondVault = (
 ) => ({
   s3: { ...s3, prefix },
   drills: testRestore,
-  ...(retention && { retention }),
+  retention: toRetention(retention),
 });

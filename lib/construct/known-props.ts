@@ -40,7 +40,15 @@ export function assertKnownProps(props: LedgerholdProps): void {
         timesADay: 0,
       });
     else {
-      assertKeys(at, node, { ...COMMON, components: 0, identities: 0, every: 0, pruningWindow: 0, probe: 0 });
+      assertKeys(at, node, {
+        ...COMMON,
+        components: 0,
+        identities: 0,
+        every: 0,
+        pruningWindow: 0,
+        retention: 0,
+        probe: 0,
+      });
       assertKeys(`${at}probe.`, node.probe ?? {}, { vpc: 0, vpcSubnets: 0, securityGroups: 0 });
     }
   }

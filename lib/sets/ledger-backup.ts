@@ -67,6 +67,7 @@ export interface LedgerBackupProps {
   readonly snapshots?: boolean;
   /** How many sets to keep of each node. Default: all of them. */
   readonly retention?: RetainPolicy['keep'];
+  readonly ownRetentions?: RetainPolicy['own'];
   /** By node: the longest gap that retention may make, in hours. Default: the ledger's. */
   readonly pruningWindows?: RetainPolicy['pruningWindows'];
   /** Fingerprints of earlier signing keys, whose sets expire too. Default: none. */
@@ -162,8 +163,8 @@ export class LedgerBackup extends Construct {
       keys,
       earlierKeys: props.earlierKeys,
     });
-    const { retention: keep = {}, earlierKeys, pruningWindows } = props;
-    const policy = { keep, timeZone, pruningWindows, ...(earlierKeys && { earlierKeys }) };
+    const { retention: keep = {}, ownRetentions: own, earlierKeys, pruningWindows } = props;
+    const policy = { keep, own, timeZone, pruningWindows, ...(earlierKeys && { earlierKeys }) };
     this.retention = props.storage === undefined ? new Retention(this, 'Retention', this.storage, policy) : undefined;
     const { secondVault: place } = props;
     this.secondVault =

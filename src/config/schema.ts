@@ -6,6 +6,7 @@ import { KEY_ARN, REGION_NAME } from '../core/partitions.ts';
 import { RegionNameMap } from '../core/restore/other-region.ts';
 import { RolePath } from '../core/role-path.ts';
 import { listOwnFiles } from '../protocols/ethereum/schema.ts';
+import { Retention } from '../protocols/retention.ts';
 import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
 import { LOCATION_SCHEMAS } from '../stores/kinds.ts';
 import { AwsAccount, S3Settings } from '../stores/s3/kind.ts';
@@ -73,12 +74,6 @@ const Member = z.union([
   z.strictObject({ ...memberCommon, gcs: LOCATION_SCHEMAS.gcs }),
   z.strictObject({ ...memberCommon, azure: LOCATION_SCHEMAS.azure }),
 ]);
-
-const keep = z.int().min(1).max(10_000);
-const Retention = z
-  .strictObject({ keepLast: keep, daily: keep, weekly: keep })
-  .partial()
-  .refine((policy) => Object.keys(policy).length > 0, { error: 'give at least one of keepLast, daily, weekly' });
 
 /** Whoever knows the address of a chat's webhook can post there, so it may be a secret. */
 const Chat = z.strictObject({ url: z.union([ServiceUrl, Secret]) });
@@ -266,7 +261,7 @@ const Parts = z.strictObject({
     .max(MAX_MEMBERS)
     .refine((all) => new Set(all.map(({ id }) => id)).size === all.length, { error: 'two members have the same id' })
     .optional(),
-  retention: Retention.optional(),
+  retention: Retention.optional().describe('Which backups to keep of each node: those that any rule keeps'),
   readBack: z
     .strictObject({ perDay: Bytes.describe('The most that is read back of each node a day. Default: 100 GB') })
     .optional(),

@@ -5,6 +5,7 @@ import { RdsIdentifier } from '../core/snapshots/snapshots.ts';
 import { Deployment } from './deployment-schema.ts';
 import type { EthereumNode } from './ethereum/schema.ts';
 import { common, Postgres, ProbePlacement } from './node-fields.ts';
+import { Retention } from './retention.ts';
 
 const source = {
   postgres: Postgres,
@@ -91,6 +92,9 @@ export const defineSetNodeSchema = <Name extends string, More extends z.ZodRawSh
   z
     .strictObject({
       ...common,
+      retention: Retention.optional().describe(
+        'Replaces the network’s `retention` for this node, but not `secondVault.retention`',
+      ),
       protocol: z.literal(protocol),
       ...extraFields,
       components,

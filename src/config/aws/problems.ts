@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
-import { formatCount } from '../../core/format-count.ts';
 import { isUsualRegionName } from '../../core/partitions.ts';
-import { chooseDefaultRetention, formatRetention } from '../../core/snapshots/budget.ts';
+import { formatRetention } from '../../core/sets/retention-policy.ts';
+import { describeShortHistory } from '../../core/snapshots/budget.ts';
 import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import { getCaptureSources } from '../capture-sources.ts';
 import { canLambdaReadRpcSettings } from '../from-aws.ts';
@@ -182,20 +182,10 @@ const VPC_REMEDY =
 
 /** With many databases, the default retention shrinks to fit the quota of snapshots. */
 function findShortHistory(config: Config): AwsProblem[] {
-  const nodes = listRdsNodes(config);
-  const keep = config.retention === undefined ? chooseDefaultRetention(nodes) : undefined;
-  if (keep === undefined || keep.daily !== undefined) return [];
-  const seconds = (keep.keepLast ?? 0) * Math.min(...nodes.map(({ everySeconds }) => everySeconds));
-  if (seconds > 86_400) return [];
-  const history = formatCount(Math.ceil(seconds / 3600), 'hour');
+  const short = config.retention === undefined ? describeShortHistory(listRdsNodes(config)) : undefined;
+  if (short === undefined) return [];
   return [
-    {
-      id: 'short-history',
-      subject: config.network,
-      severity: 'warn',
-      message: `the default retention { ${formatRetention(keep)} } keeps at most ${history} of backups, to fit the quota of RDS snapshots: damage that is noticed later cannot be undone`,
-      remedy: 'Ask Service Quotas for more manual snapshots, and write `retention` into the config.',
-    },
+    { id: 'short-history', subject: config.network, severity: 'warn', message: short.text, remedy: short.remedy },
   ];
 }
 
@@ -209,7 +199,7 @@ const findCopyQuotaOverruns = (config: Config): AwsProblem[] =>
       message: `from day ${failsOnDay} on no snapshot reaches the second vault: it needs ${most ?? 'ever more'} copies of snapshots of ${kind}s, and the default quota there has room for ${limit}`,
       remedy:
         most === null
-          ? `Write \`retention: { ${formatRetention(getSnapshotRetention(config) ?? {})} }\` into \`secondVault\`, and deploy its stack. Until then no copy is deleted.`
+          ? `Write \`retention: { ${formatRetention(getSnapshotRetention(config) ?? { keepLast: 6, daily: 7 })} }\` into \`secondVault\`, and deploy its stack. Until then no copy is deleted.`
           : 'Lower `secondVault.retention`, or ask Service Quotas for more manual snapshots in the second account and Region.',
     }));
 

@@ -1,10 +1,10 @@
+import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import {
   chooseDefaultRetention,
   computeSnapshotBudgets,
   countMaxSnapshots,
   LIMITS,
   listSnapshotNodes,
-  type RetentionCounts,
   type SnapshotBudget,
   type SnapshotNode,
 } from '../../core/snapshots/budget.ts';
@@ -12,28 +12,46 @@ import { MIN_COPY_AGE_SECONDS } from '../../core/snapshots/copy-retention.ts';
 import { getBackupNodes } from '../backup-nodes.ts';
 import { getCaptureSources } from '../capture-sources.ts';
 import { isSecondVaultCopiedOnAws } from '../from-aws.ts';
+import { isSetNode } from '../order.ts';
+import { getPruningWindows } from '../restore-policy.ts';
 import type { Config } from '../schema.ts';
 
 /** The enabled nodes with databases in RDS. */
-export const listRdsNodes = (config: Config): SnapshotNode[] =>
-  listSnapshotNodes(getBackupNodes(config), getCaptureSources(config));
+export function listRdsNodes(config: Config): SnapshotNode[] {
+  const windows = getPruningWindows(config.nodes);
+  const own = getOwnRetentions(config);
+  const nodes = getBackupNodes(config).map((each) => ({
+    ...each,
+    keep: own.get(each.run.node),
+    maxGapHours: windows[each.run.node],
+  }));
+  return listSnapshotNodes(nodes, getCaptureSources(config));
+}
 
-/** The retention of RDS snapshots. Undefined if the config has neither snapshots nor `retention`. */
-export const getSnapshotRetention = (config: Config): RetentionCounts | undefined =>
+/** By name: the policies of the nodes that have their own. */
+export const getOwnRetentions = ({ nodes }: Config): ReadonlyMap<string, RetentionPolicy> =>
+  new Map(
+    nodes.filter(isSetNode).flatMap(({ name, retention }) => (retention === undefined ? [] : [[name, retention]])),
+  );
+
+/** The retention of RDS snapshots, for nodes without their own. Undefined if the config neither has nor needs one. */
+export const getSnapshotRetention = (config: Config): RetentionPolicy | undefined =>
   config.retention ?? chooseDefaultRetention(listRdsNodes(config));
 
 /** Holds the copies of snapshots against the default quota of the second vault's account. Empty if none are made. */
 export function computeCopyBudgets(config: Config): SnapshotBudget[] {
   const nodes = listRdsNodes(config);
-  const keep = getSnapshotRetention(config);
-  if (!isSecondVaultCopiedOnAws(config) || keep === undefined || nodes.length === 0) return [];
+  const keep = getSnapshotRetention(config) ?? {};
+  if (!isSecondVaultCopiedOnAws(config) || nodes.length === 0) return [];
   const { account, region } = config.secondVault?.s3 ?? {};
   const sharesQuota = account === config.aws?.account && region === config.aws?.region;
   const getLimit = (kind: SnapshotBudget['kind']) =>
     Math.max(0, LIMITS[kind] - (sharesQuota ? countMaxSnapshots(nodes, keep, kind) : 0));
   const own = config.secondVault?.retention;
   const tooYoung = Math.ceil(MIN_COPY_AGE_SECONDS / Math.min(...nodes.map(({ everySeconds }) => everySeconds)));
-  return computeSnapshotBudgets(nodes, own && { ...own, keepLast: Math.max(own.keepLast ?? 0, tooYoung) }, {
+  // A node's own policy does not apply in the second account.
+  const copied = nodes.map((node) => ({ ...node, keep: undefined }));
+  return computeSnapshotBudgets(copied, own && { ...own, keepLast: Math.max(own.keepLast ?? 0, tooYoung) }, {
     instance: getLimit('instance'),
     cluster: getLimit('cluster'),
   });

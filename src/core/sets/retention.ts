@@ -2,6 +2,14 @@ import { isInFuture } from '../time/future.ts';
 import type { IdentitiesState } from './absent-identities.ts';
 import type { Reason } from './manifest.ts';
 import type { Verdict } from './positions.ts';
+import {
+  applyPolicy,
+  getAddingRules,
+  getAnchoringRules,
+  keepsAll,
+  type PeriodNames,
+  type RetentionPolicy,
+} from './retention-policy.ts';
 
 /** What retention needs to know about a set that has not expired. */
 export interface RetainableSet {
@@ -19,16 +27,6 @@ export interface RetainableSet {
   readonly isExtra?: boolean;
 }
 
-/** How many sets of one node to keep. Only days and weeks with a set count. */
-export interface RetentionPolicy {
-  readonly keepLast?: number | undefined;
-  readonly daily?: number | undefined;
-  readonly weekly?: number | undefined;
-  /** The day and week of a time in the config's time zone, such as `2026-11-21` and `2026-W47`. */
-  readonly formatDay: (instant: string) => string;
-  readonly formatWeek: (instant: string) => string;
-}
-
 export interface RetentionGuards {
   /** Sets that somebody needs, by number, with the reason, such as a restore plan that was not applied yet. */
   readonly inUse: ReadonlyMap<number, string>;
@@ -36,6 +34,16 @@ export interface RetentionGuards {
   readonly maxGapHours?: number | undefined;
   /** The numbers of the sets that no restore would take. They close no gap. */
   readonly faulty?: ReadonlySet<number>;
+  /** Further sets to keep, by number, with the reason. Unlike those in use, they anchor no gap. */
+  readonly added?: Iterable<readonly [seq: number, reason: string]>;
+  /** Ranges of sets in which the kept ones provably contain every transaction. The gap rule keeps none inside them. */
+  readonly provenStretches?: readonly Stretch[];
+}
+
+/** The numbers of an older and a newer set. It counts only if both are kept. */
+export interface Stretch {
+  readonly from: number;
+  readonly to: number;
 }
 
 /** The decision about a set, with all reasons. */
@@ -50,63 +58,82 @@ export interface KeptSet<S extends RetainableSet = RetainableSet> {
  */
 export function decideRetention<S extends RetainableSet>(
   sets: readonly S[],
-  policy: RetentionPolicy,
+  policy: RetentionPolicy & PeriodNames,
   now: Date,
   guards: RetentionGuards,
 ): KeptSet<S>[] {
   const newestFirst = sets.toSorted((a, b) => b.seq - a.seq);
-  const reasons = new Map(newestFirst.map((set) => [set, [] as string[]]));
-  const addKeepReason = (set: S, reason: string) => reasons.get(set)?.push(reason);
+  const reasons = new Map(newestFirst.map((set) => [set, new Set<string>()]));
+  const addKeepReason = (set: S | undefined, reason: string) => set && reasons.get(set)?.add(reason);
 
   // Sets from the future are kept, but take the place of no other: their age is unknown.
   const dated = newestFirst.filter(({ sealedAt }) => !isInFuture(new Date(sealedAt), now));
-  markSetsKeptByPolicy(dated, policy, addKeepReason);
+  const pause = findRecentPause(dated, now);
+  const isSound = ({ seq }: S) => guards.faulty?.has(seq) !== true;
+  const isKept = (set: S) => reasons.get(set)?.size !== 0;
+  const markByRules = (rules: RetentionPolicy, isPreferred: (set: S) => boolean) =>
+    markSetsKeptByRules(dated, pause, { rules, names: policy, isPreferred }, addKeepReason);
+
+  if (keepsAll(policy)) for (const set of dated) addKeepReason(set, 'the config has no retention');
+  const anchoring = getAnchoringRules(policy);
+  // Extra backups take the place of no other, and add only one to the backups that are kept.
+  const extra = dated.slice(0, anchoring.keepLast ?? 1).find(({ isExtra }) => isExtra);
+  if (extra !== undefined) addKeepReason(extra, 'the newest extra backup');
+  markByRules(anchoring, isInOrder);
   markProtectedSets(newestFirst, dated, now, guards, addKeepReason);
-  markSetsBeforeRecentPause(dated, policy, now, addKeepReason);
-  const isKept = (set: S) => reasons.get(set)?.length !== 0;
-  const sound = dated.filter(({ seq }) => guards.faulty?.has(seq) !== true);
-  markSetsThatCloseGaps(sound, (set) => set === sound[0] || isKept(set), guards.maxGapHours, addKeepReason);
-  markSetsThatCloseGaps(dated, isKept, guards.maxGapHours, addKeepReason);
+  const closers = findSetsThatCloseGaps(dated, isKept, isSound, guards.maxGapHours);
+
+  // A backup that stands for a month or a year should be one that a restore would take.
+  markByRules(getAddingRules(policy), (set) => isInOrder(set) && isSound(set));
+  const bySeq = new Map(newestFirst.map((set) => [set.seq, set]));
+  for (const [seq, reason] of guards.added ?? []) addKeepReason(bySeq.get(seq), reason);
+
+  const keptSeqs = new Set(newestFirst.filter(isKept).map(({ seq }) => seq));
+  const proven = (guards.provenStretches ?? []).filter(({ from, to }) => keptSeqs.has(from) && keptSeqs.has(to));
+  for (const [set, reason] of closers)
+    if (!proven.some(({ from, to }) => from <= set.seq && set.seq <= to)) addKeepReason(set, reason);
   return newestFirst.map((set) => {
-    const why = reasons.get(set) ?? [];
+    const why = [...(reasons.get(set) ?? [])];
     return { set, keep: why.length > 0, reasons: why.length > 0 ? why : ['no rule keeps it'] };
   });
 }
 
 type Keep<S> = (set: S, reason: string) => void;
 
-function markSetsKeptByPolicy<S extends RetainableSet>(
-  newestFirst: readonly S[],
-  policy: RetentionPolicy,
-  addKeepReason: Keep<S>,
-): void {
-  const { keepLast, daily, weekly, formatDay, formatWeek } = policy;
-  if (keepLast === undefined && daily === undefined && weekly === undefined) {
-    for (const set of newestFirst) addKeepReason(set, 'the config has no retention');
-  }
-  // Extra backups take the place of no other, and add only one to the backups that are kept.
-  const counted = newestFirst.filter(({ isExtra }) => isExtra !== true);
-  const extra = newestFirst.slice(0, keepLast ?? 1).find(({ isExtra }) => isExtra);
-  if (extra !== undefined) addKeepReason(extra, 'the newest extra backup');
-  for (const set of counted.slice(0, keepLast ?? 0)) addKeepReason(set, `one of the last ${keepLast}`);
-  for (const [day, set] of pickNewestPreferablyVerifiedPerPeriod(counted, formatDay).slice(0, daily ?? 0))
-    addKeepReason(set, `the last of ${day}`);
-  for (const [week, set] of pickNewestPreferablyVerifiedPerPeriod(counted, formatWeek).slice(0, weekly ?? 0))
-    addKeepReason(set, `the last of ${week}`);
+const isInOrder = ({ verdict }: RetainableSet): boolean => verdict === 'proven';
+
+interface Rules<S> {
+  readonly rules: RetentionPolicy;
+  readonly names: PeriodNames;
+  /** A period keeps its newest preferred set, or else its newest. */
+  readonly isPreferred: (set: S) => boolean;
 }
 
-/** Picks the set to keep for each day or week, newest first: the newest verified one, or else the newest. */
-function pickNewestPreferablyVerifiedPerPeriod<S extends RetainableSet>(
+/** Dates after a long pause may be wrong, so for a while they take the place of no period before it. */
+function markSetsKeptByRules<S extends RetainableSet>(
   newestFirst: readonly S[],
-  formatPeriod: (instant: string) => string,
-): [string, S][] {
-  const best = new Map<string, S>();
-  for (const set of newestFirst) {
-    const name = formatPeriod(set.sealedAt);
-    const chosen = best.get(name);
-    if (chosen === undefined || (chosen.verdict !== 'proven' && set.verdict === 'proven')) best.set(name, set);
-  }
-  return [...best];
+  pause: Pause<S> | undefined,
+  { rules, names, isPreferred }: Rules<S>,
+  addKeepReason: Keep<S>,
+): void {
+  const isCounted = ({ isExtra }: S) => isExtra !== true;
+  const select = (sets: readonly S[], { within, ...counted }: RetentionPolicy) => {
+    const subject = {
+      getTime: ({ sealedAt }: S) => sealedAt,
+      pickLast: (all: readonly S[], count: number) => all.slice(0, count),
+      pickOfPeriod: (all: readonly S[]) => [...all.filter(isPreferred), ...all].slice(0, 1),
+    };
+    return [
+      ...applyPolicy(sets, { within }, names, subject),
+      ...applyPolicy(sets.filter(isCounted), counted, names, subject),
+    ];
+  };
+  for (const [set, reason] of select(newestFirst, rules)) addKeepReason(set, reason);
+  if (pause === undefined) return;
+  const earlier = newestFirst.filter(({ seq }) => seq <= pause.before.seq);
+  // The next run finds the pause by its two sets.
+  const kept = [pause.before, pause.after, ...select(earlier, { ...rules, keepLast: 0 }).map(([set]) => set)];
+  for (const set of kept) addKeepReason(set, 'for a week after a long pause, in case the clock is ahead');
 }
 
 function markProtectedSets<S extends RetainableSet>(
@@ -116,7 +143,7 @@ function markProtectedSets<S extends RetainableSet>(
   { inUse }: RetentionGuards,
   addKeepReason: Keep<S>,
 ): void {
-  const newestGood = dated.find(({ verdict }) => verdict === 'proven');
+  const newestGood = dated.find(isInOrder);
   // If the newest set lacks the identities, keep the last set that has them.
   const withIdentities = newestFirst[0]?.identities === 'missing' ? newestFirst.find(hasIdentities) : undefined;
   for (const set of newestFirst) {
@@ -143,8 +170,14 @@ const LONG_PAUSE_MS = 8 * 24 * HOUR_MS;
 /** How long somebody has to correct the clock, before retention believes it. */
 const PAUSE_GRACE_MS = 7 * 24 * HOUR_MS;
 
-/** The two consecutive sets around a long pause that has ended within the grace period. */
-function findRecentPause<S extends RetainableSet>(newestFirst: readonly S[], now: Date) {
+/** The two consecutive sets around a long pause. */
+interface Pause<S> {
+  readonly before: S;
+  readonly after: S;
+}
+
+/** Finds a long pause that has ended within the grace period. */
+function findRecentPause<S extends RetainableSet>(newestFirst: readonly S[], now: Date): Pause<S> | undefined {
   for (const [index, after] of newestFirst.entries()) {
     const before = newestFirst[index + 1];
     const endedAt = Date.parse(after.sealedAt);
@@ -155,22 +188,6 @@ function findRecentPause<S extends RetainableSet>(newestFirst: readonly S[], now
   return undefined;
 }
 
-/** Dates after a long pause may be wrong, so for a while they take the place of no day or week before it. */
-function markSetsBeforeRecentPause<S extends RetainableSet>(
-  newestFirst: readonly S[],
-  policy: RetentionPolicy,
-  now: Date,
-  addKeepReason: Keep<S>,
-): void {
-  const pause = findRecentPause(newestFirst, now);
-  if (pause === undefined) return;
-  // The next run finds the pause by these two.
-  const kept = new Set([pause.before, pause.after]);
-  const earlier = newestFirst.filter(({ seq }) => seq <= pause.before.seq);
-  markSetsKeptByPolicy(earlier, { ...policy, keepLast: 0 }, (set) => kept.add(set));
-  for (const set of kept) addKeepReason(set, 'for a week after a long pause, in case the clock is ahead');
-}
-
 /** The time by which holds end: `now`, or the start of a long pause that is recent or still lasts. */
 export function findTimeForHolds(sets: readonly RetainableSet[], now: Date): Date {
   const dated = sets.filter(({ sealedAt }) => !isInFuture(new Date(sealedAt), now)).sort((a, b) => b.seq - a.seq);
@@ -178,6 +195,21 @@ export function findTimeForHolds(sets: readonly RetainableSet[], now: Date): Dat
   const isPaused = newest !== undefined && now.getTime() - Date.parse(newest.sealedAt) > LONG_PAUSE_MS;
   const last = isPaused ? newest : findRecentPause(dated, now)?.before;
   return last === undefined ? now : new Date(last.sealedAt);
+}
+
+/** Closes the gaps between the sound sets first, because a restore would take no other. */
+function findSetsThatCloseGaps<S extends RetainableSet>(
+  newestFirst: readonly S[],
+  isAnchor: (set: S) => boolean,
+  isSound: (set: S) => boolean,
+  maxGapHours: number | undefined,
+): ReadonlyMap<S, string> {
+  const closers = new Map<S, string>();
+  const add: Keep<S> = (set, reason) => closers.set(set, reason);
+  const sound = newestFirst.filter(isSound);
+  markSetsThatCloseGaps(sound, (set) => set === sound[0] || isAnchor(set), maxGapHours, add);
+  markSetsThatCloseGaps(newestFirst, (set) => isAnchor(set) || closers.has(set), maxGapHours, add);
+  return closers;
 }
 
 /** If two kept sets are too far apart, keeps as few sets between them as possible to make the gaps short enough. */

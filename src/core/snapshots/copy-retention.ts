@@ -1,6 +1,5 @@
 import { Instant } from '../names.ts';
-import type { Calendar } from '../time/calendar.ts';
-import type { RetentionCounts } from './budget.ts';
+import { applyPolicy, keepsAll, type PeriodNames, type RetentionPolicy } from '../sets/retention-policy.ts';
 import { MAX_COPY_LAG_SECONDS } from './copies.ts';
 import type { SnapshotRemoval } from './janitor.ts';
 import type { SnapshotKind } from './snapshots.ts';
@@ -42,19 +41,17 @@ export const MIN_COPY_AGE_SECONDS = 2 * 3600;
 /** Longer than the longest schedule. A database without a copy for so long was replaced or removed. */
 const RETIRED_AFTER_MS = 8 * 86_400_000;
 
-type CalendarNames = Pick<Calendar, 'formatDay' | 'formatWeek'>;
-
 /**
  * Selects the copies that retention no longer keeps, by each backup's own time. Whoever takes over the first account
  * can forge that time, so a copy also stays if it would by the time that AWS reports, where the two are far apart.
  */
 export function selectExpiredCopies<Copy extends BackupCopy>(
   copies: readonly Copy[],
-  keep: RetentionCounts,
-  calendar: CalendarNames,
+  keep: RetentionPolicy,
+  calendar: PeriodNames,
   now: Date,
 ): Copy[] {
-  if (Object.values(keep).every((count) => count === undefined)) return [];
+  if (keepsAll(keep)) return [];
   const getOwnTime = ({ slot = '', takenAt }: Copy) =>
     // A slot may also be a name that a user has chosen.
     Instant.safeParse(slot).success && new Date(slot) < takenAt ? new Date(slot) : takenAt;
@@ -80,28 +77,21 @@ export function selectExpiredCopies<Copy extends BackupCopy>(
 export const formatBackup = ({ node, seq }: Pick<BackupCopy, 'node' | 'seq'>): string => `${node}/${seq}`;
 
 /**
- * Each database keeps its own copies. Days and weeks count if any database has a copy in them: a replaced database ages
+ * Each database keeps its own copies. Periods count if any database has a copy in them: a replaced database ages
  * out. So does one whose copies have stopped, which the caller must protect.
  */
-function selectKeptCopies(
-  copies: readonly BackupCopy[],
-  { keepLast = 0, daily = 0, weekly = 0 }: RetentionCounts,
-  { formatDay, formatWeek }: CalendarNames,
-): BackupCopy[] {
+function selectKeptCopies(copies: readonly BackupCopy[], keep: RetentionPolicy, calendar: PeriodNames): BackupCopy[] {
   const newestFirst = copies.toSorted((a, b) => b.takenAt.getTime() - a.takenAt.getTime());
   const newestMs = newestFirst[0]?.takenAt.getTime() ?? 0;
-  const getDatabase = ({ kind, source }: BackupCopy) => `${kind} ${source}`;
-  const pickLastOfPeriods = (count: number, format: (instant: string) => string) =>
-    [...Map.groupBy(newestFirst, ({ takenAt }) => format(takenAt.toISOString())).values()]
-      .slice(0, count)
-      .flatMap((period) => [...Map.groupBy(period, getDatabase).values()].flatMap((own) => own.slice(0, 1)));
-  const pickLast = (own: readonly BackupCopy[]) => {
-    const isRetired = newestMs - (own[0]?.takenAt.getTime() ?? 0) > RETIRED_AFTER_MS;
-    return own.slice(0, isRetired ? 1 : Math.max(1, keepLast));
-  };
-  return [
-    ...[...Map.groupBy(newestFirst, getDatabase).values()].flatMap(pickLast),
-    ...pickLastOfPeriods(daily, formatDay),
-    ...pickLastOfPeriods(weekly, formatWeek),
+  const groupByDatabase = (some: readonly BackupCopy[]) => [
+    ...Map.groupBy(some, ({ kind, source }) => `${kind} ${source}`).values(),
   ];
+  const isRetired = ([newest]: readonly BackupCopy[]) => newestMs - (newest?.takenAt.getTime() ?? 0) > RETIRED_AFTER_MS;
+  const kept = applyPolicy(newestFirst, keep, calendar, {
+    getTime: ({ takenAt }) => takenAt.toISOString(),
+    pickLast: (all, count) =>
+      groupByDatabase(all).flatMap((own) => own.slice(0, isRetired(own) ? 1 : Math.max(1, count))),
+    pickOfPeriod: (all) => groupByDatabase(all).flatMap((own) => own.slice(0, 1)),
+  });
+  return Array.from(kept, ([copy]) => copy);
 }

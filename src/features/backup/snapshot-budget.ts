@@ -1,11 +1,11 @@
 import { getSnapshotRetention, listRdsNodes } from '../../config/aws/snapshots.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import type { Config } from '../../config/schema.ts';
+import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import {
   computeSnapshotBudgets,
   describeBudgetOverrun,
   LIMITS,
-  type RetentionCounts,
   type SnapshotBudget,
   type SnapshotLimits,
 } from '../../core/snapshots/budget.ts';
@@ -17,10 +17,11 @@ export interface CheckedBudget extends SnapshotBudget {
 }
 
 /**
- * Returns the retention of a node's sets. If the config has none, only nodes with RDS snapshots get a default, because
+ * Returns a node's own retention, or else the network's. Without either, only nodes with RDS snapshots get a default, because
  * AWS limits the number of snapshots.
  */
-export function getNodeRetention(config: Config, node: SetNode): RetentionCounts {
+export function getNodeRetention(config: Config, node: SetNode): RetentionPolicy {
+  if (node.retention !== undefined) return node.retention;
   return (listSnapshotSources(node).length > 0 ? getSnapshotRetention(config) : config.retention) ?? {};
 }
 

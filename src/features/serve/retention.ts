@@ -6,6 +6,7 @@ import { assertStoreOfNetwork, ForeignVault } from '../../core/deletion-gate.ts'
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
+import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import type { VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -18,7 +19,6 @@ import type { InspectedFiles } from '../../vault/inspect-files.ts';
 import {
   applyRetention,
   dependsOnRepositoryRead,
-  type KeepCounts,
   planRetention,
   type RetentionPlan,
   type RetentionRequest,
@@ -86,7 +86,7 @@ export async function prepareNodeRetention(
     rds: await openRdsJanitor(config, node),
     volumes: await openPhysicalBackupJanitor(ctx, config, node),
   };
-  const prepare = (reads?: FreshReads) => prepareRetention(ctx, first, node, getKeepCounts(config, node), reads);
+  const prepare = (reads?: FreshReads) => prepareRetention(ctx, first, node, findRetentionPolicy(config, node), reads);
   const usual = await prepare();
   const inspected = inspect && { inspected: await inspect(usual.plan) };
   const reader =
@@ -101,7 +101,7 @@ export async function prepareNodeRetention(
   return prepare({ ...inspected, repositoryResults: [...results, { kind: 'bytes-read-back', bytes }] });
 }
 
-function getKeepCounts(config: Config, name: string): KeepCounts {
+function findRetentionPolicy(config: Config, name: string): RetentionPolicy {
   const node = [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)].find(
     (each) => each.name === name,
   );
@@ -125,7 +125,7 @@ export async function expireBackupsInSecondVault(
   const lines = await sweepUnfinishedFiles(ctx, location);
   for (const { name } of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
     if (nodes?.includes(name) === false) continue;
-    const keep = config.secondVault?.retention ?? (isFull ? { keepLast: 1 } : getKeepCounts(config, name));
+    const keep = config.secondVault?.retention ?? (isFull ? { keepLast: 1 } : findRetentionPolicy(config, name));
     const { apply } = await prepareRetention(ctx, { vault: second, firstVault: ctx.vault, location }, name, keep);
     lines.push(...describeRetention(await apply(signal)));
   }
@@ -159,7 +159,7 @@ async function prepareRetention(
   ctx: ServeContext,
   { vault, firstVault, location, rds, volumes }: RetentionTarget,
   node: string,
-  keep: KeepCounts,
+  keep: RetentionPolicy,
   reads: FreshReads = {},
 ): Promise<PreparedRetention> {
   const { clock } = ctx;

@@ -120,6 +120,7 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
     // A second vault may have many backups that the first one's rule would delete within the hour.
     ...(retention && !isSecondVault && { retention }),
     ...moved,
+    ...(isSecondVault && { nodes: draft.nodes.map(withoutRetention) }),
     // The stored config says what an address cannot, such as the bucket's owner and its credentials.
     vault: {
       ...(settings
@@ -273,6 +274,9 @@ async function draftFromExample(
   const described = { ...nodes[0], name, ...(await describeStoredChain(vault, name, publicKeys)) };
   return { ...rest, network, ...(rest.encryption !== 'none' && { encryption }), nodes: [described] };
 }
+
+const withoutRetention = (node: object): object =>
+  Object.fromEntries(Object.entries(node).filter(([key]) => key !== 'retention'));
 
 /** The config's genesis files for which every command takes the vault's copy. */
 async function listStoredGenesisFiles({ nodes }: Draft, vault: Vault, keys: readonly string[]): Promise<string[]> {

@@ -16,13 +16,8 @@ import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import { listIdentities } from '../../core/sets/node-identities.ts';
 import { findPruningWindowHours, type PruningWindows } from '../../core/sets/pruning-windows.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
-import {
-  decideRetention,
-  findTimeForHolds,
-  type KeptSet,
-  type RetainableSet,
-  type RetentionPolicy,
-} from '../../core/sets/retention.ts';
+import { decideRetention, findTimeForHolds, type KeptSet, type RetainableSet } from '../../core/sets/retention.ts';
+import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import {
   listWithRetained,
@@ -69,16 +64,13 @@ import { readRetentionSummary } from './summary.ts';
 import { deleteUnreferencedChunks, getChunkRunPrefix } from './sweep-chunks.ts';
 import { loadCitedReceipts } from './verify-set.ts';
 
-/** How many sets to keep of each node, from the config. Without any count, all are kept. */
-export type KeepCounts = Pick<RetentionPolicy, 'keepLast' | 'daily' | 'weekly'>;
-
 export interface RetentionRequest {
   readonly vault: Vault;
   /** Given if `vault` is the second vault. There a set goes only once it has expired in the first, and by `keep`. */
   readonly firstVault?: Vault;
   readonly network: string;
   readonly node: string;
-  readonly keep: KeepCounts;
+  readonly keep: RetentionPolicy;
   /** By set number: what reading every byte has shown. If given, damaged sets expire too, as far as the gate allows. */
   readonly inspected?: ReadonlyMap<number, InspectedFiles>;
   /** What pgBackRest has just verified. If given, its earlier good results do not count. */

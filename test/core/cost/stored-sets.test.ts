@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { countStoredSets, HIDDEN_VERSION_DAYS } from '../../../src/core/cost/stored-sets.ts';
 import { decideRetention, type RetainableSet } from '../../../src/core/sets/retention.ts';
-import type { RetentionCounts } from '../../../src/core/snapshots/budget.ts';
+import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 
 const HOUR = 3600;
 const DAY = 86_400;
@@ -11,7 +11,7 @@ const calendar = {
 };
 
 /** Takes backups, applies the real retention each day, and counts the versions that the bucket's rules still keep. */
-function simulateBucket(days: number, everySeconds: number, keep: RetentionCounts, lockDays: number): number {
+function simulateBucket(days: number, everySeconds: number, keep: RetentionPolicy, lockDays: number): number {
   let kept: RetainableSet[] = [];
   const hiddenUntil: number[] = [];
   for (let day = 1, seq = 0; day <= days; day++) {
@@ -42,7 +42,7 @@ test.each([
   (everySeconds, keep, lockDays) => {
     for (const days of [30, 365]) {
       const ratio =
-        countStoredSets(days, everySeconds, keep, lockDays) / simulateBucket(days, everySeconds, keep, lockDays);
+        countStoredSets(days, { everySeconds, keep }, lockDays) / simulateBucket(days, everySeconds, keep, lockDays);
       expect([days, Math.abs(ratio - 1) <= 0.2]).toEqual([days, true]);
     }
   },

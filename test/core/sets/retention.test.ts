@@ -1,11 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import {
-  decideRetention,
-  type RetainableSet,
-  type RetentionGuards,
-  type RetentionPolicy,
-} from '../../../src/core/sets/retention.ts';
+import { decideRetention, type RetainableSet, type RetentionGuards } from '../../../src/core/sets/retention.ts';
+import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 
 const HOUR = 3_600_000;
 const START = Date.parse('2026-11-01T00:00:00.000Z');

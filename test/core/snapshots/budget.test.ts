@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import { decideRetention, type RetainableSet } from '../../../src/core/sets/retention.ts';
+import { countSetsAfterDays } from '../../../src/core/sets/retention-estimate.ts';
+import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 import {
   chooseDefaultRetention,
   computeSnapshotBudgets,
   countMaxSnapshots,
-  countSetsAfterDays,
   describeBudgetOverrun,
-  type RetentionCounts,
 } from '../../../src/core/snapshots/budget.ts';
 
 const HOUR = 3600;
@@ -20,7 +20,7 @@ const calendar = {
 };
 
 /** By day, the most sets that the real retention has kept until then, with a run at each time that is due. */
-function keptInFact(days: number, everySeconds: number, keep: RetentionCounts): number[] {
+function keptInFact(days: number, everySeconds: number, keep: RetentionPolicy): number[] {
   const start = Date.UTC(2026, 9, 1);
   const most: number[] = [];
   let sets: RetainableSet[] = [];
@@ -36,7 +36,7 @@ function keptInFact(days: number, everySeconds: number, keep: RetentionCounts): 
 }
 
 describe('the number of backups that are kept', () => {
-  const policies: RetentionCounts[] = [
+  const policies: RetentionPolicy[] = [
     { keepLast: 12, daily: 14, weekly: 2 },
     { keepLast: 12, daily: 7, weekly: 4 },
     { keepLast: 20, daily: 3 },
@@ -52,7 +52,7 @@ describe('the number of backups that are kept', () => {
     ({ keep, every }) => {
       for (const [day, real] of keptInFact(36, every, keep).entries()) {
         if (real === undefined) continue;
-        const counted = countSetsAfterDays(day + 1, every, keep);
+        const counted = countSetsAfterDays(day + 1, { everySeconds: every, keep });
         expect(counted).toBeGreaterThanOrEqual(real);
         expect(counted).toBeLessThanOrEqual(real + 2);
       }

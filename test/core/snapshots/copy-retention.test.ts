@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { countMaxSets, type RetentionCounts } from '../../../src/core/snapshots/budget.ts';
+import { countMaxSets } from '../../../src/core/sets/retention-estimate.ts';
+import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 import { explainWhyNotCopyable } from '../../../src/core/snapshots/copies.ts';
 import { type StoredCopy, selectExpiredCopies } from '../../../src/core/snapshots/copy-retention.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
@@ -20,7 +21,7 @@ const copy = (seq: number, source: string, hour = 4 * seq, more: Partial<StoredC
   ...more,
 });
 
-function prune(copies: readonly StoredCopy[], keep: RetentionCounts, hour = 10_000): StoredCopy[] {
+function prune(copies: readonly StoredCopy[], keep: RetentionPolicy, hour = 10_000): StoredCopy[] {
   const expired = new Set(selectExpiredCopies(copies, keep, calendar, atHour(hour)));
   return copies.filter((each) => !expired.has(each));
 }
@@ -32,7 +33,7 @@ test('after a database is replaced, off-site retention ends up keeping only the 
   for (let seq = 0; seq < 6 * 40; seq++) {
     const sources = seq < 6 * 20 ? ['a', 'b'] : ['new-a', 'new-b'];
     copies = prune([...copies, ...sources.map((source) => copy(seq, source))], keep, 4 * seq);
-    if (seq < 6 * 20) expect(copies.length).toBeLessThanOrEqual(2 * countMaxSets(4 * 3600, keep));
+    if (seq < 6 * 20) expect(copies.length).toBeLessThanOrEqual(2 * countMaxSets({ everySeconds: 4 * 3600, keep }));
   }
   const seqs = [119, 209, 227, 233, 234, 235, 236, 237, 238, 239];
   expect(copies.map(({ seq }) => seq)).toEqual(seqs.flatMap((seq) => [seq, seq]));

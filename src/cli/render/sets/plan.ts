@@ -1,6 +1,6 @@
 import { formatCount } from '../../../core/format-count.ts';
 import { RDS_LOG_LAG_SECONDS } from '../../../core/restore/points.ts';
-import { formatRetention } from '../../../core/snapshots/budget.ts';
+import { formatRetention } from '../../../core/sets/retention-policy.ts';
 import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { NodeBackupPlan, RetentionDecision } from '../../../features/status/plan/node-plan.ts';
 import { type BackupPlan, hasFailingNode } from '../../../features/status/plan/plan.ts';

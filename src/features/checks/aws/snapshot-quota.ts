@@ -1,7 +1,6 @@
-import { listRdsNodes } from '../../../config/aws/snapshots.ts';
 import { ALARMS } from '../../../core/alarms/alarms.ts';
 import { toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { describeShortHistory, describeSnapshotBudget } from '../../../core/snapshots/budget.ts';
+import { describeSnapshotBudget } from '../../../core/snapshots/budget.ts';
 import { getHighestQuotaPercent, type SnapshotQuotas } from '../../../core/snapshots/quota.ts';
 import { computeRdsSnapshotBudgets } from '../../backup/snapshot-budget.ts';
 import type { AccountCheck } from '../check.ts';
@@ -24,8 +23,6 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
       if (budget.overrun === undefined) return toOkFinding(describeSnapshotBudget(budget));
       return (budget.failsOnDay === 1 ? toFailFinding : toWarnFinding)(budget.overrun.text, budget.overrun.remedy);
     });
-    const short = config.retention === undefined ? describeShortHistory(listRdsNodes(config)) : undefined;
-    if (short !== undefined) findings.push(toWarnFinding(short.text, short.remedy));
     return used > ALARMS.SNAPSHOT_QUOTA.aws.threshold ? [...findings, crowded] : findings;
   },
 });

@@ -4,6 +4,7 @@ import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
 import { countDeployedResources } from '../../../config/deployed.ts';
 import { getDeploymentIfChainRunsOnAws, isSecondVaultCopiedOnAws, runsOnAws } from '../../../config/from-aws.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
+import { getPruningWindows } from '../../../config/restore-policy.ts';
 import type { Config } from '../../../config/schema.ts';
 import { parseAllowedMachine } from '../../../core/allowed-asl.ts';
 import { CHAIN_ASSUMPTIONS, type ChainLoad } from '../../../core/cost/chain-cost.ts';
@@ -17,7 +18,9 @@ import { RDS } from '../../../core/kinds/rds.ts';
 import { DEFAULT_LOCK } from '../../../core/object-lock.ts';
 import type { Finding } from '../../../core/proof.ts';
 import { describeSchemaError } from '../../../core/schema-error.ts';
-import { countSetsAfterDays, type RetentionCounts } from '../../../core/snapshots/budget.ts';
+import { findPruningWindowHours } from '../../../core/sets/pruning-windows.ts';
+import { countSetsAfterDays, type RetainedSchedule } from '../../../core/sets/retention-estimate.ts';
+import { keepsAll, type RetentionPolicy } from '../../../core/sets/retention-policy.ts';
 import { formatRdsAddress, SnapshotReference } from '../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readTextFile } from '../../../io/text-file.ts';
@@ -141,8 +144,8 @@ async function estimateNodeCostInputs(
     recordAssumption(`${UNKNOWN_DATABASE_GB} GB for each database of ${node.name}, which has no backup yet`);
   }
   const keep = getNodeRetention(config, node);
-  if (Object.keys(keep).length === 0)
-    recordAssumption('without `retention` nothing is removed, and each month adds as many backups');
+  const maxGapHours = findPruningWindowHours(getPruningWindows([node]), node.name, newest?.value);
+  if (keepsAll(keep)) recordAssumption('without `retention` nothing is removed, and each month adds as many backups');
   return (days) => ({
     onAws,
     everySeconds,
@@ -153,7 +156,7 @@ async function estimateNodeCostInputs(
       newest === undefined ? dumped * UNKNOWN_DATABASE_GB * GIGABYTE * DUMPED_SHARE : sumArtifactBytes(newest),
     snapshotGibibytes: snapshots.map(({ size }) => size),
     auroraGibibytes: snapshots.filter(({ isAurora }) => isAurora).map(({ size }) => size),
-    ...countSets(config, keep, everySeconds, days),
+    ...countSets(config, { keep, everySeconds, maxGapHours }, days),
     copyDrillDays: config.secondVault?.drills?.every,
     drillDays: getDrilledNodes(config).some((each) => each.node === node.name) ? config.aws?.drills?.every : undefined,
   });
@@ -199,11 +202,12 @@ async function readSnapshotReferences(vault: Vault, { value }: StoredManifest): 
   return references;
 }
 
-function countSets({ aws, secondVault }: Config, keep: RetentionCounts, everySeconds: number, days: number) {
+function countSets({ aws, secondVault }: Config, schedule: RetainedSchedule, days: number) {
+  const { keep } = schedule;
   const lockDays = aws?.objectLock?.artifacts ?? DEFAULT_LOCK.artifactDays;
-  const countKept = (policy: RetentionCounts) => countSetsAfterDays(days, everySeconds, policy);
-  const countStored = (policy: RetentionCounts) =>
-    aws === undefined ? countKept(policy) : countStoredSets(days, everySeconds, policy, lockDays);
+  const countKept = (policy: RetentionPolicy) => countSetsAfterDays(days, { ...schedule, keep: policy });
+  const countStored = (policy: RetentionPolicy) =>
+    aws === undefined ? countKept(policy) : countStoredSets(days, { ...schedule, keep: policy }, lockDays);
   const own = secondVault?.retention ?? {};
   // The second vault deletes files only after the first has.
   const second = { setsKept: countKept(own), setsStored: Math.max(countStored(own), countStored(keep)) };

@@ -5,7 +5,7 @@ import { ForeignVault } from '../../../core/deletion-gate.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { describeOutgrownDump, OUTGROWN_REMEDY } from '../../../core/sets/outgrown-dumps.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import type { RetentionCounts } from '../../../core/snapshots/budget.ts';
+import type { RetentionPolicy } from '../../../core/sets/retention-policy.ts';
 import { SnapshotsUnavailable } from '../../../core/snapshots/janitor.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../../protocols/registry.ts';
@@ -44,7 +44,7 @@ export interface NodeBackupPlan {
   /** The components that can be restored to a point in time, by who archives their transaction log. */
   readonly logs: { readonly rds: readonly string[]; readonly pgBackRest: readonly string[] };
   /** The retention rules. Without any rule, all sets are kept. */
-  readonly keep: RetentionCounts;
+  readonly keep: RetentionPolicy;
   /** Absent if retention would refuse to run. A warning then gives the reason. */
   readonly retention?: readonly RetentionDecision[];
   readonly warnings: readonly string[];
@@ -96,7 +96,7 @@ export async function previewRetention(
   ctx: Context,
   vault: Vault,
   node: string,
-  keep: RetentionCounts,
+  keep: RetentionPolicy,
 ): Promise<Pick<RetentionPlan, 'sets'> | { readonly refused: string }> {
   if ((await findNewestSetSeq(vault, node)) === 0) return { sets: [] };
   const now = ctx.clock.now();
