@@ -58,7 +58,7 @@ async function isOwnedByAnotherAccount(bucket: S3Bucket): Promise<boolean> {
   return !(await canHeadBucket(at)) && (await canHeadBucket({ Bucket: at.Bucket }));
 }
 
-/** What the bucket's lifecycle rules do to the vault. Undefined if we may not read them. */
+/** What the bucket's lifecycle rules do to the vault, and after how many days they delete hidden versions. Undefined if we may not read them. */
 export async function inspectLifecycle(options: S3VaultOptions) {
   const { client, at, prefix } = createS3BucketContext(options);
   try {
@@ -68,13 +68,14 @@ export async function inspectLifecycle(options: S3VaultOptions) {
       needsTags: (Filter?.Tag ?? Filter?.And?.Tags?.[0]) !== undefined,
       expires: (Expiration?.Days || Expiration?.Date) !== undefined,
       storageClasses: (rule.Transitions ?? []).map(({ StorageClass }) => StorageClass),
-      expiresVersions: rule.NoncurrentVersionExpiration !== undefined,
+      versionDays: rule.NoncurrentVersionExpiration && (rule.NoncurrentVersionExpiration.NoncurrentDays ?? 0),
     }));
-    const expiresVersions = rules.some((rule) => rule.expiresVersions && appliesToVault(rule, prefix));
-    return { expiresVersions, harms: explainHarmfulRules(options.bucket, prefix, rules) };
+    const days = rules.flatMap((rule) => (appliesToVault(rule, prefix) ? (rule.versionDays ?? []) : []));
+    const versionDays = days.length === 0 ? undefined : Math.min(...days);
+    return { versionDays, harms: explainHarmfulRules(options.bucket, prefix, rules) };
   } catch (error) {
     if (!isS3OrNetworkError(error)) throw error;
     const hasNoRules = hasErrorName(error, 'NoSuchLifecycleConfiguration', 'NotImplemented');
-    return hasNoRules ? { expiresVersions: false, harms: [] } : undefined;
+    return hasNoRules ? { versionDays: undefined, harms: [] } : undefined;
   }
 }

@@ -69,8 +69,44 @@ export interface Vault {
    */
   list(prefix: string, startAfter?: string, expected?: number): AsyncIterable<StoredObject>;
 
+  /** Only an S3 bucket has them. */
+  readonly versions?: VaultVersions;
+
   /** Readers that compare a file with its digest, or decrypt it, report here. No store implements this. */
   readonly onFileCheck?: (check: FileCheck) => void;
+}
+
+/** One version of an object, or the marker that a deletion has put over the older ones. */
+export interface ObjectVersion extends StoredObject {
+  readonly id: string;
+  readonly etag: string | undefined;
+  readonly isCurrent: boolean;
+  readonly isDeleteMarker: boolean;
+}
+
+export interface KeyHistory {
+  readonly key: string;
+  /** Newest first. */
+  readonly versions: readonly ObjectVersion[];
+}
+
+/** An Object Lock, as the store reports it. */
+export interface StoredLock {
+  readonly mode: 'governance' | 'compliance';
+  readonly until: Date;
+}
+
+/** What a bucket keeps of objects that were deleted or overwritten. Without versioning, each key has one version. */
+export interface VaultVersions {
+  /** False if the server lacks or denies listings of versions. */
+  canList(): Promise<boolean>;
+  /** Like `Vault.list`, and with the keys that were deleted. */
+  list(prefix: string, startAfter?: string, expected?: number): AsyncIterable<KeyHistory>;
+  read(version: ObjectVersion, range?: ByteRange): AsyncIterable<Uint8Array>;
+  /** The lock of a key's current version, which may have ended. Undefined if the store does not say. */
+  readLock(key: string): Promise<StoredLock | 'none' | undefined>;
+  /** After how many days a lifecycle rule deletes a hidden version. Undefined if no such rule is seen. */
+  readExpiryDays(): Promise<number | undefined>;
 }
 
 export const getVaultId = ({ url, server = '' }: Pick<Vault, 'url' | 'server'>): string => `${server} ${url}`;

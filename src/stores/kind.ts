@@ -50,7 +50,7 @@ export const AsOf = z
     return z.NEVER;
   })
   .optional()
-  .describe('After the theft of the signing key: ignore all that was written from this time on, and write nothing');
+  .describe('After an attack: read the bucket as it was before this time, and write nothing');
 
 /** The settings that Google's and Azure's buckets share. An endpoint has no user or query, which could hold a secret. */
 export const BUCKET_FIELDS = {

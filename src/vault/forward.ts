@@ -10,5 +10,6 @@ export const forwardVault = (vault: Vault): Vault => ({
   read: (...args) => vault.read(...args),
   stat: (...args) => vault.stat(...args),
   list: (...args) => vault.list(...args),
+  ...(vault.versions && { versions: vault.versions }),
   ...(vault.onFileCheck && { onFileCheck: vault.onFileCheck }),
 });

@@ -88,15 +88,18 @@ export async function callS3IgnoringError<T>(
   }
 }
 
-/** Wraps an S3 or network error in `VaultUnavailable` with a remedy. Other errors are returned unchanged. */
-export function translateS3Error(bucket: S3Bucket, error: unknown): unknown {
+/**
+ * Wraps an S3 or network error in `VaultUnavailable` with a remedy. Other errors are returned unchanged. `actions`: the
+ * permissions that the request needs, if not those of every backup.
+ */
+export function translateS3Error(bucket: S3Bucket, error: unknown, actions?: string): unknown {
   if (!isS3OrNetworkError(error)) return error;
   const name = error.code ?? error.name;
   const remedy =
     remedies[error.name] ??
     remedies[name] ??
     remedies[error.message] ??
-    getRemedyForStatus(bucket, getHttpStatus(error));
+    getRemedyForStatus(bucket, getHttpStatus(error), actions);
   const status = getHttpStatus(error) === undefined ? '' : `, HTTP ${getHttpStatus(error)}`;
   return new VaultUnavailable(`${bucket.url} refused: ${error.message} (${name}${status})`, remedy, { cause: error });
 }
@@ -143,10 +146,14 @@ export function isS3OrNetworkError(error: unknown): error is SdkError {
   return '$metadata' in error || 'code' in error || error.name in remedies || error.message === NO_REGION;
 }
 
-function getRemedyForStatus({ account, at }: S3Bucket, status: number | undefined): string {
+function getRemedyForStatus(
+  { account, at, lockFor }: S3Bucket,
+  status: number | undefined,
+  actions = `s3:GetObject, s3:PutObject, ${lockFor === undefined ? '' : 's3:PutObjectRetention, '}s3:ListBucket`,
+): string {
   if (status === 403) {
     const owner = account === undefined ? '' : `, and see that account ${account} owns it`;
-    return `Allow this identity s3:GetObject, s3:PutObject, s3:ListBucket (and its KMS key) on ${at.Bucket}${owner}.`;
+    return `Allow this identity ${actions} (and its KMS key) on ${at.Bucket}${owner}.`;
   }
   if (status === 301) return REGION_REMEDY;
   if (status === 401) return CREDENTIALS_REMEDY;

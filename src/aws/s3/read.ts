@@ -10,17 +10,27 @@ import { awaitS3AndTranslateErrors, hasErrorName, translateS3Error } from './err
 /** A broken stream is resumed at its last offset. This many attempts without a new byte are an outage. */
 const MAX_STALLED_ATTEMPTS = 3;
 
-export async function* readObject(bucket: S3Bucket, key: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
+/** Selects a version by its id, or requires that the current one has this ETag. */
+interface VersionSelector {
+  readonly id?: string | undefined;
+  readonly etag?: string | undefined;
+}
+
+export async function* readObject(
+  bucket: S3Bucket,
+  key: string,
+  range?: ByteRange,
+  { id, etag }: VersionSelector = {},
+): AsyncGenerator<Uint8Array> {
   if (range !== undefined) assertValidByteRange(range);
   const start = range?.start ?? 0;
   let from = start;
-  let etag: string | undefined;
   let cause: unknown;
   const outage = trackOutage(bucket.url);
   for (let stalledAttempts = 0; ; stalledAttempts += 1) {
     if (stalledAttempts >= MAX_STALLED_ATTEMPTS)
       await outage.waitOrThrow(createIncompleteReadError(bucket, key, cause));
-    const opened = await openObjectRange(bucket, key, from, range?.end, etag);
+    const opened = await openObjectRange(bucket, key, from, range?.end, { id, etag });
     if (opened === undefined) return;
     etag = opened.etag;
     const end = from + opened.length;
@@ -53,12 +63,13 @@ async function openObjectRange(
   key: string,
   firstByte: number,
   lastByte: number | undefined,
-  etag: string | undefined,
+  { id, etag }: VersionSelector,
 ) {
   const isFullObject = firstByte === 0 && lastByte === undefined;
   const request = {
     ...getObjectParams(bucket, key),
     ...(isFullObject ? {} : { Range: `bytes=${firstByte}-${lastByte ?? ''}` }),
+    ...(id === undefined ? {} : { VersionId: id }),
     ...(etag === undefined ? {} : { IfMatch: etag }),
   };
   try {
@@ -66,9 +77,9 @@ async function openObjectRange(
     // In Node the SDK's body is a stream of buffers; its type also covers browsers.
     return { body: Body as unknown as AsyncIterable<Uint8Array>, length: ContentLength, etag: ETag };
   } catch (error) {
-    if (hasErrorName(error, 'NoSuchKey')) throw new NoSuchKey(key, { cause: error });
+    if (hasErrorName(error, 'NoSuchKey', 'NoSuchVersion')) throw new NoSuchKey(key, { cause: error });
     if (hasErrorName(error, 'InvalidRange')) return undefined;
-    throw translateS3Error(bucket, error);
+    throw translateS3Error(bucket, error, id === undefined ? undefined : 's3:GetObjectVersion');
   }
 }
 
@@ -112,10 +123,10 @@ export async function* listObjects(
 }
 
 /** A missing size or date becomes NaN, so that every comparison with it fails. */
-function toStoredObject(
+export function toStoredObject(
   bucket: S3Bucket,
   { Key = '', Size = Number.NaN, LastModified = new Date(Number.NaN), StorageClass, RestoreStatus }: _Object,
-) {
+): StoredObject {
   const isArchived =
     (StorageClass === 'GLACIER' || StorageClass === 'DEEP_ARCHIVE') && RestoreStatus?.RestoreExpiryDate === undefined;
   return {

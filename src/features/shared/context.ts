@@ -99,7 +99,7 @@ export function createVaultContext(
     if (access.vault !== undefined) return openVaultAt({ ...base, findConfig }, access.vault);
     const loaded = findConfig();
     if (loaded === undefined) throw new Error('a context needs a vault or a config');
-    return openVault(loaded.config.vault, loaded);
+    return openVault(loaded.config.vault, { ...loaded, report: base.report });
   };
   const readTrustedKeys = async (): Promise<string[]> => {
     const { publicKey } = access;

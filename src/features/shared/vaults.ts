@@ -13,7 +13,11 @@ import { resolveUserPath } from './paths.ts';
 import { UsageError } from './usage-error.ts';
 
 /** Resolves the paths and secrets of a location. One that was read from an address has no secrets. */
-export type VaultSources = Pick<LoadedConfig, 'path'> & Partial<Pick<LoadedConfig, 'secrets' | 'convertFileTime'>>;
+export interface VaultSources
+  extends Pick<LoadedConfig, 'path'>,
+    Partial<Pick<LoadedConfig, 'secrets' | 'convertFileTime'>> {
+  readonly report?: ((event: { readonly type: 'warning'; readonly message: string }) => void) | undefined;
+}
 
 export const toStoreSources = ({ path, secrets, convertFileTime }: VaultSources): StoreSources => ({
   path,
@@ -34,7 +38,8 @@ export async function openStore(location: VaultLocation, sources: VaultSources):
 export async function openVault(location: VaultLocation, sources: VaultSources): Promise<Vault> {
   const { vault } = await openStore(location, sources);
   const asOf = getBucketSettings(location)?.asOf;
-  if (asOf !== undefined) return viewVaultAsOf(vault, asOf);
+  if (asOf !== undefined)
+    return viewVaultAsOf(vault, asOf, (message) => sources.report?.({ type: 'warning', message }));
   return location.readOnly === true ? viewVaultReadOnly(vault) : vault;
 }
 
@@ -71,7 +76,7 @@ export async function assertDiskStillMounted(
   if (folder !== undefined) await assertFolderStillMounted(folder, toAbsolutePath);
 }
 
-interface AddressContext extends Pick<VaultSources, 'convertFileTime'> {
+interface AddressContext extends Pick<VaultSources, 'convertFileTime' | 'report'> {
   readonly findConfig?: () => LoadedConfig | undefined;
   readonly resolvePath: (path: string) => string;
 }
@@ -79,7 +84,8 @@ interface AddressContext extends Pick<VaultSources, 'convertFileTime'> {
 /** Opens the vault at an address. If the config has credentials for it, and this machine has their secrets, uses them. */
 export async function openVaultAt(ctx: AddressContext, address: string): Promise<Vault> {
   const location = parseVaultLocation(address, ctx.resolvePath('.'));
-  const named = await openVault(location, { path: (path) => path, convertFileTime: ctx.convertFileTime });
+  const { convertFileTime, report } = ctx;
+  const named = await openVault(location, { path: (path) => path, convertFileTime, report });
   const loaded = location.folder === undefined ? findValidConfig(ctx) : undefined;
   if (loaded === undefined) return named;
   for (const each of [loaded.config.vault, loaded.config.secondVault]) {
@@ -87,7 +93,7 @@ export async function openVaultAt(ctx: AddressContext, address: string): Promise
     if (!each || !credentials || !isSameVault(await openVault(each, loaded), named)) continue;
     const reads = [...findSecretReferences(credentials)].map(({ secret }) => readSecret(secret, loaded.secrets));
     if ((await Promise.allSettled(reads)).every(({ status }) => status === 'fulfilled'))
-      return openVault(withBucketSettings(location, { credentials }), loaded);
+      return openVault(withBucketSettings(location, { credentials }), { ...loaded, report });
   }
   return named;
 }

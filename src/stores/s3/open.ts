@@ -1,6 +1,7 @@
 import { type BucketAddress, createS3ClientAndVaultOptions } from '../../aws/open.ts';
 import { testCompatibilityIfNotAws } from '../../aws/s3/compatibility.ts';
 import { createS3Janitor, createS3Vault } from '../../aws/s3/vault.ts';
+import { createS3Versions } from '../../aws/s3/versions.ts';
 import { normalizeServerUrl } from '../../core/normalize-url.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
 import type { S3Settings } from './kind.ts';
@@ -10,7 +11,7 @@ export const openStore: StoreOpener<S3Settings> = (settings, sources) => {
   const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL } = process.env;
   const server = normalizeServerUrl(settings.endpoint ?? AWS_ENDPOINT_URL_S3 ?? AWS_ENDPOINT_URL ?? '');
   return {
-    vault: { ...createS3Vault(options), ...(server !== undefined && { server }) },
+    vault: { ...createS3Vault(options), versions: createS3Versions(options), ...(server !== undefined && { server }) },
     janitor: createS3Janitor(options),
     probe: (retest) => testCompatibilityIfNotAws(options, retest),
   };

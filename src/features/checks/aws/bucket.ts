@@ -31,7 +31,7 @@ export const createBucketCheck = (
     const lifecycle = await inspectLifecycle(address);
     const toFinding = config.aws === undefined ? toWarnFinding : toFailFinding;
     // A deployment makes its own rule.
-    const grows = found.versions && config.aws === undefined && lifecycle?.expiresVersions === false;
+    const grows = found.versions && config.aws === undefined && lifecycle && lifecycle.versionDays === undefined;
     return [
       ...(account === undefined ? [] : [toOkFinding(`${s3.bucket} belongs to account ${account}`)]),
       checkVersioning(s3.bucket, found.versions, config.aws !== undefined),

@@ -1,0 +1,97 @@
+import {
+  type DeleteMarkerEntry,
+  GetObjectRetentionCommand,
+  type ObjectVersion as ListedVersion,
+  ListObjectVersionsCommand,
+  type ListObjectVersionsCommandOutput,
+} from '@aws-sdk/client-s3';
+import type { KeyHistory, ObjectVersion, StoredLock, VaultVersions } from '../../core/vault.ts';
+import { isValidKey } from '../../vault/keys.ts';
+import { inspectLifecycle } from '../bucket-state.ts';
+import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
+import { awaitS3AndTranslateErrors, getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
+import { listObjects, readObject, toStoredObject } from './read.ts';
+
+/** It is separate from `createS3Vault`, so that the Lambdas that need no versions stay small. */
+export function createS3Versions(options: S3VaultOptions): VaultVersions {
+  const bucket = createS3BucketContext(options);
+  let isListable = false;
+  return {
+    canList: async () => (isListable ||= await canListVersions(bucket)),
+    list: (...args) => listHistories(bucket, ...args),
+    // The current version is read without its id, which would need s3:GetObjectVersion.
+    read: ({ key, id, etag, isCurrent }, range) => readObject(bucket, key, range, isCurrent ? { etag } : { id }),
+    readLock: (key) => readLock(bucket, key),
+    readExpiryDays: async () => (await inspectLifecycle(options))?.versionDays,
+  };
+}
+
+/** A server that denies or lacks the request answers with one of these. */
+const REFUSALS: readonly (number | undefined)[] = [400, 403, 404, 405, 501];
+
+async function canListVersions(bucket: S3Bucket): Promise<boolean> {
+  const request = new ListObjectVersionsCommand({ ...bucket.at, Prefix: bucket.prefix, MaxKeys: 1 });
+  try {
+    const { Versions = [], DeleteMarkers = [] } = await bucket.client.send(request);
+    if (Versions.length + DeleteMarkers.length > 0) return true;
+  } catch (error) {
+    if (REFUSALS.includes(getHttpStatus(error))) return false;
+    throw translateS3Error(bucket, error);
+  }
+  // A server that ignores the request's kind lists no version of the objects that it has.
+  return (await listObjects(bucket, '', '', 1).next()).done === true;
+}
+
+async function* listHistories(bucket: S3Bucket, prefix: string, startAfter = '', expected?: number) {
+  const request = { ...bucket.at, Prefix: getListPrefix(bucket, prefix) };
+  let position: object = { MaxKeys: expected, ...(startAfter !== '' && { KeyMarker: bucket.prefix + startAfter }) };
+  // The versions of a page's last key may continue on the next page.
+  let unfinished: readonly ObjectVersion[] = [];
+  for (;;) {
+    const sent = bucket.client.send(new ListObjectVersionsCommand({ ...request, ...position }));
+    const page = await awaitS3AndTranslateErrors(bucket, sent);
+    const versions = [...unfinished, ...toVersions(bucket, page)].filter(({ key }) => key > startAfter);
+    const histories = [...Map.groupBy(versions, ({ key }) => key)].map(toHistory);
+    histories.sort((a, b) => (a.key < b.key ? -1 : 1));
+    unfinished = (page.IsTruncated === true ? histories.pop()?.versions : undefined) ?? [];
+    yield* histories.filter(({ key }) => isValidKey(key));
+    if (page.IsTruncated !== true) return;
+    position = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
+  }
+}
+
+function toVersions(bucket: S3Bucket, { Versions = [], DeleteMarkers = [] }: ListObjectVersionsCommandOutput) {
+  const toVersion = (entry: ListedVersion & DeleteMarkerEntry, isDeleteMarker: boolean): ObjectVersion => ({
+    ...toStoredObject(bucket, entry),
+    id: entry.VersionId ?? 'null',
+    etag: entry.ETag,
+    isCurrent: entry.IsLatest === true,
+    isDeleteMarker,
+  });
+  return [...Versions.map((each) => toVersion(each, false)), ...DeleteMarkers.map((each) => toVersion(each, true))];
+}
+
+/**
+ * The SDK separates the delete markers from the other versions, and AWS dates both in whole seconds. Within one second,
+ * an object counts as newer than a marker, so that a file which was put back is not hidden.
+ */
+const toHistory = ([key, versions]: [string, ObjectVersion[]]): KeyHistory => ({
+  key,
+  versions: versions.toSorted(
+    (a, b) => Number(b.isCurrent) - Number(a.isCurrent) || b.modifiedAt.getTime() - a.modifiedAt.getTime(),
+  ),
+});
+
+/** The lock of a version, by default of the current one. */
+export async function readLock(bucket: S3Bucket, key: string, id?: string): Promise<StoredLock | 'none' | undefined> {
+  try {
+    const request = new GetObjectRetentionCommand({ ...getObjectParams(bucket, key), VersionId: id });
+    const { Mode, RetainUntilDate: until } = (await bucket.client.send(request)).Retention ?? {};
+    return until === undefined ? 'none' : { mode: Mode === 'COMPLIANCE' ? 'compliance' : 'governance', until };
+  } catch (error) {
+    // A bucket without Object Lock answers `InvalidRequest`.
+    if (hasErrorName(error, 'NoSuchObjectLockConfiguration', 'InvalidRequest')) return 'none';
+    if (REFUSALS.includes(getHttpStatus(error))) return undefined;
+    throw translateS3Error(bucket, error);
+  }
+}
