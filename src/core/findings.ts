@@ -66,6 +66,8 @@ export const Recovery = z.object({
   lossSeconds: z.number().optional(),
   /** A replica on another machine has each change. The loss is then that of the backup's other files. */
   isReplicated: z.literal(true).optional(),
+  /** Something else copies the node's database, so `lossSeconds` is only the age of the backup's other files. */
+  isLossUnknown: z.literal(true).optional(),
   /** The loss above which a person is needed. Absent for a node without a schedule. */
   maxLossSeconds: z.number().optional(),
   /** Why the node cannot be restored, or why not from its newest backup. */

@@ -86,6 +86,8 @@ export interface LocalFetchPorts extends FetchPorts {
   readonly isEncrypted?: boolean;
   /** Asks the replica of the node in this folder. */
   readReplica?(folder: string): Promise<LedgerCopy | undefined>;
+  /** Reads the database of the node in this folder, if Ledgerhold does not replicate it. */
+  readWallet?(folder: string): Promise<{ copy: LedgerCopy | undefined; notes: Record<string, string> }>;
   /** Environment for child processes, without the config's secrets. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Takes a snapshot of a volume, and waits until it is ready. Retention deletes it with the set. */

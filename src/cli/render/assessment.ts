@@ -41,10 +41,11 @@ export function formatFindings(findings: readonly HealthFinding[], render: Rende
 }
 
 /** `yes, from validator-1/7; 3 h 5 min would be lost`. */
-export function formatRecovery({ restorable, backup, lossSeconds, isReplicated, reason }: Recovery): string {
+export function formatRecovery(recovery: Recovery): string {
+  const { restorable, backup, lossSeconds, isReplicated, isLossUnknown, reason } = recovery;
   const age = lossSeconds === undefined ? undefined : formatSeconds(lossSeconds);
   const lost = isReplicated ? `its replica has every change, and the backup is ${age} old` : `${age} would be lost`;
-  const loss = age === undefined ? 'the loss is not known' : lost;
+  const loss = age === undefined || isLossUnknown ? 'the loss is not known' : lost;
   const from = backup === undefined ? '' : `, from ${backup}; ${loss}`;
   return `${restorable === 'no' ? 'NO' : restorable}${from}${reason === undefined ? '' : ` (${reason})`}`;
 }

@@ -41,18 +41,25 @@ export interface DetectedReplication {
 /** Values of `synchronous_commit` with which a commit waits for a standby. */
 const SYNCHRONOUS_COMMITS = ['on', 'remote_write', 'remote_apply'];
 
-export function detectReplicationMode({ commit, names, standbys, hidden }: Primary): DetectedReplication {
+/** For how many standbys a commit waits. */
+export const countNeededStandbys = ({ commit, names }: Primary): number =>
+  names === '' || !SYNCHRONOUS_COMMITS.includes(commit)
+    ? 0
+    : Number(/^(?:(?:FIRST|ANY)\s+)?(\d+)\s*\(/i.exec(names)?.[1] ?? 1);
+
+export function detectReplicationMode(primary: Primary): DetectedReplication {
+  const { commit, names, standbys, hidden } = primary;
+  const needed = countNeededStandbys(primary);
   const all = standbys.map(({ name }) => name);
   const waitedFor = standbys.filter(({ isSynchronous }) => isSynchronous);
   const undetermined: DetectedReplication = { mode: 'unknown', why: 'its user may not see the standbys', commit };
-  if (names === '' || !SYNCHRONOUS_COMMITS.includes(commit)) {
+  if (needed === 0) {
     if (standbys.length + hidden === 0) return { mode: 'none', why: 'no standby is connected', commit };
     // A hidden replication connection may be a base backup rather than a standby.
     if (standbys.length === 0) return undetermined;
     const why = names === '' ? 'synchronous_standby_names is empty' : `synchronous_commit is ${commit}`;
     return { mode: 'asynchronous', why: `${why}, and it streams to ${all.join(', ')}`, commit, behind: all };
   }
-  const needed = Number(/^(?:(?:FIRST|ANY)\s+)?(\d+)\s*\(/i.exec(names)?.[1] ?? 1);
   if (waitedFor.length >= needed) {
     const others = standbys.filter((each) => !each.isSynchronous).map(({ name }) => name);
     const lagNote = others.length === 0 ? '' : `; ${others.join(', ')} may lack the last events`;

@@ -7,6 +7,12 @@ export interface LedgerCopy {
   readonly text: string;
   /** It has each change at this moment, so a restore loses nothing of the ledger. */
   readonly isInStep?: boolean;
+  /** Something other than Ledgerhold makes the copy, so the age of a backup says nothing about the loss. */
+  readonly isExternal?: true;
+  /** The text says why it is listed as "not checked". */
+  readonly isUnchecked?: true;
+  /** For an `unconfirmed` copy that needs a person. */
+  readonly alarm?: 'REPLICATION_UNSAFE';
   /** When the copy was last read, or why it was not. */
   readonly read?: string;
   /** The id of a copy that does not answer. A backup with that id in its facts knows better where the copy is. */
@@ -34,9 +40,11 @@ export const buildCopyNotes = (
 export function parseCopyNotes(facts: Readonly<Record<string, string>>): { copies: LedgerCopy[]; accepted: string[] } {
   const entries = Object.entries(facts);
   const copies = entries.flatMap(([key, value]) => {
-    const [, part] = key.split('.copy.');
+    const [component, part] = key.split('.copy.');
     const [, state, text = ''] = /^(elsewhere|unconfirmed|missing|failing): (.*)$/s.exec(value) ?? [];
-    return part === undefined || state === undefined ? [] : { part, state: state as LedgerCopy['state'], text };
+    if (part === undefined || state === undefined) return [];
+    const isExternal = facts[`${component}.database`] === 'external';
+    return { part, state: state as LedgerCopy['state'], text, ...(isExternal && { isExternal }) };
   });
   return { copies, accepted: entries.find(([key]) => key.endsWith('.acceptLoss'))?.[1].split(',') ?? [] };
 }

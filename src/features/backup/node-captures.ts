@@ -14,6 +14,7 @@ import { createValidatingPositionReader } from '../../protocols/position-reader.
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { storeAbsentIdentitiesMarker } from '../../vault/sets/absent-identities.ts';
 import { readReplicaCopy } from '../lightning/use-cases/replica-copy.ts';
+import { readStandbyCopy, readWitnessNotes } from '../lightning/wallet/copy.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
@@ -137,6 +138,10 @@ function createFetchedCapture(
         environment,
         isEncrypted: ctx.config.encryption !== 'none',
         readReplica: (folder) => readReplicaCopy(folder, ports.clock.now()),
+        readWallet: async (folder) => ({
+          copy: await readStandbyCopy(folder, environment, signal),
+          notes: await readWitnessNotes(folder, environment, signal),
+        }),
         snapshot: (volume) => takeVolumeSnapshot(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
         store: (bytes, form) => storeCaptureArtifact(ports, order, toByteStream(bytes), { ...form, signal }),
         storeChunks: (chunks, named) => storeChunks(ports, order, chunks, { ...named, ...form }),

@@ -9,6 +9,7 @@ import type { SetNode } from '../../protocols/node-schema.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { LivePosition } from '../../vault/checks/ports.ts';
 import { readReplicaCopy } from '../lightning/use-cases/replica-copy.ts';
+import { readStandbyCopy } from '../lightning/wallet/copy.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,
@@ -59,6 +60,10 @@ async function readLiveCopies(ctx: Context, node: SetNode, timeoutSeconds: numbe
     ignoreNodeError(withTimeLimit(seconds, ctx.signal, askNode)),
     folder === undefined ? undefined : readReplicaCopy(folder, now(), seconds),
   ]);
+  if (folder !== undefined && copies.some(({ isExternal }) => isExternal)) {
+    const standby = await readStandbyCopy(folder, ctx.childEnv, ctx.signal);
+    return standby === undefined ? copies : [standby];
+  }
   // A replica does not know that its node runs without the plugin.
   return replica === undefined || copies.some(({ state }) => state === 'missing') ? copies : [replica];
 }

@@ -29,7 +29,7 @@ export async function captureSettings(
   const startedAt = toInstant(ports.now());
   const { isEncrypted = false } = ports;
   const all = (await ignoreNodeError(readOptions(rpc))) ?? [];
-  const plugins = (await ignoreNodeError(listNeededPlugins(rpc, all))) ?? [];
+  const plugins = (await ignoreNodeError(listNeededPlugins(rpc, all, folder))) ?? [];
   const options = isEncrypted ? all : [];
   const named = options
     .flatMap(({ name, value = '', source }) => /^\/.+?(?=(:\d+)?$)/.exec(name === 'conf' ? value : source)?.[0] ?? [])
@@ -49,14 +49,15 @@ export async function captureSettings(
     firstBlock: await ignoreNodeError(readFirstBlock(rpc)),
   };
   const seen = (await ignoreNodeError(readChannelsCopy(rpc))) ?? UNREAD_REPLICA;
-  const copy = (seen === UNREAD_REPLICA ? await ports.readReplica?.(folder) : undefined) ?? seen;
+  const wallet = seen.isExternal && (await ports.readWallet?.(folder));
+  const copy = (seen === UNREAD_REPLICA ? await ports.readReplica?.(folder) : wallet?.copy) ?? seen;
   const bytes = Buffer.from(JSON.stringify(settings));
   const artifact = await ports.store(bytes, { name: '.json', content: SETTINGS_CONTENT });
   const replica = findReplicaPin(text);
   const notes = {
     ...(replica !== undefined && { replica }),
     ...buildCopyNotes([copy], acceptLoss),
-    ...('isExternal' in copy && { database: 'external' }),
+    ...(copy.isExternal && { database: 'external', ...wallet?.notes }),
     ...(settings.args.length > 0 && { args: String(settings.args.length) }),
     ...(plugins.length > 0 && { plugins: plugins.join(', ') }),
     ...read.notes,

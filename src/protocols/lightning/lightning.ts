@@ -26,7 +26,7 @@ export const lightning: Protocol = {
     channels: {
       remedy: (text) =>
         text.includes('PostgreSQL')
-          ? 'Keep the wallet on a PostgreSQL server on another machine, with a synchronous standby.'
+          ? 'Run PostgreSQL with a synchronous standby on another machine, and give the wallet’s role synchronous_commit = on and pg_monitor.'
           : 'Keep a replica running on another machine: `ledgerhold lightning setup` prints the steps.',
     },
   },

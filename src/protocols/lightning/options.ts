@@ -1,7 +1,6 @@
-import { dirname } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
 import type { LedgerCopy } from '../../core/sets/ledger-copies.ts';
-import { isThisMachine } from '../../io/system/local-host.ts';
 import type { LightningRpc } from './rpc.ts';
 
 /** An option of the running lightningd. `source` is `default`, `cmdline` or FILE:LINE. A flag has no value. */
@@ -42,14 +41,21 @@ export const PLUGIN_FILE = /(?:^|\/)ledgerhold-lightning-plugin(?:\.js)?$/;
 
 const Plugins = z.object({ plugins: z.array(z.object({ name: z.string() })) });
 
-/** The plugins that do not come with lightningd, and without which it refuses these options and does not start. */
-export async function listNeededPlugins(rpc: LightningRpc, options: readonly RunningOption[]): Promise<string[]> {
+/** The plugins that do not come with lightningd, wherever it has found them. It refuses the options of a missing one. */
+export async function listNeededPlugins(
+  rpc: LightningRpc,
+  options: readonly RunningOption[],
+  folder: string,
+): Promise<string[]> {
   const running = (await rpc('plugin', { subcommand: 'list' }, Plugins)).plugins.map(({ name }) => name);
   const builtIn = dirname(running.find((path) => path.endsWith('/topology')) ?? '');
-  const named = options
-    .filter(({ source }) => source !== 'default')
-    .map(({ name, value, plugin }) => (name === 'plugin' || name === 'important-plugin' ? value : plugin));
-  return running.filter((path) => named.includes(path) && dirname(path) !== builtIn && !PLUGIN_FILE.test(path));
+  const given = options.filter(({ source }) => source !== 'default');
+  const named = given.map(({ name, value, plugin }) => (/^(important-)?plugin$/.test(name) ? value : plugin));
+  const folders = given.flatMap(({ name, value }) => (name === 'plugin-dir' && value) || []);
+  const isLoadedAtStart = (path: string) =>
+    named.includes(path) ||
+    [...folders, join(dirname(folder), 'plugins')].some((each) => path.startsWith(join(resolve(folder, each), '/')));
+  return running.filter((path) => isLoadedAtStart(path) && dirname(path) !== builtIn && !PLUGIN_FILE.test(path));
 }
 
 const StaticBackup = z.object({ scb: z.array(z.unknown()).optional() });
@@ -62,22 +68,18 @@ export const toChannelsCopy = (state: LedgerCopy['state'], text: string): Ledger
 
 export const UNREAD_REPLICA = toChannelsCopy('unconfirmed', 'its replica was not read');
 
-/** What lightningd itself knows about a copy of its database. `isExternal`: something other than our replica has to bring it back. */
-export async function readChannelsCopy(rpc: LightningRpc): Promise<LedgerCopy & { isExternal?: true }> {
+/** What lightningd itself knows about a copy of its database. */
+export async function readChannelsCopy(rpc: LightningRpc): Promise<LedgerCopy> {
   const options = await readOptions(rpc);
   const running = (await rpc('plugin', { subcommand: 'list' }, Plugins)).plugins.map(({ name }) => name);
   // Never print it: it can contain a password.
   const wallet = options.find(({ name }) => name === 'wallet')?.value ?? '';
-  if (wallet.startsWith('postgres')) {
-    const copy = isThisMachine(URL.parse(wallet)?.hostname || 'localhost')
-      ? toChannelsCopy('missing', 'its database is on PostgreSQL on the same machine, where no copy of it can be seen')
-      : toChannelsCopy('unconfirmed', 'its database is on PostgreSQL, which is neither read nor tested');
-    return { ...copy, isExternal: true };
-  }
+  if (wallet.startsWith('postgres'))
+    return { ...toChannelsCopy('unconfirmed', 'its database is on PostgreSQL, which was not read'), isExternal: true };
   if (running.some((name) => PLUGIN_FILE.test(name))) return UNREAD_REPLICA;
   if (/^sqlite3:\/\/.+:/.test(wallet) || running.some((name) => /\/backup(\.py)?$/.test(name)))
     return {
-      ...toChannelsCopy('unconfirmed', 'its database is copied by other means, which are neither read nor tested'),
+      ...toChannelsCopy('unconfirmed', 'its database is copied by other means, which are not tested'),
       isExternal: true,
     };
   if ((await rpc('staticbackup', {}, StaticBackup)).scb?.length === 0)

@@ -1,4 +1,10 @@
-import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  toFailFinding,
+  toOkFinding,
+  toSkippedFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import type { Recovery } from '../../core/findings.ts';
 import type { CopyDrillRecord } from '../../core/sets/drill.ts';
 import { formatCopyRemedy, type LedgerCopy, type OutsidePart, parseCopyNotes } from '../../core/sets/ledger-copies.ts';
@@ -33,8 +39,8 @@ export async function judgeLedgerCopies(
 }
 
 /** No other check knows of a failure that only a backup has noted. */
-const toEarlier = ({ part, state, text }: LedgerCopy): LedgerCopy => ({
-  part,
+const toEarlier = ({ state, text, ...rest }: LedgerCopy): LedgerCopy => ({
+  ...rest,
   state: state === 'failing' ? 'missing' : state,
   text: `at the backup, ${text}`,
 });
@@ -57,6 +63,7 @@ export function addLedgerCopies(recovery: Recovery, copies: readonly JudgedCopy[
     ...(isLost ? { ...rest, restorable: 'no' } : recovery),
     ...(copies.length > 0 &&
       copies.every(({ state, isInStep }) => state === 'elsewhere' && isInStep) && { isReplicated: true }),
+    ...(copies.some(({ isExternal, isInStep }) => isExternal && isInStep !== true) && { isLossUnknown: true }),
     ...(reasons.length > 0 && { reason: reasons.join('; ') }),
     ...(recovery.read && { read: { ...recovery.read, text: [recovery.read.text, ...reads].join(' · ') } }),
   };
@@ -79,10 +86,12 @@ const describeCopy = ({ text, state, isAccepted }: JudgedCopy): string =>
 /** `isCritical`: the node has a backup and a schedule, so somebody relies on it. */
 export function toCopyFindings(node: string, copies: readonly JudgedCopy[], isCritical: boolean): CheckFinding[] {
   return copies.flatMap((copy) => {
-    const { part, state, isAccepted, remedy } = copy;
+    const { part, state, isAccepted, remedy, isUnchecked, alarm } = copy;
     const text = `${node}: ${describeCopy(copy)}`;
     if (state === 'failing') return [];
     if (state === 'elsewhere' || isAccepted) return toOkFinding(text);
-    return { ...(state === 'missing' && isCritical ? toFailFinding : toWarnFinding)(text, remedy), code: part };
+    if (isUnchecked) return toSkippedFinding(text, remedy);
+    const toFinding = state === 'missing' && isCritical ? toFailFinding : toWarnFinding;
+    return { ...toFinding(text, remedy), code: part, ...(alarm && { alarm }) };
   });
 }

@@ -96,10 +96,9 @@ export const restorableCheck: VaultCheck = {
     }
     const loss = getLossSeconds(usable, now);
     const lost = loss === undefined ? 'an unknown time' : formatSeconds(loss);
-    const { isReplicated } = await inspector.readRecovery(node);
-    const text = isReplicated
-      ? `${name}: its replica has every change, and ${usable.id} is ${lost} old`
-      : `${name}: a restore from ${usable.id} would lose ${lost}`;
+    const { isReplicated, isLossUnknown } = await inspector.readRecovery(node);
+    const age = `${isReplicated ? 'its replica has every change, and ' : ''}${usable.id} is ${lost} old`;
+    const text = `${name}: ${(isReplicated ?? isLossUnknown) ? age : `a restore from ${usable.id} would lose ${lost}`}`;
     const isOverdue = loss === undefined || loss > limit;
     const unfit = fitting === undefined ? rejections.find(({ cause }) => cause === 'not-fitting') : undefined;
     return [

@@ -123,7 +123,7 @@ describe('a Core Lightning node', () => {
 
   test.each([
     ['would continue without its replica', { plugin: { values_str: [PLUGIN] } }],
-    ['on PostgreSQL', { wallet: { value_str: 'postgres://u:not-to-be-shown@db/ln' } }],
+    ['on PostgreSQL', { wallet: { value_str: 'postgres://u:not-to-be-shown@%2Fno-such-folder/ln' } }],
   ])('`doctor` warns about a Lightning node’s unprotected database with the words "%s"', async (text, configs) => {
     const { listconfigs } = node.answers;
     node.answers['listconfigs'] = { result: { configs } };
@@ -158,11 +158,19 @@ describe('a Core Lightning node', () => {
     ]);
   });
 
-  test('a Lightning wallet on this machine’s PostgreSQL is told to get a standby, which `lightning setup` cannot give it', async () => {
+  test('a Lightning wallet whose PostgreSQL cannot be asked is not checked, pages nobody, and has no known loss', async () => {
     const before = { ...node.answers };
-    node.answers['listconfigs'] = { result: { configs: { wallet: { value_str: 'postgres://localhost/ln' } } } };
-    const { stdout } = await cli('status');
+    const wallet = { value_str: `postgres://host=${node.folder} user=ln` };
+    node.answers['listconfigs'] = { result: { configs: { wallet } } };
+    const status = await json('status');
+    const { stdout } = await cli('doctor');
     Object.assign(node.answers, before);
+    expect(status).toMatchObject({
+      assessment: {
+        recovery: [{ restorable: 'yes', isLossUnknown: true }],
+        notChecked: expect.arrayContaining([expect.objectContaining({ id: 'ledger-copy' })]),
+      },
+    });
     expect(stdout.replace(/\s+/g, ' ')).toContain('with a synchronous standby');
     expect(stdout).not.toContain('lightning setup');
   });

@@ -5,24 +5,42 @@ import * as z from 'zod';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import { rewriteFile, writeFileAtomically } from '../../../io/system/replace-file.ts';
-import { PLUGIN_FILE } from '../../../protocols/lightning/options.ts';
+import { ignoreNodeError } from '../../../protocols/answers.ts';
+import { PLUGIN_FILE, readOptions } from '../../../protocols/lightning/options.ts';
 import { createLightningRpc } from '../../../protocols/lightning/rpc.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { FileNotWritten } from '../../shared/new-file.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { isNodeRunning } from '../node-running.ts';
-import { getDatabasePath, type LightningdConfig } from '../plugin/lightningd-config.ts';
+import {
+  getDatabasePath,
+  getLastOptionValue,
+  type LightningdConfig,
+  type LightningdOption,
+} from '../plugin/lightningd-config.ts';
 import { NodeRuns } from '../restore/locked-database.ts';
 import { checkBeforeStart } from './check.ts';
 import { loadConfiguredNode, loadLightningdConfig } from './local-node.ts';
 import { readStatusOnce } from './replica-copy.ts';
-import { listUnitLines, PLUGIN_LINE, type PluginSetup, type PluginSetupRequest, setUpPlugin } from './setup.ts';
+import {
+  assertReplicable,
+  listUnitLines,
+  PLUGIN_LINE,
+  type PluginSetup,
+  type PluginSetupRequest,
+  setUpPlugin,
+} from './setup.ts';
 import { uploadStoppedNodeDatabase } from './snapshot.ts';
 
 /** Sets a node up, sends its database while it is stopped, and only then changes its config. */
 export async function installPlugin(ctx: BaseContext, request: PluginSetupRequest): Promise<PluginSetup> {
   const config = await loadLightningdConfig(ctx, request.args);
   const isRunning = await isNodeRunning(config.folder);
+  // Only the running node knows its whole command line.
+  const running = isRunning ? await ignoreNodeError(readOptions(createLightningRpc(config, ctx.signal))) : undefined;
+  assertReplicable(
+    running?.find(({ name }) => name === 'wallet')?.value ?? getLastOptionValue(config.options, 'wallet'),
+  );
   if (isRunning && request.stop !== true) throw new NodeRuns(config.folder);
   const setup = await setUpPlugin(ctx, request);
   // A wrong address or pin must not cost an outage.
@@ -58,18 +76,29 @@ export async function setPluginLine({ folder, file, options }: LightningdConfig,
   const kept = ours.find(
     ({ name, value }) => state === 'on' && name !== 'plugin' && existsSync(resolve(folder, value)),
   );
-  try {
-    for (const { location = '' } of ours.filter((each) => each !== kept)) {
+  const remedy = `${state === 'on' ? `Add \`${PLUGIN_LINE}\`` : 'Remove the plugin’s line'} yourself, and run this again.`;
+  await commentOutOptions(
+    ours.filter((each) => each !== kept),
+    remedy,
+  );
+  if (state === 'on' && kept === undefined)
+    await changeConfig(() => appendFile(file, `\n${PLUGIN_LINE}\n`, { flush: true }), remedy);
+}
+
+/** Options of the command line stay. */
+export const commentOutOptions = (options: readonly LightningdOption[], remedy: string): Promise<void> =>
+  changeConfig(async () => {
+    for (const { location = '' } of options) {
       const [, path, number] = /^(.+):(\d+)$/.exec(location) ?? [];
       if (path === undefined) continue;
       const lines = (await readFile(path, 'utf8')).split('\n');
       await rewriteFile(path, lines.map((line, at) => (at + 1 === Number(number) ? `# ${line}` : line)).join('\n'));
     }
-    if (state === 'on' && kept === undefined) await appendFile(file, `\n${PLUGIN_LINE}\n`, { flush: true });
-  } catch (cause) {
-    const remedy = `${state === 'on' ? `Add \`${PLUGIN_LINE}\`` : 'Remove the plugin’s line'} yourself, and run this again.`;
+  }, remedy);
+
+const changeConfig = (change: () => Promise<void>, remedy: string): Promise<void> =>
+  change().catch((cause: unknown) => {
     throw new FileNotWritten(`the config of lightningd cannot be changed: ${getErrorMessage(cause)}`, remedy, {
       cause,
     });
-  }
-}
+  });

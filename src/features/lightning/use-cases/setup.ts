@@ -7,7 +7,9 @@ import type { BaseContext } from '../../shared/context.ts';
 import { PACKAGE_ROOT } from '../../shared/package-root.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../identity.ts';
+import { getLastOptionValue } from '../plugin/lightningd-config.ts';
 import { PluginSettings, readSettingsIfPresent, SETTINGS_FILE, writeSettings } from '../plugin/settings.ts';
+import { isPostgresWallet } from '../wallet/address.ts';
 import { formatLightningdArgsSuffix, loadLightningdConfig, type NodeRequest } from './local-node.ts';
 
 /** The Linux archive has a launcher that uses its own Node.js. */
@@ -46,9 +48,18 @@ export interface PluginSetup {
   readonly steps: readonly (readonly string[])[];
 }
 
+export function assertReplicable(wallet: string | undefined): void {
+  if (isPostgresWallet(wallet))
+    throw new UsageError(
+      'the database is in PostgreSQL, and lightningd does not tell a plugin what it changes there',
+      'Give PostgreSQL a synchronous standby on another machine instead. Nothing was changed.',
+    );
+}
+
 /** Writes the plugin's settings. Generates the node's key the first time, and keeps it afterwards. */
 export async function setUpPlugin(ctx: BaseContext, request: PluginSetupRequest): Promise<PluginSetup> {
-  const { folder, file: configFile } = await loadLightningdConfig(ctx, request.args);
+  const { folder, file: configFile, options } = await loadLightningdConfig(ctx, request.args);
+  assertReplicable(getLastOptionValue(options, 'wallet'));
   // The mode that lightningd gives the folder at its first start.
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const present = (await readSettingsIfPresent(folder)) ?? { node: 'lightning', key: generatePrivateKey(), lease: 1 };

@@ -6,8 +6,16 @@ import { getDatabasePath } from '../../../lightning/plugin/lightningd-config.ts'
 import { findProcessUsing } from '../../../lightning/start/local-database.ts';
 import type { RunCondition, Step } from '../../contracts/recovery.ts';
 import { hasPluginLine, LOST_AGAIN_REMEDY, requireAlive, requireDown, requireFiles } from './conditions.ts';
-import { checkReplicaLost, checkReplicaSilence, forgetReplica, prepareClosing } from './files.ts';
-import { hasDatabase, isDatabaseExternal, type LightningTarget, openRpc, readConfig } from './target.ts';
+import { checkReplicaLost, checkReplicaSilence, forgetReplica, namesOldWallet, prepareClosing } from './files.ts';
+import {
+  hasDatabase,
+  isDatabaseExternal,
+  type LightningTarget,
+  openRpc,
+  readConfig,
+  readStoredSettings,
+  WALLET_ARG,
+} from './target.ts';
 
 const requirePluginOff = (target: LightningTarget): RunCondition => ({
   id: 'plugin-off',
@@ -29,6 +37,30 @@ const requireNoOldDatabase = (target: LightningTarget): RunCondition => ({
       ? notDone('there is a database now, and an old one can cost the channels’ funds')
       : DONE,
   remedy: 'Move the database away with its journal, keep it, and run this again.',
+});
+
+const requireNoOldWallet = (target: LightningTarget): RunCondition => ({
+  id: 'no-old-wallet',
+  title: 'the config does not lead to the old database',
+  read: async (run) =>
+    !('closing' in run.notes) && (await namesOldWallet(run, target))
+      ? notDone('its `wallet=` names a copy, or a database in PostgreSQL that may have old channels')
+      : DONE,
+  remedy: 'Remove `wallet=` from the config of lightningd, and run this again.',
+  restoredBy: ['recovery-file'],
+});
+
+/** The run cannot change a command line, so this comes before the secret, with which a supervisor could start the node. */
+export const buildCommandLineStep = (target: LightningTarget): Step => ({
+  id: 'wallet-option',
+  title: 'Make sure that no command line names the old database',
+  action: 'person',
+  directions: [byHand('remove --wallet from whatever starts lightningd', 'an old state can cost the channels’ funds')],
+  check: async (run) => {
+    const { args = [], files = {} } = (await readStoredSettings(run, target)) ?? {};
+    if (args.some((arg) => arg.startsWith(WALLET_ARG))) return cannotTell('the old command line had --wallet');
+    return Object.keys(files).length === 0 ? cannotTell('the backup does not have the old command line') : DONE;
+  },
 });
 
 const Channels = z.object({ channels: z.array(z.object({ short_channel_id: z.string().optional() })) });
@@ -98,7 +130,13 @@ export const buildClosingSteps = (target: LightningTarget, start: Step): Step[] 
     check: (run) => checkReplicaLost(run, target),
   },
   ...guardSteps(
-    [requireFiles(target), requirePluginOff(target), requireNoOldDatabase(target), requireReplicaLost(target)],
+    [
+      requireFiles(target),
+      requirePluginOff(target),
+      requireNoOldWallet(target),
+      requireNoOldDatabase(target),
+      requireReplicaLost(target),
+    ],
     [start],
   ),
   {

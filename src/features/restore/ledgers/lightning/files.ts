@@ -2,29 +2,44 @@ import { existsSync } from 'node:fs';
 import { readFile, rename, rm } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { defineError, LedgerholdError } from '../../../../core/errors.ts';
-import { tryParseJson } from '../../../../core/json.ts';
-import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { quoteShellArg } from '../../../../core/shell-quote.ts';
 import { PLUGIN_FILE } from '../../../../protocols/lightning/options.ts';
-import { CERTIFICATES, StoredSettings } from '../../../../protocols/lightning/settings.ts';
+import { CERTIFICATES } from '../../../../protocols/lightning/settings.ts';
 import { type NodeFiles, readNodeFiles } from '../../../../protocols/node-files.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import { TargetAway, WriteRefused } from '../../../lightning/errors.ts';
 import { generatePrivateKey } from '../../../lightning/identity.ts';
-import { getDatabasePath } from '../../../lightning/plugin/lightningd-config.ts';
+import { getDatabasePath, getLastOptionValue } from '../../../lightning/plugin/lightningd-config.ts';
 import { SETTINGS_FILE, writeSettings } from '../../../lightning/plugin/settings.ts';
 import { SIDE_FILE_SUFFIXES } from '../../../lightning/start/local-database.ts';
-import { assertStartIsGuarded, setPluginLine } from '../../../lightning/use-cases/install.ts';
+import { assertStartIsGuarded, commentOutOptions, setPluginLine } from '../../../lightning/use-cases/install.ts';
 import { listFolderArgs, loadConfiguredNode } from '../../../lightning/use-cases/local-node.ts';
 import { readStatusOnce } from '../../../lightning/use-cases/replica-copy.ts';
 import { restoreDatabase } from '../../../lightning/use-cases/restore.ts';
+import { parseWallet } from '../../../lightning/wallet/address.ts';
+import { readPostgresState } from '../../../lightning/wallet/read.ts';
 import { FileExists } from '../../../shared/new-file.ts';
 import type { Run, RunState } from '../../contracts/recovery.ts';
-import { hasPart, readPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';
+import { readPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';
 import { confirmFreshFiles } from './fresh-identity.ts';
-import { getArgs, hasDatabase, type LightningTarget, readConfig, readReplica } from './target.ts';
+import {
+  getArgs,
+  hasDatabase,
+  isDatabaseExternal,
+  type LightningTarget,
+  readConfig,
+  readReplica,
+  readStoredSettings,
+  WALLET_ARG,
+} from './target.ts';
 
 export const CLOSE_CHANNELS = 'close-channels';
+
+export const CLOSING_ADVICE = byHand(
+  `only if the newest database is lost for good, run \`ledgerhold restore run --accept ${CLOSE_CHANNELS}\``,
+  'a backup alone can only have the peers close every channel',
+);
 
 export const ChannelsLost = defineError('ChannelsLost', 'refused', (why: string) => [
   `the channels cannot be restored: ${why}`,
@@ -51,7 +66,8 @@ async function restorePart(run: RunState, target: LightningTarget, part: string,
 /** Puts the secret, the config and the plugin's settings in place. */
 export async function restoreFiles(run: Run, target: LightningTarget): Promise<void> {
   // The settings come first: they name the database, and their plugin refuses an early start with the secret.
-  const files = hasPart(target, 'settings') ? await restoreSettings(run, target) : {};
+  const files = await restoreSettings(run, target);
+  if (target.isClosing) await leaveOldWallet(run, target);
   await setAside(run, await confirmFreshFiles(run, target), SIDE_FILE_SUFFIXES);
   if (run.root === undefined && !(await hasDatabase(run, target))) await replaceCertificates(run, target, files);
   await writeMissingFiles(run, target.folder, { hsm_secret: await readPart(run, target, 'hsm-secret') });
@@ -68,17 +84,27 @@ async function replaceCertificates(run: RunState, { folder }: LightningTarget, s
 }
 
 /** Resolves to the stored files. */
-async function restoreSettings(run: RunState, target: LightningTarget): Promise<NodeFiles> {
-  const { folder } = target;
-  const { plugin, files, args, spools, firstBlock } = StoredSettings.parse(
-    tryParseJson(await readPart(run, target, 'settings')),
+export async function restoreSettings(run: RunState, target: LightningTarget): Promise<NodeFiles> {
+  const { folder, isClosing } = target;
+  const stored = await readStoredSettings(run, target);
+  if (stored === undefined) return {};
+  const { plugin, args, spools, firstBlock } = stored;
+  // Not even for a moment may the config lead to the old database, or to its copy.
+  const isWalletLeft = isClosing && isDatabaseExternal(target);
+  const files = Object.fromEntries(
+    Object.entries(stored.files).map(([name, text]) => [
+      name,
+      isWalletLeft ? text.replace(/^wallet=/gm, '# $&') : text,
+    ]),
   );
   // The new node has no spool yet, so it waits for its replica.
   const settings = plugin && {
     [SETTINGS_FILE]: JSON.stringify({ key: generatePrivateKey(), ...plugin, spool: undefined }),
   };
   await writeMissingFiles(run, folder, { ...files, ...settings });
-  const kept = args.filter((arg) => !NOT_REPEATED.test(arg) && !(target.isClosing && PLUGIN_FILE.test(arg)));
+  const isOfOldDatabase = (arg: string) =>
+    (isClosing && PLUGIN_FILE.test(arg)) || (isWalletLeft && arg.startsWith(WALLET_ARG));
+  const kept = args.filter((arg) => !NOT_REPEATED.test(arg) && !isOfOldDatabase(arg));
   const command = ['lightningd', ...listFolderArgs(folder, []), ...kept].map(quoteShellArg).join(' ');
   if (args.length > 0) {
     await rm(join(folder, START_SCRIPT), { force: true });
@@ -173,8 +199,23 @@ async function downloadDatabase(run: RunState, target: LightningTarget): Promise
   return result.lease;
 }
 
+/** Whether the config in place names a copy, or a database in PostgreSQL that is not known to be new. */
+export async function namesOldWallet(run: RunState, target: LightningTarget): Promise<boolean> {
+  const wallet = parseWallet(getLastOptionValue((await readConfig(run, target)).options, 'wallet'), target.folder);
+  if (wallet.kind === 'sqlite') return wallet.copy !== undefined;
+  const state = await readPostgresState(wallet, run.ctx.childEnv);
+  return state.kind === 'unread' || (state.kind === 'read' && state.channels.size > 0);
+}
+
+async function leaveOldWallet(run: RunState, target: LightningTarget): Promise<void> {
+  if (!(await namesOldWallet(run, target))) return;
+  const lines = (await readConfig(run, target)).options.filter(({ name }) => name === 'wallet');
+  await commentOutOptions(lines, 'Remove `wallet=` yourself, and run this again.');
+}
+
 /** Leaves a folder without database and plugin, so that nothing can bring an old state into it. */
 export async function prepareClosing(run: RunState, target: LightningTarget): Promise<void> {
+  await leaveOldWallet(run, target);
   const config = await readConfig(run, target);
   if (await hasDatabase(run, target))
     throw new FileExists(

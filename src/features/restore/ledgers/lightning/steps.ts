@@ -11,7 +11,7 @@ import { refuseOptions } from '../../../shared/usage-error.ts';
 import type { Run, Step } from '../../contracts/recovery.ts';
 import { commandsOrPerson } from '../../deployment/control.ts';
 import { type WalletRecovery, withFolderOwner } from '../../steps/wallet.ts';
-import { buildClosingSteps, listClosingConditions, requireNoOldChannels } from './closing.ts';
+import { buildClosingSteps, buildCommandLineStep, listClosingConditions, requireNoOldChannels } from './closing.ts';
 import {
   requireAlive,
   requireDatabase,
@@ -22,15 +22,11 @@ import {
   requireReplica,
   requireReplicated,
 } from './conditions.ts';
-import { CLOSE_CHANNELS, checkReplica, fetchDatabase, restoreFiles, START_SCRIPT } from './files.ts';
+import { buildExternalSteps, requireFitDatabase, requireNewestDatabase } from './external.ts';
+import { CLOSE_CHANNELS, CLOSING_ADVICE, checkReplica, fetchDatabase, restoreFiles, START_SCRIPT } from './files.ts';
 import { confirmFreshFiles } from './fresh-identity.ts';
 import { hasDatabase, isDatabaseExternal, type LightningTarget, openRpc } from './target.ts';
 import { buildReplicaTest } from './test-replica.ts';
-
-const CLOSING_ADVICE = byHand(
-  `only if the newest database is lost for good, run \`ledgerhold restore run --accept ${CLOSE_CHANNELS}\``,
-  'a backup alone can only have the peers close every channel',
-);
 
 /** Takes the database from the replica. Closes the channels only if a person asks for that. */
 export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set, { name, prepared, control }) => {
@@ -40,6 +36,15 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
   const target = { ...set, folder, isClosing: options?.accept?.includes(CLOSE_CHANNELS) === true };
   const alive = requireAlive(target);
   const verify = async (run: Run) => void (await confirmFreshFiles(run, target));
+  const isExternal = isDatabaseExternal(target);
+  const files: Step = {
+    id: 'files',
+    title: `Restore hsm_secret and the settings from ${set.plan.set}`,
+    action: (run) => withFolderOwner(folder, () => restoreFiles(run, target)),
+    test: { name: 'put back hsm_secret and the settings' },
+    requires: [requireDown(target)],
+  };
+  const externalSteps = target.isClosing ? [buildCommandLineStep(target), files] : buildExternalSteps(target, files);
   const first: Step[] = [
     {
       id: `stop-${name}`,
@@ -52,13 +57,7 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
       alwaysActs: true,
       check: requireDown(target).read,
     },
-    {
-      id: 'files',
-      title: `Restore hsm_secret and the settings from ${set.plan.set}`,
-      action: (run) => withFolderOwner(folder, () => restoreFiles(run, target)),
-      test: { name: 'put back hsm_secret and the settings' },
-      requires: [requireDown(target)],
-    },
+    ...(isExternal ? externalSteps : [files]),
     ...buildPluginSteps(target),
   ];
   const start: Step = {
@@ -80,15 +79,16 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
       ],
     };
   }
-  const isExternal = isDatabaseExternal(target);
-  const data = [requireFiles(target), ...(isExternal ? [] : [requireDatabase(target), requireOnlyWriter(target)])];
+  const database = isExternal ? [requireFitDatabase(target)] : [requireDatabase(target), requireOnlyWriter(target)];
+  const data = [requireFiles(target), ...database];
   const replicated = isExternal ? [] : [requireReplicated(target)];
   const channels: Step = {
     id: 'channels',
     title: 'Wait until every peer has confirmed its channel',
     action: 'wait',
     directions: [byHand('watch the channels', WAIT_FOR_PEERS_STEP)],
-    check: (run) => checkChannels(openRpc(run, target)),
+    check: (run) =>
+      checkChannels(openRpc(run, target), isExternal && Number(set.manifest.facts['emergency-recover.channels']) > 0),
     requires: [...data, alive, ...replicated],
     isSkippable: true,
     endsOutage: true,
@@ -101,9 +101,8 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
     steps: [
       ...first,
       ...(isExternal
-        ? [{ ...EXTERNAL_DATABASE, requires: data, test: buildReplicaTest(target) }]
-        : buildReplicaSteps(target)),
-      { ...start, requires: isExternal ? data : [...data, requireNewestState(target)] },
+        ? [{ ...start, requires: [...data, requireNewestDatabase(target)] }]
+        : [...buildReplicaSteps(target), { ...start, requires: [...data, requireNewestState(target)] }]),
       channels,
     ],
     verify,
@@ -136,16 +135,6 @@ function buildPluginSteps({ manifest }: LightningTarget): Step[] {
   );
   return [{ id: 'plugins', title: 'Install the node’s other plugins', action: 'person', directions: [install], check }];
 }
-
-const EXTERNAL_DATABASE: Step = {
-  id: 'database',
-  title: 'Put the newest database in place',
-  action: 'person',
-  directions: [
-    byHand('use its synchronous copy, never a snapshot or a dump', 'Ledgerhold did not replicate it'),
-    CLOSING_ADVICE,
-  ],
-};
 
 function buildReplicaSteps(target: LightningTarget): Step[] {
   const suffix = formatLightningdArgsSuffix(listFolderArgs(target.folder, []));
@@ -188,8 +177,10 @@ const Channels = z.object({
   ),
 });
 
-async function checkChannels(rpc: LightningRpc): Promise<StepCheck> {
+async function checkChannels(rpc: LightningRpc, expectsChannels: boolean): Promise<StepCheck> {
   const { channels } = await rpc('listpeerchannels', {}, Channels);
+  if (channels.length === 0 && expectsChannels)
+    return cannotTell('it has no channel, but had some at the backup. Stop it, unless all were closed since');
   const listPeers = (some: typeof channels) => some.map((each) => each.peer_id).join(', ');
   const lost = channels.filter((each) => each.lost_state === true);
   if (lost.length > 0)

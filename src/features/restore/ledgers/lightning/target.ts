@@ -1,9 +1,17 @@
 import { statSync } from 'node:fs';
+import { tryParseJson } from '../../../../core/json.ts';
 import { createLightningRpc, type LightningRpc } from '../../../../protocols/lightning/rpc.ts';
-import { getDatabasePath, type LightningdConfig } from '../../../lightning/plugin/lightningd-config.ts';
+import { StoredSettings } from '../../../../protocols/lightning/settings.ts';
+import {
+  getDatabasePath,
+  getLastOptionValue,
+  type LightningdConfig,
+} from '../../../lightning/plugin/lightningd-config.ts';
 import { listFolderArgs, loadConfiguredNode, loadLightningdConfig } from '../../../lightning/use-cases/local-node.ts';
 import { readStatusOnce } from '../../../lightning/use-cases/replica-copy.ts';
+import { parseWallet, type Wallet } from '../../../lightning/wallet/address.ts';
 import type { PlannedSet, RunState } from '../../contracts/recovery.ts';
+import { hasPart, readPart } from '../../steps/wallet.ts';
 
 /** A backup, and the network folder that it is restored into. */
 export interface LightningTarget extends PlannedSet {
@@ -21,6 +29,29 @@ export const getArgs = ({ notes }: RunState, { folder }: LightningTarget): strin
 
 export const readConfig = (run: RunState, target: LightningTarget): Promise<LightningdConfig> =>
   loadLightningdConfig(run.ctx, getArgs(run, target), run.root);
+
+export const readStoredSettings = async (
+  run: RunState,
+  target: LightningTarget,
+): Promise<StoredSettings | undefined> =>
+  hasPart(target, 'settings') ? StoredSettings.parse(tryParseJson(await readPart(run, target, 'settings'))) : undefined;
+
+export const WALLET_ARG = '--wallet=';
+
+/** The wallet that lightningd has once the files are restored. They never replace a config that is in place. */
+export async function readWallet(run: RunState, target: LightningTarget): Promise<Wallet> {
+  const { args = [], files = {} } = (await readStoredSettings(run, target)) ?? {};
+  const given = args.findLast((arg) => arg.startsWith(WALLET_ARG))?.slice(WALLET_ARG.length);
+  const { options } = await loadLightningdConfig(run.ctx, listFolderArgs(target.folder, args), run.root).catch(() =>
+    readConfig(run, target),
+  );
+  const stored = [
+    ...Object.values(files)
+      .join('\n')
+      .matchAll(/^wallet=(.*\S)/gm),
+  ].at(-1)?.[1];
+  return parseWallet(given ?? getLastOptionValue(options, 'wallet') ?? stored, target.folder);
+}
 
 /** A start that the plugin has refused leaves an empty file, which is none. */
 export const hasDatabase = async (run: RunState, target: LightningTarget): Promise<boolean> =>

@@ -31,6 +31,8 @@ export function buildReplicaTest(target: LightningTarget): Step['test'] {
 
 /** Without this entry, a test that has ended early would clear an earlier failure of the replica. */
 export const listUnreachedReplica = ({ facts }: Manifest, steps: readonly DrillStep[]): DrillStep[] =>
-  'settings.replica' in facts && steps.every(({ kind }) => kind !== REBUILD.kind)
+  'settings.replica' in facts &&
+  facts['settings.database'] !== 'external' &&
+  steps.every(({ kind }) => kind !== REBUILD.kind)
     ? [{ ...REBUILD, milliseconds: 0, outcome: 'unknown', text: 'an earlier step has not passed' }]
     : [];
