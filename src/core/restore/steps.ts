@@ -30,6 +30,8 @@ export interface Condition<Reader = unknown> {
   readonly restoredBy?: readonly string[] | undefined;
   /** The id of a step that asks the same. Its confirmation stands in if `read` cannot tell, and its skip waives this. */
   readonly answeredBy?: string | undefined;
+  /** The id of a later manual step that keeps `read` from telling for a while. Its `--done` answers that doubt too. */
+  readonly obscuredBy?: string | undefined;
   /** `read` sees only signs. So what we ran of `restoredBy` is run again after an interruption or a person's step. */
   readonly isPartial?: boolean | undefined;
   /** It must hold for some seconds on end, and no skip waives it. */

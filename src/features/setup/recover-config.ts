@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
 import { parse } from 'yaml';
 import { listRegionalValues, moveToSecondAccount } from '../../config/aws/second-account.ts';
-import { isChainNode, isSetNode } from '../../config/order.ts';
+import { isSetNode } from '../../config/order.ts';
 import { findPlaceholders } from '../../config/placeholders.ts';
 import type { Config, VaultLocation } from '../../config/schema.ts';
 import { findSecretReferences } from '../../config/secrets.ts';
@@ -14,7 +14,6 @@ import { isSameVault, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import { getBucketSettings, withBucketSettings } from '../../stores/kinds.ts';
-import { readStoredGenesis } from '../../vault/chain/genesis.ts';
 import { readStoredConfigs, type StoredConfig } from '../../vault/configs.ts';
 import { findVaultNetwork } from '../../vault/format.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
@@ -40,6 +39,7 @@ import {
   writeNewConfig,
 } from './create-config.ts';
 import { createSigningKeys, readRecipients } from './create-keys.ts';
+import { readStoredGenesisFiles, writeMissingGenesisFiles } from './genesis-files.ts';
 import type { RecoveredConfigJson } from './json.ts';
 import { isRenamedConfig } from './renamed-config.ts';
 import { readBackedUpInstallations } from './splice-installations.ts';
@@ -132,7 +132,9 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
     ...(secondVault && !isSecondVault && asOf === undefined && { secondVault }),
     signing: asOf === undefined ? { ...signing, earlier } : signing,
   } as Draft;
-  const geneses = await listStoredGenesisFiles(config, vault, publicKeys);
+  const geneses = await readStoredGenesisFiles(config.nodes, vault, publicKeys);
+  // On the other machines, a file would hide every later genesis that the vault receives.
+  if (!rehearsal && !isMemberCopy) await writeMissingGenesisFiles(geneses, path);
   const text = formatConfig(config);
   // What was decrypted is for its owner only.
   await (stored === chosen ? writeNewConfig : writeNewFile)(file, text);
@@ -147,7 +149,7 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
     nodes: config.nodes.map(({ name }) => name),
     keys,
     omitted: stored?.omitted ?? [],
-    missing: listMissingInputs(config, ctx.childEnv, path).filter((each) => !geneses.includes(each)),
+    missing: listMissingInputs(config, ctx.childEnv, path).filter((each) => !geneses.has(each)),
     ...(asOf !== undefined && { asOf }),
     ...(moved && {
       moved: { account: moved.aws.account, region: moved.aws.region, outdated: listRegionalValues(config) },
@@ -277,14 +279,6 @@ async function draftFromExample(
 
 const withoutRetention = (node: object): object =>
   Object.fromEntries(Object.entries(node).filter(([key]) => key !== 'retention'));
-
-/** The config's genesis files for which every command takes the vault's copy. */
-async function listStoredGenesisFiles({ nodes }: Draft, vault: Vault, keys: readonly string[]): Promise<string[]> {
-  const files: string[] = [];
-  for (const { name, restore } of nodes.filter(isChainNode))
-    if (restore?.genesis !== undefined && (await readStoredGenesis(vault, name, keys))) files.push(restore.genesis);
-  return files;
-}
 
 /** The variables and files that the config names, and that this machine lacks. */
 function listMissingInputs(config: Draft, env: BaseContext['childEnv'], path: (file: string) => string): string[] {

@@ -63,6 +63,7 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     init,
     `  ledgerhold restore run${options}`,
     '',
+    'It asks you to confirm that every old copy of your node is stopped. Without a terminal, confirm that with --fenced.',
     ...formatChartRecovery(source.config),
     ...(source.config.nodes.length > 1
       ? ['If several nodes of a Canton network are lost, name them all with --lost instead of --node.']
@@ -75,7 +76,7 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     '',
     REHEARSAL_HEADING,
     '',
-    'While the node runs, do not use the commands above: they pause its backups. Use an empty folder on a spare machine.',
+    'While the node runs, do not use the commands above: they change the live node or its backups. Use an empty folder on a spare machine.',
     '',
     '1. Fetch a config that can change neither the node nor the vault:',
     `   ${init} --rehearsal`,

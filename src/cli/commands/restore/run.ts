@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import { isChainNode } from '../../../config/order.ts';
+import type { Config } from '../../../config/schema.ts';
 import { CHAIN_HAZARDS } from '../../../core/restore/chain-plan.ts';
 import { ACCEPTABLE_HAZARDS } from '../../../core/restore/objections.ts';
 import { assessBeforeRestore } from '../../../features/checks/restore-plan.ts';
@@ -127,7 +128,7 @@ export async function runRestore(
     if (planFile !== undefined) throw new UsageError('the workflow makes its own plan', `Leave out ${planFile}.`);
     const input = { node, lost, set, at, use, newNames, accept, done, skip, takeOver };
     const confirm = async (name: string) =>
-      toFenceConfirmation(flags) ?? (await askForFence(ask, lost ?? [name], ctx.config.network));
+      toFenceConfirmation(flags) ?? (await askForFence(ask, lost ?? [name], ctx.config));
     return (await import('./run-workflow.ts')).runRestoreInWorkflow(cli, ctx, { input, dryRun }, confirm);
   }
   const print = (lines: readonly string[]) => lines.forEach((line) => cli.note(line));
@@ -166,7 +167,7 @@ export async function runRestore(
       print(formatRecoveryPreview(recovery, isContinued, cli.renderAdvice));
       if ((cli.env['TMUX'] ?? cli.env['STY']) === undefined) cli.note(DETACH_HINT);
       await warn(recovery, isContinued);
-      return toFenceConfirmation(flags) ?? (await askForFence(ask, recovery.nodes, ctx.config.network));
+      return toFenceConfirmation(flags) ?? (await askForFence(ask, recovery.nodes, ctx.config));
     },
   };
   const result = await askForNewPage(ctx, await vault.run(() => runRecovery(ctx, request)));
@@ -193,12 +194,15 @@ export async function runRestore(
 async function askForFence(
   ask: CliContext['ask'],
   nodes: readonly string[],
-  network: string,
+  config: Config,
 ): Promise<FenceConfirmation> {
-  const name = nodes.length === 1 ? nodes.join() : network;
+  const name = nodes.length === 1 ? nodes.join() : config.network;
+  // The other members' nodes of a chain may run on.
+  const chains: string[] = config.nodes.filter(isChainNode).map((chain) => chain.name);
+  const subject = nodes.map((node) => (chains.includes(node) ? `your node of ${node}` : node)).join(', ');
   const answer = await ask?.(
-    `Is every old copy of ${nodes.join(', ')} stopped, or stopped by these steps? Type ${name} to continue: `,
+    `Is every old copy of ${subject} stopped, or stopped by these steps? Type ${name} to continue: `,
   );
-  if (answer !== name) throw new FenceMissing(nodes.join(', '));
+  if (answer !== name) throw new FenceMissing(subject);
   return {};
 }

@@ -124,7 +124,10 @@ async function askPerson(
   // Notes are not encrypted, and a detail can quote a command.
   const doubt = sha256(Buffer.from(seen.detail ?? '')).slice(0, 16);
   const isAnswered = answered === undefined ? findAnswer(condition, watch) === 'confirmed' : answered === doubt;
-  if (isAnswered || watch.done?.some((id) => id === condition.id || id === condition.answeredBy) === true) {
+  if (
+    isAnswered ||
+    watch.done?.some((id) => [condition.id, condition.answeredBy, condition.obscuredBy].includes(id)) === true
+  ) {
     setAnsweredDoubt(notes, condition.id, doubt);
     return undefined;
   }

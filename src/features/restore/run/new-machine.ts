@@ -37,7 +37,8 @@ export async function describeLiveSchedulers(ctx: Context, nodes: readonly strin
   return (await listBackupsOfOtherMachines(ctx, nodes, now)).flatMap(({ node, sealedAt }) => {
     const age = getAgeSeconds(sealedAt, now);
     if (age > getLossLimitSeconds(getIntervalSeconds(node))) return [];
-    return `another machine backed up ${node.name} ${formatSeconds(age)} ago, so production and its scheduler may still be running. This recovery pauses their backups. To rehearse, stop here, and use \`ledgerhold restore test\``;
+    const effect = isChainNode(node) ? 'starts a node with the same key' : 'pauses their backups';
+    return `another machine backed up ${node.name} ${formatSeconds(age)} ago, so production and its scheduler may still be running. This recovery ${effect}. To rehearse, stop here, and use \`ledgerhold restore test\``;
   });
 }
 

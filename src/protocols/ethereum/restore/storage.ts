@@ -22,4 +22,4 @@ export const setsBesuStorage = (args: readonly string[]): boolean =>
   args.some((arg) => /^--(?:data-storage-format|profile|config-file)\b/.test(arg));
 
 export const BESU_STORAGE_UNKNOWN =
-  'Besu’s storage format is not set, so a restore makes a BONSAI database. A node with --profile=ENTERPRISE or FOREST does not start on it: for such a node, put --data-storage-format=FOREST into `restore.args`.';
+  'Besu’s storage format is not set, so a restore makes a BONSAI database. A node that runs with FOREST, or with --profile=ENTERPRISE on its command line, does not start on it: for such a node, put --data-storage-format=FOREST into `restore.args`. Besu ignores `profile` in its config file.';

@@ -39,3 +39,15 @@ describe.each(['halted', 'running'] as const)('a validator of a %s network', (ne
     expect(world.own.isUp).toBe(false);
   });
 });
+
+test('the restart of the validators needs one confirmation, although they do not answer meanwhile', async () => {
+  await using world = new ChainWorld('halted');
+  const run = (...done: string[]) => world.commands.run({ done, timeoutSeconds: 0, staySeconds: 0 });
+  await run('find-survivors');
+  world.doByHand('node-files');
+  world.doByHand('align-nodes');
+  expect(await run('align-nodes')).toMatchObject({ step: { id: 'restart-validators' } });
+  for (const peer of world.peers) peer.isUp = false;
+  await run('restart-validators');
+  expect(world.own.isUp).toBe(true);
+});

@@ -136,6 +136,7 @@ function describeBlockConditions(
       remedy: 'Stop the nodes that lack it, and run this again.',
       restoredBy: ALIGN,
       answeredBy: 'align-nodes',
+      obscuredBy: 'restart-validators',
     },
   };
 }

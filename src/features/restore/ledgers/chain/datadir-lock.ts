@@ -2,7 +2,7 @@ import { mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/p
 import { basename, dirname, join } from 'node:path';
 import { getErrorCode } from '../../../../core/errors.ts';
 import { createLeaseHolderId, isHolderVisible, isLocalHolderDead } from '../../../../local/holder.ts';
-import { ClientFailed, DatadirBusy } from './errors.ts';
+import { DatadirBusy, DatadirUnusable } from './errors.ts';
 
 const PREFIX = 'holder-';
 /** A process in another container cannot be seen, so each holder touches its file. */
@@ -11,7 +11,7 @@ const MAX_SILENCE_MS = 30_000;
 
 /**
  * Creates a data directory with its folder `work`, and keeps other restores out while `use` runs. Each announces itself
- * before it looks for others, so two never both go on. Rejects with `DatadirBusy`.
+ * before it looks for others, so two never both go on. Rejects with `DatadirBusy` or `DatadirUnusable`.
  */
 export async function withDatadirLock<T>(work: string, use: () => Promise<T>): Promise<T> {
   const holder = createLeaseHolderId();
@@ -24,7 +24,7 @@ export async function withDatadirLock<T>(work: string, use: () => Promise<T>): P
       });
     await writeFile(own, holder);
   } catch (error) {
-    throw new ClientFailed(`${dirname(work)} cannot be created`, getErrorCode(error) ?? String(error));
+    throw new DatadirUnusable(dirname(work), getErrorCode(error) ?? String(error));
   }
   const timer = setInterval(() => void utimes(own, new Date(), new Date()).catch(() => {}), TOUCH_EVERY_MS);
   try {

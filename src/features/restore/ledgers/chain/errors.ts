@@ -13,6 +13,11 @@ export const DatadirBusy = defineError('DatadirBusy', 'refused', (folder: string
   'Wait until it has ended, or for 30 seconds if it was killed. Then run this again.',
 ]);
 
+export const DatadirUnusable = defineError('DatadirUnusable', 'external', (folder: string, code: string) => [
+  `the data directory ${folder} cannot be created: ${code === 'ENOENT' ? 'its parent folder does not exist' : code}`,
+  'Check the path, and that its disk is mounted. Create the parent folder, writable for this user, and run this again.',
+]);
+
 export const NoRoomForChain = defineError('NoRoomForChain', 'external', (why: string) => [
   why,
   'Free space there, or name a folder on a larger disk. Then run this again.',
