@@ -1,7 +1,8 @@
-import { Stack } from 'aws-cdk-lib';
+import { CfnResource, Reference, Stack, Tokenization } from 'aws-cdk-lib';
 import { type IRole, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
+import { watchPolicyLimits } from './policy-limits.ts';
 
 /** One IAM permission. Actions have no wildcards; resource wildcards must not match what belongs to others. */
 export interface Grant {
@@ -26,6 +27,7 @@ export function addRolePermission(role: Role, grant: Grant): void {
     }),
   );
   acknowledgeWildcards(role, resources, because);
+  watchPolicyLimits(role);
   granted.set(role, [...getRecordedGrants(role), grant]);
 }
 
@@ -50,6 +52,18 @@ export const getRecordedPermissionReasons = (role: IRole): readonly Explanation[
 export function formatArn(scope: Construct, service: string, resource: string): string {
   const { partition, region, account } = Stack.of(scope);
   return `arn:${partition}:${service}:${region}:${account}:${resource}`;
+}
+
+/** A database's or a secret's key may be in another account, whose key policy then decides. */
+export function formatAnyKeyArn(scope: Construct): string {
+  const { partition, region } = Stack.of(scope);
+  return `arn:${partition}:kms:${region}:*:key/*`;
+}
+
+/** Whether the app defines the resource with this ARN, and so knows its key. */
+export function isDefinedInApp(arn: string): boolean {
+  const token = Tokenization.reverse(arn, { failConcat: false });
+  return token !== undefined && Reference.isReference(token) && CfnResource.isCfnResource(token.target);
 }
 
 export const listRdsArns = (scope: Construct, kinds: readonly string[], name: string): string[] =>

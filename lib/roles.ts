@@ -25,7 +25,7 @@ export function warnIfArnChanges(role: Role, name: string, path = '/'): void {
 }
 
 /** Validations run when all aspects have made their changes. */
-function warnAtSynthesis(scope: Construct, id: string, findWarning: () => string | undefined): void {
+export function warnAtSynthesis(scope: Construct, id: string, findWarning: () => string | undefined): void {
   const validate = (): string[] => {
     const text = findWarning();
     if (text !== undefined) Annotations.of(scope).addWarningV2(id, text);
@@ -76,8 +76,10 @@ function changeRoles(scope: Construct, change: (role: CfnRole) => void): void {
 const readRoleProperties = ({ node }: Role) => readProperties(node.defaultChild);
 
 /** As the template will have them. CDK has no public way to read a resource with its overrides. */
-function readProperties(role: unknown): Readonly<Record<string, unknown>> | undefined {
-  if (!CfnResource.isCfnResource(role)) return undefined;
-  const { Resources } = role.stack.resolve((role as unknown as { _toCloudFormation(): object })._toCloudFormation());
+export function readProperties(resource: unknown): Readonly<Record<string, unknown>> | undefined {
+  if (!CfnResource.isCfnResource(resource)) return undefined;
+  const { Resources } = resource.stack.resolve(
+    (resource as unknown as { _toCloudFormation(): object })._toCloudFormation(),
+  );
   return Object.values<{ Properties: Record<string, unknown> }>(Resources)[0]?.Properties;
 }

@@ -14,11 +14,12 @@ import type { Config } from '../../src/config/schema.ts';
 import { type GaugeName, NAMESPACE } from '../../src/core/alarms/gauges.ts';
 import { getStackName } from '../../src/core/deployed-names.ts';
 import { Alarms } from '../alarms/alarms.ts';
-import { createSecondVaultStack } from '../copies/second-vault-stack.ts';
+import { createSecondVaultStack, type SecondVaultStack } from '../copies/second-vault-stack.ts';
 import { createSchedulesLast } from '../first-deployment.ts';
 import { buildEcsPermissions, listServiceConstructs } from '../operator/ecs-deployment.ts';
 import { type GrantContext, grantOperator } from '../operator/grants.ts';
 import { listGrantedDatabases } from '../operator/restore-grants.ts';
+import { admitRestorer } from '../operator/second-vault.ts';
 import type { LedgerholdProps, ResourceProps, Settings } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { withConfigFile } from '../read-config.ts';
@@ -29,6 +30,7 @@ import { createParts } from '../stacks/parts.ts';
 import { trackUsedKeys } from '../stacks/unused-keys.ts';
 import type { Storage } from '../storage.ts';
 import { applyAdoptedVault, refuseEmptyVault } from './adopted-vault.ts';
+import { warnOfLosableLog } from './database-logs.ts';
 import { isChain, isPlainObject, merge, toConfigDocument } from './document.ts';
 import { assertUsableEarlierKeys, importRetainedKeys } from './earlier-stack.ts';
 import { assertUsableGenesisFiles, omitGenesisPaths } from './genesis.ts';
@@ -127,7 +129,7 @@ export class Ledgerhold extends Construct implements IConnectable {
       );
     this.#config = parsed.config;
     const { config, listRemarks } = trackUsedKeys(parsed.config);
-    this.#grants = {
+    const grants = {
       ecs: buildEcsPermissions(this, parsed.restoreTokens(parsed.config.nodes)),
       hasWorkflow: parsed.config.aws?.recoveryWorkflow === true,
       logins,
@@ -141,12 +143,13 @@ export class Ledgerhold extends Construct implements IConnectable {
           : [stacks.get(node) ?? this, getStackName(network, kind)],
       restoreTokens: parsed.restoreTokens,
       own: props,
-      grants: this.#grants,
+      grants,
       document: pinGroups(omitGenesisPaths(document, props), parsed.config),
     });
     this.#storage = storage;
     networks.warnOfDeadEnds(parsed.config);
     for (const secret of secrets) allowDecryptingSecret([this, ...stacks.values()], secret);
+    for (const database of databases) warnOfLosableLog(database);
     const second = getSecondVaultLocation(config);
     if (second !== undefined) for (const database of databases) shareDatabaseKey(database, storage, second);
     const secondStack = createSecondVaultStack(Stage.of(this) as App, config);
@@ -164,6 +167,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.pagerTopic = watch.topics.pages as ITopic;
     this.connections = networks.connections;
     const parts = scopes.flatMap(({ node }) => node.children).filter((each) => !foreign.has(each));
+    this.#grants = { ...grants, parts, secondVault: second };
     const created = parts.flatMap(({ node }) => node.findAll());
     this.alarms = created.filter((each) => each instanceof Alarm);
     this.pagingAlarms = created.flatMap((each) => (each instanceof Alarms ? each.paging : []));
@@ -174,7 +178,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.node.addValidation({ validate: () => explainRemovalPolicies(props, databases) });
   }
 
-  /** Allows `status`, `list`, `verify` and the console, but no decryption. No grant reaches the second vault. */
+  /** Allows `status`, `list`, `verify` and the console, but no decryption. Only `grantRestore` reaches the second vault. */
   grantRead(grantee: IGrantable): Grant {
     return grantOperator(grantee, this.#storage, 'read', this.#grants);
   }
@@ -191,11 +195,14 @@ export class Ledgerhold extends Construct implements IConnectable {
 
   /**
    * Like `grantBackup`, and allows decrypting backups, signing records, and restoring and renaming the nodes' databases.
-   * It also allows reading their secrets and those of `positions`, scaling their ECS services, and starting and
-   * stopping the recovery workflow. It cannot deploy.
+   * It also allows reading their secrets and those of `positions`, scaling their ECS services, starting and stopping
+   * the recovery workflow, and reading the dashboard, the logs, and both vaults with their versions. It cannot deploy.
    */
   grantRestore(grantee: IGrantable): Grant {
-    return grantOperator(grantee, this.#storage, 'restore', this.#grants);
+    const grant = grantOperator(grantee, this.#storage, 'restore', this.#grants);
+    const { secondVault } = this.#grants;
+    if (secondVault) admitRestorer(grantee, this.#storage, this.secondVaultStack as SecondVaultStack, secondVault);
+    return grant;
   }
 
   /** One of the metrics of docs/alarms.md. The network's dimension is added to `dimensionsMap`. */

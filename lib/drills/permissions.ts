@@ -3,7 +3,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { DRILL_PREFIX, DRILL_TAG, type DrillNetwork } from '../../src/core/drills/copies.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { addRolePermission, formatArn, listRdsArns } from '../grants.ts';
+import { addRolePermission, formatAnyKeyArn, formatArn, listRdsArns } from '../grants.ts';
 
 /** The drill copies of all networks share one name prefix. Only their tags distinguish them. */
 const getDrillDatabaseArnPatterns = (role: Role): string[] => listRdsArns(role, ['db', 'cluster'], `${DRILL_PREFIX}*`);
@@ -48,7 +48,7 @@ export function allowRestoringSnapshots(
 
 /** RDS uses a snapshot's KMS key with its caller's permissions. */
 function allowKmsKeyUseViaRds(role: Role): void {
-  const keys = [formatArn(role, 'kms', 'key/*')];
+  const keys = [formatAnyKeyArn(role)];
   const viaRds = { StringLike: { 'kms:ViaService': buildViaServicePattern('rds', Stack.of(role).region) } };
   addRolePermission(role, {
     because: 'RDS decrypts the snapshot with its key, which is known only at run time.',

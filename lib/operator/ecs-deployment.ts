@@ -60,6 +60,8 @@ export function buildEcsPermissions(
   const clusters = listArns('ecs', (cluster) => `cluster/${cluster}`);
   // The condition also holds for the requests that have no tags.
   const onlyOurTag = { 'ForAllValues:StringEquals': { 'aws:TagKeys': [ECS_STOP_TAG] } };
+  // ECS Exec would open a shell in the node's container.
+  const withoutExec = { StringNotEquals: { 'ecs:enable-execute-command': 'true' } };
   const actions = ['DescribeServices', 'ListTagsForResource', 'UpdateService', 'TagResource', 'UntagResource'];
   const shared: Permission[] = [
     [['ecs:ListTasks', 'ecs:DescribeTasks'], ['*'], { ArnEquals: { 'ecs:cluster': clusters } }],
@@ -78,5 +80,5 @@ export function buildEcsPermissions(
       { StringEquals: { 'aws:CalledViaLast': 'application-autoscaling.amazonaws.com' } },
     ],
   ];
-  return { services: [actions.map((action) => `ecs:${action}`), services, onlyOurTag], shared };
+  return { services: [actions.map((action) => `ecs:${action}`), services, { ...onlyOurTag, ...withoutExec }], shared };
 }

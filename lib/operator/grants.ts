@@ -12,16 +12,20 @@ import {
   User,
 } from 'aws-cdk-lib/aws-iam';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
-import { Construct } from 'constructs';
+import { Construct, type IConstruct } from 'constructs';
 import { getRecoveryMachineName, getSnapshotCopyPattern, getSnapshotPrefix } from '../../src/core/deployed-names.ts';
+import { DEFAULT_LOCK } from '../../src/core/object-lock.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { RESTORED_NODE_TAG } from '../../src/core/restore/rds.ts';
 import { acknowledgeWildcards } from '../acknowledge-wildcards.ts';
-import { formatArn } from '../grants.ts';
+import { formatAnyKeyArn, formatArn, isDefinedInApp } from '../grants.ts';
+import { estimatePolicyCharacters, INLINE_LIMITS, watchPolicyLimits } from '../policy-limits.ts';
 import { PropsInvalid } from '../props-invalid.ts';
+import type { SecondPlace } from '../second-vault-location.ts';
 import { listProbeArnPatterns } from '../sets/probe.ts';
 import type { Storage } from '../storage.ts';
 import type { EcsPermissions } from './ecs-deployment.ts';
+import { listMonitoringPermissions } from './monitoring.ts';
 import {
   buildStackTagPatterns,
   estimateCharacters,
@@ -32,6 +36,7 @@ import {
   type Permission,
   splitIntoPolicies,
 } from './restore-grants.ts';
+import { listSecondVaultPermissions } from './second-vault.ts';
 
 /** What a person or a program needs for the command line, each with the permissions that it includes. None deletes. */
 const LEVELS = {
@@ -53,6 +58,9 @@ export interface GrantContext {
   readonly secretArns?: readonly string[];
   /** The network has the recovery workflow. */
   readonly hasWorkflow?: boolean;
+  /** The constructs whose logs a person who restores may read. */
+  readonly parts?: readonly IConstruct[];
+  readonly secondVault?: SecondPlace | undefined;
 }
 
 /** A stack that ours refers to cannot refer back to the vault, so the policy for a role there is in our stack. */
@@ -72,9 +80,10 @@ function avoidStackCycle(grantee: IGrantable, storage: Storage, { used }: GrantC
 export function grantOperator(given: IGrantable, storage: Storage, level: Level, context: GrantContext): Grant {
   const grantee = avoidStackCycle(given, storage, context);
   const permissions = listPermissions(storage, context);
+  const fixed = LEVELS[level].flatMap((each) => permissions[each]);
   return [
-    ...LEVELS[level].flatMap((each) => addPermissions(grantee, storage, permissions[each])),
-    ...(level === 'restore' ? grantDatabases(given, grantee, storage, context) : []),
+    ...addPermissions(grantee, storage, fixed),
+    ...(level === 'restore' ? grantDatabases(given, grantee, storage, context, measure(storage, fixed)) : []),
     ...(level === 'restore' ? addPermissions(grantee, storage, listOwnPolicyPermissions(given)) : []),
   ].reduce((all, each) => all.combine(each));
 }
@@ -89,11 +98,22 @@ function listOwnPolicyPermissions({ grantPrincipal }: IGrantable): Permission[] 
 const WILDCARD_REASON =
   'Backups, executions and restored databases are named at run time, as are the groups and keys that a restore only reads or uses.';
 
+/** The characters that the permissions take in a policy, at most. */
+const measure = (storage: Storage, permissions: readonly Permission[]): number =>
+  estimatePolicyCharacters(
+    Stack.of(storage).resolve(
+      permissions
+        .filter(([, resources]) => resources.length > 0)
+        .map(([Action, Resource, Condition]) => ({ Effect: 'Allow', Action, Resource, Condition })),
+    ),
+  );
+
 function addPermissions(grantee: IGrantable, storage: Storage, permissions: readonly Permission[]): Grant[] {
   const { environment, nested } = Stack.of(storage);
   // Elsewhere, CDK does not refer to our resources in a way that can be foreseen.
   const isForeseeable = (stack: Stack) =>
     stack === Stack.of(storage) || (stack.environment === environment && !stack.nested && !nested);
+  if (Construct.isConstruct(grantee)) watchPolicyLimits(grantee);
   if (Construct.isConstruct(grantee) && isForeseeable(Stack.of(grantee)))
     acknowledgeWildcards(
       grantee,
@@ -107,24 +127,39 @@ function addPermissions(grantee: IGrantable, storage: Storage, permissions: read
     );
 }
 
-/** A role's inline policies have 10,240 characters together, and the other permissions take about half. */
-const INLINE_CHARACTERS = 3_000;
+/** Of a role's inline policies, this much is left for the actions on its databases, and for its own permissions. */
+const SPARE_CHARACTERS = 1_000;
+/** Up to this size of the names, released versions attach no managed policy. */
+const RELEASED_INLINE_CHARACTERS = 3_000;
 /** IAM's default quota for a role. */
 const MAX_MANAGED_POLICIES = 10;
 
-/** The permissions that grow with the network. Those of a large one, or one in ECS, go into managed policies. */
-function grantDatabases(given: IGrantable, inline: IGrantable, storage: Storage, context: GrantContext): Grant[] {
+/**
+ * The permissions that grow with the network. Those of a large one, or one in ECS, go into managed policies. `used`: the
+ * characters of the other permissions.
+ */
+function grantDatabases(
+  given: IGrantable,
+  inline: IGrantable,
+  storage: Storage,
+  context: GrantContext,
+  used: number,
+): Grant[] {
   warnOfUnknownMembers(storage, context);
-  const secrets = [...[...context.logins].map(({ secretArn }) => secretArn), ...(context.secretArns ?? [])];
   const databases = context.databases.flatMap(listDatabasePatterns).map((each) => formatArn(storage, 'rds', each));
   const growing: Permission[] = [
-    [[...RESTORE_ACTIONS, ...TAGGING_ACTIONS], databases],
-    [['secretsmanager:GetSecretValue'], secrets],
+    [[...RESTORE_ACTIONS, ...TAGGING_ACTIONS], databases, NEVER_PUBLIC],
+    [['secretsmanager:GetSecretValue'], listSecretArns(context)],
     ...(context.ecs ? [context.ecs.services] : []),
   ];
   const all = [...new Set(growing.flatMap(([, resources]) => resources))];
-  const shared = [...listPermissionsByTags(storage, context), ...(context.ecs?.shared ?? [])];
-  const reserved = JSON.stringify(Stack.of(storage).resolve(shared)).length;
+  const shared = [
+    ...listPermissionsByTags(storage, context),
+    ...listMonitoringPermissions(storage, context.parts ?? []),
+    ...listSecondVaultPermissions(storage, context.secondVault),
+    ...(context.ecs?.shared ?? []),
+  ];
+  const reserved = measure(storage, shared);
   const grant = (grantee: IGrantable, arns: readonly string[], index = 0) =>
     addPermissions(grantee, storage, [
       ...(index === 0 ? shared : []),
@@ -134,8 +169,14 @@ function grantDatabases(given: IGrantable, inline: IGrantable, storage: Storage,
     ]);
   const identity = given.grantPrincipal as IIdentity;
   const kind = (['role', 'user', 'group'] as const).find((each) => `${each}Name` in identity);
-  const fitsInline = context.ecs === undefined && estimateCharacters(all) <= INLINE_CHARACTERS;
-  if (kind === undefined || fitsInline) return grant(inline, all);
+  const fitsInline =
+    context.ecs === undefined && used + reserved + estimateCharacters(all) + SPARE_CHARACTERS <= INLINE_LIMITS.Roles;
+  // CDK gives a role that was imported as immutable no inline policy, but would attach a managed one.
+  const isImmutable =
+    kind === 'role' && inline === given && !identity.node.findAll().some((each) => each instanceof Policy);
+  const staysUntouched =
+    isImmutable && context.ecs === undefined && estimateCharacters(all) <= RELEASED_INLINE_CHARACTERS;
+  if (kind === undefined || fitsInline || staysUntouched) return grant(inline, all);
   const policies = splitIntoPolicies(all, reserved);
   if (policies.length > MAX_MANAGED_POLICIES) {
     const text = `\`grantRestore\` needs ${policies.length} managed policies: raise IAM's quota of ${MAX_MANAGED_POLICIES} for a role, or split the network`;
@@ -149,6 +190,11 @@ function grantDatabases(given: IGrantable, inline: IGrantable, storage: Storage,
       : grant(new ManagedPolicy(scope, id, { [`${kind}s`]: [identity] }), arns, index);
   });
 }
+
+const listSecretArns = ({ logins, secretArns = [] }: GrantContext): string[] => [
+  ...[...logins].map(({ secretArn }) => secretArn),
+  ...secretArns,
+];
 
 /** A name that 0.3.0 has shortened does not say whose database it is. */
 function listPermissionsByTags(storage: Storage, { databases }: GrantContext): Permission[] {
@@ -186,6 +232,9 @@ const RESTORE_ACTIONS = [
 /** RDS cannot tell tags at creation from later ones, so only names may limit these, or any database could be made ours. */
 const TAGGING_ACTIONS = ['rds:CopyDBSnapshot', 'rds:AddTagsToResource'];
 
+/** Only the calls that create an instance have this key. */
+const NEVER_PUBLIC = { BoolIfExists: { 'rds:PubliclyAccessible': 'false' } };
+
 const DESCRIBE_ACTIONS = [
   'DBInstances',
   'DBSnapshots',
@@ -196,6 +245,8 @@ const DESCRIBE_ACTIONS = [
   'DBClusterSnapshots',
   'DBClusterAutomatedBackups',
   'DBClusterParameterGroups',
+  'DBProxies',
+  'DBProxyTargets',
   'OptionGroups',
   'AccountAttributes',
 ].map((each) => `rds:Describe${each}`);
@@ -220,15 +271,29 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
   const usedStacks = [...new Set(used.flatMap((each) => each?.stack.stackName ?? []))]
     .filter((name) => name !== stackName && !Token.isUnresolved(name))
     .map((name) => arn('cloudformation', `stack/${name}/*`));
+  // A config file without `aws.objectLock` has the default. The day more is for a clock that is ahead.
+  const lockDays = Math.max(storage.lock.recordDays, storage.lock.artifactDays, DEFAULT_LOCK.recordDays) + 1;
+  const boundedLock = { NumericLessThanEqualsIfExists: { 's3:object-lock-remaining-retention-days': lockDays } };
+  const secretKeys = listSecretArns(context).every(isDefinedInApp)
+    ? [...new Set([...logins].flatMap(({ encryptionKey }) => encryptionKey?.keyArn ?? []))]
+    : [formatAnyKeyArn(storage)];
   return {
     read: [
       [['cloudformation:DescribeStacks'], stacks],
-      [['s3:ListBucket', 's3:GetBucketVersioning', 's3:GetBucketObjectLockConfiguration'], [bucket.bucketArn]],
-      [['s3:GetLifecycleConfiguration'], [bucket.bucketArn]],
-      [['s3:GetObject'], [objects]],
+      [
+        [
+          's3:ListBucket',
+          's3:ListBucketVersions',
+          's3:GetBucketVersioning',
+          's3:GetBucketObjectLockConfiguration',
+          's3:GetLifecycleConfiguration',
+        ],
+        [bucket.bucketArn],
+      ],
+      [['s3:GetObject', 's3:GetObjectVersion', 's3:GetObjectRetention'], [objects]],
       [['kms:Decrypt'], [bucketKey.keyArn], via('s3')],
       [['kms:GetPublicKey'], [signingKey.keyArn]],
-      [['kms:DescribeKey'], [arn('kms', 'key/*')]],
+      [['kms:DescribeKey'], [formatAnyKeyArn(storage)]],
       [['states:ListExecutions'], [machines]],
       [
         ['states:DescribeExecution', 'states:GetExecutionHistory'],
@@ -252,6 +317,7 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
       [
         ['s3:PutObject', 's3:PutObjectRetention'],
         ['maintenance/*', 'keys/*.pem', 'format.json'].map((key) => bucket.arnForObjects(`${network}/${key}`)),
+        boundedLock,
       ],
       [['kms:GenerateDataKey'], [bucketKey.keyArn], via('s3')],
     ],
@@ -259,17 +325,13 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
       [['states:StartExecution'], ofWorkflow('stateMachine')],
       [['states:StopExecution'], ofWorkflow('execution', ':*')],
       [['kms:Decrypt'], [envelopeKey.keyArn]],
-      [
-        ['kms:Decrypt'],
-        [...new Set([...logins].flatMap(({ encryptionKey }) => encryptionKey?.keyArn ?? []))],
-        via('secretsmanager'),
-      ],
+      [['kms:Decrypt'], secretKeys, via('secretsmanager')],
       [['cloudformation:GetTemplate'], [...stacks, ...usedStacks]],
       // A restore leaves signed records.
       [['kms:Sign'], [signingKey.keyArn]],
-      [['s3:PutObject', 's3:PutObjectRetention'], [objects]],
+      [['s3:PutObject', 's3:PutObjectRetention'], [objects], boundedLock],
       [['kms:GenerateDataKey'], [bucketKey.keyArn], via('s3')],
-      [[...RESTORE_ACTIONS, ...TAGGING_ACTIONS], inRds([...listNetworkPatterns(network), ...snapshots])],
+      [[...RESTORE_ACTIONS, ...TAGGING_ACTIONS], inRds([...listNetworkPatterns(network), ...snapshots]), NEVER_PUBLIC],
       // These actions name a group, but cannot change it.
       [[...RESTORE_ACTIONS, 'rds:CopyDBSnapshot'], inRds(groups.map((kind) => `${kind}:*`))],
       [
@@ -280,7 +342,7 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
           'kms:ReEncryptFrom',
           'kms:ReEncryptTo',
         ],
-        [arn('kms', 'key/*')],
+        [formatAnyKeyArn(storage)],
         via('rds'),
       ],
     ],

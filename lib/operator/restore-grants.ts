@@ -87,7 +87,7 @@ export function buildStackTagPatterns(databases: readonly GrantedDatabase[]): Re
   };
 }
 
-/** A managed policy has 6,144 characters. The rest is for the actions. */
+/** A managed policy has 6,144 characters. The rest is for the actions and conditions. */
 const POLICY_CHARACTERS = 5_500;
 /** A secret's ARN, or the mean of those for a database with the longest name, with quotes and a comma. */
 const TOKEN_ARN_CHARACTERS = 130;

@@ -1,12 +1,13 @@
-import { Duration } from 'aws-cdk-lib';
+import { Duration, Stack } from 'aws-cdk-lib';
 import type { CfnFunction } from 'aws-cdk-lib/aws-lambda';
 import type { Construct } from 'constructs';
 import { probe } from '../../lambdas/probe/contract.ts';
 import type { ProbeDeployment } from '../../src/config/aws/probes.ts';
+import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { getProbeName } from '../../src/core/probe.ts';
 import { sha256 } from '../../src/io/digest.ts';
 import { requireApiRoutes } from '../api-routes.ts';
-import { addRolePermission, formatArn, listRdsArns } from '../grants.ts';
+import { addRolePermission, formatAnyKeyArn, formatArn, isDefinedInApp, listRdsArns } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
@@ -29,10 +30,24 @@ export class DatabaseProbe extends StepLambda<typeof probe> {
       environment: { PROBED_NODE: JSON.stringify(probed), RDS_CA_FILE },
       grant: (role) => {
         const logins = databases.flatMap(({ login, passwordSecret }) => [login, passwordSecret ?? []].flat());
+        const secrets = [...new Set(logins.filter((each) => !each.startsWith('postgres')))];
+        const imported = secrets.filter((each) => !isDefinedInApp(each));
         addRolePermission(role, {
           because: 'It logs in to the node’s databases.',
           actions: ['secretsmanager:GetSecretValue'],
-          resources: [...new Set(logins.filter((each) => !each.startsWith('postgres')))],
+          resources: secrets,
+        });
+        addRolePermission(role, {
+          because:
+            'Secrets Manager decrypts a secret with the permissions of the caller. An ARN does not name its key.',
+          actions: ['kms:Decrypt'],
+          resources: imported.length === 0 ? [] : [formatAnyKeyArn(role)],
+          conditions: {
+            StringLike: {
+              'kms:ViaService': buildViaServicePattern('secretsmanager', Stack.of(role).region),
+              'kms:EncryptionContext:SecretARN': imported,
+            },
+          },
         });
         addRolePermission(role, {
           because: 'It looks up a database’s endpoint and tags. Restored and replaced databases are named at run time.',

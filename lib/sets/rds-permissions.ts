@@ -3,7 +3,7 @@ import type { Construct } from 'constructs';
 import { getClusterSnapshotPrefix, getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission, formatArn } from '../grants.ts';
+import { addRolePermission, formatAnyKeyArn, formatArn } from '../grants.ts';
 
 /** ARNs of the databases that are captured as snapshots, and of these snapshots. */
 export interface RdsResources {
@@ -96,6 +96,6 @@ export function allowDescribingKmsKeys(role: Role, { instances, clusters }: RdsR
   addRolePermission(role, {
     because: 'It refuses a database whose key other accounts cannot use. The key is known only at run time.',
     actions: ['kms:DescribeKey'],
-    resources: instances.length + clusters.length === 0 ? [] : [formatArn(role, 'kms', 'key/*')],
+    resources: instances.length + clusters.length === 0 ? [] : [formatAnyKeyArn(role)],
   });
 }

@@ -28,15 +28,22 @@ interface RdsTiming {
   readonly stateSeconds?: number;
   /** How far `LatestRestorableTime` is behind. It never goes back, so a large value halts it. */
   readonly logLagSeconds?: number;
+  /** How long a restored instance with automated backups is `backing-up`. */
+  readonly firstBackupSeconds?: number;
+  /** Whether it takes a name or a password meanwhile, which AWS does not document. */
+  readonly modifiesDuringBackup?: boolean;
 }
 
 /** Applies at once, also to what is in progress. A value that is left out returns to its default. */
 export async function setRdsTiming(
   { home }: Pick<Emulator, 'home'>,
-  { stateSeconds = 0.5, logLagSeconds = 5 }: RdsTiming = {},
+  { stateSeconds = 0.5, logLagSeconds = 5, firstBackupSeconds = 2, modifiesDuringBackup = false }: RdsTiming = {},
 ): Promise<void> {
   const file = join(home, 'rds-timing.json');
-  await writeFile(`${file}.new`, JSON.stringify({ stateSeconds, logLagSeconds }));
+  await writeFile(
+    `${file}.new`,
+    JSON.stringify({ stateSeconds, logLagSeconds, firstBackupSeconds, modifiesDuringBackup }),
+  );
   await rename(`${file}.new`, file);
 }
 

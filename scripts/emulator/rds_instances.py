@@ -77,9 +77,19 @@ def read_log_window(instance):
     return start, instance["_log"]["end"]
 
 
+def read_status(instance):
+    """RDS backs up a restored instance at once, unless it has no automated backups. The instance answers meanwhile."""
+    since = instance.get("_first_backup_since")
+    if since is not None and time.monotonic() - since >= read_timing("firstBackupSeconds"):
+        instance.pop("_first_backup_since", None)
+    is_backing_up = instance["DBInstanceStatus"] == "available" and "_first_backup_since" in instance
+    return "backing-up" if is_backing_up else instance["DBInstanceStatus"]
+
+
 def format_instance(instance):
     window = read_log_window(instance)
-    xml = format_instance_record({**instance, "LatestRestorableTime": window and rds._format_time(window[1])})
+    latest = window and rds._format_time(window[1])
+    xml = format_instance_record({**instance, "DBInstanceStatus": read_status(instance), "LatestRestorableTime": latest})
     if window is None:
         xml = re.sub("<LatestRestorableTime>.*</LatestRestorableTime>", "", xml)
     if instance["DBInstanceStatus"] == "creating":
@@ -130,6 +140,7 @@ def take_snapshot(name, instance):
     """Also takes final snapshots, so the data is copied before it returns."""
     snapshot = create_snapshot_record(name, instance)
     snapshot["Status"] = "creating"
+    snapshot["_retention"] = instance["BackupRetentionPeriod"]
     snapshot["_backup"] = instance["_server"].back_up()
     pass_through(snapshot, "creating")
     return snapshot
@@ -157,6 +168,7 @@ def restore_snapshot(parameters, action="RestoreDBInstanceFromDBSnapshot", prepa
     if answer[0] != 200:
         return answer
     instance = find_instance(parameters)
+    instance["BackupRetentionPeriod"] = int(rds._p(parameters, "BackupRetentionPeriod") or snapshot.get("_retention", 1))
     instance["Endpoint"]["Port"] = int(rds._p(parameters, "Port") or snapshot["Port"])
     instance["DBSubnetGroup"] = rds._subnet_groups.get(rds._p(parameters, "DBSubnetGroupName"), instance["DBSubnetGroup"])
 
@@ -165,6 +177,8 @@ def restore_snapshot(parameters, action="RestoreDBInstanceFromDBSnapshot", prepa
         prepare(server)
         start_server(instance, server)
         start_log(instance)
+        if instance["BackupRetentionPeriod"] > 0:
+            instance["_first_backup_since"] = time.monotonic()
 
     pass_through(instance, "creating", restore)
     return respond(action, instance)
@@ -182,7 +196,9 @@ def restore_to_point_in_time(parameters):
     if not earliest <= target <= latest:
         return rds._error("InvalidRestoreFault", f"The restore time must be from {earliest} to {latest}.", 400)
     automated = f"rds:{uuid.uuid4()}"
-    create_snapshot_record(automated, source).update(SnapshotType="automated", _backup=source["_log"]["backup"])
+    create_snapshot_record(automated, source).update(
+        SnapshotType="automated", _backup=source["_log"]["backup"], _retention=source["BackupRetentionPeriod"]
+    )
     names = {"DBSnapshotIdentifier": [automated], "DBInstanceIdentifier": parameters["TargetDBInstanceIdentifier"]}
     try:
         return restore_snapshot(
@@ -249,8 +265,10 @@ def require_available(change):
         instance = find_instance(parameters)
         if instance is None:
             return rds._error("DBInstanceNotFound", f"DBInstance {rds._p(parameters, 'DBInstanceIdentifier')} not found.", 404)
-        if instance["DBInstanceStatus"] != "available":
-            return rds._error("InvalidDBInstanceState", f"The instance is {instance['DBInstanceStatus']}.", 400)
+        may_skip_backup = change is delete_instance or (change is modify_instance and read_timing("modifiesDuringBackup"))
+        status = instance["DBInstanceStatus"] if may_skip_backup else read_status(instance)
+        if status != "available":
+            return rds._error("InvalidDBInstanceState", f"The instance is {status}.", 400)
         return change(parameters, instance)
 
     return change_or_refuse

@@ -16,7 +16,8 @@ export interface SimulatedPermissions {
 }
 
 /** `grantRestore` has conditions on these keys, but allows a new plan's calls without them. */
-const OWN_CONDITION_KEYS = /^(kms:ViaService|aws:ResourceTag\/(aws:cloudformation|ledgerhold):)/i;
+const OWN_CONDITION_KEYS =
+  /^(kms:ViaService|aws:ResourceTag\/(aws:cloudformation|ledgerhold):|rds:PubliclyAccessible|ecs:enable-execute-command|s3:(object-lock|ResourceAccount))/i;
 
 /** Asks IAM's policy simulator about the caller. Resolves to the reason if it cannot tell, and never rejects. */
 export async function simulatePermissions(

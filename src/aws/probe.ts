@@ -3,7 +3,7 @@ import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import * as z from 'zod';
 import { tryParseJson } from '../core/json.ts';
 import { ANSWERS, getProbeName, type Probe, ProbeRefused, ProbeResponse, ProbeUnavailable } from '../core/probe.ts';
-import { LAMBDA_INACTIVE_ERRORS } from '../core/step.ts';
+import { LAMBDA_PASSING_ERRORS } from '../core/step.ts';
 import { sha256 } from '../io/digest.ts';
 import {
   DatabaseNotReadable,
@@ -83,7 +83,7 @@ async function invokeProbe(lambda: LambdaClient, name: string, request: object, 
       if (abortSignal.aborted)
         throw new ProbeUnavailable(`the probe ${name} did not answer in ${seconds} s`, DEFAULT_REMEDY, { cause });
       const remedy = REMEDIES[code] ?? DEFAULT_REMEDY;
-      if (!LAMBDA_INACTIVE_ERRORS.includes(code))
+      if (!LAMBDA_PASSING_ERRORS.includes(code))
         throw new ProbeUnavailable(`the probe ${name} cannot be invoked: ${code}: ${message}`, remedy, { cause });
     }
     // An abort ends the pause, and fails the next call.

@@ -78,3 +78,6 @@ function parseContractValue(schema: z.ZodType, value: unknown, errorPrefix: stri
  * These are the errors of such calls. The function has not run, so the call can be repeated.
  */
 export const LAMBDA_INACTIVE_ERRORS: readonly string[] = ['ResourceNotReadyException', 'ResourceConflictException'];
+
+/** The errors that a caller waits out. Throttling can outlast the SDK's own retries, which take under a second. */
+export const LAMBDA_PASSING_ERRORS: readonly string[] = [...LAMBDA_INACTIVE_ERRORS, 'TooManyRequestsException'];

@@ -78,6 +78,33 @@ describeWithEmulator('ministack', 'the emulator’s RDS', (python) => {
       expect(await query('earlier', 'TABLE ledger')).toEqual([{ position: 3 }]);
     });
 
+    test('a restored instance answers during its first backup, unless it has no automated backups', async () => {
+      await setRdsTiming(ministack, { firstBackupSeconds: HALTED });
+      const restore = (DBInstanceIdentifier: string, BackupRetentionPeriod?: number) =>
+        client.send(
+          new rds.RestoreDBInstanceFromDBSnapshotCommand({
+            DBInstanceIdentifier,
+            DBSnapshotIdentifier: 'first',
+            BackupRetentionPeriod,
+          }),
+        );
+      await restore('busy');
+      await restore('idle', 0);
+      await waitUntilAvailable('idle');
+      const { Endpoint } = await pollUntilDefined(async () => {
+        const found = await fetchInstance(client, 'busy');
+        return found?.DBInstanceStatus === 'backing-up' ? found : undefined;
+      }, 'the first backup');
+      const login = { host: Endpoint?.Address ?? '', user: 'master', password, database: 'ledger' };
+      await (await connectInsideVpc(ministack, login)).end();
+      const names = { DBInstanceIdentifier: 'busy', NewDBInstanceIdentifier: 'moved', ApplyImmediately: true };
+      await expect(client.send(new rds.ModifyDBInstanceCommand(names))).rejects.toThrow('backing-up');
+      await setRdsTiming(ministack, { firstBackupSeconds: HALTED, modifiesDuringBackup: true });
+      await client.send(new rds.ModifyDBInstanceCommand(names));
+      await setRdsTiming(ministack);
+      await waitUntilAvailable('moved');
+    });
+
     test('a program outside the emulated VPC does not reach an instance', async () => {
       const { Address, Port } = (await waitUntilAvailable('live')).Endpoint ?? {};
       const argv = [process.execPath, '--eval', `require('node:net').connect(${Port}, '${Address}').end()`];

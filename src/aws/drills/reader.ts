@@ -6,8 +6,8 @@ import * as z from 'zod';
 import { CopyBusy, type CopyReader, CopyUnreadable } from '../../core/drills/ports.ts';
 import { type CopyQueryRequest, CopyQueryResult } from '../../core/drills/readings.ts';
 import { type FoundCopy, isBusyOrReady, type RdsTarget } from '../../core/restore/rds.ts';
-import { READY_STATUSES } from '../../core/snapshots/rds.ts';
-import { LAMBDA_INACTIVE_ERRORS } from '../../core/step.ts';
+import { ANSWERING_STATUSES } from '../../core/snapshots/rds.ts';
+import { LAMBDA_PASSING_ERRORS } from '../../core/step.ts';
 import { createSnapshotRestorer } from '../snapshots/restores.ts';
 
 interface ReaderLambda {
@@ -51,7 +51,7 @@ export const createRestoredDatabaseReader = (deps: ReaderDeps): CopyReader => ({
     for (let waited = busyMs; waited < MAX_PASSWORD_MS; waited += PAUSE_MS) {
       await (deps.pause ?? sleep)(PAUSE_MS);
       const { status, endpoint, masterUser: user } = await requireCopy(target, deps);
-      if (!READY_STATUSES.includes(status) || endpoint === undefined || user === undefined) {
+      if (!ANSWERING_STATUSES.includes(status) || endpoint === undefined || user === undefined) {
         failure = new CopyBusy(target.beside, status);
         continue;
       }
@@ -104,7 +104,7 @@ async function invokeReaderLambda(
       return ReaderResponse.parse(JSON.parse(Buffer.from(Payload ?? []).toString('utf8')));
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      if (!LAMBDA_INACTIVE_ERRORS.includes(error.name) || calls === MAX_WAKE_UP_CALLS)
+      if (!LAMBDA_PASSING_ERRORS.includes(error.name) || calls === MAX_WAKE_UP_CALLS)
         throw new CopyUnreadable(request.host, `the step drill-read gave no answer: ${error.name}`, { cause: error });
     }
     await (deps.pause ?? sleep)(PAUSE_MS);

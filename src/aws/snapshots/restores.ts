@@ -10,6 +10,7 @@ import {
   RestoreDBInstanceToPointInTimeCommand,
   type ServerlessV2ScalingConfiguration,
 } from '@aws-sdk/client-rds';
+import { DRILL_TAG } from '../../core/drills/copies.ts';
 import {
   type FoundCopy,
   isAuroraClusterTarget,
@@ -23,9 +24,10 @@ import {
   REFUSED_SETTINGS_TAG,
   selectRequestableStorageSettings,
 } from '../../core/restore/rds-settings.ts';
-import { SourceUnusable } from '../../core/snapshots/rds.ts';
+import { ANSWERING_STATUSES, BACKING_UP, SourceUnusable } from '../../core/snapshots/rds.ts';
 import { fetchCluster, fetchInstance, fetchSnapshotFacts, toRdsTags, toTagRecord } from './describe.ts';
 import { callRds, callRdsIgnoringError, RdsRefused } from './errors.ts';
+import { listProxiesOfDatabase } from './proxies.ts';
 
 /** Restores RDS snapshots and points in time. It deletes nothing. */
 export function createSnapshotRestorer(client: RDSClient): SnapshotCopies {
@@ -42,6 +44,7 @@ export function createSnapshotRestorer(client: RDSClient): SnapshotCopies {
     restore: (target, tags) => restoreWithFallback(client, target, tags),
     addInstance: (...args) => addInstanceToRestoredCluster(client, ...args),
     enableAutoscaling: (target) => tryEnableStorageAutoscaling(client, target),
+    listProxies: (kind, id) => listProxiesOfDatabase(client, kind, id),
   };
 }
 
@@ -90,9 +93,9 @@ type Pending = Partial<
   Record<'MasterUserPassword' | 'DBInstanceIdentifier' | 'DBClusterIdentifier', string | undefined>
 >;
 
-/** A database is still `available` for a moment after it was given a name or a password. */
+/** A database keeps its status for a moment after it was given a name or a password, or until its backup has ended. */
 function getStatus(status = '', pending: Pending = {}): string {
-  if (status !== 'available') return status;
+  if (!ANSWERING_STATUSES.includes(status)) return status;
   if ((pending.DBInstanceIdentifier ?? pending.DBClusterIdentifier) !== undefined) return 'renaming';
   return pending.MasterUserPassword === undefined ? status : 'resetting-master-credentials';
 }
@@ -189,6 +192,8 @@ async function restoreInstance(
     AllocatedStorage: target.gibibytes,
     StorageThroughput: selectRequestableStorageSettings(target.snapshot).storageThroughput,
     PubliclyAccessible: false,
+    // A test's copy is deleted within hours, and would wait for its first automated backup. A cluster cannot do without.
+    BackupRetentionPeriod: DRILL_TAG.network in tags ? 0 : undefined,
     ...buildCommonRestoreParams(target, tags),
   };
   await callRdsIgnoringError(beside, 'DBInstanceAlreadyExists', async () => {
@@ -261,17 +266,26 @@ async function addInstanceToRestoredCluster(
   client: RDSClient,
   ...[target, tags, reader]: Parameters<SnapshotCopies['addInstance']>
 ): Promise<void> {
-  const { snapshot, beside } = target;
+  const { snapshot, beside, replaces } = target;
+  const cluster = reader === undefined ? beside : (replaces?.id ?? beside);
   const command = new CreateDBInstanceCommand({
     DBInstanceIdentifier: reader?.id ?? `${beside}-1`,
-    DBClusterIdentifier: reader === undefined ? beside : target.replaces?.id,
+    DBClusterIdentifier: cluster,
     DBInstanceClass: reader?.instanceClass ?? getInstanceClass(target),
     Engine: snapshot.engine,
     DBParameterGroupName: snapshot.settings.writerParameterGroup,
     PubliclyAccessible: false,
+    // The cluster decides this, but a common service control policy denies a request without it.
+    StorageEncrypted: (target.key ?? snapshot.kmsKey) ? true : undefined,
     Tags: toRdsTags({ ...getSourceTagsUpToLimit(target.snapshot), ...tags }),
   });
-  await callRdsIgnoringError(beside, 'DBInstanceAlreadyExists', () => client.send(command));
+  try {
+    await callRdsIgnoringError(beside, 'DBInstanceAlreadyExists', () => client.send(command));
+  } catch (error) {
+    const isRefusedForState = error instanceof RdsRefused && error.code === 'InvalidDBClusterState';
+    // RDS gives other refusals the same code.
+    if (!isRefusedForState || (await fetchCluster(client, cluster))?.Status !== BACKING_UP) throw error;
+  }
 }
 
 /** A separate call: restoring a snapshot has no such parameter, and a refused limit must not fail the restore. */

@@ -1,6 +1,6 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
 import type { Clock } from '../../core/ports.ts';
-import { assertReadyForSnapshot, DatabaseBusy, SourceUnusable } from '../../core/snapshots/rds.ts';
+import { assertReadyForSnapshot, DatabaseBusy, RECOVER_DELETED, SourceUnusable } from '../../core/snapshots/rds.ts';
 import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { fetchRdsSourceFacts, type RdsSourceFacts } from './describe.ts';
@@ -54,8 +54,8 @@ const createMissingSourceError = (kind: SnapshotKind, id: string) =>
   new SourceUnusable(
     `RDS has no ${kind} ${id} in this account and Region`,
     kind === 'instance'
-      ? 'Correct `rds`, and deploy again; a cluster is named with `rdsCluster`.'
-      : 'Correct `rdsCluster`, and deploy again; an instance is named with `rds`.',
+      ? `${RECOVER_DELETED} If the name is wrong, correct \`rds\` and deploy again; a cluster is named with \`rdsCluster\`.`
+      : `${RECOVER_DELETED} If the name is wrong, correct \`rdsCluster\` and deploy again; an instance is named with \`rds\`.`,
   );
 
 /** Translates a refused snapshot request into an error with a specific remedy. */

@@ -1,4 +1,4 @@
-import { READY_STATUSES } from '../snapshots/rds.ts';
+import { ANSWERING_STATUSES, BUSY_STATUSES, READY_STATUSES } from '../snapshots/rds.ts';
 import { type SnapshotKind, TAG } from '../snapshots/snapshots.ts';
 import type { RestorePlan, Target } from './plan.ts';
 
@@ -86,23 +86,7 @@ export type CopyStep =
   | { readonly next: 'failed'; readonly status: string };
 
 /** Statuses before `available`, from the documentation of RDS. Any other status is a failure. */
-const IN_PROGRESS_STATUSES = [
-  'creating',
-  'backing-up',
-  'modifying',
-  'rebooting',
-  'configuring-enhanced-monitoring',
-  'renaming',
-  'starting',
-  'configuring-iam-database-auth',
-  'configuring-log-exports',
-  'resetting-master-credentials',
-  'upgrading',
-  'maintenance',
-  'storage-config-upgrade',
-  'migrating',
-  'preparing-data-migration',
-];
+const IN_PROGRESS_STATUSES = [...BUSY_STATUSES, 'preparing-data-migration'];
 
 export const isBusyOrReady = (status: string): boolean => [...IN_PROGRESS_STATUSES, ...READY_STATUSES].includes(status);
 
@@ -119,10 +103,9 @@ export function getNextRdsRestoreStep(
   if (found === undefined) return { next: 'restore' };
   if (Object.entries(tags).some(([name, value]) => found.tags[name] !== value)) return { next: 'taken' };
   for (const { status } of [found, ...found.members]) {
-    if (IN_PROGRESS_STATUSES.includes(status)) return { next: 'wait', status };
-    if (!READY_STATUSES.includes(status)) return { next: 'failed', status };
+    if (!ANSWERING_STATUSES.includes(status)) return { next: isBusyOrReady(status) ? 'wait' : 'failed', status };
   }
-  // Missing instances are checked last, because RDS adds instances only to a cluster that is already available.
+  // Missing instances are checked last, because RDS adds no instance to a cluster that it is still creating.
   if (isAuroraClusterTarget(target) && found.members.length === 0) return { next: 'add-instance' };
   return found.endpoint === undefined
     ? { next: 'wait', status: 'available, without an endpoint yet' }
@@ -146,7 +129,10 @@ export interface SnapshotCopies {
   find(target: NamedInRds): Promise<FoundCopy | undefined>;
   /** Starts the restore under the planned name. Does nothing if the name was taken meanwhile. */
   restore(target: RdsTarget, tags: Readonly<Record<string, string>>): Promise<void>;
-  /** Starts adding the first instance to a restored cluster, or a reader once the cluster has its final name. */
+  /**
+   * Starts adding the first instance to a restored cluster, or a reader once the cluster has its final name. Does nothing
+   * if RDS is not ready for it yet.
+   */
   addInstance(
     target: RdsTarget,
     tags: Readonly<Record<string, string>>,
@@ -160,6 +146,8 @@ export interface SnapshotCopies {
   ): Promise<boolean>;
   /** Gives a restored instance the source's limit of storage autoscaling. Resolves to the reason if RDS refuses. */
   enableAutoscaling(target: RdsTarget): Promise<string | undefined>;
+  /** The names of the RDS Proxies that lead to this instance or cluster. */
+  listProxies(kind: SnapshotKind, id: string): Promise<string[]>;
 }
 
 /** Whether the plan has databases in RDS, and all of them get the names of the old ones. */

@@ -40,8 +40,12 @@ export const UnknownStatus = defineCaptureFailure('UnknownStatus', 'unknown', (w
 
 /** Statuses from the RDS User Guide, "Viewing DB instance status" and "… DB cluster status", November 2026. */
 export const READY_STATUSES = ['available', 'storage-optimization', 'storage-initialization'];
-const BUSY = [
-  'backing-up',
+/** RDS backs up each restored database at once, which can take hours. The database answers meanwhile. */
+export const BACKING_UP = 'backing-up';
+export const ANSWERING_STATUSES = [...READY_STATUSES, BACKING_UP];
+/** These end without help. */
+export const BUSY_STATUSES = [
+  BACKING_UP,
   'creating',
   'modifying',
   'rebooting',
@@ -92,16 +96,18 @@ const UNUSABLE = [
  */
 export function assertReadyForSnapshot(kind: 'instance' | 'cluster', source: string, status: string): void {
   if (READY_STATUSES.includes(status)) return;
-  if (BUSY.includes(status)) throw new DatabaseBusy(source, status);
+  if (BUSY_STATUSES.includes(status)) throw new DatabaseBusy(source, status);
   if (!UNUSABLE.includes(status)) throw new UnknownStatus(source, status);
   const start = `Run \`aws rds start-db-${kind} --db-${kind}-identifier ${source}\`, and wait until it is available.`;
   const remedy = status === 'stopped' ? start : (REMEDIES[status] ?? 'Check it in RDS.');
   throw new SourceUnusable(`${source} cannot be backed up: it is ${status}`, remedy);
 }
 
+export const RECOVER_DELETED =
+  'If the node’s database was deleted, recover it as docs/restore-rds.md says: `ledgerhold restore run --dry-run` shows the plan.';
 const KMS_KEY_REMEDY = 'Enable its KMS key, and allow RDS to use the key.';
 const REMEDIES: Readonly<Record<string, string>> = {
-  deleting: 'Name the database that the node uses now.',
+  deleting: `${RECOVER_DELETED} If the node uses another one, name that.`,
   'inaccessible-encryption-credentials': KMS_KEY_REMEDY,
   'inaccessible-encryption-credentials-recoverable': KMS_KEY_REMEDY,
 };

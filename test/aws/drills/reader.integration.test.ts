@@ -72,11 +72,14 @@ describe('reading a restore test’s RDS instance', () => {
     expect(questions()).toHaveLength(1);
   });
 
-  test('a restore test does not wait for RDS storage optimization to finish', async () => {
-    rds.addInstance(target.beside, { MasterUsername: 'master' }, holdStatus('storage-optimization'));
-    lambda.on(InvokeCommand).resolves(answer({ databases: {} }));
-    expect(await read()).toEqual({});
-  });
+  test.each(['storage-optimization', 'backing-up'])(
+    'a restore test does not wait for the end of %s in RDS',
+    async (status) => {
+      rds.addInstance(target.beside, { MasterUsername: 'master' }, holdStatus(status));
+      lambda.on(InvokeCommand).resolves(answer({ databases: {} }));
+      expect(await read()).toEqual({});
+    },
+  );
 
   test('a restore test asks again while its RDS instance is too busy for a password, for a minute', async () => {
     let refusals = 2;
@@ -91,7 +94,7 @@ describe('reading a restore test’s RDS instance', () => {
   });
 
   test.each([
-    ['backing-up', 'CopyBusy'],
+    ['modifying', 'CopyBusy'],
     ['failed', 'CopyUnreadable'],
   ])('an RDS instance that stays %s after its new password gives %s', async (status, name) => {
     rds.addInstance(target.beside, { MasterUsername: 'master' }, holdStatus(status));

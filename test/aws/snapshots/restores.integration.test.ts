@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { createSnapshotRestorer } from '../../../src/aws/snapshots/restores.ts';
 import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
+import { buildDrillTags } from '../../../src/core/drills/copies.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { buildRestoreTags, matchesSnapshotReferenceTags, type RdsTarget } from '../../../src/core/restore/rds.ts';
 import { describeSettingsNotRestored } from '../../../src/core/restore/rds-settings.ts';
@@ -42,6 +43,42 @@ const tagsOf = (of: RdsTarget) =>
   Object.entries(buildRestoreTags(MANIFEST, of)).map(([Key, Value]) => ({ Key, Value }));
 
 describe('restoring an RDS snapshot', () => {
+  test('only the copy of a restore test has no automated backups', async () => {
+    const instance = await target({ kind: 'instance', id: 'ledger' });
+    const { restore } = createSnapshotRestorer(place.client);
+    await restore(instance, buildRestoreTags(MANIFEST, instance));
+    await restore({ ...instance, beside: 'copy' }, buildDrillTags({ network: 'acme', node: 'bank', began: 'now' }));
+    const retentions = asked('RestoreDBInstanceFromDBSnapshot').map((each) => each['BackupRetentionPeriod']);
+    expect(retentions).toEqual([undefined, '0']);
+  });
+
+  test('a cluster that RDS backs up gets its encrypted instance as soon as RDS allows it', async () => {
+    const cluster = await target({ kind: 'cluster', id: 'aurora' });
+    const { addInstance, find } = createSnapshotRestorer(place.client);
+    rds.addCluster(cluster.beside, {}, holdStatus('backing-up'));
+    await addInstance(cluster, buildRestoreTags(MANIFEST, cluster));
+    expect(await find(cluster)).toMatchObject({ members: [] });
+    rds.addCluster(cluster.beside, {}, holdStatus('stopped'));
+    await expect(addInstance(cluster, buildRestoreTags(MANIFEST, cluster))).rejects.toMatchObject({
+      name: 'RdsRefused',
+    });
+    rds.addCluster(cluster.beside);
+    await addInstance(cluster, buildRestoreTags(MANIFEST, cluster));
+    expect(asked('CreateDBInstance').at(-1)).toMatchObject({ StorageEncrypted: 'true' });
+  });
+
+  test('a password that RDS applies only after its backup is awaited', async () => {
+    const instance = await target({ kind: 'instance', id: 'ledger' });
+    rds.addInstance(
+      instance.beside,
+      { PendingModifiedValues: { MasterUserPassword: '****' } },
+      holdStatus('backing-up'),
+    );
+    expect(await createSnapshotRestorer(place.client).find(instance)).toMatchObject({
+      status: 'resetting-master-credentials',
+    });
+  });
+
   test('an RDS instance is restored with the old one’s settings, and awaited until it is available', async () => {
     const instance = await target({ kind: 'instance', id: 'ledger' });
     const { steps, step } = await runRestoreSteps(instance, place);
@@ -102,6 +139,7 @@ describe('restoring an RDS snapshot', () => {
     expect(asked('CreateDBInstance')).toEqual([
       {
         DBInstanceIdentifier: 'aurora-node-1-1-1',
+        StorageEncrypted: 'true',
         DBClusterIdentifier: 'aurora-node-1-1',
         DBInstanceClass: 'db.r7g.xlarge',
         Engine: 'aurora-postgresql',

@@ -191,6 +191,12 @@ export const databaseCalls: Handlers = {
     const name = renameDatabase(state.clusters, params, 'DBCluster', 'DBClusterAlreadyExistsFault');
     return { DBCluster: Object.assign(shape, name && buildClusterNames(state, name)) };
   },
+  DescribeDBProxies: (_, { proxies }) => ({
+    DBProxies: [...(proxies?.keys() ?? [])].map((DBProxyName) => ({ DBProxyName, EngineFamily: 'POSTGRESQL' })),
+  }),
+  DescribeDBProxyTargets: (params, { proxies }) => ({
+    Targets: [{ Type: 'RDS_INSTANCE', RdsResourceId: proxies?.get(requireParam(params, 'DBProxyName')) }],
+  }),
   DescribeDBSubnetGroups: (params, state) => {
     const name = getOptionalParam(params, 'DBSubnetGroupName');
     const names = new Set([...state.instances.values()].flatMap(({ shape }) => shape.DBSubnetGroup?.DBSubnetGroupName));

@@ -31,6 +31,8 @@ export interface RdsState {
   quota: number;
   /** Those that exist although no instance names them. */
   readonly subnetGroups: Set<string>;
+  /** By name: the instance to which each RDS Proxy leads. */
+  proxies?: Map<string, string>;
   /** ARNs of keys that are disabled: nothing can be made or copied with them. */
   readonly disabledKeys: Set<string>;
   /** ARNs of keys whose policy lets no other account use them. */

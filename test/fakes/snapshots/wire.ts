@@ -30,6 +30,8 @@ const ITEMS: Readonly<Record<string, string>> = {
   DBInstanceAutomatedBackups: 'DBInstanceAutomatedBackup',
   DBClusterAutomatedBackups: 'DBClusterAutomatedBackup',
   DBSubnetGroups: 'DBSubnetGroup',
+  DBProxies: 'member',
+  Targets: 'member',
   DBClusterMembers: 'DBClusterMember',
   DBParameterGroups: 'DBParameterGroup',
   OptionGroupMemberships: 'OptionGroupMembership',

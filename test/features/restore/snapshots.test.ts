@@ -63,6 +63,7 @@ function toyRds() {
       if (found !== undefined) found.members = 1;
     },
     enableAutoscaling: async () => undefined,
+    listProxies: async () => [],
   };
   return { made, calls, snapshots, status, copies };
 }

@@ -253,6 +253,7 @@ describe('with resources that the app defines', () => {
       engine: DatabaseInstanceEngine.POSTGRES,
       vpc,
       storageEncryptionKey: new Key(stack, `${id}Key`),
+      deleteAutomatedBackups: false,
     });
   const app = createDatabase('App');
   const dumped = createDatabase('Dumped');

@@ -162,10 +162,15 @@ test('`grantRestore` may rename any instance, and warns, if a cluster is importe
   const participant = DatabaseCluster.fromDatabaseClusterAttributes(stack, 'Bare', { clusterIdentifier: 'bare' });
   const nodes = [{ name: 'bank', protocol: 'canton', components: { participant } }];
   new Ledgerhold(stack, 'Backup', { network: 'acme', nodes }).grantRestore(role);
-  expect(listStatements(Template.fromStack(stack), 'AWS::IAM::Policy', /OnCall/)).toContainEqual({
+  const template = Template.fromStack(stack);
+  const statements = ['AWS::IAM::Policy', 'AWS::IAM::ManagedPolicy'].flatMap((type) =>
+    listStatements(template, type, /OnCall/),
+  );
+  expect(statements).toContainEqual({
     Effect: 'Allow',
     Action: expect.arrayContaining(['rds:ModifyDBInstance', 'rds:CreateDBInstance', 'rds:AddTagsToResource']),
     Resource: expect.arrayContaining([`arn:aws:rds:${PLACE}:db:*`]),
+    Condition: { BoolIfExists: { 'rds:PubliclyAccessible': 'false' } },
   });
   const warnings = Annotations.fromStack(stack).findWarning('*', Match.stringLikeRegexp('instanceIdentifiers'));
   expect(warnings.map(({ entry }) => entry.data)).toEqual([expect.stringContaining('Mine/Bare')]);
@@ -217,6 +222,7 @@ describe('a node in ECS', () => {
       true,
     );
     expect(await isAllowed('ecs:TagResource', 'NodeService', { 'aws:TagKeys': ['team'] })).toBe(false);
+    expect(await isAllowed('ecs:UpdateService', 'AppService', { 'ecs:enable-execute-command': 'true' })).toBe(false);
     expect(await isAllowed('ecs:UpdateService', 'Billing')).toBe(false);
     expect(await isAllowed('ecs:DeleteService', 'NodeService')).toBe(false);
     // Application Auto Scaling refuses to suspend scaling unless the caller passes its test of these.

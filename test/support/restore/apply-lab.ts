@@ -54,6 +54,7 @@ mockSource('aws/snapshots/open', {
     snapshot: async ({ snapshot: { tags } }: RdsTarget) =>
       lab.hasSnapshots ? { status: 'available', tags } : undefined,
     find: async ({ beside }: RdsTarget) => lab.instances.get(beside),
+    listProxies: async () => [],
     restore: async ({ beside }: RdsTarget, tags: object) => {
       lab.instances.set(beside, { status: 'available', tags, members: [], endpoint });
       await lab.onLoaded(beside);

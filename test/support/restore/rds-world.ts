@@ -62,6 +62,10 @@ export class RdsWorld extends CantonWorld {
     return { ...found, id, status: 'available', members: [], endpoint, createdAt: new Date(this.plan?.createdAt ?? 0) };
   }
 
+  async listProxies(): Promise<string[]> {
+    return [];
+  }
+
   async modify(_kind: string, from: string, { name }: { name: string }): Promise<void> {
     if (this.running !== undefined) this.harms.push('a database was renamed under a running node');
     this.#instances.set(name, this.#instances.get(from) as Instance).delete(from);

@@ -84,6 +84,8 @@ export interface KindSteps {
   readonly ready?: readonly RunCondition[];
   /** When the ledger moves again. */
   readonly backup?: readonly Step[];
+  /** Resolves when the restored databases of this running node can be backed up. */
+  readonly beforeBackup?: (run: RunState, node: string) => Promise<void>;
   readonly after?: readonly string[];
 }
 

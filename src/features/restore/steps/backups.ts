@@ -10,6 +10,7 @@ import { sha256 } from '../../../io/digest.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../shared/context.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
+import type { KindSteps } from '../contracts/kind.ts';
 import type { RunnablePlan, Step, StepSource } from '../contracts/recovery.ts';
 import { findLedgerholdSystemdUnit } from '../deployment/query-deployment.ts';
 import { markRestored } from '../records/adoption.ts';
@@ -26,6 +27,7 @@ export async function buildBackupSteps(
   { ctx }: StepSource,
   plan: RunnablePlan,
   nodes: readonly NodeName[],
+  beforeBackup?: KindSteps['beforeBackup'],
 ): Promise<{ readonly pause: Step; readonly resume: readonly Step[] }> {
   const schedule = await describeSchedule(findConfiguredContext(ctx), nodes);
   return {
@@ -53,7 +55,10 @@ export async function buildBackupSteps(
           directions: [
             byHand(`run \`${ctx.formatCommand(['backup', '--node', node])}\``, 'the next recovery starts from there'),
           ],
-          action: (run) => run.backUp(node),
+          action: async (run) => {
+            await beforeBackup?.(run, node);
+            await run.backUp(node);
+          },
         }),
       ),
     ],

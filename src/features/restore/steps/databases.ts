@@ -64,7 +64,9 @@ export async function buildDatabaseRecovery(
       resolveRecoveredNode(source, plan.network, { name, parts, sets: sets.filter((set) => set.plan.node === name) }),
   );
   const names = nodes.map(({ name }) => name);
-  const backups = await buildBackupSteps(source, plan, names);
+  const backups = await buildBackupSteps(source, plan, names, async (run, node) => {
+    for (const each of kinds) await each.beforeBackup?.(run, node);
+  });
   const needs = (
     await mapConcurrent(nodes, async (node) => (await ledgers[node.protocol.name]?.buildNeeds?.(source, node)) ?? [])
   ).flat();

@@ -28,7 +28,7 @@ export async function listDatabaseClients(
   connect: () => Promise<Session>,
 ): Promise<DatabaseClient[]> {
   // For other users' sessions, an ordinary user sees only database and user; everything else is null. Processes of the
-  // server have no user.
+  // server have no user. RDS and RDS Proxy watch a database under users of their own.
   const rows = await session.queryRows(
     `SELECT usename, backend_type, CASE WHEN backend_type LIKE 'logical replication%'
          THEN 'its own subscription, which ALTER SUBSCRIPTION … DISABLE stops' ELSE
@@ -38,6 +38,7 @@ export async function listDatabaseClients(
      WHERE datname = ${quoteLiteral(databaseName)} AND pid <> pg_backend_pid()
        AND (backend_type = 'client backend' OR backend_type LIKE 'logical replication%'
          OR backend_type IS NULL AND usename IS NOT NULL)
+       AND usename NOT IN ('rdsadmin', 'rdsproxyadmin')
      ORDER BY backend_start`,
   );
   // Connecting for our own sessions would leave another one for the next call to find.

@@ -1,13 +1,15 @@
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { buildRestoreTags, listRdsTargets, type SnapshotCopies } from '../../../../core/restore/rds.ts';
 import { advanceRenames } from '../../../../core/restore/rds-names.ts';
+import { BACKING_UP } from '../../../../core/snapshots/rds.ts';
 import type { BaseContext } from '../../../shared/context.ts';
-import { getWaitStart, pauseOrYield } from '../../../shared/invocation.ts';
+import { getStepMemory, getWaitStart, pauseOrYield } from '../../../shared/invocation.ts';
 import { RestoreTooSlow } from '../../shared/errors.ts';
-import { getPollSeconds } from './snapshots.ts';
+import { getPollSeconds, MAX_LONG_WAIT_HOURS } from './snapshots.ts';
 
 /** A rename takes minutes, and each instance of a cluster needs two. */
 const MAX_WAIT_HOURS = 2;
+const FIRST_BACKUP = 'first backup';
 
 /** Gives a plan's restored databases the names of the old ones, or gives those back. Continues after an interruption. */
 export async function swapRdsNames(
@@ -18,6 +20,7 @@ export async function swapRdsNames(
 ): Promise<void> {
   const open = new Map(listRdsTargets(plan).map(([, target]) => [target, '']));
   const began = getWaitStart(ctx, `rename ${plan.set}`);
+  const memory = getStepMemory(ctx);
   while (open.size > 0) {
     let isStuck = true;
     for (const [target, before] of open) {
@@ -32,9 +35,15 @@ export async function swapRdsNames(
       }
     }
     if (!isStuck) continue;
+    for (const target of open.keys()) {
+      if (FIRST_BACKUP in memory || (await rds.find(target))?.status !== BACKING_UP) continue;
+      memory[FIRST_BACKUP] = 'seen';
+      ctx.report({ type: 'progress', message: `RDS backs up ${target.beside}, and may rename it only afterwards` });
+    }
+    const maxHours = FIRST_BACKUP in memory ? MAX_LONG_WAIT_HOURS : MAX_WAIT_HOURS;
     const names = [...open.keys()].map(({ beside }) => beside);
     const waited = ctx.clock.now().getTime() - began;
-    if (waited > MAX_WAIT_HOURS * 3_600_000) throw new RestoreTooSlow(names, MAX_WAIT_HOURS);
+    if (waited > maxHours * 3_600_000) throw new RestoreTooSlow(names, maxHours);
     await pauseOrYield(ctx, getPollSeconds(waited));
   }
 }

@@ -25,6 +25,7 @@ import { openPlanVault } from '../../../shared/vaults.ts';
 import { findSetNode } from '../../deployment/node.ts';
 import { listChoiceNames, listRdsComponents, parseRdsChoices, type RdsOptions } from './choices.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';
+import { describeProxyMove, queryProxies } from './proxies.ts';
 
 /** A restore in RDS cannot use a key or a secret. */
 export const NeedUnusable = defineError('NeedUnusable', 'refused');
@@ -127,7 +128,8 @@ async function planDatabase(planning: Planning, components: readonly string[], o
     notes.push(
       'the secret that RDS manages stays with the old database, and its next rotation will not reach this one',
     );
-  if (replaces && replaces.resourceId !== undefined) notes.push(...listRenameWarnings(replaces));
+  if (replaces && replaces.members.length > 1)
+    notes.push('its readers are created anew: check their custom endpoints, failover tiers and auto scaling');
   const { gibibytes = 0 } = inStack ?? {};
   return {
     settings: { ...groups.settings, ...(instanceClass && { instanceClass }) },
@@ -137,14 +139,6 @@ async function planDatabase(planning: Planning, components: readonly string[], o
     ...(replaces && { replaces }),
   };
 }
-
-/** What AWS does not document about a swap of names. `scripts/try-on-aws.ts` looks at each. */
-const listRenameWarnings = ({ id, members }: NonNullable<RdsTarget['replaces']>): string[] => [
-  `an RDS Proxy for ${id} may stay with the old database: if you have one, register its target again before the node starts`,
-  ...(members.length > 1
-    ? ['its readers are created anew: check their custom endpoints, failover tiers and auto scaling']
-    : []),
-];
 
 /** A rename moves every component that has the name, so all of them must come from this one restore. */
 function mayTakeName({ ctx, plan, target, notes }: Planning, id: string, components: readonly string[]): boolean {
@@ -249,7 +243,7 @@ async function chooseSecret(
 }
 
 async function describeReplaced(
-  { plan, target }: Planning,
+  { ctx, plan, target, notes }: Planning,
   id: string,
   facts: RdsSourceFacts | undefined,
   chosenClass: string | undefined,
@@ -264,14 +258,26 @@ async function describeReplaced(
   // Only Aurora's instances are resources of a stack, and not those that autoscaling adds.
   const isAurora = isAuroraClusterTarget(target);
   const members = (found?.members ?? []).filter((each) => isAurora && !each.id.startsWith('application-autoscaling-'));
+  const replaced = describe(id, found?.resourceId);
+  const { kind } = target.snapshot;
+  const { answer: proxies, unasked } = await queryProxies(ctx, kind, id);
+  if (unasked !== undefined)
+    notes.push(
+      `not checked: whether an RDS Proxy leads to ${id}. If one does, deregister its target now, and register it again before the node starts`,
+    );
+  for (const proxy of proxies)
+    notes.push(
+      `you must move the RDS Proxy ${proxy} before the node starts, with permissions that \`grantRestore\` lacks: rds:DeregisterDBProxyTargets and rds:RegisterDBProxyTargets`,
+    );
   return {
-    ...describe(id, found?.resourceId),
+    ...replaced,
     members: members.map(({ id: name, resourceId, instanceClass }) => ({
       ...describe(name, resourceId),
       ...(instanceClass && { instanceClass: chosenClass ?? instanceClass }),
     })),
     attached: [
       ...(facts?.attached ?? []),
+      ...proxies.map((proxy) => describeProxyMove(proxy, kind, replaced)),
       ...(isAurora && members.length === 0 ? ['instances with the names that the stack has for them'] : []),
     ],
   };

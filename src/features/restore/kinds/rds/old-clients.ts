@@ -8,8 +8,9 @@ import { askRdsAddress, openRdsDatabase, type ReaderContext } from '../../../sha
 import type { PreparedNode } from '../../../shared/nodes.ts';
 import { type RdsComponent, resolveLoginOrReason, toRdsComponent, UNKNOWN_HOST } from '../../../shared/rds-database.ts';
 import type { ReplacedInstanceClients } from '../../shared/outcomes.ts';
+import { omitPooledClients } from './proxies.ts';
 
-type Replaced = Pick<RdsTarget, 'beside'> & { readonly snapshot: Pick<RdsTarget['snapshot'], 'source'> };
+type Replaced = Pick<RdsTarget, 'beside'> & { readonly snapshot: Pick<RdsTarget['snapshot'], 'source' | 'kind'> };
 
 /** The config may name the restored database by now. */
 export function getReplacedIdentifier({ config, component }: RdsComponent, { beside, snapshot }: Replaced): string {
@@ -34,7 +35,8 @@ async function queryClients(
   const { component, config } = part;
   const login = config.components[component]?.positions;
   let database = login?.databaseName ?? component;
-  let { listClients } = openRdsDatabase(ctx, part, { identifier: getReplacedIdentifier(part, target) });
+  const id = getReplacedIdentifier(part, target);
+  let { listClients } = openRdsDatabase(ctx, part, { identifier: id });
   const source = login && config.probe === undefined ? await resolveLoginOrReason(ctx, login) : undefined;
   if (typeof source === 'object') {
     const address = parseConnection(source);
@@ -45,14 +47,15 @@ async function queryClients(
     if (address.host !== UNKNOWN_HOST)
       listClients = () => askRdsAddress(ctx, part, source, (reader) => reader.listClients());
   }
-  const { answer: clients, unasked } = await queryWithFallback(listClients, []);
+  const { answer, unasked } = await queryWithFallback(listClients, []);
+  const { clients, unknown = unasked } = await omitPooledClients(ctx, { kind: target.snapshot.kind, id }, answer);
   return [
     {
       component,
       instance: target.snapshot.source,
       database,
       clients,
-      ...(unasked !== undefined && { unknown: unasked }),
+      ...(unknown !== undefined && { unknown }),
     },
   ];
 }

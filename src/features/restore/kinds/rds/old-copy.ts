@@ -6,9 +6,10 @@ import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { openRdsDatabase } from '../../../shared/database-readers.ts';
 import { findInRds, toRdsComponent } from '../../../shared/rds-database.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
-import { isInUse } from '../../deployment/clients.ts';
+import { mayBeNode } from '../../deployment/clients.ts';
 import { type RecoveredNode } from '../../deployment/node.ts';
 import { getReplacedIdentifier } from './old-clients.ts';
+import { omitPooledClients } from './proxies.ts';
 
 export interface Copy {
   readonly plan: RestorePlan;
@@ -39,7 +40,8 @@ async function isOldInUse(
   const part = toRdsComponent(config, component);
   const selector = { identifier: getReplacedIdentifier(part, target) };
   const [old, restored] = await Promise.all([findInRds(ctx, part, selector), findInRds(ctx, part, { plan })]);
-  return (
-    !isDeepStrictEqual(old.found?.endpoint, restored.found?.endpoint) && isInUse(openRdsDatabase(ctx, part, selector))
-  );
+  if (isDeepStrictEqual(old.found?.endpoint, restored.found?.endpoint)) return false;
+  const all = await openRdsDatabase(ctx, part, selector).listClients();
+  const { clients } = await omitPooledClients(ctx, { kind: target.snapshot.kind, id: selector.identifier }, all);
+  return clients.some(mayBeNode);
 }

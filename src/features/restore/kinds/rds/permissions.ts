@@ -23,6 +23,7 @@ export async function inspectPermissions({ ctx, done }: RunState, plans: readonl
   if (region === undefined) return toUnchecked('the config has no `aws.region`');
   if (done?.includes(PERMISSIONS_CHECK) === true) return toUnchecked('you have confirmed them');
   const targets = new Set(plans.flatMap(listRdsTargets).map(([, target]) => target));
+  await assertForeignKeysGranted(targets);
   const { simulatePermissions } = await import('../../../../aws/permissions.ts');
   const result = await simulatePermissions(region, [...targets].flatMap(listPermissions));
   if (typeof result === 'string') return toUnchecked(result);
@@ -37,6 +38,23 @@ export async function inspectPermissions({ ctx, done }: RunState, plans: readonl
   const remedy = `Use a role with \`grantRestore\`${withStack}, or allow these calls. If IAM’s policy simulator is wrong, add --done ${PERMISSIONS_CHECK}.`;
   const calls = new Set(result.denied.map(({ action, resource }) => `${action} on ${resource}`));
   throw new ConditionFailed({ title, remedy }, `IAM denies ${[...calls].join(', ')}`);
+}
+
+/** IAM's simulator does not know the policy of another account's key, so this asks KMS, as RDS does first. */
+async function assertForeignKeysGranted(targets: ReadonlySet<RdsTarget>): Promise<void> {
+  const getAccount = (arn: string) => arn.split(':')[4];
+  const foreign = [...targets].flatMap(({ snapshot, key }) =>
+    [snapshot.kmsKey ?? [], key ?? []].flat().filter((arn) => getAccount(arn) !== getAccount(snapshot.arn)),
+  );
+  for (const key of new Set(foreign)) {
+    const { unseen } = await (await import('../../../../aws/open.ts')).openKeyInspector()(key);
+    if (unseen !== 'AccessDeniedException') continue;
+    const remedy = `Allow this role kms:DescribeKey and kms:CreateGrant in the key’s policy, and in its own, as \`grantRestore\` does. If the key may be used only through RDS, add --done ${PERMISSIONS_CHECK}.`;
+    throw new ConditionFailed(
+      { title: `this role may use the key ${key} of another account`, remedy },
+      'KMS denies it',
+    );
+  }
 }
 
 const ACTIONS = {

@@ -32,6 +32,7 @@ export async function openRdsClientWithClasses(
     find: (target) => rds.find(target),
     modify: (...args) => rds.modify(...args),
     enableAutoscaling: (target) => rds.enableAutoscaling(target),
+    listProxies: (...args) => rds.listProxies(...args),
     restore: (target, tags) => rds.restore(withClass(target), tags),
     addInstance: (target, tags, reader) => {
       const chosen = reader && { ...reader, instanceClass: findClass(target) ?? reader.instanceClass };

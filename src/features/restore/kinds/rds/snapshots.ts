@@ -66,8 +66,8 @@ export const getPollSeconds = (waitedMilliseconds: number): number => (waitedMil
 
 /** RDS loads data lazily, so that even terabytes are available within an hour. */
 const MAX_WAIT_HOURS = 4;
-/** The workflow occupies no terminal, so it waits as long as the backup is protected from retention. */
-const MAX_WORKFLOW_WAIT_HOURS = 24;
+/** For the workflow, which occupies no terminal, and for RDS's own backup: as long as ours is protected from retention. */
+export const MAX_LONG_WAIT_HOURS = 24;
 
 /**
  * Restores every snapshot or point in time of a plan as a new instance or cluster, and reads the positions of the
@@ -140,7 +140,8 @@ async function tryEnableStorageAutoscaling(target: RdsTarget, { copies }: Snapsh
   if (refusal === undefined) return [];
   // RDS requires a limit at least 10 % above the size. A source that has grown may have a lower one.
   const accepted = Math.max(limit, Math.ceil((target.snapshot.allocatedGibibytes * 11) / 10));
-  const command = `aws rds modify-db-instance --db-instance-identifier ${target.beside} --max-allocated-storage ${accepted}`;
+  const id = target.replaces?.id ?? target.beside;
+  const command = `aws rds modify-db-instance --db-instance-identifier ${id} --max-allocated-storage ${accepted}`;
   return [`${target.beside} has no storage autoscaling (${refusal}), so set it by hand: ${command}`];
 }
 
@@ -197,7 +198,7 @@ export async function provisionInstances(
   await checkTargets(plan, targets, options);
   await options.onBegin?.();
   const began = getWaitStart(options, 'restore');
-  const maxHours = options.invocation === undefined ? MAX_WAIT_HOURS : MAX_WORKFLOW_WAIT_HOURS;
+  let maxHours = options.invocation === undefined ? MAX_WAIT_HOURS : MAX_LONG_WAIT_HOURS;
   const memory = getStepMemory(options);
   for (;;) {
     const done = new Map<string, RdsEndpoint>();
@@ -205,7 +206,11 @@ export async function provisionInstances(
       options.signal?.throwIfAborted();
       let step = await queryNextCopyStepOrThrow(plan, component, target, options);
       if (step.next === 'done' && target.secret !== undefined && memory[`password ${target.beside}`] === undefined) {
-        if (!(await setMasterPassword(target, target.secret, options))) continue;
+        if (!(await setMasterPassword(target, target.secret, options))) {
+          options.onStep?.(component, `RDS takes no password for ${target.beside} yet, as during its first backup`);
+          maxHours = MAX_LONG_WAIT_HOURS;
+          continue;
+        }
         memory[`password ${target.beside}`] = 'set';
         step = await queryNextCopyStepOrThrow(plan, component, target, options);
       }

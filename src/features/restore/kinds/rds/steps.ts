@@ -22,11 +22,13 @@ import { requireStillDone } from '../../shared/conditions.ts';
 import { findConfiguredContext } from '../../shared/configured-context.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
 import { findRdsComponent } from './choices.ts';
+import { waitForFirstBackups } from './first-backup.ts';
 import { swapRdsNames } from './names.ts';
 import { assertNoWriters, hasWriters, listWriters, queryClientsOfReplacedInstances } from './old-clients.ts';
 import { type Copy, requireNoOldCopy } from './old-copy.ts';
 import { openRdsClientInPlanRegion, openRdsClientWithClasses } from './plan.ts';
 import { inspectRdsAccess } from './preview.ts';
+import { checkProxiesMoved, hasProxy } from './proxies.ts';
 
 interface Restored extends Copy {
   /** The name that it has in the end. */
@@ -47,6 +49,11 @@ export async function buildRdsSteps(recovering: Recovering): Promise<KindSteps> 
     switch: all.flatMap((each) => each.switch ?? []),
     ready: all.flatMap((each) => each.ready ?? []),
     backup: all.flatMap((each) => each.backup ?? []),
+    beforeBackup: ({ ctx }, node) =>
+      waitForFirstBackups(
+        ctx,
+        sets.filter(({ plan }) => plan.node === node),
+      ),
   };
 }
 
@@ -231,12 +238,14 @@ function buildRenameSteps(node: RecoveredNode, restored: readonly Restored[], { 
   const directions = restored.flatMap(({ id, target }) =>
     (target.replaces?.attached ?? []).map((what) => byHand(`give ${id} ${what}`, 'a name does not bring this with it')),
   );
+  const proxied = restored.map(({ target }) => target).filter(hasProxy);
   const attach: Step = {
     id: `attach-${node.name}`,
     title: `Move what is tied to the old databases of ${node.name}`,
     action: 'person',
     directions,
     isSkippable: true,
+    ...(proxied.length > 0 && { check: ({ ctx }) => checkProxiesMoved(ctx, proxied) }),
   };
   const answers: Step = {
     id: `answers-${node.name}`,

@@ -1,0 +1,100 @@
+import { Annotations, Stage } from 'aws-cdk-lib';
+import { CfnManagedPolicy, CfnPolicy } from 'aws-cdk-lib/aws-iam';
+import type { IConstruct } from 'constructs';
+import { readProperties } from './roles.ts';
+
+/** From "IAM and AWS STS quotas", without white space. An identity's inline policies count together. */
+export const INLINE_LIMITS = { Roles: 10_240, Users: 2_048, Groups: 5_120 };
+const MANAGED_LIMIT = 6_144;
+
+const USE_OWN_ROLE =
+  'Give the grant to a role of this app, and let people assume that role: see "Identity Center" in docs/cdk.md.';
+
+/** The usual length of what CloudFormation puts in. */
+const PSEUDO_PARAMETERS: Readonly<Record<string, number>> = {
+  'AWS::Partition': 3,
+  'AWS::Region': 12,
+  'AWS::AccountId': 12,
+  'AWS::URLSuffix': 13,
+  'AWS::StackId': 100,
+};
+const NAME_CHARACTERS = 50;
+const ARN_CHARACTERS = 90;
+
+/** Replaces each intrinsic function of a resolved value by text of its usual length. */
+function fillIntrinsics(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(fillIntrinsics);
+  if (typeof value !== 'object' || value === null) return value;
+  const entries: [string, unknown][] = Object.entries(value);
+  const [key = '', argument] = entries[0] ?? [];
+  if (key === 'Ref') return 'x'.repeat(PSEUDO_PARAMETERS[String(argument)] ?? NAME_CHARACTERS);
+  if (key === 'Fn::Join') {
+    const [separator, parts] = argument as [string, unknown];
+    return [fillIntrinsics(parts)].flat().join(separator);
+  }
+  if (key.startsWith('Fn::')) return 'x'.repeat(ARN_CHARACTERS);
+  return Object.fromEntries(entries.map(([name, each]) => [name, fillIntrinsics(each)]));
+}
+
+/** The size of a resolved policy, or of a part of one, once it is deployed. */
+export const estimatePolicyCharacters = (policy: unknown): number =>
+  JSON.stringify(fillIntrinsics(policy ?? '')).length;
+
+const watched = new WeakMap<IConstruct, Set<IConstruct>>();
+
+/**
+ * Warns at synthesis if IAM would refuse a policy under `scope`, so that the deployment would roll back. Never an error,
+ * because a size is an estimate.
+ */
+export function watchPolicyLimits(scope: IConstruct): void {
+  const stage = Stage.of(scope) ?? scope.node.root;
+  const scopes = watched.get(stage) ?? new Set<IConstruct>();
+  if (scopes.size === 0) stage.node.addValidation({ validate: () => warnOfRefusedPolicies(stage, scopes) });
+  watched.set(stage, scopes.add(scope));
+}
+
+interface Attachment {
+  readonly policy: CfnPolicy;
+  readonly kind: keyof typeof INLINE_LIMITS;
+  readonly characters: number;
+}
+
+function warnOfRefusedPolicies(stage: IConstruct, scopes: ReadonlySet<IConstruct>): [] {
+  const isOurs = (policy: IConstruct) => policy.node.scopes.some((each) => scopes.has(each));
+  const warn = (policy: IConstruct, id: string, text: string) =>
+    isOurs(policy) && Annotations.of(policy).addWarningV2(`ledgerhold:${id}`, `${text}. ${USE_OWN_ROLE}`);
+  const byIdentity = new Map<string, Attachment[]>();
+  for (const policy of stage.node.findAll()) {
+    if (!(policy instanceof CfnPolicy || policy instanceof CfnManagedPolicy)) continue;
+    const properties = readProperties(policy) ?? {};
+    const characters = estimatePolicyCharacters(properties['PolicyDocument']);
+    if (JSON.stringify(properties['Roles'] ?? []).includes('AWSReservedSSO_'))
+      warn(
+        policy,
+        'identity-center',
+        'IAM refuses any policy on a role of Identity Center, so the deployment will fail',
+      );
+    if (policy instanceof CfnManagedPolicy) {
+      if (characters > MANAGED_LIMIT)
+        warn(
+          policy,
+          'policy-size',
+          `this managed policy has about ${characters} characters, and IAM allows ${MANAGED_LIMIT}`,
+        );
+      continue;
+    }
+    for (const kind of ['Roles', 'Users', 'Groups'] as const)
+      for (const identity of [properties[kind] ?? []].flat()) {
+        const key = JSON.stringify([policy.stack.node.path, kind, identity]);
+        byIdentity.set(key, [...(byIdentity.get(key) ?? []), { policy, kind, characters }]);
+      }
+  }
+  for (const attachments of byIdentity.values()) {
+    const sum = attachments.reduce((all, { characters }) => all + characters, 0);
+    for (const { policy, kind } of attachments.filter((each) => sum > INLINE_LIMITS[each.kind])) {
+      const size = `have about ${sum} characters together, and IAM allows ${INLINE_LIMITS[kind]} for ${kind.toLowerCase()}`;
+      warn(policy, 'policy-size', `this inline policy and the others of its identity ${size}`);
+    }
+  }
+  return [];
+}

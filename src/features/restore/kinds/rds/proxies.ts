@@ -1,0 +1,50 @@
+import type { RdsTarget } from '../../../../core/restore/rds.ts';
+import { cannotTell, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
+import type { SnapshotKind } from '../../../../core/snapshots/snapshots.ts';
+import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
+import { queryWithFallback } from '../../../backup/in-progress.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
+import { mayBeNode } from '../../deployment/clients.ts';
+
+/** `unasked` is set if RDS does not tell, as for a role without `rds:DescribeDBProxies`. */
+export async function queryProxies(ctx: LoadedConfig, kind: SnapshotKind, id: string) {
+  const { openSnapshotRestorer } = await import('../../../../aws/snapshots/open.ts');
+  return queryWithFallback(() => openSnapshotRestorer(ctx.config.aws?.region).listProxies(kind, id), []);
+}
+
+/**
+ * An RDS Proxy keeps the connections of a stopped node for up to a day, under the node's own user. Behind one, only a
+ * client that is writing shows that the node runs.
+ */
+export async function omitPooledClients(
+  ctx: LoadedConfig,
+  { kind, id }: { readonly kind: SnapshotKind; readonly id: string },
+  all: DatabaseClient[],
+): Promise<{ readonly clients: DatabaseClient[]; readonly unknown?: string }> {
+  const clients = all.filter((client) => !mayBeNode(client) || client.text.endsWith(', writing now)'));
+  const [proxy] = clients.length === all.length ? [] : (await queryProxies(ctx, kind, id)).answer;
+  return proxy === undefined
+    ? { clients: all }
+    : { clients, unknown: `the RDS Proxy ${proxy} keeps connections open also after the node has stopped` };
+}
+
+const PROXY = 'the RDS Proxy ';
+
+/** An item of what stays with a replaced database. AWS does not document which database a proxy has after the swap. */
+export function describeProxyMove(proxy: string, kind: SnapshotKind, { id, keptAs }: Record<'id' | 'keptAs', string>) {
+  const toCommand = (verb: string, name: string) =>
+    `\`aws rds ${verb}-db-proxy-targets --db-proxy-name ${proxy} --db-${kind}-identifiers ${name}\``;
+  return `${PROXY}${proxy}: ${toCommand('deregister', keptAs)} (or ${id}, if the proxy lists that name), then ${toCommand('register', id)}`;
+}
+
+export const hasProxy = ({ replaces }: RdsTarget): boolean =>
+  replaces?.attached.some((each) => each.startsWith(PROXY)) === true;
+
+/** Through such a proxy the node would write to the old database. The name alone does not prove that a proxy has moved. */
+export async function checkProxiesMoved(ctx: LoadedConfig, targets: readonly RdsTarget[]): Promise<StepCheck> {
+  for (const { snapshot, replaces } of targets) {
+    const [proxy] = replaces === undefined ? [] : (await queryProxies(ctx, snapshot.kind, replaces.keptAs)).answer;
+    if (proxy !== undefined) return notDone(`${PROXY}${proxy} still leads to ${replaces?.keptAs}`);
+  }
+  return cannotTell('RDS does not show whether a proxy’s target was registered again');
+}
