@@ -39,6 +39,7 @@ export async function run(): Promise<BenchResult> {
         find: async () => ({ status: 'available', tags: {}, members: [], endpoint: { host: '127.0.0.1', port } }),
       },
       readSecret: async () => url,
+      signToken: async () => '',
       http: () => () => Promise.reject(new Error('a backup does not ask the app')),
     });
     const ours = await measureSeconds(probe.openDatabase('participant', 'ledger'), startCold);

@@ -466,6 +466,11 @@ export interface NodeProps extends CommonNodeProps {
    */
   readonly every?: Duration;
   /**
+   * The time of day in `timeZone` from which `every` is counted, such as `02:30`.
+   * @default - midnight
+   */
+  readonly at?: string;
+  /**
    * How much history the node keeps when it prunes. Retention leaves no gap longer than this between two backups.
    * @default - gaps of up to 30 days
    */
@@ -537,6 +542,11 @@ export interface PositionsProps {
    * @default - the one that the secret names
    */
   readonly databaseName?: string;
+  /**
+   * A database user with the role `rds_iam`, as which the probe logs in with IAM. Needs `databaseName`, and no `secret`.
+   * @default - the login in the secret
+   */
+  readonly iamUser?: string;
 }
 
 /** A Splice validator's API, and its OAuth 2 client. */
@@ -598,4 +608,9 @@ export interface ChainProps extends CommonNodeProps {
    * @default 4
    */
   readonly timesADay?: number;
+  /**
+   * The time of day in `timeZone` of one of these backups, such as `02:30`.
+   * @default - midnight
+   */
+  readonly at?: string;
 }

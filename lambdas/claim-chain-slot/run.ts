@@ -46,7 +46,7 @@ async function findDueSlot(
   const settings = await readStoredOrDefaultSettings(ports.vault, requestedRun.node, configuredSchedule);
   const at = new Date(requestedRun.slot);
   const due =
-    findSlotDueSinceLastTick(settings, configuredSchedule.timeZone, at) ??
+    findSlotDueSinceLastTick(settings, configuredSchedule.timeZone, at, configuredSchedule.at) ??
     (settings.enabled && (await shouldStartCatchUpRun(requestedRun.node, ports)) ? at : undefined);
   return due === undefined ? undefined : toSlot(due);
 }

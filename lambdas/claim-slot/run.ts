@@ -3,6 +3,7 @@ import { findOpenMaintenance } from '../../src/core/maintenance.ts';
 import { Fence, formatSetId } from '../../src/core/names.ts';
 import { normalizeRunRequest, type Run } from '../../src/core/sets/run.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { createSchedule, toSlot } from '../../src/core/time/schedule.ts';
 import { initOrAssertVaultNetwork } from '../../src/vault/format.ts';
 import { claimSlotLease, type LeasePorts } from '../../src/vault/leases.ts';
 import { readMaintenanceIfAny } from '../../src/vault/maintenance.ts';
@@ -20,12 +21,19 @@ export async function run(
 ): Promise<OutputOf<typeof claimSlot>> {
   const run = normalizeRunRequest(requested);
   await initOrAssertVaultNetwork(ports.vault, run.network);
-  if (await isPostponed(run, ports)) return { run, outcome: 'postponed', fence: Fence.parse(1), set: '' };
+  if (!isDue(run) || (await isPostponed(run, ports)))
+    return { run, outcome: 'postponed', fence: Fence.parse(1), set: '' };
   const claimed = await claimSlotLease(ports, SETS, holder, run);
   if (claimed.outcome === 'taken') return { run, outcome: 'taken', fence: Fence.parse(claimed.fence), set: '' };
   if (claimed.outcome === 'running') return { run, outcome: 'running', fence: claimed.lease.fence, set: '' };
   const { node, seq, fence } = claimed.manifest.value;
   return { run, outcome: 'sealed', fence, set: formatSetId(node, seq) };
+}
+
+/** On a day on which the clocks change, EventBridge starts some runs an hour beside their time. */
+function isDue({ slot, schedule, at }: Run): boolean {
+  if (schedule === undefined || at === undefined) return true;
+  return toSlot(createSchedule(schedule.everySeconds, schedule.timeZone, at).last(new Date(slot))) === slot;
 }
 
 /** A run that a person starts has no `schedule`, and never waits. */

@@ -1,4 +1,5 @@
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { signRdsToken } from '../../src/aws/rds-token.ts';
 import { readSecretValue } from '../../src/aws/read-secret.ts';
 import { buildClientOptions } from '../../src/aws/request-handler.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
@@ -16,6 +17,7 @@ export const handler = serve(probe, run, (env): ProbePorts => {
     caFile: env.RDS_CA_FILE,
     rds: createSnapshotRestorer(createRdsClient()),
     readSecret: (arn) => readSecretValue(arn, secrets),
+    signToken: signRdsToken,
     http: (urls, settings) => createCaptureHttp({}, urls, true, settings),
   };
 });

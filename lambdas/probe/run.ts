@@ -16,6 +16,7 @@ import {
 import { buildOldName } from '../../src/core/restore/rds-names.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { sha256 } from '../../src/io/digest.ts';
+import type { LoginTarget } from '../../src/io/postgres/connection.ts';
 import { createDirectReader } from '../../src/protocols/database-reader.ts';
 import type { Calls } from '../../src/protocols/fetched.ts';
 import { fetchAppStatus } from '../../src/protocols/splice/app-status.ts';
@@ -28,6 +29,7 @@ export interface ProbePorts extends Pick<Calls, 'http'> {
   readonly caFile: string;
   readonly rds: Pick<SnapshotCopies, 'find'>;
   readonly readSecret: (arn: string) => Promise<string>;
+  readonly signToken: (target: LoginTarget) => Promise<string>;
 }
 
 const DEPLOY_REMEDY = 'Check that the config matches the deployed stack. If the config has changed, deploy it.';
@@ -60,7 +62,7 @@ async function answerQuestion(request: InputOf<typeof probe>, ports: ProbePorts)
 
 async function openDatabase(
   { node, component, identifier }: DatabaseQuestion,
-  { deployed, rds, caFile, readSecret }: ProbePorts,
+  { deployed, rds, caFile, readSecret, signToken }: ProbePorts,
 ): Promise<DatabaseReader> {
   const database = deployed.databases.find((each) => each.component === component);
   if (database === undefined) throw new ProbeRefused(`the probe has no database ${node}/${component}`, DEPLOY_REMEDY);
@@ -75,7 +77,9 @@ async function openDatabase(
     isRestoredCopy(found, database, deployed);
   if (!isOwn) throw new ProbeRefused(`${identifier} is not a database of ${node}/${component}`, DEPLOY_REMEDY);
   const url = await buildDatabaseUrl(database, found.endpoint, readSecret);
-  return createDirectReader({ url, sslRootCert: caFile }, getProtocol(deployed.protocol), {});
+  const readLogin =
+    database.rdsIam && (async (target: LoginTarget) => ({ user: target.user, password: await signToken(target) }));
+  return createDirectReader({ url, readLogin, sslRootCert: caFile }, getProtocol(deployed.protocol), {});
 }
 
 /** A recovery renames the database that it replaces. The name ends in its plan's id, and its length depends on the engine. */

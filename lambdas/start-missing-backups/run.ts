@@ -70,7 +70,7 @@ export async function run(
 }
 
 async function startIfNeeded(
-  { run: request, captures }: ScheduledNode,
+  { run: { at, ...request }, captures }: ScheduledNode,
   maintenance: Maintenance | undefined,
   isRetained: boolean,
   ports: StartMissingBackupsPorts,
@@ -78,7 +78,7 @@ async function startIfNeeded(
   const { vault, clock, journal } = ports;
   const { node, schedule } = request;
   const now = clock.now();
-  const due = findLastCronStart(schedule.everySeconds, schedule.timeZone, new Date(now.getTime() - START_MS));
+  const due = findLastCronStart(schedule.everySeconds, schedule.timeZone, new Date(now.getTime() - START_MS), at);
   const components = request.components.map(({ component }) => component);
   const sources = { components, addresses: listCaptureAddresses(captures) };
   const newest = await findNewestManifest(vault, node);
@@ -117,7 +117,7 @@ async function startChainIfMissed(
   const now = clock.now();
   if (maintenance !== undefined && isUnderWay(maintenance, now)) return false;
   const settings = await readStoredOrDefaultSettings(vault, node, tick);
-  const due = findLatestDueSlot(settings, tick.timeZone, new Date(now.getTime() - START_MS));
+  const due = findLatestDueSlot(settings, tick.timeZone, new Date(now.getTime() - START_MS), tick.at);
   if (due === undefined) return false;
   const newest = await findNewestChainManifest(vault, node);
   if (newest !== undefined && new Date(newest.sealedAt) >= due) return false;

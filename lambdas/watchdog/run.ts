@@ -122,10 +122,25 @@ async function isReportedByKeyEndangered(ports: WatchdogPorts, { failed, tryMeas
 const isReportedByCheckFailed = ({ level, alarm }: Assessment['findings'][number]): boolean =>
   level === 'page' && (alarm === 'CHECK_FAILED' || !awsAlarms.some((name) => name === alarm));
 
-const toCheckedNode = ({ node, everySeconds, timeZone, chain, credentials, identities }: WatchedNode): CheckedNode => ({
+const toCheckedNode = ({
+  node,
+  everySeconds,
+  timeZone,
+  at,
+  chain,
+  credentials,
+  identities,
+}: WatchedNode): CheckedNode => ({
   name: node,
   kind: chain === undefined ? 'sets' : 'chain',
-  schedule: { enabled: chain?.enabled ?? true, everySeconds, timeZone, isOnAws: true, ...(chain && { chain: node }) },
+  schedule: {
+    enabled: chain?.enabled ?? true,
+    everySeconds,
+    timeZone,
+    at,
+    isOnAws: true,
+    ...(chain && { chain: node }),
+  },
   secrets: { credentials, identities },
 });
 

@@ -49,18 +49,19 @@ export class ChainBackup extends Construct {
     const { network, chain, storage, watch, group, members = false, timeZone = 'UTC' } = props;
     markPartAdded(storage, `chain-${chain.node}`);
     const deliveries = members ? getStackMachineArn(this, getDeliveryDispatchMachineName(network)) : undefined;
-    const { node, protocol, everySeconds, enabled, vpc, genesis } = chain;
+    const { node, protocol, everySeconds, at, enabled, vpc, genesis } = chain;
     const initial = ChainSettings.parse({ enabled, timesADay: DAY_SECONDS / everySeconds });
+    const tick = { ...initial, timeZone, at };
     const access = buildChainAccess(node, chain.chain, vpc);
     this.steps = new ChainSteps(this, 'Steps', storage, access, {
-      tick: { ...initial, timeZone },
+      tick,
       deliveries,
       genesis: readGenesisFileOrWarn(this, genesis),
     });
     this.stateMachine = new ChainWorkflow(this, 'Chain', this.steps, getChainMachineName(network, node)).stateMachine;
     // The schedule ticks at a fixed rate. The actual frequency is a setting in the vault, which the first step reads,
     // so it can change without a deployment.
-    const scheduled = [{ run: { network, node, protocol }, everySeconds: TICK_SECONDS, enabled: true }];
+    const scheduled = [{ run: { network, node, protocol }, everySeconds: TICK_SECONDS, at, enabled: true }];
     this.schedules = new Schedules(this, 'Schedules', {
       stateMachine: this.stateMachine,
       nodes: scheduled,
@@ -70,13 +71,13 @@ export class ChainBackup extends Construct {
       stateMachine: this.stateMachine,
       scheduleRole: this.schedules.role,
       storage,
-      chain: { run: { network, node, protocol }, tick: { ...initial, timeZone } },
+      chain: { run: { network, node, protocol }, tick },
       nodes: [],
       captures: {},
       timeZone,
     });
     const components = [ComponentName.parse('chain')];
-    const watched: WatchedNode = { node, everySeconds, timeZone, components, chain: initial, credentials: [] };
+    const watched: WatchedNode = { node, everySeconds, timeZone, at, components, chain: initial, credentials: [] };
     const nodes = [watched];
     const watchdogSchedule = watch.watchdog.expect({ group, nodes, snapshots: false, ofNetwork: false });
     this.alarms = new Alarms(this, 'Alarms', {

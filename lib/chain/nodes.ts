@@ -12,6 +12,7 @@ export interface ChainNodeProps {
   readonly protocol: string;
   readonly chain: DeployedChain;
   readonly everySeconds: number;
+  readonly at?: string | undefined;
   readonly enabled: boolean;
   readonly vpc: VpcPlacement | undefined;
   /** The path of the network's genesis file. With it, the validators' seals are checked. */
@@ -34,6 +35,7 @@ function toChainNodeProps(node: EthereumNode): ChainNodeProps {
     protocol,
     chain,
     everySeconds: getIntervalSeconds(node),
+    at: node.at,
     enabled,
     vpc,
     genesis: restore?.genesis,

@@ -72,10 +72,10 @@ export function toConfigDocument(
       : { ...common, rds: database.instanceIdentifier };
   };
   const nodes = props.nodes.map((node) => {
-    const { name, protocol, enabled = true } = node;
+    const { name, protocol, enabled = true, at } = node;
     const deployment = toDeploymentConfig(node);
     const own = isChain(node) ? toChainKeys(node) : toNodeKeys(node, (each) => toComponent(each, node));
-    return merge({ name, protocol, enabled, deployment, ...placeNode(node), ...own }, node.settings);
+    return merge({ name, protocol, enabled, at, deployment, ...placeNode(node), ...own }, node.settings);
   });
   const document = {
     network,
@@ -115,7 +115,20 @@ const findOwnSecret = (database: Database): ISecret | undefined =>
 function toPositions(database: Database, given: PositionsProps | undefined, isImplied: boolean): Settings | undefined {
   const own = findOwnSecret(database);
   if (given === undefined) return isImplied && own?.secretFullArn !== undefined ? { url: own } : undefined;
-  const { secret = own, ...rest } = { ...given };
+  const { secret = own, iamUser, ...rest } = { ...given };
+  if (iamUser !== undefined) {
+    if (given.secret !== undefined || rest.databaseName === undefined)
+      throw new PropsInvalid(
+        `the \`positions\` of ${database.node.path} have \`iamUser\``,
+        'Give `databaseName` too, and no `secret`.',
+      );
+    // The host comes from RDS.
+    return {
+      url: `postgres://${encodeURIComponent(iamUser)}@unknown.invalid/postgres`,
+      password: { rdsIam: true },
+      ...rest,
+    };
+  }
   // Released apps may have the config's own keys here.
   if (isPlainObject(given) && (isSecret(secret) || 'url' in rest)) return { url: secret, ...rest };
   const remedy = 'Give `positions: { secret }` with an `ISecret`.';

@@ -8,7 +8,7 @@ const TESTS = { testRestoreEvery: 0, testRestoreInFargate: 0, testRestoreStack: 
 const BACKUPS = { recipients: 0, retention: 0, ...TESTS, secondVault: 0, members: 0, timeZone: 0 };
 const RECOVERY = { earlierKeys: 0, retained: 0, adoptedVault: 0, otherRegion: 0, recoveryWorkflow: 0 };
 const PLACEMENT = { vpc: 0, vpcSubnets: 0, securityGroups: 0, connectsTo: 0, stack: 0 };
-const COMMON = { ...PLACEMENT, name: 0, protocol: 0, enabled: 0, deployment: 0, settings: 0 };
+const COMMON = { ...PLACEMENT, name: 0, protocol: 0, enabled: 0, at: 0, deployment: 0, settings: 0 };
 
 /** In JavaScript, or after a spread, no compiler finds a misspelt prop. Throws `PropsInvalid`. */
 export function assertKnownProps(props: LedgerholdProps): void {

@@ -26,6 +26,7 @@ import { withConfigFile } from '../read-config.ts';
 import { addRemarks } from '../remarks.ts';
 import { inheritPermissionsBoundary } from '../roles.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
+import { allowDecryptingSecrets } from '../secret-keys.ts';
 import { createParts } from '../stacks/parts.ts';
 import { trackUsedKeys } from '../stacks/unused-keys.ts';
 import type { Storage } from '../storage.ts';
@@ -148,6 +149,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     });
     this.#storage = storage;
     networks.warnOfDeadEnds(parsed.config);
+    allowDecryptingSecrets([this, ...stacks.values()], config.aws?.secretKeys ?? []);
     for (const secret of secrets) allowDecryptingSecret([this, ...stacks.values()], secret);
     for (const database of databases) warnOfLosableLog(database);
     const second = getSecondVaultLocation(config);

@@ -1,5 +1,5 @@
 import { Annotations, CfnDeletionPolicy, type IResource, Reference, Stack, Token, Tokenization } from 'aws-cdk-lib';
-import { AccountPrincipal, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
+import { AccountPrincipal, PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import { CfnKey, Key } from 'aws-cdk-lib/aws-kms';
 import { CfnDBCluster, CfnDBInstance, DatabaseInstanceReadReplica } from 'aws-cdk-lib/aws-rds';
 import { CfnBucket, type IBucket } from 'aws-cdk-lib/aws-s3';
@@ -7,12 +7,11 @@ import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import type { Construct } from 'constructs';
 import { getSecondAccountCopyRoleName } from '../../src/core/deployed-names.ts';
 import { explainHarmfulRules } from '../../src/core/lifecycle-rules.ts';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { addRolePermission, getRecordedGrants } from '../grants.ts';
 import type { Database, ResourceProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { formatRoleArn } from '../roles.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
+import { allowDecryptingSecrets } from '../secret-keys.ts';
 import type { Storage } from '../storage.ts';
 
 /** Refuses a resource that CDK knows to be in another account or Region. Throws `PropsInvalid`. */
@@ -129,20 +128,7 @@ function findDatabaseKey({ node: { defaultChild: defined } }: Database): Key | u
 
 /** Lets each role of `parts` that reads a secret decrypt it, if it has a key of its own. */
 export function allowDecryptingSecret(parts: readonly Construct[], { encryptionKey, secretFullArn }: ISecret): void {
-  if (encryptionKey === undefined) return;
-  for (const role of parts.flatMap((part) => part.node.findAll()).filter((each) => each instanceof Role)) {
-    const reads = getRecordedGrants(role).some(
-      ({ actions, resources }) =>
-        actions.includes('secretsmanager:GetSecretValue') && resources.includes(secretFullArn ?? ''),
-    );
-    if (!reads) continue;
-    addRolePermission(role, {
-      because: 'Secrets Manager decrypts a secret with the rights of the caller.',
-      actions: ['kms:Decrypt'],
-      resources: [encryptionKey.keyArn],
-      conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('secretsmanager', Stack.of(role).region) } },
-    });
-  }
+  if (encryptionKey !== undefined) allowDecryptingSecrets(parts, [encryptionKey.keyArn], secretFullArn ?? '');
 }
 
 /** Lets the second account copy a database's snapshots. Throws `PropsInvalid` if CDK knows that it never can. */

@@ -10,6 +10,11 @@ RUN export DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 \
     postgresql-client-17 postgresql-client-18 \
   && rm -rf /var/lib/apt/lists/*
 
+# The certificate authorities of RDS, only if a node has `fargate.verifyTls`.
+ARG RDS_CA_URL
+ENV RDS_CA_FILE=/etc/ssl/rds.pem
+RUN [ -z "$RDS_CA_URL" ] || { /usr/lib/apt/apt-helper download-file "$RDS_CA_URL" "$RDS_CA_FILE" && chmod 644 "$RDS_CA_FILE"; }
+
 COPY index.mjs /app/index.mjs
 USER node
 WORKDIR /tmp

@@ -1,11 +1,13 @@
+import { Stack } from 'aws-cdk-lib';
 import type { CfnCluster, ContainerImage, FargateTaskDefinition } from 'aws-cdk-lib/aws-ecs';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import type { FargateNode } from '../../src/config/capture-sources.ts';
-import { DUMP_CONTAINER } from '../../src/core/sets/dump-task.ts';
+import { DUMP_CONTAINER, type DumpSource } from '../../src/core/sets/dump-task.ts';
 import type { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
 import { addRolePermission, formatArn } from '../grants.ts';
+import { allowIamLogin } from '../iam-login.ts';
 import type { Storage } from '../storage.ts';
 import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../tasks.ts';
 
@@ -36,8 +38,12 @@ export class DumpTasks extends Construct {
   constructor(scope: Construct, id: string, props: DumpTasksProps) {
     super(scope, id);
     this.cluster = createCluster(this);
-    const image = createTaskImage(this, 'dump');
     const nodes = Object.entries(props.fargate);
+    const trustsRds = nodes.some(([name]) =>
+      listDumps(props.captures[name] ?? {}).some(({ database }) => database.verifyTls === true),
+    );
+    const buildArgs = { RDS_CA_URL: getRdsAuthoritiesUrl(Stack.of(this).region) };
+    const image = createTaskImage(this, 'dump', trustsRds ? { buildArgs } : {});
     this.#tasks = new Map(nodes.map(([name, node]) => [name, this.#createTaskDefinition(name, node, image, props)]));
     this.places = Object.fromEntries(
       [...this.#tasks].map(([name, task]) => [name, getTaskPlacement(task, this.cluster)]),
@@ -87,11 +93,26 @@ const getTaskPlacement = ({ definition, node }: NodeTask, cluster: CfnCluster): 
   securityGroups: [...node.vpc.securityGroups],
 });
 
+/** Source: the RDS User Guides, "Using SSL/TLS to encrypt a connection to a DB instance or cluster". */
+function getRdsAuthoritiesUrl(region: string): string {
+  if (region.startsWith('cn-')) return 'https://rds-truststore.s3.cn-north-1.amazonaws.com.cn/global/global-bundle.pem';
+  const partition = region.startsWith('us-gov-') ? 'us-gov-west-1.' : '';
+  return `https://truststore.pki.${partition}rds.amazonaws.com/global/global-bundle.pem`;
+}
+
+const listDumps = (sources: CaptureSources[string]) =>
+  Object.entries(sources).flatMap(([name, source]) => ('dump' in source ? [{ name, ...source.dump }] : []));
+
+const listSecretArns = ({ urlSecretArn, password, verifyTls }: DumpSource): string[] => [
+  ...(urlSecretArn === undefined ? [] : [urlSecretArn]),
+  ...[password, verifyTls].flatMap((each) =>
+    typeof each === 'object' && 'secretsManager' in each ? [each.secretsManager] : [],
+  ),
+];
+
 /** Gives a dump task access to only its node's part of the vault. The task can encrypt, but not decrypt. */
 function grantDumpTaskPermissions(role: Role, storage: Storage, node: string, sources: CaptureSources[string]): void {
-  const dumps = Object.entries(sources).flatMap(([name, source]) =>
-    'dump' in source ? [{ name, ...source.dump }] : [],
-  );
+  const dumps = listDumps(sources);
   storage.grant(role, {
     read: [
       `leases/${node}/*`,
@@ -113,6 +134,10 @@ function grantDumpTaskPermissions(role: Role, storage: Storage, node: string, so
   addRolePermission(role, {
     because: 'It reads the addresses of the databases that the configuration names, with their passwords.',
     actions: ['secretsmanager:GetSecretValue'],
-    resources: dumps.flatMap(({ database: { urlSecretArn } }) => (urlSecretArn === undefined ? [] : [urlSecretArn])),
+    resources: [...new Set(dumps.flatMap(({ database }) => listSecretArns(database)))],
   });
+  allowIamLogin(
+    role,
+    dumps.flatMap(({ database: { url = '', password = {} } }) => ('rdsIam' in password ? [url] : [])),
+  );
 }

@@ -8,6 +8,7 @@ import { getProbeName } from '../../src/core/probe.ts';
 import { sha256 } from '../../src/io/digest.ts';
 import { requireApiRoutes } from '../api-routes.ts';
 import { addRolePermission, formatAnyKeyArn, formatArn, isDefinedInApp, listRdsArns } from '../grants.ts';
+import { allowIamLogin } from '../iam-login.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
@@ -29,6 +30,10 @@ export class DatabaseProbe extends StepLambda<typeof probe> {
       vpc: { id: 'unused', ...placement },
       environment: { PROBED_NODE: JSON.stringify(probed), RDS_CA_FILE },
       grant: (role) => {
+        allowIamLogin(
+          role,
+          databases.flatMap(({ login, rdsIam }) => (rdsIam ? [login] : [])),
+        );
         const logins = databases.flatMap(({ login, passwordSecret }) => [login, passwordSecret ?? []].flat());
         const secrets = [...new Set(logins.filter((each) => !each.startsWith('postgres')))];
         const imported = secrets.filter((each) => !isDefinedInApp(each));

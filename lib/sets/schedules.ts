@@ -20,6 +20,7 @@ import { addRolePermission, formatArn } from '../grants.ts';
 export interface ScheduledNode {
   readonly run: { readonly network: string; readonly node: string };
   readonly everySeconds: number;
+  readonly at?: string | undefined;
   readonly enabled: boolean;
 }
 
@@ -47,16 +48,16 @@ export class Schedules extends Construct {
     this.deadLetters = createDeadLetterQueue(this);
     this.role = createSchedulerRole(this, stateMachine, this.deadLetters);
     this.all = nodes.map(
-      ({ run, everySeconds, enabled }) =>
+      ({ run, everySeconds, at, enabled }) =>
         new Schedule(this, run.node, {
           description: `Ledgerhold: backup of ${run.node} in ${run.network}`,
-          schedule: buildCronExpression(everySeconds, timeZone),
+          schedule: buildCronExpression(everySeconds, timeZone, at),
           target: this.#createStartTarget(stateMachine, {
             ...run,
             slot: ContextAttribute.scheduledTime,
             reason: 'schedule',
             // A chain's schedule only polls, and its run takes no such field.
-            ...('components' in run && { schedule: toRecordedSchedule({ enabled, everySeconds, timeZone }) }),
+            ...('components' in run && { schedule: toRecordedSchedule({ enabled, everySeconds, timeZone }), at }),
           }),
           // The slot is this exact time, so a flexible window would only make the run late.
           timeWindow: TimeWindow.off(),
@@ -78,8 +79,8 @@ export class Schedules extends Construct {
   }
 }
 
-function buildCronExpression(everySeconds: number, timeZone: string): ScheduleExpression {
-  const { minute, hour, day, weekDay } = toCron(everySeconds);
+function buildCronExpression(everySeconds: number, timeZone: string, at?: string): ScheduleExpression {
+  const { minute, hour, day, weekDay } = toCron(everySeconds, at);
   return ScheduleExpression.expression(`cron(${minute} ${hour} ${day} * ${weekDay} *)`, TimeZone.of(timeZone));
 }
 

@@ -55,8 +55,8 @@ export class StartMissingBackups extends StepLambda<typeof startMissingBackups> 
     });
     const nodes = props.nodes
       .filter(({ enabled }) => enabled)
-      .map(({ run, everySeconds, enabled }) => ({
-        run: { ...run, schedule: toRecordedSchedule({ enabled, everySeconds, timeZone }) },
+      .map(({ run, everySeconds, at, enabled }) => ({
+        run: { ...run, schedule: toRecordedSchedule({ enabled, everySeconds, timeZone }), at },
         captures: captures[run.node] ?? {},
       }));
     const schedule = new CfnSchedule(this, 'Schedule', {

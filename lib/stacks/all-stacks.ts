@@ -4,12 +4,14 @@ import { createBackupStacks } from '../backup-stacks.ts';
 import { createSecondVaultStack } from '../copies/second-vault-stack.ts';
 import type { Settings } from '../props.ts';
 import { addRemarks } from '../remarks.ts';
+import { allowDecryptingSecrets } from '../secret-keys.ts';
 import { trackUsedKeys } from './unused-keys.ts';
 
 /** Every stack of a config, for this repository's app and for `createStacks` of `ledgerhold/cdk`. */
 export function createAllStacks(app: App, given: Config, document: Settings): Stack[] {
   const { config, listRemarks } = trackUsedKeys(given);
   const stacks = createBackupStacks(app, config, document);
+  allowDecryptingSecrets(stacks, config.aws?.secretKeys ?? []);
   const second = createSecondVaultStack(app, config);
   addRemarks(stacks[0], listRemarks());
   return [...stacks, ...(second === undefined ? [] : [second])];

@@ -18,7 +18,7 @@ export async function readSecretValue(
     const why = cause instanceof SecretsManagerServiceException ? cause.name : 'it cannot be reached';
     const remedy =
       'Check its name, the region, and that this identity may call secretsmanager:GetSecretValue on it. ' +
-      'Under another key than aws/secretsmanager it needs kms:Decrypt too, which deployed steps are not given.';
+      'Under a customer managed key it needs kms:Decrypt too: for deployed steps, add the key to `aws.secretKeys`.';
     throw new SecretUnavailable(`the secret ${id} cannot be read: ${why}`, remedy, { cause });
   }
   throw new SecretUnavailable(`the secret ${id} holds no text`, 'Store it as text, not as binary.');

@@ -12,6 +12,7 @@ export interface BackupNode {
   readonly run: Omit<RunRequest, 'slot' | 'reason'>;
   /** Time between two runs. `src/core/time/cron.ts` says which values EventBridge supports. */
   readonly everySeconds: number;
+  readonly at?: string;
   /** Whether the schedule is on. A person can start a run in any case. */
   readonly enabled: boolean;
   /** The declared replication mode of each component's RDS database, by component name. */
@@ -40,6 +41,7 @@ function toBackupNode(network: NetworkName, node: SetNode): BackupNode {
       maxSpreadSeconds: node.maxSpread,
     },
     everySeconds: getIntervalSeconds(node),
+    ...(node.at !== undefined && { at: node.at }),
     enabled: node.enabled,
     ...(masterSecrets.length > 0 && { masterSecrets }),
     ...getReplicationModes(node),

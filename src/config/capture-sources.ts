@@ -1,3 +1,5 @@
+import { splitPostgresHosts } from '../core/normalize-url.ts';
+import { DumpSource } from '../core/sets/dump-task.ts';
 import type { CaptureSource, CaptureSources } from '../core/snapshots/capture-sources.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
 import type { ComponentConfig, PostgresConfig, SetNode } from './nodes.ts';
@@ -47,40 +49,41 @@ function toDatabaseSource({ postgres, rds, rdsCluster }: ComponentConfig, node: 
   if (rdsCluster !== undefined) return { rds: { cluster: rdsCluster } };
   if (postgres === undefined) throw new TypeError('a component has no source');
   const at = typeof postgres.url === 'string' ? stripUsername(postgres.url) : 'an address that is a secret';
-  const address = node.fargate === undefined ? undefined : getAddressIfUsableByDumpTask(postgres);
+  const address = node.fargate === undefined ? undefined : getLoginIfUsableByDumpTask(postgres);
   if (address === undefined) return { elsewhere: { kind: 'postgres', at } };
   const participant = getSetLedger(node.protocol).getIdentity?.(node);
   const bytesPerSecond = node.rateLimit;
+  const verifyTls = node.fargate?.verifyTls;
   return {
     dump: {
       at,
-      database: { ...address, ...(participant && { participant }), ...(bytesPerSecond && { bytesPerSecond }) },
+      database: {
+        ...address,
+        ...(verifyTls && { verifyTls }),
+        ...(participant && { participant }),
+        ...(bytesPerSecond && { bytesPerSecond }),
+      },
     },
   };
 }
 
 /**
  * A task has no access to this machine's files, programs and environment. It needs a plain address, or an AWS secret
- * with the address.
+ * with the address. An IAM login needs the plain one, because the task's permission names its user.
  */
-function getAddressIfUsableByDumpTask({
-  url,
-  password,
-  database,
-  sslRootCert,
-  via,
-  tools,
-  pgbackrest,
-}: PostgresConfig) {
+function getLoginIfUsableByDumpTask(postgres: PostgresConfig): DumpSource | undefined {
+  const { url, password, database, sslRootCert, sslCert, sslKey, via, tools, pgbackrest } = postgres;
   if (pgbackrest?.backup === true) return undefined;
-  if ([password, database, sslRootCert, via, tools].some((each) => each !== undefined)) return undefined;
-  if (typeof url === 'string') return { url };
-  const arn = url.secretsManager;
-  return arn?.startsWith('arn:') === true ? { urlSecretArn: arn } : undefined;
+  if ([database, sslRootCert, sslCert, sslKey, via, tools].some((each) => each !== undefined)) return undefined;
+  if (typeof url === 'string' && /[?&]ssl(?:cert|key)=/.test(url)) return undefined;
+  if (typeof url !== 'string' && password?.rdsIam === true) return undefined;
+  const address = typeof url === 'string' ? { url } : { urlSecretArn: url.secretsManager ?? '' };
+  return DumpSource.safeParse({ ...address, ...(password && { password }) }).data;
 }
 
 function stripUsername(url: string): string {
-  const bare = new URL(url);
+  const { first, others } = splitPostgresHosts(url);
+  const bare = new URL(first);
   bare.username = '';
-  return bare.href;
+  return bare.href.replace(`//${bare.host}`, `//${[bare.host, ...others].join(',')}`);
 }

@@ -13,6 +13,9 @@ export function getIntervalSeconds(node: AnyNode): number {
   return node.every ?? getProtocol(node.protocol).everyHours * 3600;
 }
 
+/** The time of day from which a node's runs are counted. It is never stored, because older releases would reject it. */
+export const getTimeOfDay = (node: AnyNode): string | undefined => (isChainNode(node) ? node : (node.chain ?? node)).at;
+
 /** A chain's settings until somebody changes them in the vault. */
 export const getInitialChainSettings = ({ enabled, timesADay }: EthereumNode): ChainSettings =>
   ChainSettings.parse({ enabled, timesADay });

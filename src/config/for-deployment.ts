@@ -53,7 +53,7 @@ const findNonCronIntervalProblems = ({ nodes }: Config, sourceMap: SourceMap): C
   nodes.flatMap((node, index) => {
     if (isChainNode(node) || node.every === undefined) return [];
     try {
-      toCron(node.every);
+      toCron(node.every, node.at);
       return [];
     } catch (error) {
       if (!(error instanceof NotACron)) throw error;

@@ -167,6 +167,17 @@ const Aws = z.strictObject({
     .describe(
       'If this network is deployed in another Region of the account already: gives roles and the dashboard names with this Region',
     ),
+  secretKeys: z
+    .array(
+      z
+        .string()
+        .regex(/^arn:[\w-]+:kms:[\w-]+:\d{12}:key\/[\w-]+$/, { error: 'write the ARN of a KMS key, not of an alias' }),
+    )
+    .max(10)
+    .optional()
+    .describe(
+      'Customer managed keys of the secrets in this config. The roles that read secrets may then decrypt with them',
+    ),
   rolePath: RolePath.optional().describe(
     'The path of all IAM roles, such as /company/. Set it before the first deployment',
   ),

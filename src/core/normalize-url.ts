@@ -14,4 +14,19 @@ export function normalizeServerUrl(url: string): string | undefined {
 }
 
 /** The parameters that a `postgres://` URL may have. */
-export const POSTGRES_URL_PARAMETERS: readonly string[] = ['host', 'sslmode', 'sslrootcert'];
+export const POSTGRES_URL_PARAMETERS: readonly string[] = [
+  'host',
+  'sslmode',
+  'sslrootcert',
+  'sslcert',
+  'sslkey',
+  'target_session_attrs',
+];
+
+/** `URL` cannot parse libpq's list of hosts. Returns the address with only its first host, and the other hosts. */
+export function splitPostgresHosts(url: string): { readonly first: string; readonly others: readonly string[] } {
+  const [, start, hosts, rest] = /^(\w+:\/\/(?:[^/?#]*@)?)([^/?#@]*,[^/?#@]*)([/?][^]*)?$/.exec(url) ?? [];
+  if (hosts === undefined) return { first: url, others: [] };
+  const [host, ...others] = hosts.split(',');
+  return { first: `${start}${host}${rest ?? ''}`, others };
+}

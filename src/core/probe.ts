@@ -84,6 +84,7 @@ const ProbedDatabase = z.object({
   /** The ARN of a secret, or an address without a password. */
   login: z.string(),
   passwordSecret: z.string().optional(),
+  rdsIam: z.literal(true).optional(),
   databaseName: z.string().optional(),
 });
 export type ProbedDatabase = z.infer<typeof ProbedDatabase>;

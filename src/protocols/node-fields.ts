@@ -1,14 +1,15 @@
 import * as z from 'zod';
 import { NodeName } from '../core/names.ts';
 import { SPREAD_SECONDS } from '../core/sets/run.ts';
-import { BytesPerSecond, PostgresUrl, Seconds, Secret } from './values.ts';
+import { TimeOfDay } from '../core/time/schedule.ts';
+import { BytesPerSecond, DatabasePassword, PostgresUrl, Seconds } from './values.ts';
 import { Volume } from './volumes.ts';
 
 export const Postgres = z.strictObject({
   url: PostgresUrl.describe(
-    'postgres://user@host:port/database. If it has a password, the place of a secret with the address',
+    'postgres://user@host:port/database, or with several hosts, of which the primary is used. If it has a password, the place of a secret with the address',
   ),
-  password: Secret.optional().describe('The password of the user in url'),
+  password: DatabasePassword.optional().describe('The password of the user in url. It is read for each connection'),
   database: z
     .strictObject({ command: z.string().min(1).describe('Prints its name, such as docker exec NODE printenv NAME') })
     .optional()
@@ -20,6 +21,8 @@ export const Postgres = z.strictObject({
     .string()
     .optional()
     .describe('Root certificate. With it, the server’s certificate and name are verified'),
+  sslCert: z.string().min(1).optional().describe('Client certificate, as a PEM file'),
+  sslKey: z.string().min(1).optional().describe('Its private key, without a passphrase. Default: the file sslCert'),
   via: z.string().min(1).optional().describe('Command that runs the tools, such as docker exec -i NAME'),
   tools: z
     .string()
@@ -81,6 +84,9 @@ export const common = {
   name: NodeName,
   enabled: z.boolean().default(true),
   every: Seconds.optional().describe('Time between two runs, such as 4 hours. Default: from the ledger'),
+  at: TimeOfDay.optional().describe(
+    'Time of day in timeZone from which runs are counted, such as 02:30. Default: midnight',
+  ),
   maxSpread: Seconds.refine((seconds) => seconds >= SPREAD_SECONDS.least && seconds <= SPREAD_SECONDS.most, {
     error: 'write a time from 1 minute to 2 days',
   })

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { ComponentName } from '../core/names.ts';
 import { MODES } from '../core/replication/posture.ts';
+import { VerifyTls } from '../core/sets/dump-task.ts';
 import { RdsIdentifier } from '../core/snapshots/snapshots.ts';
 import { Deployment } from './deployment-schema.ts';
 import type { EthereumNode } from './ethereum/schema.ts';
@@ -25,7 +26,15 @@ const Positions = Postgres.pick({ url: true, password: true, sslRootCert: true }
 /** How a component's database is replicated to its standby server. */
 const Replication = z.strictObject({
   mode: z.enum(MODES).optional().describe('What `doctor` and `serve` expect: synchronous, asynchronous or none'),
-  standby: Postgres.pick({ url: true, password: true, sslRootCert: true, via: true, tools: true })
+  standby: Postgres.pick({
+    url: true,
+    password: true,
+    sslRootCert: true,
+    sslCert: true,
+    sslKey: true,
+    via: true,
+    tools: true,
+  })
     .optional()
     .describe('The standby that takes over. `restore failover` reads its position'),
 });
@@ -74,6 +83,12 @@ export type DeploymentConfig = z.infer<typeof Deployment>;
 const Fargate = z.strictObject({
   cpu: z.literal([256, 512, 1024, 2048, 4096, 8192, 16_384]).default(1024).describe('CPU units; 1024 are one CPU'),
   memory: z.int().min(512).max(122_880).default(2048).describe('MiB'),
+  verifyTls: z
+    .union([VerifyTls, z.literal(false)])
+    .optional()
+    .describe(
+      'Verifies each server’s certificate and name. true trusts the authorities of RDS and the public ones, { secretsManager: ARN } only the PEM certificates in that secret',
+    ),
 });
 
 const tasks = {

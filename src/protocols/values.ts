@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { POSTGRES_URL_PARAMETERS } from '../core/normalize-url.ts';
+import { POSTGRES_URL_PARAMETERS, splitPostgresHosts } from '../core/normalize-url.ts';
 import { isTimeZone } from '../core/time/calendar.ts';
 
 /** The type of a value with exactly one key of `Shape`. */
@@ -28,13 +28,25 @@ export function defineExactlyOneSchema<Shape extends z.ZodRawShape, More extends
   >;
 }
 
-/** A reference to a secret. The config never contains the secret itself. */
-export const Secret = defineExactlyOneSchema({
+const secretPlaces = {
   env: z.string().min(1).describe('Name of an environment variable'),
   file: z.string().min(1).describe('Path of a file. One newline at its end is ignored'),
   secretsManager: z.string().min(1).describe('ARN or name of a secret in AWS Secrets Manager'),
-}).meta({ secret: true, description: 'The place of a secret, never the secret itself' });
+};
+
+/** A reference to a secret. The config never contains the secret itself. */
+export const Secret = defineExactlyOneSchema(secretPlaces).meta({
+  secret: true,
+  description: 'The place of a secret, never the secret itself',
+});
 export type Secret = z.infer<typeof Secret>;
+
+export const DatabasePassword = defineExactlyOneSchema({
+  ...secretPlaces,
+  command: z.string().min(1).describe('Prints the password. Runs before each connection, for at most 30 seconds'),
+  rdsIam: z.literal(true).describe('Logs in to RDS with an IAM token of this process’s AWS identity'),
+}).meta({ secret: true });
+export type DatabasePassword = z.infer<typeof DatabasePassword>;
 
 /** Makes a pattern match capitals too. The patterns of JSON Schema have no flags. */
 const ignoreCase = (pattern: string): string =>
@@ -106,19 +118,26 @@ export const ServiceUrl = z
   .url({ protocol: /^https?$/, error: 'write a web address, such as https://scan.example.com' })
   .refine((url) => !hasUserInfo(url), { error: 'this address has a user or password: remove it' });
 
-/** A `postgres://` address without a password. */
+const parsePostgresUrl = (url: string) => URL.parse(splitPostgresHosts(url).first);
+
+/** A `postgres://` address without a password. It may have several hosts. */
 const PlainPostgresUrl = z
-  .url({ protocol: /^postgres(ql)?$/, error: 'write postgres://user@host:port/database, or { env: NAME }' })
-  .refine((url) => (URL.parse(url)?.password ?? '') === '', {
+  .string()
+  .trim()
+  .refine((url) => /^postgres(ql)?:$/.test(parsePostgresUrl(url)?.protocol ?? ''), {
+    error: 'write postgres://user@host:port/database, or { env: NAME }',
+  })
+  .refine((url) => (parsePostgresUrl(url)?.password ?? '') === '', {
     error: 'this address has a password: take it out, and write `password: { env: NAME }` beside `url`',
   })
   .refine(
-    (url) => [...(URL.parse(url)?.searchParams.keys() ?? [])].every((name) => POSTGRES_URL_PARAMETERS.includes(name)),
+    (url) =>
+      [...(parsePostgresUrl(url)?.searchParams.keys() ?? [])].every((name) => POSTGRES_URL_PARAMETERS.includes(name)),
     {
       error: `only the parameters ${POSTGRES_URL_PARAMETERS.join(', ')} are supported: remove the others`,
     },
   )
-  .meta({ secret: true });
+  .meta({ secret: true, pattern: '^postgres(ql)?:' });
 
 export const PostgresUrl = z.union([PlainPostgresUrl, Secret]);
 export type PostgresUrl = z.infer<typeof PostgresUrl>;

@@ -116,6 +116,6 @@ test('the only free text of a node that stays readable is names, ids and paths',
   );
   // Add a new setting here only if it cannot hold a secret. Otherwise add it to `removeSecrets`.
   const harmless = `audience binary clientId context databaseName datadir deployments dir env file files genesis holdDir ignoreDatabases keptElsewhere keyFile keyId namespace
-    postgres postgresService project role scope secretsManager sslRootCert stackGroup stateFolder superuser tools units user`;
+    postgres postgresService project role scope secretsManager sslCert sslKey sslRootCert stackGroup stateFolder tools units user`;
   expect(readable.sort()).toEqual(harmless.split(/\s+/));
 });

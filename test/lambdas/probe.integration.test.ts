@@ -78,6 +78,7 @@ describeWithPostgres('the database probe', () => {
       rds: createSnapshotRestorer(rds.client()),
       readSecret: async () =>
         JSON.stringify({ username: 'postgres', password: server.password, host: '127.0.0.1', port: 1 }),
+      signToken: async () => server.password,
       http: (urls, settings) => createCaptureHttp({}, urls, true, settings),
       ...changes,
     };
@@ -163,6 +164,13 @@ describeWithPostgres('the database probe', () => {
     await expect(readOffset('ledger', createPorts({ readSecret, caFile }))).rejects.toMatchObject({
       name: 'ServerNotVerified',
     });
+  });
+
+  test('with `rdsIam`, the probe logs in with a token for the endpoint that RDS names', async () => {
+    const signToken = jest.fn<ProbePorts['signToken']>(async () => server.password);
+    const login = { login: 'postgres://postgres@unknown.invalid/postgres', rdsIam: true } as const;
+    expect(await readOffset('ledger', createPorts({ signToken }, login))).toBe('7');
+    expect(signToken.mock.calls).toMatchObject([[{ user: 'postgres', port: server.port }]]);
   });
 
   test('a denied permission is not an empty database', async () => {

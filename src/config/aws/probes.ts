@@ -45,20 +45,23 @@ function toProbedDatabase(
   if (positions === undefined) return undefined;
   const { url, password, databaseName } = positions;
   const secrets = [url, password].filter((each) => typeof each === 'object');
-  if (secrets.length === 0 || !secrets.every(({ secretsManager }) => secretsManager?.startsWith('arn:')))
-    return undefined;
+  const hasSecrets = secrets.length > 0 && secrets.every(({ secretsManager }) => secretsManager?.startsWith('arn:'));
+  // The probe's permission names the user, so the address cannot be a secret.
+  const rdsIam = typeof url === 'string' ? password?.rdsIam : undefined;
+  if (!hasSecrets && rdsIam === undefined) return undefined;
   return {
     component,
     kind: rds === undefined ? 'cluster' : 'instance',
     id: rds ?? rdsCluster,
     login: typeof url === 'string' ? url : (url.secretsManager ?? ''),
     passwordSecret: password?.secretsManager,
+    rdsIam,
     databaseName,
   };
 }
 
 const NO_CREDENTIALS =
-  'the probe needs credentials in Secrets Manager: set `positions: { url: { secretsManager: ARN }, databaseName }` (in the construct, `positions: { secret, databaseName }`)';
+  'the probe needs credentials in Secrets Manager: set `positions: { url: { secretsManager: ARN }, databaseName }` (in the construct, `positions: { secret, databaseName }`), or an address with `password: { rdsIam: true }`';
 
 /** The names of the probe's variables, and the path of its certificates. */
 const OTHER_ENVIRONMENT_BYTES = 100;

@@ -12,16 +12,19 @@ export const toEnabledWatchedNodes = (
 ): readonly WatchedNode[] =>
   nodes
     .filter(({ enabled }) => enabled)
-    .map(({ run: { network, node, protocol, components }, everySeconds, replication = {}, masterSecrets = [] }) => ({
-      node,
-      everySeconds,
-      timeZone,
-      components: components.map(({ component }) => component),
-      credentials: [...listCaptureSecretArns(captures[node] ?? {}), ...new Set(masterSecrets)],
-      // The name and not the ARN, because the ARN would tie the stacks of two groups together.
-      ...findIdentitiesSecretName(network, node, captures[node] ?? {}),
-      ...getDeclaredReplication({ protocol, components, replication }, captures[node] ?? {}),
-    }));
+    .map(
+      ({ run: { network, node, protocol, components }, everySeconds, at, replication = {}, masterSecrets = [] }) => ({
+        node,
+        everySeconds,
+        timeZone,
+        ...(at !== undefined && { at }),
+        components: components.map(({ component }) => component),
+        credentials: [...listCaptureSecretArns(captures[node] ?? {}), ...new Set(masterSecrets)],
+        // The name and not the ARN, because the ARN would tie the stacks of two groups together.
+        ...findIdentitiesSecretName(network, node, captures[node] ?? {}),
+        ...getDeclaredReplication({ protocol, components, replication }, captures[node] ?? {}),
+      }),
+    );
 
 /** Returns the replication modes that a node's config declares for its RDS databases. */
 function getDeclaredReplication(

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Sha256 } from '../names.ts';
 import { isInFuture } from '../time/future.ts';
-import { createSchedule, DAY_SECONDS } from '../time/schedule.ts';
+import { createSchedule, DAY_SECONDS, TimeOfDay } from '../time/schedule.ts';
 
 /** Whether a chain is exported, and how often. */
 export const ChainSettings = z.strictObject({ enabled: z.boolean(), timesADay: z.literal([1, 2, 3, 4]) });
@@ -24,8 +24,8 @@ export const StoredSettings = z.strictObject({
 });
 export type StoredSettings = z.infer<typeof StoredSettings>;
 
-/** Configuration for the first step of a deployed chain: the default settings, and the time zone for midnight. */
-export const ChainTick = z.strictObject({ ...ChainSettings.shape, timeZone: z.string() });
+/** Configuration for the first step of a deployed chain: the default settings, and the time from which runs are counted. */
+export const ChainTick = z.strictObject({ ...ChainSettings.shape, timeZone: z.string(), at: TimeOfDay.optional() });
 export type ChainTick = z.infer<typeof ChainTick>;
 
 /** Interval at which a deployed chain's workflow is triggered. Most ticks find that no slot is due. */
@@ -42,9 +42,14 @@ export const getChainIntervalSeconds = ({ timesADay }: ChainSettings): number =>
  * The newest slot that is due. Undefined if there is none. Slots from before the settings changed do not count: a
  * change applies from the next slot on. A change that is dated in the future applies at once.
  */
-export function findLatestDueSlot(settings: CurrentSettings, timeZone: string, now: Date): Date | undefined {
+export function findLatestDueSlot(
+  settings: CurrentSettings,
+  timeZone: string,
+  now: Date,
+  at?: string,
+): Date | undefined {
   if (!settings.enabled) return undefined;
-  const last = createSchedule(getChainIntervalSeconds(settings), timeZone).last(now);
+  const last = createSchedule(getChainIntervalSeconds(settings), timeZone, at).last(now);
   const since = new Date(settings.since ?? 0);
   return last < since && !isInFuture(since, now) ? undefined : last;
 }
@@ -54,8 +59,9 @@ export function findSlotDueSinceLastTick(
   settings: CurrentSettings,
   timeZone: string,
   tickTime: Date,
+  at?: string,
 ): Date | undefined {
-  const due = findLatestDueSlot(settings, timeZone, tickTime);
+  const due = findLatestDueSlot(settings, timeZone, tickTime, at);
   return due === undefined || tickTime.getTime() - due.getTime() >= TICK_SECONDS * 1000 ? undefined : due;
 }
 

@@ -10,6 +10,7 @@ export const WatchedNode = z.strictObject({
   /** Seconds between the node's scheduled backups. With `timeZone`, it tells when the last run was due. */
   everySeconds: z.int().min(60),
   timeZone: z.string(),
+  at: z.string().optional(),
   components: z.array(ComponentName).min(1).max(32),
   /** The configured backup settings, if the node is a chain. Such a node has one component: its block history. */
   chain: ChainSettings.optional(),

@@ -15,6 +15,11 @@ export const HEARTBEAT_SECONDS = 60;
 /** After this time without a heartbeat, a task counts as dead. Fargate needs less time to start one. */
 export const HEARTBEAT_TIMEOUT_SECONDS = 900;
 
+const SecretByArn = z.strictObject({ secretsManager: z.string().startsWith('arn:') });
+
+/** Trusts the authorities of RDS and the public ones, or only the PEM certificates in a secret. */
+export const VerifyTls = z.union([z.literal(true), SecretByArn]);
+
 /** A database that a task dumps. Has only the ARN of its secret, because this becomes an environment variable. */
 export const DumpSource = z
   .strictObject({
@@ -22,6 +27,8 @@ export const DumpSource = z
     url: z.string().min(1).optional(),
     /** Or the ARN of a secret with the address. */
     urlSecretArn: z.string().startsWith('arn:').optional(),
+    password: z.union([SecretByArn, z.strictObject({ rdsIam: z.literal(true) })]).optional(),
+    verifyTls: VerifyTls.optional(),
     /** The participant id registered for the node. A database that belongs to another participant is refused. */
     participant: z.string().min(1).optional(),
     bytesPerSecond: z.int().min(1).optional(),

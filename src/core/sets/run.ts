@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { defineError } from '../errors.ts';
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../names.ts';
 import { RecordedSchedule } from '../time/recorded-schedule.ts';
-import { toSlot } from '../time/schedule.ts';
+import { TimeOfDay, toSlot } from '../time/schedule.ts';
 import { ExtraCause } from './extra-backup.ts';
 import { Reason } from './manifest.ts';
 
@@ -38,6 +38,8 @@ export const Run = z.strictObject({
   maxSpreadSeconds: z.int().min(SPREAD_SECONDS.least).max(SPREAD_SECONDS.most),
   /** For the manifest. Absent if a person starts a run on AWS, because an older stack would refuse it. */
   schedule: RecordedSchedule.optional(),
+  /** The node's `at`, if EventBridge starts the run. A slot that is not due by it is left out. */
+  at: TimeOfDay.optional(),
   /** Set for a backup that the scheduler takes between two scheduled ones. */
   extra: ExtraCause.optional(),
 });

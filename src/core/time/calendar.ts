@@ -13,6 +13,8 @@ export interface Calendar {
   findInstant(day: DayNumber, seconds: number): Date | undefined;
   /** All instants at which clocks show this second of the day: two in the hour that repeats when DST ends. */
   findInstants(day: DayNumber, secondOfDay: number): Date[];
+  /** Like `findInstant`. A time that the clocks skip comes as much later as they jump: 02:30 becomes 03:30. */
+  resolveInstant(day: DayNumber, secondOfDay: number): Date;
   /** Formats the instant's local date, such as `2026-11-21`. */
   formatDay(instant: string): string;
   /** Formats the instant's ISO 8601 week, such as `2026-W47`. The year is that of the week's Thursday. */
@@ -57,6 +59,11 @@ function buildCalendar(timeZone: string): Calendar {
     getDayStart: (day) => findDayStart(day, getDayNumber),
     findInstant: (day, seconds) => findInstants(day, seconds)[0],
     findInstants,
+    resolveInstant: (day, secondOfDay) => {
+      getUtcOffset ??= createUtcOffsetLookup(timeZone);
+      const wallClockTime = MONDAY + day * DAY_MS + secondOfDay * 1000;
+      return findInstants(day, secondOfDay)[0] ?? new Date(wallClockTime - getUtcOffset(wallClockTime - DAY_MS));
+    },
     formatDay: (instant) => formatDayNumber(parseDayNumber(instant)),
     formatWeek: (instant) => formatIsoWeek(parseDayNumber(instant)),
   };

@@ -1,6 +1,6 @@
 import { defineError } from '../errors.ts';
 import { createCalendar } from './calendar.ts';
-import { DAY_SECONDS, listDailyDueTimes } from './schedule.ts';
+import { createSchedule, DAY_SECONDS, getSecondOfDay, listDailyDueTimes } from './schedule.ts';
 
 /** The period cannot be written as one cron expression. */
 export const NotACron = defineError('NotACron', 'usage');
@@ -14,17 +14,18 @@ export interface Cron {
   readonly weekDay: '?' | 'MON';
 }
 
-const MIDNIGHT = { minute: '0', hour: '0' } as const;
 const WEEK_SECONDS = 7 * DAY_SECONDS;
 
 /**
  * Converts a `createSchedule` interval to cron. On days of 24 hours, both give the same times. When clocks change, they
- * differ until the next midnight: cron follows the wall clock, a `Schedule` the elapsed time. Throws `NotACron`.
+ * differ for up to a day: cron follows the wall clock, a `Schedule` the elapsed time. Throws `NotACron`.
  */
-export function toCron(everySeconds: number): Cron {
-  if (everySeconds === WEEK_SECONDS) return { ...MIDNIGHT, day: '?', weekDay: 'MON' };
+export function toCron(everySeconds: number, at = '00:00'): Cron {
+  if (everySeconds === WEEK_SECONDS) return { ...toCron(DAY_SECONDS, at), day: '?', weekDay: 'MON' };
   if (everySeconds > DAY_SECONDS) throw createNotACronError(everySeconds);
-  const times = listDailyDueTimes(everySeconds);
+  const times = listDailyDueTimes(everySeconds)
+    .map((time) => (time + getSecondOfDay(at)) % DAY_SECONDS)
+    .toSorted((a, b) => a - b);
   const hours = [...new Set(times.map((time) => Math.floor(time / 3600)))];
   const minutes = [...new Set(times.map((time) => (time % 3600) / 60))];
   // Cron combines every hour with every minute, and has no seconds.
@@ -37,8 +38,12 @@ export function toCron(everySeconds: number): Cron {
  * The newest start of `toCron(everySeconds)` that is not after `now`. EventBridge follows the clocks: a time that they
  * skip is skipped, and a time that they show twice counts once, the first time (User Guide of EventBridge Scheduler,
  * "Daylight savings time on EventBridge Scheduler"). Throws `NotACron`.
+ *
+ * With `at`, the times are those of `createSchedule`: when clocks change, the step `claim-slot` drops EventBridge's other
+ * starts, and `start-missing-backups` adds those that it lacks.
  */
-export function findLastCronStart(everySeconds: number, timeZone: string, now: Date): Date {
+export function findLastCronStart(everySeconds: number, timeZone: string, now: Date, at?: string): Date {
+  if (at !== undefined) return createSchedule(everySeconds, timeZone, at).last(now);
   toCron(everySeconds);
   const days = createCalendar(timeZone);
   const weekly = everySeconds === WEEK_SECONDS;
@@ -47,7 +52,7 @@ export function findLastCronStart(everySeconds: number, timeZone: string, now: D
   const today = days.getDayNumber(now);
   const newest = weekly ? Math.floor(today / 7) * 7 : today;
   for (let day = newest; ; day -= weekly ? 7 : 1) {
-    const started = times.map((time) => days.findInstant(day, time)).find((at) => at !== undefined && at <= now);
+    const started = times.map((time) => days.findInstant(day, time)).find((each) => each !== undefined && each <= now);
     if (started !== undefined) return started;
   }
 }

@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import { toEnabledWatchedNodes } from '../../config/aws/watched-nodes.ts';
 import { getBackupNodes } from '../../config/backup-nodes.ts';
 import { getCaptureSources } from '../../config/capture-sources.ts';
-import { getConfiguredSchedule } from '../../config/every.ts';
+import { getConfiguredSchedule, getTimeOfDay } from '../../config/every.ts';
 import { isBackedUpOnAws, runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
@@ -37,6 +37,7 @@ export async function listConfiguredCheckedNodes(
   const addedTimes = new Map(Object.entries(heartbeat?.added?.at ?? {}).map(([name, at]) => [name, new Date(at)]));
   const toSchedule = (node: AnyNode): ConfiguredSchedule => ({
     ...getConfiguredSchedule(config, node),
+    at: getTimeOfDay(node),
     isOnAws: isBackedUpOnAws(config, node),
     addedAt: addedTimes.get(node.name),
     queuedAt: queued?.get(getConfiguredSchedule(config, node).chain ?? node.name),

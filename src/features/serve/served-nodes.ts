@@ -1,4 +1,4 @@
-import { getInitialChainSettings, getIntervalSeconds } from '../../config/every.ts';
+import { getInitialChainSettings, getIntervalSeconds, getTimeOfDay } from '../../config/every.ts';
 import { isBackedUpOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
@@ -41,7 +41,7 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
       const findContinuation = () => findCatchUpSlotIfFileLimitReached(vault, each.name);
       nodes.push({
         name: each.name,
-        schedule: createSchedule(getIntervalSeconds(each), timeZone),
+        schedule: createSchedule(getIntervalSeconds(each), timeZone, each.at),
         readSchedule,
         findContinuation,
       });
@@ -53,7 +53,7 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
     const readers = listReaders(ctx, local, name);
     nodes.push({
       name,
-      schedule: createSchedule(getIntervalSeconds(prepared.node), ctx.config.timeZone),
+      schedule: createSchedule(getIntervalSeconds(prepared.node), ctx.config.timeZone, getTimeOfDay(prepared.node)),
       readers,
       findExtraSlot: createExtraSlotFinder(ctx, prepared.node, {
         readers,
@@ -90,7 +90,7 @@ async function readChainSchedule(
 ): Promise<CurrentSchedule> {
   const settings = await readStoredOrDefaultSettings(vault, node.name, getInitialChainSettings(node));
   const { enabled, since } = settings;
-  const slot = findLatestDueSlot(settings, timeZone, now);
-  const every = createSchedule(getChainIntervalSeconds(settings), timeZone);
+  const slot = findLatestDueSlot(settings, timeZone, now, node.at);
+  const every = createSchedule(getChainIntervalSeconds(settings), timeZone, node.at);
   return { enabled, schedule: every, slot, since: since === null ? undefined : new Date(since) };
 }

@@ -284,7 +284,7 @@ const withoutRetention = (node: object): object =>
 function listMissingInputs(config: Draft, env: BaseContext['childEnv'], path: (file: string) => string): string[] {
   const restored = config.nodes.filter(isSetNode).map((node) => getSetLedger(node.protocol).getRestoredSecret?.(node));
   const secrets = [...findSecretReferences(config)].flatMap(({ secret }) => (restored.includes(secret) ? [] : secret));
-  const named = [...JSON.stringify(config).matchAll(/"(?:genesis|sslRootCert)":("[^"]+")/g)];
+  const named = [...JSON.stringify(config).matchAll(/"(?:genesis|sslRootCert|sslCert|sslKey)":("[^"]+")/g)];
   const files = [...secrets.flatMap(({ file }) => file ?? []), ...named.map(([, file = '']) => JSON.parse(file))];
   const variables = secrets.flatMap((each) => (each.env === undefined || env[each.env] ? [] : `$${each.env}`));
   return [...new Set([...variables, ...files.filter((file) => !existsSync(path(file)))])];

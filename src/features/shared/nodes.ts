@@ -3,7 +3,7 @@ import type { AnyNode, PostgresConfig, SetNode } from '../../config/nodes.ts';
 import { findFirstCaptureOrderConflict, getComponents, isChainNode, toRunComponent } from '../../config/order.ts';
 import { ConfigInvalid } from '../../config/parse.ts';
 import { createProblem } from '../../config/problems.ts';
-import { omitSecretVariables, readSecret } from '../../config/secrets.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
 import { parseWithSourceMap } from '../../config/source-map.ts';
 import { type ConfiguredComponent, getQuiesceStatus } from '../../config/topology.ts';
 import { Slot } from '../../core/names.ts';
@@ -13,15 +13,11 @@ import { Run } from '../../core/sets/run.ts';
 import { type SourceIdentity, sortIntoWaves, type WavePlan } from '../../core/sets/waves.ts';
 import { parseUserTime } from '../../core/time/parse-time.ts';
 import { toSlot } from '../../core/time/schedule.ts';
-import {
-  encodeUrlPassword,
-  type PostgresSource,
-  parseConnection,
-  setUrlPassword,
-} from '../../io/postgres/connection.ts';
+import { formatHosts, type PostgresSource, parseConnection, setUrlDatabase } from '../../io/postgres/connection.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { describeConfig, type LoadedConfig, NotSupportedYet } from './config.ts';
+import { type LoginPorts, resolveLogin } from './database-login.ts';
 import { queryDatabaseName } from './effective-database.ts';
 import { UsageError } from './usage-error.ts';
 
@@ -92,39 +88,38 @@ async function resolveDatabases(
 
 /** Resolves a database's URL. Without `databaseName`, runs the config's `database` command to get the name. */
 export async function resolvePostgresSource(
-  { config, path, secrets }: LoadedConfig,
+  ctx: LoadedConfig,
   postgres: PostgresConfig,
   databaseName?: string,
 ): Promise<PostgresSource> {
-  const { url, password, database, sslRootCert, via, tools } = postgres;
-  const address = typeof url === 'string' ? url : await readSecret(url, secrets);
-  const configuredUrl = password === undefined ? address : setUrlPassword(address, await readSecret(password, secrets));
+  const { config, path, secrets } = ctx;
+  const { database, sslRootCert, sslCert, sslKey = sslCert, via, tools } = postgres;
+  const login = await resolveLogin(postgres, toLoginPorts(ctx));
+  const name =
+    database && (databaseName ?? (await queryDatabaseName(database.command, omitSecretVariables(secrets.env, config))));
   return {
-    url:
-      database === undefined
-        ? configuredUrl
-        : replaceDatabaseInUrl(
-            configuredUrl,
-            databaseName ?? (await queryDatabaseName(database.command, omitSecretVariables(secrets.env, config))),
-          ),
+    ...login,
+    ...(name === undefined ? {} : { url: setUrlDatabase(login.url, name) }),
     ...(sslRootCert === undefined ? {} : { sslRootCert: path(sslRootCert) }),
+    ...(sslKey === undefined ? {} : { clientCertificate: { cert: path(sslCert ?? sslKey), key: path(sslKey) } }),
     ...(via === undefined ? {} : { via }),
     ...(tools === undefined ? {} : { tools: path(tools) }),
   };
 }
 
-const LOOPBACK = new Set(['localhost', '127.0.0.1', '::1']);
+export const toLoginPorts = (ctx: LoadedConfig): LoginPorts => ({
+  secrets: ctx.secrets,
+  getCommandContext: () => ({ cwd: ctx.path('.'), env: omitSecretVariables(ctx.secrets.env, ctx.config) }),
+  getRegion: () => ctx.config.aws?.region,
+});
 
-function replaceDatabaseInUrl(url: string, databaseName: string): string {
-  const address = new URL(encodeUrlPassword(url));
-  address.pathname = `/${encodeURIComponent(databaseName)}`;
-  return address.href;
-}
+const LOOPBACK = new Set(['localhost', '127.0.0.1', '::1']);
 
 /** Identifies a database by host, port and name, without user and password. */
 function getSourceIdentity(source: PostgresSource): SourceIdentity {
-  const { host, port, database, via } = parseConnection(source);
-  const server = `${LOOPBACK.has(host) ? 'localhost' : host}:${port}`;
+  const connection = parseConnection(source);
+  const { database, via } = connection;
+  const server = formatHosts(connection, (host) => (LOOPBACK.has(host) ? 'localhost' : host));
   return { kind: 'database', server: via.length === 0 ? server : `${server} behind ${via.join(' ')}`, database };
 }
 

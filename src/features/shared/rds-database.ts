@@ -13,7 +13,7 @@ import {
   type RdsTarget,
 } from '../../core/restore/rds.ts';
 import { DOWN_STATUSES } from '../../core/snapshots/rds.ts';
-import { encodeUrlPassword, type PostgresSource } from '../../io/postgres/connection.ts';
+import { type PostgresSource, setUrlDatabase } from '../../io/postgres/connection.ts';
 import { findDatabaseName, isJsonSecret } from '../../io/postgres/database-name.ts';
 import type { LoadedConfig } from './config.ts';
 import { resolvePostgresSource } from './nodes.ts';
@@ -167,8 +167,7 @@ export async function resolveLoginOrReason(
     url = `postgres://${user}:${password}@${secret.host}:${secret.port}`;
   }
   if (name === undefined) return 'its secret names no database: give `positions` a `databaseName`';
-  url = encodeUrlPassword(url).replace(/^(\w+:\/\/[^/?]*)[^?]*/, `$1/${encodeURIComponent(name)}`);
-  return resolvePostgresSource(ctx, { ...login, url });
+  return resolvePostgresSource(ctx, { ...login, url: setUrlDatabase(url, name) });
 }
 
 export const findRdsTarget = (plan: RestorePlan | undefined, component: string): RdsTarget | undefined =>

@@ -1,13 +1,37 @@
 import { maskVia } from '../../core/mask-command.ts';
-import { POSTGRES_URL_PARAMETERS } from '../../core/normalize-url.ts';
+import { POSTGRES_URL_PARAMETERS, splitPostgresHosts } from '../../core/normalize-url.ts';
 import { MAX_NAME_BYTES, truncateUtf8 } from '../../core/restore/state.ts';
 import { BadPostgresSource } from './errors.ts';
 import { splitShellWords } from './shell-words.ts';
+
+export interface Server {
+  /** A name, an address or the folder of a socket. Empty: the default where the programs run. */
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface Login {
+  readonly user: string;
+  readonly password: string | undefined;
+}
+
+export type LoginTarget = Server & Pick<Login, 'user'>;
+
+/** Paths of PEM files. */
+export interface ClientCertificate {
+  readonly cert: string;
+  readonly key: string;
+}
 
 /** A configured database. Holds a password, so never print it or include it in data that is stored or passed on. */
 export interface PostgresSource {
   /** `postgres://user:password@host:port/database`, with libpq's parameters such as `?sslmode=require`. */
   readonly url: string;
+  /** Called before each connection, if the login can change. Rejects with `PasswordUnavailable`. */
+  readonly readLogin?: ((target: LoginTarget) => Promise<Login>) | undefined;
+  /** Set if the server asks for the password in plain text. */
+  readonly requiresTls?: boolean;
+  readonly clientCertificate?: ClientCertificate | undefined;
   /** File with a root certificate. With it, the server's certificate and name are verified. */
   readonly sslRootCert?: string;
   /** A command that runs PostgreSQL's programs, such as `docker exec -i NAME`. Host and port are then those inside. */
@@ -20,13 +44,10 @@ const SSL_MODES = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify
 type SslMode = (typeof SSL_MODES)[number];
 
 /** A parsed `PostgresSource`. */
-export interface Connection {
-  /** A name, an address or the folder of a socket. Empty: the default where the programs run. */
-  readonly host: string;
-  readonly port: number;
-  readonly user: string;
+export interface Connection extends Server, Login, Pick<PostgresSource, 'readLogin' | 'clientCertificate'> {
+  /** All hosts, if the address has several. `host` and `port` are then only the first. */
+  readonly hosts?: readonly Server[] | undefined;
   readonly database: string;
-  readonly password: string | undefined;
   readonly sslMode: SslMode;
   readonly sslRootCert: string | undefined;
   /** Argv of the command that runs PostgreSQL's programs; empty if there is none. */
@@ -36,17 +57,11 @@ export interface Connection {
 
 /** Parses a configured database URL. Throws `BadPostgresSource`, which omits the URL because of its password. */
 export function parseConnection(source: PostgresSource): Connection {
-  const url = parsePostgresUrl(source.url);
-  const hostname = url.hostname === NO_HOST ? '' : decodeUrlPart(url.hostname.replace(/^\[(.*)\]$/, '$1'));
-  const host = url.searchParams.get('host') ?? hostname;
+  const { url, servers } = parsePostgresUrl(source.url);
   const via = source.via === undefined ? [] : splitShellWords(source.via);
   assertNoSecretArguments(via);
-  if (host === '' && via.length === 0) throw createUrlError('it has no host');
-  const user = decodeUrlPart(url.username);
-  if (user === '') throw createUrlError('it has no user');
-  const password = url.password === '' ? undefined : decodeUrlPart(url.password);
-  // Password files are read line by line, and a command gets the password as one line.
-  if (password !== undefined && /[\r\n\0]/.test(password)) throw createUrlError('the password has a line break');
+  if (servers[0].host === '' && via.length === 0) throw createUrlError('it has no host');
+  const login = getLogin(url);
   // PostgreSQL truncates longer names.
   const database = truncateUtf8(new TextEncoder().encode(decodeUrlPart(url.pathname.slice(1))), MAX_NAME_BYTES);
   if (database === '') throw createUrlError('it has no database');
@@ -55,31 +70,79 @@ export function parseConnection(source: PostgresSource): Connection {
   if (sslMode.startsWith('verify') && sslRootCert === undefined) {
     throw createUrlError(`sslmode=${sslMode} needs a root certificate: give sslRootCert`);
   }
-  const port = url.port === '' ? 5432 : Number(url.port);
-  return { host, port, user, database, password, sslMode, sslRootCert, via, tools: source.tools };
+  return {
+    ...servers[0],
+    hosts: servers.length > 1 ? servers : undefined,
+    ...login,
+    readLogin: source.readLogin,
+    database,
+    sslMode,
+    sslRootCert,
+    clientCertificate: source.clientCertificate ?? getClientCertificate(url),
+    via,
+    tools: source.tools,
+  };
+}
+
+/** The user and password of an address. Throws `BadPostgresSource`. */
+export const parseUrlLogin = (urlText: string): Login => getLogin(parsePostgresUrl(urlText).url);
+
+/** The `sslcert` and `sslkey` of an address. Throws `BadPostgresSource`. */
+export const parseUrlCertificate = (urlText: string): ClientCertificate | undefined =>
+  getClientCertificate(parsePostgresUrl(urlText).url);
+
+function getLogin(url: URL): Login {
+  const user = decodeUrlPart(url.username);
+  if (user === '') throw createUrlError('it has no user');
+  const password = url.password === '' ? undefined : decodeUrlPart(url.password);
+  // Password files are read line by line, and a command gets the password as one line.
+  if (password !== undefined && /[\r\n\0]/.test(password)) throw createUrlError('the password has a line break');
+  return { user, password };
+}
+
+function getClientCertificate({ searchParams }: URL): ClientCertificate | undefined {
+  const cert = searchParams.get('sslcert');
+  const key = searchParams.get('sslkey');
+  if (cert !== null && key !== null) return { cert, key };
+  if (cert === null && key === null) return undefined;
+  throw createUrlError('a client certificate needs both sslcert and sslkey');
 }
 
 /** Placeholder for a missing host, which libpq allows but URLs in general do not. */
 const NO_HOST = 'none.invalid';
 
-function parsePostgresUrl(urlText: string): URL {
+/** `url` has only the first host. */
+function parsePostgresUrl(urlText: string): { readonly url: URL; readonly servers: readonly [Server, ...Server[]] } {
   if (!/^postgres(?:ql)?:\/\//.test(urlText)) throw createUrlError('it does not begin with postgres://');
-  const url = URL.parse(encodeUrlPassword(urlText).replace(/^([a-z]+:\/\/[^@/]*@)(?=\/)/, `$1${NO_HOST}`));
+  const { first, others } = splitPostgresHosts(encodeUrlPassword(urlText));
+  const url = URL.parse(first.replace(/^([a-z]+:\/\/[^@/]*@)(?=\/)/, `$1${NO_HOST}`));
   if (url === null)
     throw createUrlError(
       'it is not a valid address; in a password write / as %2F, ? as %3F, # as %23, @ as %40, % as %25',
     );
   for (const name of url.searchParams.keys()) {
-    // Do not ignore unknown parameters: a client certificate would seem to be used, but would not.
+    // Do not ignore unknown parameters: a revocation list would seem to be used, but would not.
     if (!POSTGRES_URL_PARAMETERS.includes(name))
       throw createUrlError(`its parameter ${name} is not supported; use ${POSTGRES_URL_PARAMETERS.join(', ')}`);
   }
-  return url;
+  if (!['any', 'primary', 'read-write'].includes(url.searchParams.get('target_session_attrs') ?? 'any'))
+    throw createUrlError('backups and restores need the primary; remove target_session_attrs');
+  const server = toServer(url);
+  const [host, ...hosts] = url.searchParams.get('host')?.split(',') ?? [];
+  if (host !== undefined)
+    return { url, servers: [{ ...server, host }, ...hosts.map((each) => ({ ...server, host: each }))] };
+  return { url, servers: [server, ...others.map((each) => toServer(URL.parse(`postgres://${each}`)))] };
+}
+
+function toServer(url: URL | null): Server {
+  if (url === null) throw createUrlError('write its hosts as host:port,host:port');
+  const host = url.hostname === NO_HOST ? '' : decodeUrlPart(url.hostname.replace(/^\[(.*)\]$/, '$1'));
+  return { host, port: url.port === '' ? 5432 : Number(url.port) };
 }
 
 /** User and password, and after the last @ the server: host, optional port, database, optional parameters. */
 const USERINFO_AND_SERVER =
-  /^(postgres(?:ql)?:\/\/)([^]*)@((?:\[[\da-f:.]+\]|[\w.-]*)(?::\d+)?\/[^/?#@]+(?:\?[^#@]*)?)$/i;
+  /^(postgres(?:ql)?:\/\/)([^]*)@((?:(?:\[[\da-f:.]+\]|[\w.-]+)(?::\d+)?,)*(?:\[[\da-f:.]+\]|[\w.-]*)(?::\d+)?\/[^/?#@]+(?:\?[^#@]*)?)$/i;
 /** A percent escape, valid or not. */
 const ENCODED = /%[\da-z]{2}/i;
 
@@ -88,7 +151,7 @@ export function encodeUrlPassword(urlText: string): string {
   const [, scheme = '', userinfo = '', server = ''] = USERINFO_AND_SERVER.exec(urlText) ?? [];
   const odd = /[/?#]|%(?![\da-f]{2})/i.exec(userinfo)?.[0];
   if (odd === undefined) return urlText;
-  if (odd !== '%' && URL.parse(urlText)?.username) {
+  if (odd !== '%' && URL.parse(splitPostgresHosts(urlText).first)?.username) {
     // The last @ is in a parameter. Otherwise a guess could take a part of the password for the host.
     if (POSTGRES_URL_PARAMETERS.some((name) => userinfo.includes(`?${name}=`))) return urlText;
     throw createUrlError('it has more than one @; in a password write @ as %40, / as %2F, ? as %3F, # as %23');
@@ -102,9 +165,16 @@ export function encodeUrlPassword(urlText: string): string {
   return `${scheme}${encodeURIComponent(user)}:${encodeURIComponent(password.join(':'))}@${server}`;
 }
 
-/** Puts a password into an address, in place of any that it has. */
-export const setUrlPassword = (urlText: string, password: string): string =>
-  encodeUrlPassword(urlText).replace(/^([a-z]+:\/\/[^:/]*)(?::[^/]*)?@/, `$1:${encodeURIComponent(password)}@`);
+/** Puts a password into an address, in place of any that it has. `user` replaces its user. */
+export const setUrlLogin = (urlText: string, password: string, user?: string): string =>
+  encodeUrlPassword(urlText).replace(
+    /^([a-z]+:\/\/)([^:/]*)(?::[^/]*)?@/,
+    `$1${user === undefined ? '$2' : encodeURIComponent(user)}:${encodeURIComponent(password)}@`,
+  );
+
+/** Replaces the database of an address, or adds one. */
+export const setUrlDatabase = (urlText: string, database: string): string =>
+  encodeUrlPassword(urlText).replace(/^(\w+:\/\/[^/?]*)[^?]*/, `$1/${encodeURIComponent(database)}`);
 
 const SECRET_NAME = '[\\w-]*(?:pass|pwd|secret|token|credential)[\\w-]*';
 const SECRET_ARGUMENT = new RegExp(`^(?:${SECRET_NAME}=.|-{1,2}${SECRET_NAME}(?:=.|$))`, 'i');
@@ -119,12 +189,12 @@ function assertNoSecretArguments(wrapperArgv: readonly string[]): void {
   );
 }
 
-function parseSslMode(url: URL, { sslRootCert }: PostgresSource): SslMode {
+function parseSslMode(url: URL, { sslRootCert, requiresTls }: PostgresSource): SslMode {
   if (sslRootCert !== undefined) return 'verify-full';
   const requestedMode = url.searchParams.get('sslmode') ?? 'prefer';
   const mode = SSL_MODES.find((one) => one === requestedMode);
   if (mode === undefined) throw createUrlError(`its sslmode is not valid; use ${SSL_MODES.join(', ')}`);
-  return mode;
+  return requiresTls === true && !mode.startsWith('verify') ? 'require' : mode;
 }
 
 function decodeUrlPart(part: string): string {
@@ -142,31 +212,38 @@ const createUrlError = (why: string, options?: ErrorOptions) =>
     options,
   );
 
+/** Such as `db-1:5432,db-2:5432`. */
+export const formatHosts = (connection: Connection, escape = (host: string) => host): string =>
+  (connection.hosts ?? [connection]).map(({ host, port }) => `${escape(host)}:${port}`).join(',');
+
 /** The source's address for receipts and people, without user and password. */
 export function formatSourceWithoutCredentials(source: PostgresSource): string {
-  const { host, port, database, via } = parseConnection(source);
-  const at = host.includes(':') ? `[${host}]` : encodeURIComponent(host);
-  const url = `postgres://${at}:${port}/${encodeURIComponent(database)}`;
+  const connection = parseConnection(source);
+  const { database, via } = connection;
+  const hosts = formatHosts(connection, (host) => (host.includes(':') ? `[${host}]` : encodeURIComponent(host)));
+  const url = `postgres://${hosts}/${encodeURIComponent(database)}`;
   return via.length === 0 ? url : `${url} by ${maskVia(via.join(' '))}`;
 }
 
 /** Extracts the database name from the output of `formatSourceWithoutCredentials`; undefined for other text. */
 export function parseDatabaseNameFromAddress(sourceAddress: string): string | undefined {
   const url = /^postgres:\S+/.exec(sourceAddress)?.[0];
-  const path = url === undefined ? undefined : URL.parse(url)?.pathname.slice(1);
+  const path = url === undefined ? undefined : URL.parse(splitPostgresHosts(url).first)?.pathname.slice(1);
   return path === undefined || path === '' ? undefined : decodeUrlPart(path);
 }
 
 /** libpq's connection string without the password, for a command line. */
 export function buildPasswordlessConnectionString(connection: Connection): string {
-  const { host, port, user, database, sslMode, sslRootCert } = connection;
+  const { user, database, sslMode, sslRootCert, clientCertificate, hosts = [connection] } = connection;
   const parts = {
-    ...(host === '' ? {} : { host }),
-    port: String(port),
+    ...(connection.host === '' ? {} : { host: hosts.map(({ host }) => host).join(',') }),
+    port: hosts.map(({ port }) => port).join(','),
+    ...(hosts.length > 1 && { target_session_attrs: 'primary' }),
     user,
     dbname: database,
     sslmode: sslMode,
     ...(sslRootCert === undefined ? {} : { sslrootcert: sslRootCert }),
+    ...(clientCertificate && { sslcert: clientCertificate.cert, sslkey: clientCertificate.key }),
     application_name: 'ledgerhold',
     connect_timeout: String(CONNECT_TIMEOUT_SECONDS),
     // A lost server is noticed within two minutes instead of two hours.

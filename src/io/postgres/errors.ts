@@ -7,6 +7,9 @@ export const BadPostgresSource = defineError('BadPostgresSource', 'usage');
 
 export const WrongPassword = defineCaptureFailure('WrongPassword', 'usage');
 
+/** A password command has failed, or no token can be signed. */
+export const PasswordUnavailable = defineCaptureFailure('PasswordUnavailable', 'external');
+
 /** The server does not allow this user or address, or needs another kind of login. */
 export const LoginRefused = defineCaptureFailure('LoginRefused', 'usage');
 

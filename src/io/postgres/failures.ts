@@ -2,7 +2,7 @@ import { getErrorMessage } from '../../core/errors.ts';
 import { maskArguments, maskCommand } from '../../core/mask-command.ts';
 import type { CaptureFailed } from '../../core/sets/receipts.ts';
 import type { ProgramEnd } from '../process/program.ts';
-import { type Connection, redactPassword } from './connection.ts';
+import { type Connection, formatHosts, redactPassword } from './connection.ts';
 import {
   DatabaseNotReadable,
   DatabaseUnavailable,
@@ -67,6 +67,30 @@ const FAILURES: readonly FailureRule[] = [
     pattern: /no password supplied/,
     error: WrongPassword,
     remedy: 'Write the password into the URL, or name it as `password`. PGPASSWORD and ~/.pgpass are not read.',
+  },
+  {
+    codes: /^28/,
+    pattern: /PAM authentication failed/,
+    requiresPattern: true,
+    error: WrongPassword,
+    remedy:
+      'For RDS’s IAM login, set `password: { rdsIam: true }`, use the RDS endpoint in the URL, and allow this AWS identity rds-db:connect for the user. Otherwise correct the password.',
+  },
+  {
+    codes: /^28|_ALERT_/,
+    pattern:
+      /valid client certificate|certificate authentication failed|alert (?:unknown ca|bad certificate|certificate \w+)/,
+    requiresPattern: true,
+    error: LoginRefused,
+    remedy:
+      'Set `sslCert` and `sslKey` to an unexpired client certificate for this user, from an authority that the server trusts.',
+  },
+  {
+    codes: /^$/,
+    pattern: /private key file .* has group or world access/,
+    error: LoginRefused,
+    remedy:
+      'Give `sslKey` the mode 0600, or 0640 if root owns it. In Kubernetes, set `defaultMode: 0640` on its volume.',
   },
   {
     codes: /^28P01$/,
@@ -149,6 +173,13 @@ const FAILURES: readonly FailureRule[] = [
     remedy: "Free some space on the server's disk, or give it a larger one, then run again.",
   },
   {
+    codes: /^53400$/,
+    pattern: /temp_file_limit/,
+    error: PostgresToolFailed,
+    remedy: ({ user }) =>
+      `Raise the limit in the server’s settings, or let a superuser run this: ALTER ROLE ${quoteIdentifier(user)} SET temp_file_limit = -1;`,
+  },
+  {
     codes: /^53200$/,
     pattern: /ERROR: +out of memory/,
     error: DatabaseUnavailable,
@@ -177,11 +208,11 @@ export function createClassifiedPostgresError(
   { code = '', ...options }: ErrorOptions & { code?: string } = {},
 ): CaptureFailed {
   const message = redactPassword(stderr, connection);
-  const { host, port, database, via } = connection;
+  const { host, database, via } = connection;
   const failure = FAILURES.find(({ codes, pattern, requiresPattern }) =>
     code === '' ? pattern.test(message) : codes.test(code) && (requiresPattern !== true || pattern.test(message)),
   );
-  const where = `${database} on ${host === '' ? maskCommand(via.join(' ')) : `${host}:${port}`}`;
+  const where = `${database} on ${host === '' ? maskCommand(via.join(' ')) : formatHosts(connection)}`;
   const { error: Named, remedy } = failure ?? { error: PostgresToolFailed, remedy: 'Correct what the message says.' };
   const advice = typeof remedy === 'string' ? remedy : remedy(connection);
   return new Named(`database ${where}: ${maskArguments(message, via)}`, advice, options);

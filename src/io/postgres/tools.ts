@@ -11,7 +11,8 @@ import {
   startProgram,
   startProgramWithLargeOutput,
 } from '../process/program.ts';
-import { buildPasswordlessConnectionString, type Connection } from './connection.ts';
+import { buildPasswordlessConnectionString, type Connection, redactPassword } from './connection.ts';
+import { readCurrentLogin } from './login.ts';
 import { requireToolFolder } from './tool-folder.ts';
 
 /** Lets `psql` write even if its user defaults to read-only transactions. */
@@ -57,7 +58,21 @@ export const startToolWithLargeOutput = (
 
 type Starter<P> = (command: ProgramCommand) => P | Promise<P>;
 
-async function startConnectedTool<P extends Pick<Program, 'stdin'>>(
+async function startConnectedTool<P extends Pick<Program, 'stdin' | 'ended'>>(
+  start: Starter<P>,
+  tool: Tool,
+  given: Connection,
+  args: readonly string[],
+  options: ToolOptions,
+): Promise<P> {
+  const connection = await readCurrentLogin(given);
+  const program = await startWithPassword(start, tool, connection, args, options);
+  // The caller may not know this password.
+  const ended = program.ended.then((end) => ({ ...end, stderr: redactPassword(end.stderr, connection) }));
+  return { ...program, ended };
+}
+
+async function startWithPassword<P extends Pick<Program, 'stdin'>>(
   start: Starter<P>,
   tool: Tool,
   connection: Connection,

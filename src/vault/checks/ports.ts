@@ -46,6 +46,7 @@ export interface ConfiguredSchedule {
   readonly enabled: boolean;
   readonly everySeconds: number;
   readonly timeZone: string;
+  readonly at?: string | undefined;
   /** Whether EventBridge starts the runs. */
   readonly isOnAws: boolean;
   /** The chain whose settings in the vault override `enabled` and `everySeconds`. */

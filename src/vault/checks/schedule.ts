@@ -28,9 +28,9 @@ async function inspectScheduler(node: CheckedNode, inspector: ScheduleReader) {
   const { now } = inspector;
   const schedule = await inspector.readSchedule(node);
   if (schedule?.enabled !== true) return undefined;
-  const { everySeconds, timeZone, changedAt, chain, isOnAws } = schedule;
-  const times = createSchedule(everySeconds, timeZone);
-  const due = isOnAws && chain === undefined ? findLastCronStart(everySeconds, timeZone, now) : times.last(now);
+  const { everySeconds, timeZone, at, changedAt, chain, isOnAws } = schedule;
+  const times = createSchedule(everySeconds, timeZone, at);
+  const due = isOnAws && chain === undefined ? findLastCronStart(everySeconds, timeZone, now, at) : times.last(now);
   const { slot = '', lease } = (await inspector.readAttempt(node)) ?? {};
   // `serve` starts a node's next run only when the last one has ended.
   const isBusy = !isOnAws && lease?.state === 'held' && isLeaseValid(lease, now);

@@ -25,7 +25,7 @@ test.each([
 
 test.each([
   ['postgres://canton@db/p?ssl=true', 'names no root certificate'],
-  ['postgres://canton@db/p?sslcert=client.pem', 'sslcert is not supported'],
+  ['postgres://canton@db/p?sslcert=client.pem', 'needs both sslcert and sslkey'],
   ['postgresql://db/p?ssl=false', 'it has no user'],
 ])('init refuses the database address %s', (address, why) => {
   expect(() => parseConnection({ url: toDatabaseUrl(address) })).toThrow(why);

@@ -42,7 +42,7 @@ describe('a database’s address', () => {
     expect(databaseOf(`${'x'.repeat(62)}é`)).toBe('x'.repeat(62));
   });
 
-  test.each(['password=hunter2', 'sslcert=/x', 'options=-csearch_path'])(
+  test.each(['password=hunter2', 'sslcrl=/x', 'options=-csearch_path'])(
     'a database URL with the unsupported parameter ?%s is refused',
     (query) => {
       expect(() => parseConnection({ url: `postgres://me@db/shop?${query}` })).toThrow(BadPostgresSource);
@@ -175,4 +175,22 @@ describe('parsing a `via` command', () => {
       expect(() => splitShellWords(command)).toThrow(BadPostgresSource);
     },
   );
+});
+
+describe('an address with several hosts', () => {
+  const url = 'postgres://me@a:5433,b,[::1]:5434/shop?target_session_attrs=read-write';
+
+  test('is valid in the config, and keeps all hosts in receipts', () => {
+    expect(PostgresUrl.safeParse(url).success).toBe(true);
+    expect(PostgresUrl.safeParse(url.replace('me@', 'me:secret@')).success).toBe(false);
+    expect(formatSourceWithoutCredentials({ url })).toBe('postgres://a:5433,b:5432,[::1]:5434/shop');
+  });
+
+  test('may have a password with commas and slashes', () => {
+    expect(parseConnection({ url: url.replace('me@', 'me:a,b/c@') })).toMatchObject({ password: 'a,b/c', host: 'a' });
+  });
+
+  test('cannot ask for a standby', () => {
+    expect(() => parseConnection({ url: url.replace('read-write', 'standby') })).toThrow('need the primary');
+  });
 });

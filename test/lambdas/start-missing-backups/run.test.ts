@@ -6,7 +6,10 @@ import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import { SourceUnusable } from '../../../src/core/snapshots/rds.ts';
+import { createCalendar } from '../../../src/core/time/calendar.ts';
+import { toCron } from '../../../src/core/time/cron.ts';
 import { toRecordedSchedule } from '../../../src/core/time/recorded-schedule.ts';
+import { createSchedule, toSlot } from '../../../src/core/time/schedule.ts';
 import { HISTORY } from '../../../src/vault/chain/history.ts';
 import { endLeaseIfHeld, recordRefusalAsFailedLease } from '../../../src/vault/leases.ts';
 import { updateMaintenance } from '../../../src/vault/maintenance.ts';
@@ -241,4 +244,41 @@ test('maintenance that another key has signed postpones nothing', async () => {
   const { announce, fireSchedule } = await deployWithBackup();
   await announce('09:00', generateKeys());
   expect(await fireSchedule()).toBe('toy-1/2');
+});
+
+test.each([
+  ['Europe/Zurich', '02:30', '2027-03-26', 24],
+  ['Europe/Zurich', '02:30', '2027-10-29', 24],
+  ['America/Santiago', '00:30', '2027-09-03', 24],
+  ['America/Santiago', '23:30', '2027-04-02', 24],
+  ['Europe/Zurich', '01:30', '2027-03-26', 8],
+])('in %s at %s, the days after %s have exactly the backups of `serve`', async (timeZone, time, day, hours) => {
+  const everySeconds = hours * 3600;
+  const { world, vault, ports, fireSchedule } = deploy('00:00');
+  const times = createSchedule(everySeconds, timeZone, time);
+  const recorded = toRecordedSchedule({ enabled: true, everySeconds, timeZone });
+  world.request = { ...world.request, schedule: recorded, at: time };
+  const { slot: _, reason: __, ...request } = world.request;
+  const nodes = [ScheduledNode.parse({ run: request, captures: { ledger: { rds: { instance: 'ledger' } } } })];
+  const calendar = createCalendar(timeZone);
+  const cron = toCron(everySeconds, time);
+  // EventBridge leaves out a time that the clocks skip, and takes the first of a repeated one.
+  const isCronStart = (now: Date) =>
+    cron.hour.split(',').some((hour) => {
+      const second = Number(hour) * 3600 + Number(cron.minute) * 60;
+      return calendar.findInstant(calendar.getDayNumber(now), second)?.getTime() === now.getTime();
+    });
+  const expected: string[] = [];
+  const sealed = new Set<string | undefined>();
+  const start = times.last(new Date(day)).getTime();
+  for (let ms = start; ms < start + 4 * 86_400_000; ms += 1_800_000) {
+    world.now = new Date(ms);
+    if (times.last(world.now).getTime() === ms) expected.push(toSlot(world.now));
+    if (isCronStart(world.now)) await fireSchedule();
+    world.now = new Date(ms + 240_000);
+    await run({ nodes, isRetained: false }, ports);
+    sealed.add((await findNewestManifest(vault, node))?.slot);
+  }
+  expect([...sealed]).toEqual(expected);
+  expect((await findNewestManifest(vault, node))?.schedule).toEqual(recorded);
 });

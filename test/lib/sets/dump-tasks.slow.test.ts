@@ -6,6 +6,8 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { AwsSolutionsChecks } from 'cdk-nag';
+import { getRecordedGrants } from '../../../lib/grants.ts';
+import { allowDecryptingSecrets } from '../../../lib/secret-keys.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { getCaptureSources, getFargateNodes } from '../../../src/config/capture-sources.ts';
@@ -72,6 +74,8 @@ describe('a node with fargate', () => {
 
   test.each([
     [`url: { env: URL }`],
+    [`url: 'postgres://u@h/d', password: { command: get-token }`],
+    [`url: 'postgres://u@h/d', sslCert: ./client.pem`],
     [`url: 'postgres://u@h/d', via: docker exec -i db`],
     [`url: 'postgres://u@h/d', tools: /opt/pg`],
     [`url: 'postgres://u@h/d', sslRootCert: ./ca.pem`],
@@ -191,4 +195,25 @@ test('`cdk synth` needs no Docker, and stages only a Dockerfile and index.mjs fo
   const [image] = Object.values(assets) as { source: { directory: string; platform: string } }[];
   expect(image?.source.platform).toBe('linux/amd64');
   expect(readdirSync(join(directory, image?.source.directory ?? '')).sort()).toEqual(['Dockerfile', 'index.mjs']);
+});
+
+test('a dump task may log in with IAM as its user, read its root certificate, and use `aws.secretKeys`', () => {
+  const key = 'arn:aws:kms:eu-central-1:111111111111:key/1234';
+  const place = PLACE.replace('cpu: 512', `verifyTls: { secretsManager: '${SECRET}' }, cpu: 512`);
+  const config = configWith(place, `url: 'postgres://iam@a:1,b:2/participant', password: { rdsIam: true }`);
+  const captures = getCaptureSources(config);
+  expect(captures['sync-1']?.['participant']).toMatchObject({
+    dump: { at: 'postgres://a:1,b:2/participant', database: { verifyTls: { secretsManager: SECRET } } },
+  });
+  const app = new App({ outdir: mkdtempSync(join(folder, 'out-')), context: { [UNBUNDLED]: true } });
+  const stack = new Stack(app, 'Test');
+  const sources = { captures, fargate: getFargateNodes(config) };
+  const { dumps } = new LedgerBackup(stack, 'LedgerBackup', { network: NetworkName.parse('acme'), ...sources });
+  allowDecryptingSecrets([stack], [key]);
+  const role = dumps?.node.findChild('sync-1').node.findChild('TaskRole') as Role;
+  expect(getRecordedGrants(role).slice(-3)).toMatchObject([
+    { actions: ['secretsmanager:GetSecretValue'], resources: [SECRET] },
+    { actions: ['rds-db:connect'], resources: [expect.stringMatching(/:dbuser:\*\/iam$/)] },
+    { actions: ['kms:Decrypt'], resources: [key] },
+  ]);
 });

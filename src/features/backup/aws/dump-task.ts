@@ -1,6 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
 import { openS3Vault } from '../../../aws/open.ts';
-import { readSecretValue } from '../../../aws/read-secret.ts';
 import { openDeployedEncryption } from '../../../aws/sets/kms-ciphers.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { LockPolicy } from '../../../core/object-lock.ts';
@@ -20,6 +19,7 @@ import type { Environment } from '../../shared/context.ts';
 import { Interrupted } from '../../shared/interrupted.ts';
 import type { CaptureControl } from '../capture/captures.ts';
 import { captureDatabase } from '../capture/database-capture.ts';
+import { resolveDumpSource } from './dump-source.ts';
 
 export type DumpTaskResult = { readonly status: 'captured' } | { readonly status: 'failed'; readonly error: unknown };
 
@@ -76,18 +76,18 @@ async function runDumpAttempt(task: DumpTask, signal: AbortSignal): Promise<void
 
 async function dumpDatabaseIfAllowed(task: DumpTask, { signal, progress }: CaptureControl) {
   const { node, slot, fence, component, protocol, source } = task.order;
-  const { urlSecretArn, participant, bytesPerSecond } = source;
-  const url = urlSecretArn === undefined ? (source.url ?? '') : await readSecretValue(urlSecretArn);
+  const { participant, bytesPerSecond } = source;
+  const resolved = await resolveDumpSource(source, task.env);
   // The address is checked against the restore log here, because only this task can read the secret that holds it.
   const getAddressIfDumpedComponent = (componentName: string) =>
-    componentName === component ? formatSourceWithoutCredentials({ url }) : undefined;
+    componentName === component ? formatSourceWithoutCredentials(resolved) : undefined;
   // The guard is built without manifests: the task may not read them, and they matter only for RDS.
   assertBackupAllowed(
     node,
     deriveBackupRestrictions(await readRestoreLog(task.vault, node)),
     getAddressIfDumpedComponent,
   );
-  const database = { source: { url }, protocol: getProtocol(protocol), registered: participant, bytesPerSecond };
+  const database = { source: resolved, protocol: getProtocol(protocol), registered: participant, bytesPerSecond };
   const order = { ...task.order, prefix: getAttemptPrefix(node, slot, fence) };
   return captureDatabase(database, order, task, { signal, progress });
 }

@@ -1,4 +1,4 @@
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import { formatHosts, type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { PlanOutdated } from './errors.ts';
 
 /** Identifies a connection. Includes the user, because a transaction runs as one user. */
@@ -9,8 +9,9 @@ export function getConnectionKey(source: PostgresSource): string {
 
 /** The address of a server, for people and plans: without user and password. */
 export function formatServerAddress(source: PostgresSource): string {
-  const { host, port, via } = parseConnection(source);
-  const at = host === '' ? `port ${port}` : `${host}:${port}`;
+  const connection = parseConnection(source);
+  const { host, port, via } = connection;
+  const at = host === '' ? `port ${port}` : formatHosts(connection);
   return via.length === 0 ? at : `${at} behind ${via.join(' ')}`;
 }
 

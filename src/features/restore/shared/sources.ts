@@ -1,21 +1,33 @@
-import { readSecret } from '../../../config/secrets.ts';
 import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import {
+  type PostgresSource,
+  parseUrlCertificate,
+  parseUrlLogin,
+  setUrlLogin,
+} from '../../../io/postgres/connection.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../../shared/config.ts';
-import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
+import { resolveLogin } from '../../shared/database-login.ts';
+import { type PreparedNode, prepareSetNode, toLoginPorts } from '../../shared/nodes.ts';
 
 /** The databases of a node, with the superuser if the config names one. */
 export async function resolveSourcesWithSuperuserLogin(
-  { secrets }: LoadedConfig,
+  ctx: LoadedConfig,
   { node, databases }: Pick<PreparedNode, 'node' | 'databases'>,
 ): Promise<ReadonlyMap<string, PostgresSource>> {
   const sources = new Map(databases);
   for (const [component, { postgres }] of Object.entries(node.components)) {
     const source = databases.get(component);
     if (postgres?.superuser === undefined || source === undefined) continue;
-    const { superuser } = postgres;
-    const url = typeof superuser === 'string' ? superuser : await readSecret(superuser, secrets);
-    sources.set(component, { ...source, url: withCredentials(source.url, url) });
+    const { url, readLogin } = await resolveLogin({ url: postgres.superuser }, toLoginPorts(ctx));
+    const { user, password = '' } = parseUrlLogin(url);
+    // A command and IAM give a password for any user.
+    const sharesLogin = password === '' && (postgres.password?.command ?? postgres.password?.rdsIam) !== undefined;
+    sources.set(component, {
+      ...source,
+      url: setUrlLogin(source.url, password, user),
+      readLogin: sharesLogin ? source.readLogin : readLogin,
+      clientCertificate: parseUrlCertificate(url) ?? source.clientCertificate,
+    });
   }
   return sources;
 }
@@ -28,9 +40,3 @@ export async function resolvePlanSources(
   const node = requireNamedOrOnlyNode(ctx.config, plan.node);
   return resolveSourcesWithSuperuserLogin(ctx, await prepareSetNode(ctx, node, getDatabaseNamesByComponent(plan)));
 }
-
-const USER = /^([a-z]+:\/\/)(?:([^@/]*)@)?/;
-
-/** Returns `url` with the user and password of `credentialsUrl`. */
-const withCredentials = (url: string, credentialsUrl: string): string =>
-  url.replace(USER, (_, scheme: string) => `${scheme}${USER.exec(credentialsUrl)?.[2] ?? ''}@`);

@@ -6,6 +6,7 @@ import type { LargeOutputProgram } from '../../process/program.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { DumpCutShort, UnsupportedDump } from '../errors.ts';
 import { createToolError } from '../failures.ts';
+import { connectWithCurrentLogin } from '../login.ts';
 import { isLockTimeout, LOCK_WAIT_SECONDS } from '../sessions/locks.ts';
 import { findLockHolder } from '../sessions/session.ts';
 import { openSnapshot, type Snapshot } from '../sessions/snapshot.ts';
@@ -59,12 +60,11 @@ export interface DumpOptions extends ToolOptions {
  * Gives way to a statement that waits for its locks. No process is left running after a rejection.
  */
 export async function dumpDatabase(source: PostgresSource, options: DumpOptions): Promise<Captured> {
-  const connection = parseConnection(source);
   options.signal?.throwIfAborted();
   const startedAt = options.opened?.at ?? toInstant(options.clock.now());
-  const snapshot = options.opened?.snapshot ?? (await openSnapshot(connection, options));
+  const snapshot = options.opened?.snapshot ?? (await openSnapshot(parseConnection(source), options));
   const captured = withCloseOnAbortOrFinish(snapshot, options.signal, async () => {
-    const tool = await requireCompatiblePgDump(connection, snapshot.serverVersion, options);
+    const tool = await requireCompatiblePgDump(snapshot.connection, snapshot.serverVersion, options);
     const reading = await options.readPositions(snapshot.queryFacts);
     const notes: Record<string, string> = { ...snapshot.notes, ...options.opened?.notes };
     const artifact = await storePgDumpOutput(tool.connection, snapshot, options, notes);
@@ -80,9 +80,6 @@ async function storePgDumpOutput(
   options: DumpOptions,
   notes: Record<string, string>,
 ): Promise<Artifact> {
-  const args = [...DUMP_ARGS, `--snapshot=${snapshot.id}`];
-  const pgDump = await startToolWithLargeOutput('pg_dump', connection, args, options);
-  pgDump.stdin.end();
   const watch = new AbortController();
   void snapshot.watchForWaiter(watch.signal).then(async (gaveWay) => {
     if (gaveWay === undefined) return;
@@ -91,9 +88,37 @@ async function storePgDumpOutput(
     await snapshot.close();
   });
   const signal = AbortSignal.any([watch.signal, ...(options.signal ? [options.signal] : [])]);
-  return withCloseOnAbortOrFinish({ close: pgDump.stop }, signal, () =>
-    options.store(streamVerifiedDump(pgDump, connection, snapshot, options, notes)),
-  ).finally(() => watch.abort());
+  let pgDump: LargeOutputProgram | undefined;
+  const start = async (current: Connection) => {
+    await pgDump?.stop();
+    pgDump = await startToolWithLargeOutput('pg_dump', current, [...DUMP_ARGS, `--snapshot=${snapshot.id}`], options);
+    pgDump.stdin.end();
+    signal.throwIfAborted();
+    const chunks = readOutput(pgDump, connection, options);
+    // A refused login shows before the first byte.
+    return { first: await chunks.next(), chunks };
+  };
+  return withCloseOnAbortOrFinish({ close: async () => pgDump?.stop() }, signal, async () => {
+    const output = await connectWithCurrentLogin(connection, start);
+    return options.store(streamVerifiedDump(output, snapshot, options, notes));
+  }).finally(() => watch.abort());
+}
+
+/** Fails at the end unless `pg_dump` succeeded. The caller stops `pg_dump`, which also ends the chunks. */
+async function* readOutput(
+  pgDump: LargeOutputProgram,
+  connection: Connection,
+  options: ToolOptions,
+): AsyncGenerator<Buffer, void> {
+  for (const chunks = pgDump.chunks[Symbol.asyncIterator](); ; ) {
+    const { done, value: chunk } = await waitForAnswer(chunks.next(), ANSWER_MINUTES, connection);
+    if (done === true) break;
+    yield chunk;
+  }
+  const end = await waitForAnswer(pgDump.ended, ANSWER_MINUTES, connection);
+  if (end.status === 0) return;
+  const error = createToolError('pg_dump', end, connection);
+  throw isLockTimeout(error) ? await findLockHolder(connection, end.stderr, options) : error;
 }
 
 /**
@@ -101,8 +126,7 @@ async function storePgDumpOutput(
  * version is passed on unread, which `notes` then says: its own `pg_restore` can restore it.
  */
 async function* streamVerifiedDump(
-  pgDump: LargeOutputProgram,
-  connection: Connection,
+  { first, chunks }: { readonly first: IteratorResult<Buffer, void>; readonly chunks: AsyncIterator<Buffer, void> },
   { bytes: estimatedTotalBytes }: Snapshot,
   options: DumpOptions,
   notes: Record<string, string>,
@@ -118,19 +142,12 @@ async function* streamVerifiedDump(
     }
   };
   let bytes = 0;
-  // The caller stops `pg_dump`, which also ends the chunks.
-  for (const chunks = pgDump.chunks[Symbol.asyncIterator](); ; ) {
-    const { done, value: chunk } = await waitForAnswer(chunks.next(), ANSWER_MINUTES, connection);
-    if (done === true) break;
+  for (let next = first; next.done !== true; next = await chunks.next()) {
+    const chunk = next.value;
     await read(() => reader.push(chunk));
     bytes += chunk.length;
     options.onProgress?.({ bytes, of: estimatedTotalBytes });
     yield chunk;
-  }
-  const end = await waitForAnswer(pgDump.ended, ANSWER_MINUTES, connection);
-  if (end.status !== 0) {
-    const error = createToolError('pg_dump', end, connection);
-    throw isLockTimeout(error) ? await findLockHolder(connection, end.stderr, options) : error;
   }
   await read(() => reader.end());
 }

@@ -1,8 +1,10 @@
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { Connection } from '../connection.ts';
+import { connectWithCurrentLogin } from '../login.ts';
 import type { ToolOptions } from '../tools.ts';
 import { buildTableLockedError, isLockTimeout, LOCK_WAIT_SECONDS } from './locks.ts';
 import { assertNotPoolerHost } from './pooler.ts';
+import { connectToPrimary } from './primary.ts';
 import { openPsqlSession } from './psql.ts';
 import { type Session } from './session-port.ts';
 import { ANSWER_MINUTES, GREETING_MINUTES, waitForAnswer } from './timeout.ts';
@@ -12,18 +14,20 @@ export type OwnedSession = Session & AsyncDisposable;
 
 /**
  * Connects over TCP or a socket, or through `psql` if the connection has a `via` command. Rejects with
- * `PoolerInBetween` before it changes any setting on a shared connection.
+ * `PoolerInBetween` before it changes any setting on a shared connection. The result's `connection` has only the host
+ * that was chosen.
  */
 export async function openSession(
-  connection: Connection,
+  given: Connection,
   options: ToolOptions,
   answerMinutes = ANSWER_MINUTES,
-): Promise<OwnedSession> {
-  const session = await connect(connection, options, answerMinutes);
+): Promise<OwnedSession & { readonly connection: Connection }> {
+  const { session, connection } = await connectToPrimary(given, (each) => connect(each, options, answerMinutes));
   const nameLockHolder = (sql: string) => async (error: unknown) => {
     throw isLockTimeout(error) ? await findLockHolder(connection, sql, options) : error;
   };
   return {
+    connection,
     run: (sql) => session.run(sql).catch(nameLockHolder(sql)),
     queryRows: (sql) => session.queryRows(sql).catch(nameLockHolder(sql)),
     copyIn: session.copyIn,
@@ -42,10 +46,8 @@ export const findLockHolder = (
 
 async function connect(connection: Connection, options: ToolOptions, answerMinutes: number): Promise<Session> {
   assertNotPoolerHost(connection);
-  const session =
-    connection.via.length > 0
-      ? await openPsqlSession(connection, options)
-      : await (await import('./tcp.ts')).openTcpSession(connection);
+  const open = connection.via.length > 0 ? openPsqlSession : (await import('./tcp.ts')).openTcpSession;
+  const session = await connectWithCurrentLogin(connection, (current) => open(current, options));
   try {
     await waitForAnswer(session.run(SET_LIMITS), GREETING_MINUTES, connection);
   } catch (error) {

@@ -11,6 +11,8 @@ import type { Session } from './session-port.ts';
 
 /** A snapshot of a database. It stays the same until it is closed. */
 export interface Snapshot extends AsyncDisposable {
+  /** Leads only to the server that has the snapshot. */
+  readonly connection: Connection;
   /** For `pg_dump --snapshot`, while this is open. */
   readonly id: string;
   /** Such as `15.18 (Debian 15.18-0+deb12u1)`. */
@@ -28,20 +30,22 @@ export interface Snapshot extends AsyncDisposable {
 
 /** Rejects with a subclass of `CaptureFailed`, or with `ReplicaSource`, because a replica may be behind. */
 export async function openSnapshot(connection: Connection, options: ToolOptions): Promise<Snapshot> {
-  const notes = await queryDatabaseNotesOrEmpty(connection, options);
-  return { ...(await openSnapshotWithoutNotes(connection, options)), notes };
+  const { notes, primary } = await queryDatabaseNotesOrEmpty(connection, options);
+  return { ...(await openSnapshotWithoutNotes(primary, options)), notes };
 }
 
 /** Like `openSnapshot`, with one session less. */
 export async function openSnapshotWithoutNotes(
-  connection: Connection,
+  given: Connection,
   options: ToolOptions,
 ): Promise<Omit<Snapshot, 'notes'>> {
-  const session = await openSession(connection, options);
+  const session = await openSession(given, options);
+  const { connection } = session;
   try {
     await assertNotReplica(session, connection);
     await beginReadOnlySnapshotTransaction(session);
     return {
+      connection,
       id: await queryRequiredValue(session, 'SELECT pg_export_snapshot()'),
       serverVersion: await queryRequiredValue(session, "SELECT current_setting('server_version')"),
       bytes: Number(await queryRequiredValue(session, 'SELECT pg_database_size(current_database())')),
@@ -66,12 +70,12 @@ export async function assertNotReplica(session: Session, { database, host, port 
 async function queryDatabaseNotesOrEmpty(
   connection: Connection,
   options: ToolOptions,
-): Promise<Record<string, string>> {
+): Promise<{ readonly notes: Record<string, string>; readonly primary: Connection }> {
   await using session = await openSession(connection, options);
   try {
-    return await queryDatabaseNotesForReceipt(session);
+    return { notes: await queryDatabaseNotesForReceipt(session), primary: session.connection };
   } catch (error) {
-    if (error instanceof CaptureFailed) return {};
+    if (error instanceof CaptureFailed) return { notes: {}, primary: session.connection };
     throw error;
   }
 }

@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
-import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
+import { type ConnectionOptions, checkServerIdentity, createSecureContext } from 'node:tls';
 import { isNativeError } from 'node:util/types';
 import pLimit from 'p-limit';
 import pg from 'pg';
 import { getErrorCode } from '../../../core/errors.ts';
 import { waitAtMost } from '../../async/time-limit.ts';
-import { CONNECT_TIMEOUT_SECONDS, type Connection, KEEPALIVE_SECONDS } from '../connection.ts';
+import { type ClientCertificate, CONNECT_TIMEOUT_SECONDS, type Connection, KEEPALIVE_SECONDS } from '../connection.ts';
 import { BadPostgresSource } from '../errors.ts';
 import { createClassifiedPostgresError, NO_PASSWORD } from '../failures.ts';
 import { encodeRawText } from '../raw-text.ts';
@@ -96,16 +96,33 @@ async function listTlsOptionsToTry({
   host,
   sslMode,
   sslRootCert,
+  clientCertificate,
 }: Connection): Promise<(ConnectionOptions | undefined)[]> {
   if (host.startsWith('/') || sslMode === 'disable') return [undefined];
-  const unverified = { rejectUnauthorized: false };
+  const client = clientCertificate && (await readClientCertificate(clientCertificate));
+  const unverified = { ...client, rejectUnauthorized: false };
   if (sslMode === 'allow') return [undefined, unverified];
   if (sslMode === 'prefer') return [unverified, undefined];
   if (sslMode === 'require' || sslRootCert === undefined) return [unverified];
   const ca = await readRootCertificate(sslRootCert);
-  if (sslMode === 'verify-ca') return [{ ca, checkServerIdentity: () => undefined }];
+  if (sslMode === 'verify-ca') return [{ ...client, ca, checkServerIdentity: () => undefined }];
   // Verify against the configured host: for an IP address, the library would check a different name.
-  return [{ ca, checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate) }];
+  return [{ ...client, ca, checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate) }];
+}
+
+/** Read for each connection, because certificates are renewed. */
+async function readClientCertificate(paths: ClientCertificate): Promise<ConnectionOptions> {
+  try {
+    const pair = { cert: await readFile(paths.cert), key: await readFile(paths.key) };
+    createSecureContext(pair);
+    return pair;
+  } catch (cause) {
+    throw new BadPostgresSource(
+      `the client certificate ${paths.cert} with the key ${paths.key} cannot be used: ${getErrorMessage(cause)}`,
+      'Give a certificate and its key as PEM files that this user can read. The key must have no passphrase.',
+      { cause },
+    );
+  }
 }
 
 async function readRootCertificate(path: string): Promise<string> {
@@ -129,7 +146,7 @@ async function connectWithTlsFallback(connection: Connection): Promise<pg.Client
     } catch (error) {
       await client.end().catch(() => undefined);
       // Report the first failure, unless it only said that the server has no TLS.
-      if (failure === undefined || isTlsError(failure)) failure = error;
+      if (failure === undefined || (isTlsError(failure) && !isTlsAlert(failure))) failure = error;
       if (!isTlsError(error) && !isLoginRefusal(error)) break;
     }
   }
@@ -168,6 +185,7 @@ function createClient(
 }
 
 const isTlsError = (error: unknown): boolean => getErrorMessage(error).includes('SSL');
+const isTlsAlert = (error: unknown): boolean => getErrorCode(error)?.includes('_ALERT_') === true;
 /** Whether the server refused the login. It may still accept the other mode, with or without TLS. */
 const isLoginRefusal = (error: unknown): boolean => getErrorCode(error)?.startsWith('28') === true;
 

@@ -1,0 +1,65 @@
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import type { Artifact } from '../../../../src/core/sets/receipts.ts';
+import type { PostgresSource } from '../../../../src/io/postgres/connection.ts';
+import { dumpDatabase } from '../../../../src/io/postgres/dumps/dump.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '../../../support/postgres/standby.ts';
+import { describeWithPostgres } from '../../../support/postgres.ts';
+
+describeWithPostgres('the connections of a dump', () => {
+  let primary: ThrowawayPostgres;
+  let standby: StandbyServer;
+  beforeAll(async () => {
+    primary = await startThrowawayPostgres({ settings: REPLICATION_SETTINGS });
+    standby = await startStandby(primary, 'standby');
+  });
+  afterAll(async () => {
+    await standby.stop();
+    await primary.stop();
+  });
+
+  const toUrl = (...ports: number[]) =>
+    `postgres://postgres:${primary.password}@${ports.map((port) => `127.0.0.1:${port}`).join(',')}/postgres`;
+  const dump = (source: PostgresSource) =>
+    dumpDatabase(source, {
+      environment: process.env,
+      clock: { now: () => new Date() },
+      readPositions: async () => ({ status: 'unknown', reason: 'no ledger' }),
+      store: async (chunks) => ({ bytes: (await Array.fromAsync(chunks)).length }) as unknown as Artifact,
+    });
+
+  test.each([[{}], [{ via: 'env' }]])('all go to the primary among several hosts (%j)', async (via) => {
+    const ports = new Set<number>();
+    let logins = 0;
+    await dump({
+      ...via,
+      url: toUrl(standby.port, primary.port, 1),
+      readLogin: async ({ user, port }) => {
+        if (++logins > 1) ports.add(port);
+        return { user, password: primary.password };
+      },
+    });
+    expect([...ports]).toEqual([primary.port]);
+  });
+
+  test('without a primary, the error names each host', async () => {
+    await expect(dump({ url: toUrl(standby.port, 1) })).rejects.toMatchObject({
+      name: 'DatabaseUnavailable',
+      message: expect.stringMatching(/:\d+ is a standby; .*127.0.0.1:1/),
+    });
+  });
+
+  test('each one, also that of pg_dump, tries again if its password has just expired', async () => {
+    let logins = 0;
+    const readLogin = async () => ({ user: 'postgres', password: ++logins % 2 === 1 ? 'expired' : primary.password });
+    await dump({ url: toUrl(primary.port), readLogin });
+    expect(logins).toBe(6);
+  });
+
+  test('a password that stays wrong is tried twice', async () => {
+    let logins = 0;
+    const readLogin = async () => ({ user: 'postgres', password: `wrong-${Math.sign(++logins)}` });
+    await expect(dump({ url: toUrl(primary.port), readLogin })).rejects.toMatchObject({ name: 'WrongPassword' });
+    expect(logins).toBe(2);
+  });
+});
