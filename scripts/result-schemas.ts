@@ -78,6 +78,7 @@ export {
 export { RunbookJson as RunbookResult } from '../src/features/shared/runbook.ts';
 export { HistoryJson as HistoryResult } from '../src/features/status/history/json.ts';
 export { KaleidoHistoryJson as KaleidoHistoryResult } from '../src/features/status/history/kaleido-json.ts';
+export { LedgerHistoryJson as LedgerHistoryResult } from '../src/features/status/history/ledger.ts';
 export {
   StatusJson as StatusResult,
   VaultStatusJson as VaultStatusResult,

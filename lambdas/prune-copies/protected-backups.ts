@@ -17,6 +17,7 @@ import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import type { CopiedFiles } from '../../src/vault/copies/copied-files.ts';
 import { readCopyDrillsNewestFirst } from '../../src/vault/copies/copy-drills.ts';
 import { readVaultFormat } from '../../src/vault/format.ts';
+import { listCopiesForHistory } from '../../src/vault/history/retain.ts';
 import { readManifest } from '../../src/vault/manifests.ts';
 import { readGivenUpIdentities } from '../../src/vault/rollbacks.ts';
 import { describeManifest } from '../../src/vault/sets/catalogue.ts';
@@ -99,6 +100,8 @@ export async function listProtectedBackups(
     );
     // These anchor no gap.
     for (const { seq } of selectKept(keep)) found.add(formatBackup({ node, seq }));
+    for (const seq of await listCopiesForHistory({ vault, node, keep, pruningWindows, evidence }, backups))
+      found.add(formatBackup({ node, seq }));
   }
   return found;
 }

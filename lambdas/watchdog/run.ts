@@ -97,6 +97,8 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
   if (!isBlind) gauges.set('FailedChecks', failed.length + unreadable + unmeasured.length, { network });
   const unconfirmed = findings.filter(({ alarm }) => alarm === 'KEY_UNCONFIRMED');
   if (!isBlind) gauges.set('KeysUnconfirmed', unconfirmed.length, { network });
+  const gaps = findings.filter(({ alarm }) => alarm === 'HISTORY_GAP');
+  if (gaps.length > 0) gauges.set('HistoryGaps', gaps.length, { network });
   // Each stack has its own schedule, so its run must not speak for the others.
   if (!ofNetwork && nodes[0]) gauges.set('WatchdogRuns', 1, { network, node: nodes[0].node });
   const isSilent = isBlind && !(await isReportedByKeyEndangered(ports, measurer));

@@ -40,6 +40,8 @@ export interface AlarmsProps {
   readonly retain?: IFunction;
   /** The step that stores the config in the vault. */
   readonly storeConfig?: IFunction;
+  /** Whether a retention policy has `history`. */
+  readonly keepsHistory?: boolean;
   /** The retention workflow. */
   readonly retention?: IStateMachine;
   /** The queue of starts that EventBridge could not deliver. */
@@ -168,6 +170,7 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
     const value = findMetricDimensionValue(each, metric, props);
     return value === undefined ? [] : [{ about, dimensions: { [metric.of]: value } }];
   }
+  if (each === 'history') return props.keepsHistory === true ? [{ about: [], dimensions: { network } }] : [];
   if (each === 'members') return props.members === true ? [{ about: [], dimensions: { network } }] : [];
   // Each further stack has its own schedule for the watchdog, which can stop by itself.
   if (name === 'WATCHDOG_SILENT' && ofNetwork === undefined && nodes[0] !== undefined)

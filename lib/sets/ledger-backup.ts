@@ -183,6 +183,7 @@ export class LedgerBackup extends Construct {
       }),
       secondVault: this.secondVault?.workflow.stateMachine,
       ...(this.retention && {
+        keepsHistory: [keep, ...(own ?? []).map((each) => each.keep)].some(({ history }) => history !== undefined),
         retain: this.retention.steps.retainNode.lambda,
         retention: this.retention.workflow.stateMachine,
       }),

@@ -95,7 +95,11 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
     ),
   ],
   'Chains and members': [
-    entry('history', 'list the backed-up files of a chain, from genesis', () => import('./commands/chain/history.ts')),
+    entry(
+      'history',
+      'show the ranges and gaps of a ledger’s history, or a chain’s files',
+      () => import('./commands/chain/history.ts'),
+    ),
     entry(
       'members',
       'as the operator: manage who receives a copy of the chain',

@@ -125,5 +125,5 @@ function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Monitor
 const countGaugesWithDimension = (dimension: Dimension): number =>
   Object.entries(GAUGES).filter(
     ([name, { of }]) =>
-      of.at(-1) === dimension && !['ReplicationFaults', 'Replacements', 'WatchdogRuns'].includes(name),
+      of.at(-1) === dimension && !['ReplicationFaults', 'Replacements', 'HistoryGaps', 'WatchdogRuns'].includes(name),
   ).length;

@@ -3,6 +3,7 @@ import { LedgerholdError } from '../core/errors.ts';
 import { formatCount } from '../core/format-count.ts';
 import { isObject } from '../core/json.ts';
 import { describeSizeLimitIssue } from './bounds.ts';
+import { findHistoryProblems } from './history.ts';
 import { findNodeListProblems } from './order.ts';
 import { MAX_PROBLEMS, MISSING, toProblems } from './problems.ts';
 import { Config } from './schema.ts';
@@ -57,7 +58,11 @@ export function parseConfig(file: string, text: string, { defaults, validate }: 
       toProblems(parsed.error, sourceMap).map(onAws ? addCdkOutputsHintIfMissing : (each) => each),
     );
   }
-  const problems = [...findNodeListProblems(parsed.data, sourceMap), ...(validate?.(parsed.data, sourceMap) ?? [])];
+  const problems = [
+    ...findNodeListProblems(parsed.data, sourceMap),
+    ...findHistoryProblems(parsed.data, sourceMap),
+    ...(validate?.(parsed.data, sourceMap) ?? []),
+  ];
   if (problems.length > 0) throw new ConfigInvalid(file, problems);
   return parsed.data;
 }

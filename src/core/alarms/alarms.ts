@@ -9,6 +9,7 @@ export interface AwsRule {
     | 'chain'
     | 'workflow'
     | 'retention'
+    | 'history'
     | 'config'
     | 'second vault'
     | 'members'
@@ -202,6 +203,12 @@ export const ALARMS = {
       ...hourlySuccessMissing,
       each: 'retention',
     },
+  },
+  HISTORY_GAP: {
+    level: 'notify',
+    means: 'a node with `retention.history` has pruned transactions that no good backup has',
+    serve: true,
+    aws: { ...eventCountRule, metric: createGaugeMetric('HistoryGaps'), each: 'history', periodSeconds: 3600 },
   },
   CONFIG_NOT_STORED: {
     level: 'notify',

@@ -43,6 +43,8 @@ export const GAUGES = {
   KeysEndangered: { unit: 'Count', of: ['network'] },
   /** Nodes whose newest backup no key of an operator has opened since its recipients changed. */
   KeysUnconfirmed: { unit: 'Count', of: ['network'] },
+  /** Gaps in ledgers' histories that retention has just found. Without one, it has no value. */
+  HistoryGaps: { unit: 'Count', of: ['network'] },
   /** Used share of the account's quota of manual snapshots, for instances or clusters, whichever is larger. */
   SnapshotQuotaUsed: { unit: 'Percent', of: ['network'] },
   /** Findings whose alarm CloudWatch does not have for each node, such as CLOCK_WRONG. */

@@ -1,4 +1,5 @@
 import { getDeploymentIfChainRunsOnAws, runsOnAws } from '../../config/from-aws.ts';
+import { listHistoryComponents } from '../../config/history.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../config/order.ts';
 import type { Config } from '../../config/schema.ts';
@@ -33,6 +34,7 @@ import { databasesCheck } from './databases.ts';
 import { deploymentCheck } from './deployment.ts';
 import { documentsCheck } from './documents.ts';
 import { haltedCheck } from './halted.ts';
+import { historyCheck } from './history.ts';
 import { encryptionCheck, publicKeyCopyCheck, signingCheck } from './keys.ts';
 import { ledgerChecks } from './ledgers.ts';
 import type { LiveNodes } from './live-nodes.ts';
@@ -130,6 +132,7 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...snapshotQuotaCheck, needs: 'aws', appliesTo: hasNode(hasRds) },
   { ...drillsCheck, needs: 'config', appliesTo: ({ aws }) => aws?.drills !== undefined },
   { ...recoveryTimeCheck, needs: 'config', forEach: isChainNode },
+  { ...historyCheck, needs: 'probe', appliesTo: hasNode((node) => listHistoryComponents(node).length > 0) },
   { ...oldNodesCheck, needs: 'config', forEach: () => true },
   ...ledgerChecks,
   { ...replicasCheck, needs: 'node', alarm: 'REPLICA_FAILING', forEach: hasLightningReplica },

@@ -23,6 +23,7 @@ import { tryRecordSchedules } from '../shared/schedules.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
 import { findDamage } from './find-damage.ts';
+import { describeHistoryOfPlan } from './history.ts';
 import { prepareNodeRetention, sweepUnfinishedFiles } from './retention.ts';
 import { BackupDamaged } from './slot-work.ts';
 
@@ -51,6 +52,8 @@ const PrunedNodeJson = z.object({
   /** Deleted snapshots, and those that are still in use. Absent in a dry run. */
   snapshots: z.array(z.string()).optional(),
   busySnapshots: z.array(z.string()).optional(),
+  /** The pruned transactions that are, or will be, in no backup. */
+  notes: z.array(z.string()).optional(),
   error: ErrorJson.optional(),
 });
 
@@ -164,8 +167,10 @@ async function pruneNode(ctx: ServeContext, { name, node }: SelectedNode, reques
   logProgress(ctx, `${name}: reading its backups`);
   const inspect = request.damaged === true ? (usual: RetentionPlan) => findDamage(ctx, usual, dryRun) : undefined;
   const { plan, damaged, apply } = await prepareNodeRetention(ctx, name, { inspect });
+  const notes = describeHistoryOfPlan(plan);
   const planned = {
     node: name,
+    ...(notes.length > 0 && { notes }),
     ...summarizePlan(plan),
     ...(damaged.length > 0 && { error: new BackupDamaged(damaged) }),
   };

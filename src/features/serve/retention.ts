@@ -19,7 +19,6 @@ import type { InspectedFiles } from '../../vault/inspect-files.ts';
 import {
   applyRetention,
   dependsOnRepositoryRead,
-  planRetention,
   type RetentionPlan,
   type RetentionRequest,
   type RetentionResult,
@@ -35,6 +34,7 @@ import { openRepositoryReader, readBudgetLeft } from '../shared/repository-reads
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
 import { logWarning, type ServeContext } from './context.ts';
+import { planRetentionWithReads } from './history.ts';
 import type { RetentionOutcome } from './slot-work.ts';
 
 /** What retention would remove. Nothing is written before `apply`. */
@@ -83,6 +83,7 @@ export async function prepareNodeRetention(
   const first = {
     vault: ctx.vault,
     location: config.vault,
+    maxReadBytes,
     rds: await openRdsJanitor(config, node),
     volumes: await openPhysicalBackupJanitor(ctx, config, node),
   };
@@ -150,6 +151,8 @@ interface RetentionTarget {
   /** Present only for the second vault. */
   readonly firstVault?: Vault;
   readonly location: VaultLocation;
+  /** For the backups that the ledger's history relies on. Default: as much as between two runs. */
+  readonly maxReadBytes?: number;
   /** Present only for the first vault, whose sets decide which snapshots are kept. */
   readonly rds?: SnapshotJanitor | undefined;
   readonly volumes?: VolumeJanitor | undefined;
@@ -157,7 +160,7 @@ interface RetentionTarget {
 
 async function prepareRetention(
   ctx: ServeContext,
-  { vault, firstVault, location, rds, volumes }: RetentionTarget,
+  { vault, firstVault, location, rds, volumes, maxReadBytes = MAX_BYTES_READ_BETWEEN_RUNS }: RetentionTarget,
   node: string,
   keep: RetentionPolicy,
   reads: FreshReads = {},
@@ -166,7 +169,7 @@ async function prepareRetention(
   const signer = await openSigner(ctx);
   const publicKeys = await readConfigPublicKeys(ctx, signer);
   const { network, timeZone, secondVault } = ctx.config;
-  const plan = await planRetention({
+  const { plan, fileResults } = await planRetentionWithReads(ctx, maxReadBytes, {
     vault,
     ...(firstVault && { firstVault }),
     ...reads,
@@ -199,6 +202,7 @@ async function prepareRetention(
   return {
     plan,
     apply: async (signal) => {
+      if (fileResults.length > 0) await tryRecordResults(ctx, 'prune', new Map([[node, fileResults]]));
       const result = await applyRetention(plan, ports, signal);
       const learned = [...(reads.repositoryResults ?? []), ...toRetentionResults(plan)];
       if (reads.inspected && secondVault) {

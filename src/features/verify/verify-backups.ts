@@ -20,6 +20,7 @@ import {
   verifyAgainstBaselines,
 } from './comparison.ts';
 import { readGenesisFiles } from './genesis.ts';
+import { listHistoryNotes } from './history-notes.ts';
 import { createPhysicalBackupVerifier, withRepositoryReads } from './physical-backups.ts';
 import { type SecondVaultReport, verifySecondVault } from './second-vault.ts';
 import { createSnapshotExistenceVerifier } from './snapshots.ts';
@@ -115,6 +116,7 @@ async function verifyBothVaults(recording: Recording<VaultContext>, request: Ver
     ...findings,
     ...(secondVault?.findings ?? []),
     ...(await listNetworkUpgradesSinceNewestSets(ctx, vault, verified.heads)),
+    ...(hasNamedSets ? [] : await listHistoryNotes(ctx, verified)),
   ]);
   return { vault: vault.url, mode, report, ...summary, ...(secondVault && { secondVault }) };
 }

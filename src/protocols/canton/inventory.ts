@@ -7,7 +7,7 @@ import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, re
 import { queryInstallationNotes } from './installation.ts';
 import { KEY_QUERIES, readPrivateKeyIds } from './keys.ts';
 import { NODE_TABLE, readNodeId } from './positions.ts';
-import { queryPruningNote } from './pruning.ts';
+import { queryPruningNotes } from './pruning.ts';
 import { readUnlessPositionUnclear } from './relations.ts';
 import { buildSynchronizerNote, querySynchronizers } from './synchronizers.ts';
 
@@ -50,7 +50,7 @@ export async function queryInventoryNotes(query: QueryFacts): Promise<Record<str
   return {
     ...buildKeyNotes({ keys, kmsKeys }),
     ...buildInventoryNotes(inventory),
-    ...(await queryPruningNote(query)),
+    ...(await queryPruningNotes(query)),
     ...(await queryInstallationNotes(query)),
     ...buildSynchronizerNote(await querySynchronizers(query)),
   };

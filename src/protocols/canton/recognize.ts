@@ -3,6 +3,7 @@ import { hasRows, hasTable } from '../tables.ts';
 import { PQS_QUERY } from './apps.ts';
 import { canton } from './canton.ts';
 import { NODE_TABLE } from './positions.ts';
+import { isPruning, PRUNING_QUERIES } from './pruning.ts';
 import { readAppSourceParticipants } from './relations.ts';
 import { appReader, mediatorReader, ordererReader, participantReader, sequencerReader } from './roles.ts';
 
@@ -16,6 +17,8 @@ export interface Recognized {
   readonly problem: string | undefined;
   /** The schemas that have a node. */
   readonly schemas: readonly string[];
+  /** Whether the node has pruned its history, or has a schedule for that. */
+  readonly prunes?: boolean;
 }
 
 /** A sequencer's database may have an orderer's rows too, so the sequencer comes first. */
@@ -37,6 +40,7 @@ const GATEWAY_STORE = ['idps', 'networks', 'wallets'];
 
 export const RECOGNITION_QUERIES: readonly FactQuery[] = [
   ...canton.positions.queries,
+  ...PRUNING_QUERIES,
   GATEWAY_KEYS,
   ...GATEWAY_STORE.map((table) => ({ table, columns: ['user_id'] })),
 ];
@@ -58,5 +62,6 @@ export function recognizeDatabase(facts: Facts): Recognized | undefined {
   const { readsFrom = [] } = role === 'app' ? readAppSourceParticipants(facts) : {};
   const schemas = (facts[NODE_TABLE] ?? []).flatMap((each) => ('rows' in each && each.rows[0] ? each.schema : []));
   if (reading.status !== 'known') return { role, identity: null, readsFrom, schemas, problem: reading.reason };
-  return { role, identity: reading.identity, readsFrom, schemas, problem: undefined };
+  const recognized = { role, identity: reading.identity, readsFrom, schemas, problem: undefined };
+  return isPruning(facts) ? { ...recognized, prunes: true } : recognized;
 }

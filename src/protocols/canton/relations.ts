@@ -8,8 +8,8 @@ export type Relations = Pick<
   'readsFrom' | 'servesFrom' | 'members' | 'peers' | 'eventTime' | 'migration' | 'orderOnly'
 >;
 
-const PRUNED_COLUMN = 'participant_pruned_up_to_inclusive';
-const PRUNED_OFFSET = `lapi_parameters.${PRUNED_COLUMN}`;
+export const PRUNED_COLUMN = 'participant_pruned_up_to_inclusive';
+export const PRUNED_OFFSET = `lapi_parameters.${PRUNED_COLUMN}`;
 const ONE_DESCRIPTOR = 'store_descriptors.descriptor';
 
 export const LEDGER_RELATION_QUERIES: readonly FactQuery[] = [

@@ -18,6 +18,7 @@ import { readOpenRollbacks } from '../rollbacks.ts';
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
 import { findLastFailure } from '../sets/newest-attempt.ts';
 import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
+import { historyGapCheck } from './history.ts';
 import { identitiesCheck } from './identities.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 import { getLossSeconds, NOT_SEEN_FROM_AWS } from './inspect.ts';
@@ -353,6 +354,7 @@ export const VAULT_CHECKS: readonly VaultCheck[] = [
   restoreTestCheck,
   confirmationsCheck,
   tasksCheck,
+  historyGapCheck,
   replacedBlocksCheck,
   restoreLogCheck,
 ];

@@ -4,6 +4,7 @@ import { defineError } from '../../core/errors.ts';
 import { addResults } from '../../core/evidence/add-results.ts';
 import { getRecipients } from '../../core/evidence/recipients.ts';
 import { type Result, SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
+import { WAITING_FOR } from '../../core/history/cover.ts';
 import type { BackupKind } from '../../core/kinds/kind.ts';
 import { findBase, getKindOfId, isInRepository, listData } from '../../core/kinds/kinds.ts';
 import { formatSetId, toInstant } from '../../core/names.ts';
@@ -36,6 +37,8 @@ import { sha256 } from '../../io/digest.ts';
 import { readEvidence } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
 import { listGaps } from '../gaps.ts';
+import { recordNewGaps } from '../history/new-gaps.ts';
+import { keepIfWaiting, planHistory, type RetainedHistory, withHistory } from '../history/retain.ts';
 import type { InspectedFiles } from '../inspect-files.ts';
 import { getAttemptPrefix, getChunksPrefix, getSnapshotCopyKey, parseKeyNumber } from '../layout.ts';
 import { readTombstone, type StoredManifest, type StoredSet } from '../manifests.ts';
@@ -75,6 +78,8 @@ export interface RetentionRequest {
   readonly inspected?: ReadonlyMap<number, InspectedFiles>;
   /** What pgBackRest has just verified. If given, its earlier good results do not count. */
   readonly repositoryResults?: readonly Result[];
+  /** What reading some backups has just shown, and is not on record yet. */
+  readonly fileResults?: readonly Result[];
   readonly timeZone: string;
   /** PEM. Only manifests signed by these keys count, so nobody can make us delete sets with a forged manifest. */
   readonly publicKeys: readonly string[];
@@ -109,6 +114,7 @@ export interface RetentionPlan {
   readonly unfinished: readonly SetWithSnapshots[];
   readonly leftovers: readonly Leftover<AttemptContents>[];
   readonly hasChunks: boolean;
+  readonly history: RetainedHistory;
   /** Whether the evidence has a failure of retention, which a finished one ends. */
   readonly hasFailedBefore: boolean;
   /** The summary whose expired sets were not read. */
@@ -146,7 +152,7 @@ export async function planRetention(request: RetentionRequest): Promise<Retentio
 /** Whether a plan would give up a full pgBackRest backup if the newer ones are sound. */
 export function dependsOnRepositoryRead({ sets }: RetentionPlan): boolean {
   const { going = [], staying = [] } = Object.groupBy(sets, ({ keep, reasons }) =>
-    !keep || reasons.every((each) => each === NO_NEWER_READ) ? 'going' : 'staying',
+    !keep || reasons.every((each) => each === NO_NEWER_READ || each.startsWith(WAITING_FOR)) ? 'going' : 'staying',
   );
   const listBases = ({ set }: KeptSet<LiveSet>) => getData(set.stored).flatMap(({ id }) => findBase(id) ?? []);
   const needed = new Set(staying.flatMap(listBases));
@@ -243,8 +249,9 @@ interface StoredSets extends SetObjects {
 async function decideSets(request: RetentionRequest, { all, sizes, archived, store, trust, summary }: StoredSets) {
   const { vault, firstVault, network, node, keep, timeZone, now, inspected } = request;
   const role = firstVault === undefined ? 'first' : 'second';
-  const recorded = await readEvidence({ vault: firstVault ?? vault, network, trust }, node, now);
-  const { repositoryResults } = request;
+  const onRecord = await readEvidence({ vault: firstVault ?? vault, network, trust }, node, now);
+  const { repositoryResults, fileResults = [] } = request;
+  const recorded = fileResults.length === 0 ? onRecord : addResults(onRecord, fileResults, toInstant(now));
   const evidence =
     repositoryResults === undefined
       ? recorded
@@ -282,8 +289,17 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
   const live = [...intact, ...damaged.map(({ set }) => set), ...lastCopies];
   const inUse = await findReasonsBlockingSetDeletion(request, live, summary);
   const guards = { inUse, faulty, maxGapHours: getMaxGapHours(request, intact) };
+  const history = await planHistory(
+    { ...request, evidence, role, readLog: catalogue.readRestoreLog },
+    live.map(({ seq, stored }, index) => [
+      stored.manifest.value,
+      index >= intact.length ? 'damaged' : faulty.has(seq) ? 'doubtful' : 'good',
+    ]),
+  );
   const decide = (sets: readonly LiveSet[]) =>
-    decideRetention(sets, { ...keep, ...createCalendar(timeZone) }, now, guards);
+    decideRetention(sets, { ...keep, ...createCalendar(timeZone) }, now, withHistory(guards, history)).map((each) =>
+      keepIfWaiting(history, each),
+    );
   const wanted = [
     ...decide(intact),
     ...(lastCopies.length === 0
@@ -324,6 +340,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
   });
   return {
     decided,
+    history,
     damaged: damaged.filter(({ set }) => decided.some((each) => each.set === set && each.keep)),
     hasFailedBefore: evidence.failures.some(({ task }) => task === 'retention'),
   };
@@ -446,6 +463,7 @@ export async function applyRetention(
     const content = { previous: plan.summary, manifests, finished };
     await putRetentionSummary(vault, signer, content, clock.now());
   }
+  if (plan.history.recordsGaps) await recordNewGaps(vault, plan.node, plan.history.facts, clock.now());
   const goneLater = await findExpiredWithDependents(busy, plan.node, ports);
   return {
     expired,

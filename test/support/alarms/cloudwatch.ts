@@ -24,8 +24,15 @@ export interface AlarmProperties {
   readonly TreatMissingData: string;
 }
 
-/** Alarm scopes that belong to constructs other than `LedgerBackup`. */
-export const OTHER_STACK_SCOPES: readonly string[] = ['config', 'chain', 'members', 'drilled node', 'drills'];
+/** Alarm scopes that belong to constructs other than `LedgerBackup`, or to a policy with `history`. */
+export const OTHER_STACK_SCOPES: readonly string[] = [
+  'config',
+  'chain',
+  'members',
+  'drilled node',
+  'drills',
+  'history',
+];
 
 /** Extracts an alarm's kind, such as `RPO_EXCEEDED`: the upper-case part of its name. */
 export const parseAlarmKind = (alarmName: string): string =>

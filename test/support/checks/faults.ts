@@ -691,6 +691,30 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     alarm: 'RETENTION_FAILED',
     isOnlyLogged: true,
   },
+  history: {
+    cause: async (site, { server }) => {
+      const { bank } = await createCantonDatabases(site, server);
+      await bank.query('ALTER TABLE lapi_parameters ADD participant_pruned_up_to_inclusive bigint DEFAULT 5');
+      await site.configure({ retention: '{ keepLast: 2 }' });
+      await site.backUpNodes(bank.toNode());
+    },
+    message: /bank prunes its history/,
+  },
+  'history-gap': {
+    cause: async (site, { server }) => {
+      const { bank } = await createCantonDatabases(site, server);
+      await bank.query('ALTER TABLE lapi_parameters ADD participant_pruned_up_to_inclusive bigint');
+      await site.configure({ retention: '{ keepLast: 2, history: forever }' });
+      await site.backUpNodes(bank.toNode());
+      await bank.moveTo(30);
+      await bank.query('UPDATE lapi_parameters SET participant_pruned_up_to_inclusive = 20000000');
+      await site.backUpNodes(bank.toNode());
+      await site.run('prune');
+    },
+    message: /offsets 10000001 to 20000000 of participant were pruned/,
+    alarm: 'HISTORY_GAP',
+    gauge: ['HistoryGaps', 0],
+  },
   'replaced-blocks': {
     cause: async (site) => (await backUpChain(site)).grow(5),
     message: /were replaced/,

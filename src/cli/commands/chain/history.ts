@@ -1,29 +1,42 @@
 import { type Command, Option } from 'commander';
 import type { VaultAccess } from '../../../features/shared/context.ts';
+import { UsageError } from '../../../features/shared/usage-error.ts';
 import { readChainHistory } from '../../../features/status/history/history.ts';
 import { HistoryJson, toHistoryJson } from '../../../features/status/history/json.ts';
 import { KaleidoHistoryJson, toKaleidoHistoryJson } from '../../../features/status/history/kaleido-json.ts';
+import { type LedgerHistory, LedgerHistoryJson, readLedgerHistory } from '../../../features/status/history/ledger.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
-import { VAULT_OPTION } from '../../options.ts';
+import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
 import { formatHistory } from '../../render/chain/history.ts';
+import { formatBackupRanges, formatFoundOffset, formatLedgerHistory } from '../../render/sets/history.ts';
 
-interface Options extends Pick<VaultAccess, 'vault'> {
+interface Options extends Pick<VaultAccess, 'vault' | 'publicKey'> {
   readonly node?: string;
+  readonly offset?: string;
   readonly format?: 'kaleido' | 'jsonl';
 }
 
 export function define(command: Command, act: HandlerFactory): void {
   command
-    .option('--node <name>', 'the chain, if the vault has several')
-    .addOption(new Option('--format <format>', 'print JSON for other programs').choices(['kaleido', 'jsonl']))
+    .option('--node <name>', 'a Canton or Splice node, or a chain (default: the only chain)')
+    .option('--offset <offset>', 'name the backup that has this offset of a participant')
+    .addOption(
+      new Option('--format <format>', 'print a chain’s files as JSON for other programs').choices(['kaleido', 'jsonl']),
+    )
     .option(...VAULT_OPTION)
+    .option(...PUBLIC_KEY_OPTION)
     .action(act<Options>(runHistory));
 }
 
 async function runHistory(cli: CliContext, options: Options): Promise<CommandResult> {
-  const { format } = options;
-  const history = await readChainHistory(await loadVaultContext(cli, options), options);
+  const { node, offset, format } = options;
+  const ctx = await loadVaultContext(cli, options);
+  const ofLedger = node === undefined ? undefined : await readLedgerHistory(ctx, { node, offset });
+  if (ofLedger !== undefined) return toLedgerResult(cli, ofLedger, options);
+  if (offset !== undefined)
+    throw new UsageError('--offset needs the backups of a Canton or Splice node', 'Name such a node with --node.');
+  const history = await readChainHistory(ctx, options);
   const common = { exit: 0, code: history.status, isDocument: format !== undefined } as const;
   if (format === 'kaleido') {
     const data = toKaleidoHistoryJson(history);
@@ -31,4 +44,15 @@ async function runHistory(cli: CliContext, options: Options): Promise<CommandRes
   }
   const text = format === 'jsonl' ? history.canonical.map((record) => JSON.stringify(record)) : formatHistory(history);
   return { ...common, data: toHistoryJson(history), schema: HistoryJson, text };
+}
+
+function toLedgerResult({ renderAdvice }: CliContext, history: LedgerHistory, options: Options): CommandResult {
+  const { offset, format } = options;
+  if (format !== undefined) throw new UsageError('--format is only for chains', 'Use --json.');
+  const common = { data: history, schema: LedgerHistoryJson, details: formatBackupRanges(history) };
+  if (offset === undefined)
+    return { ...common, exit: 0, code: 'LEDGER_HISTORY', text: formatLedgerHistory(history, renderAdvice) };
+  const isFound = (history.found?.length ?? 0) > 0;
+  const text = formatFoundOffset(history, offset, renderAdvice);
+  return { ...common, exit: isFound ? 0 : 1, code: isFound ? 'OFFSET_FOUND' : 'OFFSET_NOT_FOUND', text };
 }

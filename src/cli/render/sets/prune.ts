@@ -21,7 +21,7 @@ export function formatPruneResult({ dryRun, nodes }: PruneResult, isVerbose: boo
 }
 
 function formatPrunedNode(pruned: PrunedNode, dryRun: boolean, listsBackups: boolean, render: RenderAdvice): string[] {
-  const { node, skipped, expired, kept, snapshots = [], busySnapshots = [], error } = pruned;
+  const { node, skipped, expired, kept, snapshots = [], busySnapshots = [], notes = [], error } = pruned;
   if (skipped !== undefined) return [`${node}: ${SKIPPED[skipped]}`];
   const failure = error === undefined ? [] : [`${node}: ${error.name}: ${error.message}`, `  ${render(error.remedy)}`];
   if (error !== undefined && expired.length + kept.length === 0) return failure;
@@ -38,6 +38,7 @@ function formatPrunedNode(pruned: PrunedNode, dryRun: boolean, listsBackups: boo
       ...(listsBackups ? backups : []),
       ...busySnapshots.map((id) => [`  ${id}`, 'snapshot still in use: run again later']),
     ]),
+    ...notes.map((note) => `${node}: ${render(note)}.`),
     ...failure,
   ];
 }

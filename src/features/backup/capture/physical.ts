@@ -1,3 +1,4 @@
+import { narrowRangeNotes } from '../../../core/history/range.ts';
 import { toInstant } from '../../../core/names.ts';
 import type { CaptureOrder } from '../../../core/ports.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
@@ -53,7 +54,8 @@ export function createPhysicalCapture(
     if (first === undefined || last === undefined) throw new TypeError(`${order.component} has no database`);
     // Without both limits, nothing is known about the backup's position.
     const reading = last.reading.status === 'unknown' ? last.reading : first.reading;
-    const captured = await taken.store(order, { ...first, reading }, control);
+    const notes = narrowRangeNotes(first.notes, last.notes);
+    const captured = await taken.store(order, { ...first, reading, notes }, control);
     return { ...captured, physical: { id: taken.id, after: last.reading } };
   };
 }

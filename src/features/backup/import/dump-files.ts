@@ -10,6 +10,7 @@ import {
   type VerifiedDumpFile,
   verifyGivenDump,
 } from '../../../io/postgres/imports/given-dump.ts';
+import { buildPruningNotes, PRUNING_QUERIES } from '../../../protocols/canton/pruning.ts';
 import { createValidatingPositionReader } from '../../../protocols/position-reader.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
@@ -53,7 +54,8 @@ export async function loadDumpFiles(
   }
   const prepared = await prepareSetNode(ctx, node);
   const { protocol, components } = prepared;
-  const options = { queries: protocol.positions.queries, environment: ctx.childEnv, signal: ctx.signal };
+  const queries = [...protocol.positions.queries, ...PRUNING_QUERIES];
+  const options = { queries, environment: ctx.childEnv, signal: ctx.signal };
   const registered = getSetLedger(node.protocol).getIdentity?.(prepared.node);
   // All formats are checked first, because reading the dumps can take hours.
   for (const file of files.values()) await detectDumpFormat(ctx.resolvePath(file), options);
@@ -147,6 +149,8 @@ export const createImportDumper = (dumps: ReadonlyMap<string, DatedDump>): Dumpe
   dump: async (component, _source, options) => {
     const dump = dumps.get(component);
     if (dump === undefined) throw new TypeError(`no file was read for ${component}`);
-    return { ...(await storeDumpFileAsCapture(dump, dump.at, options)), reading: dump.position };
+    const captured = await storeDumpFileAsCapture(dump, dump.at, options);
+    const notes = { ...captured.notes, ...buildPruningNotes(dump.reading.facts) };
+    return { ...captured, reading: dump.position, notes };
   },
 });

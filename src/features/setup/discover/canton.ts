@@ -66,6 +66,10 @@ export async function discoverCanton(
       }),
       components: Object.fromEntries(components),
     });
+    if (group.some(({ prunes }) => prunes)) {
+      const message = `${name} prunes its history. To keep old transactions in backups, add \`history: 7 years\` to \`retention\`: docs/retention.md.`;
+      ctx.report({ type: 'warning', message });
+    }
     const parts = group.map((each) => `database ${each.name}`);
     found.push({ node: name, title: `${isSplice ? 'Splice' : 'Canton'} ${kind}`, parts });
   }

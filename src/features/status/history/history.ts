@@ -38,7 +38,7 @@ function requireNamedOrOnlyChain(
   const [only, another] = nodes;
   if (only !== undefined && another === undefined) return only;
   if (only === undefined) {
-    const remedy = 'This command is only for Ethereum chains. `ledgerhold list` shows all backups that there are.';
+    const remedy = 'Name a Canton or Splice node with --node. `ledgerhold list` shows all backups that there are.';
     throw new UsageError(`${vaultUrl} has no backup of a chain`, remedy);
   }
   throw new UsageError(`${vaultUrl} has ${nodes.length} chains`, `Name one with --node: ${nodes.join(', ')}.`);

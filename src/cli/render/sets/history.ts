@@ -1,0 +1,98 @@
+import { formatCount } from '../../../core/format-count.ts';
+import { BOUNDARY_WORDS, formatHistoryPosition, formatSpan } from '../../../core/history/describe.ts';
+import { formatPeriod } from '../../../core/sets/retention-policy.ts';
+import { formatTable } from '../../../features/shared/format.ts';
+import type { LedgerHistory } from '../../../features/status/history/ledger.ts';
+import type { RenderAdvice } from '../advice.ts';
+
+type Component = LedgerHistory['components'][number];
+type Stretch = Component['stretches'][number];
+
+const toBigInt = (position: string | null): bigint | undefined => (position === null ? undefined : BigInt(position));
+
+const formatRange = ({ after, to }: Pick<Stretch['gaps'][number], 'after' | 'to'>, { unit }: Component): string =>
+  formatSpan({ after: toBigInt(after), to: toBigInt(to) }, unit);
+
+const listGaps = ({ components }: LedgerHistory) =>
+  components.flatMap(({ stretches }) => stretches.flatMap(({ gaps }) => gaps));
+
+export function formatHistoryVerdict(history: LedgerHistory): string {
+  const { node, status } = history;
+  const gaps = listGaps(history);
+  if (status === 'unknown') return `It is not known whether the backups of ${node} have its whole history.`;
+  if (status === 'gaps')
+    return `The history of ${node} has ${formatCount(gaps.filter(({ counts }) => counts).length, 'gap')}.`;
+  if (gaps.length === 0) return `The backups of ${node} have its whole history.`;
+  const isAtStart = history.components.every(({ stretches }) => stretches.flatMap((each) => each.gaps).length <= 1);
+  return `The history of ${node} has no gap ${isAtStart || history.period === null ? 'since its oldest backup' : 'in the period that is kept'}.`;
+}
+
+export function formatLedgerHistory(history: LedgerHistory, render: RenderAdvice): string[] {
+  const { period, notAssessed, isVerified, components } = history;
+  const kept = period === 'forever' ? 'for ever' : `for ${formatPeriod(period ?? 0)}`;
+  return [
+    formatHistoryVerdict(history),
+    ...components.flatMap((component) => [
+      component.component,
+      ...formatTable(component.stretches.flatMap((stretch) => listStretchRows(stretch, component))),
+      `  ${render(describePrunable(component))}`,
+    ]),
+    ...(notAssessed.length > 0 ? [`Not assessed: ${notAssessed.join(', ')}.`] : []),
+    period === null
+      ? render('Pruned transactions stay in backups only if the config has `retention.history`.')
+      : `Retention keeps the history ${kept}.`,
+    ...(isVerified ? [] : ['No signature was verified: give a key with --public-key.']),
+  ];
+}
+
+function listStretchRows({ boundary, ranges, gaps }: Stretch, component: Component): string[][] {
+  const rows = [
+    ...ranges.map(({ first, last, ...range }) => ({
+      after: range.after,
+      cells: ['  kept', `${formatRange(range, component)}, in ${first === last ? first : `${first} to ${last}`}`],
+    })),
+    ...gaps.map(({ after, counts, text }) => ({ after, cells: [counts ? '  GAP' : '  gap', text] })),
+  ];
+  rows.sort((a, b) => Number(BigInt(a.after ?? 0) - BigInt(b.after ?? 0)));
+  return [...(boundary === null ? [] : [['  then', BOUNDARY_WORDS[boundary]]]), ...rows.map(({ cells }) => cells)];
+}
+
+function describePrunable({ unit, prunable, prunableOnceRead: unread }: Component): string {
+  const format = (position: string) =>
+    `up to ${unit === 'offset' ? 'offset ' : ''}${formatHistoryPosition(BigInt(position), unit)}`;
+  const later = unread && `${format(unread.upTo)} once \`ledgerhold verify ${unread.backup}\` has read that backup`;
+  const limits = [prunable && format(prunable.upTo), later].filter((each) => each !== null);
+  return limits.length === 0 ? 'Take a backup before you prune it.' : `It may be pruned ${limits.join(', and ')}.`;
+}
+
+/** The range of each backup. */
+export const formatBackupRanges = ({ components }: LedgerHistory): string[] =>
+  formatTable(
+    components.flatMap((component) =>
+      component.stretches
+        .flatMap(({ backups }) => backups)
+        .map(({ id, sealedAt, state, ...range }) => [
+          id,
+          sealedAt,
+          component.component,
+          range.after === null ? 'range not known' : formatRange(range, component),
+          state === 'good' ? '' : state,
+        ]),
+    ),
+  );
+
+export function formatFoundOffset(history: LedgerHistory, offset: string, render: RenderAdvice): string[] {
+  const { node, components, found = [] } = history;
+  if (found.length === 0)
+    return [`No good backup of ${node} is known to have offset ${offset}.`, ...formatLedgerHistory(history, render)];
+  const lines = found.map(({ component, stretch, backup }) => {
+    const cause = components.find((each) => each.component === component)?.stretches[stretch]?.boundary ?? null;
+    return `Offset ${offset} of ${component} is in ${backup}${cause === null ? '' : `, after ${BOUNDARY_WORDS[cause]}`}.`;
+  });
+  const isAmbiguous = new Set(found.map(({ component }) => component)).size < found.length;
+  return [
+    ...lines,
+    ...(isAmbiguous ? ['These backups may have different transactions at this offset.'] : []),
+    render('To read it, load the backup into a scratch database: docs/retention.md'),
+  ];
+}

@@ -1,0 +1,26 @@
+import { formatIsoMicroseconds } from '../sets/positions.ts';
+import type { HistoryUnit, Span } from './range.ts';
+import type { BoundaryCause } from './stretches.ts';
+
+/** An offset, or a sequencer's time to the second. */
+export const formatHistoryPosition = (position: bigint, unit: HistoryUnit): string =>
+  unit === 'offset' ? String(position) : (formatIsoMicroseconds(position)?.replace(/\.\d+/, '') ?? String(position));
+
+/** Such as `offsets 1 to 50`, or `events up to 2026-11-21T04:00:00Z`. A limit that is not known is left out. */
+export function formatSpan({ after, to }: { [Limit in keyof Span]: bigint | undefined }, unit: HistoryUnit): string {
+  const noun = unit === 'offset' ? 'offsets' : 'events';
+  const isOpen = after === undefined || (unit !== 'offset' && after === 0n);
+  const first = isOpen ? undefined : formatHistoryPosition(after + 1n, unit);
+  const last = to === undefined ? undefined : formatHistoryPosition(to, unit);
+  if (first === undefined) return last === undefined ? `all ${noun}` : `${noun} up to ${last}`;
+  return last === undefined ? `${noun} from ${first} on` : `${noun} ${first} to ${last}`;
+}
+
+export const BOUNDARY_WORDS: Readonly<Record<BoundaryCause, string>> = {
+  recovery: 'a recovery',
+  identity: 'a change of identity',
+  migration: 'a migration',
+  rollback: 'a rollback',
+  database: 'a replacement of the database',
+  synchronizer: 'a change of synchronizer',
+};

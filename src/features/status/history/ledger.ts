@@ -1,0 +1,154 @@
+import * as z from 'zod';
+import { type AssessedStretch, type AssessedTimeline, assessHistory } from '../../../core/history/gaps.ts';
+import { getHistoryUnit } from '../../../core/history/range.ts';
+import { type HistoryFacts, isProvenAndGood, type Link } from '../../../core/history/stretches.ts';
+import { formatSetId } from '../../../core/names.ts';
+import type { VaultContext } from '../../shared/context.ts';
+import { readNodeHistoryFacts } from '../../shared/history.ts';
+import type { Json } from '../../shared/json.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+
+/** A decimal string, because it can exceed 2^53. A range has the positions above `after`, up to and including `to`. */
+const Position = z.string();
+
+const StretchJson = z.object({
+  /** What separates it from the stretch before, whose positions may mean other transactions. Null for the first. */
+  boundary: z.enum(['recovery', 'identity', 'migration', 'rollback', 'database', 'synchronizer']).nullable(),
+  /** What its good backups have together, with the first and the last of those backups. */
+  ranges: z.array(z.object({ after: Position, to: Position, first: z.string(), last: z.string() })),
+  gaps: z.array(
+    z.object({
+      cause: z.enum(['start', 'pruned', 'damaged', 'unproven']),
+      after: Position.nullable(),
+      to: Position.nullable(),
+      /** False for a gap from before the first backup, or before the period of `retention.history`. */
+      counts: z.boolean(),
+      text: z.string(),
+    }),
+  ),
+  /** Oldest first. `after` is null if the backup proves no range. */
+  backups: z.array(
+    z.object({
+      id: z.string(),
+      sealedAt: z.string(),
+      state: z.enum(['good', 'doubtful', 'damaged']),
+      after: Position.nullable(),
+      to: Position.nullable(),
+    }),
+  ),
+});
+
+const PrunableJson = z.object({ upTo: Position, backup: z.string() }).nullable();
+
+export const LedgerHistoryJson = z.object({
+  vault: z.string(),
+  node: z.string(),
+  /** `retention.history` in seconds. Null if the config has none, or there is no config. */
+  period: z.union([z.number(), z.literal('forever')]).nullable(),
+  /** False without a public key: the signatures were then compared only with the vault's own keys. */
+  isVerified: z.boolean(),
+  /** `unknown`: a backup that could close a gap does not state its range. */
+  status: z.enum(['connected', 'gaps', 'unknown']),
+  components: z.array(
+    z.object({
+      component: z.string(),
+      /** `microseconds`: UTC since 1970. */
+      unit: z.enum(['offset', 'microseconds']),
+      stretches: z.array(StretchJson),
+      /** Up to where the node may prune, because a good backup that was read back ends there. */
+      prunable: PrunableJson,
+      /** The same for a newer backup that was not read back yet. */
+      prunableOnceRead: PrunableJson,
+    }),
+  ),
+  /** The node's other components. */
+  notAssessed: z.array(z.string()),
+  /** With `--offset`: the newest good backup that has it, in each stretch of each participant. */
+  found: z.array(z.object({ component: z.string(), stretch: z.int(), backup: z.string() })).optional(),
+});
+export type LedgerHistory = Json<typeof LedgerHistoryJson>;
+
+export interface LedgerHistoryRequest {
+  readonly node: string;
+  readonly offset?: string | undefined;
+}
+
+/** Says which transactions the backups of a Canton or Splice node have. Undefined for any other node. */
+export async function readLedgerHistory(
+  ctx: VaultContext,
+  { node, offset }: LedgerHistoryRequest,
+): Promise<LedgerHistory | undefined> {
+  if (offset !== undefined && !/^[1-9]\d{0,18}$/.test(offset))
+    throw new UsageError(`--offset ${offset} is not an offset`, 'Write a whole number from 1 on, in decimal.');
+  const facts = await readNodeHistoryFacts(ctx, node);
+  if (facts === undefined) return undefined;
+  const timelines = assessHistory(facts);
+  if (offset !== undefined && !timelines.some(({ unit }) => unit === 'offset'))
+    throw new UsageError(`${node} has no participant, so it has no offsets`, 'Leave out --offset.');
+  const gaps = timelines.flatMap(({ stretches }) => stretches.flatMap((each) => each.gaps));
+  const counted = gaps.filter(({ counts }) => counts);
+  const hasGap = counted.some(({ cause }) => cause !== 'unproven');
+  const parts = facts.backups.at(-1)?.manifest.components ?? [];
+  return {
+    vault: (await ctx.openVault()).url,
+    node,
+    period: facts.period ?? null,
+    isVerified: (await ctx.readTrustedKeys()).length > 0,
+    status: hasGap ? 'gaps' : counted.length > 0 || timelines.length === 0 ? 'unknown' : 'connected',
+    components: timelines.map((timeline) => ({
+      component: timeline.component,
+      unit: timeline.unit,
+      stretches: timeline.stretches.map(toStretchJson),
+      ...findPrunable(timeline, facts),
+    })),
+    notAssessed: parts.flatMap(({ component, role }) => (getHistoryUnit(role) ? [] : component)),
+    ...(offset !== undefined && { found: timelines.flatMap((each) => findOffset(each, BigInt(offset))) }),
+  };
+}
+
+const getId = (link: Link | undefined): string => (link ? formatSetId(link.backup.manifest.node, link.seq) : '');
+
+function toStretchJson({ boundary, links, spans, gaps }: AssessedStretch): Json<typeof StretchJson> {
+  const good = links.filter(isProvenAndGood);
+  return {
+    boundary: boundary?.cause ?? null,
+    ranges: spans.map(({ after, to }) => {
+      const inside = good.filter(({ span }) => span.after >= after && span.to <= to);
+      return { after: String(after), to: String(to), first: getId(inside[0]), last: getId(inside.at(-1)) };
+    }),
+    gaps: gaps.map(({ cause, after, to, counts, text }) => ({
+      cause,
+      after: after?.toString() ?? null,
+      to: to?.toString() ?? null,
+      counts,
+      text,
+    })),
+    backups: links.map((link) => ({
+      id: getId(link),
+      sealedAt: link.backup.manifest.sealedAt,
+      state: link.backup.state,
+      after: link.span?.after.toString() ?? null,
+      to: link.end?.toString() ?? null,
+    })),
+  };
+}
+
+/** After a recovery, the node's positions mean other transactions than in the backups before it. */
+function findPrunable({ component, stretches }: AssessedTimeline, { recoveries }: HistoryFacts) {
+  const links = stretches.at(-1)?.links ?? [];
+  const newestMs = links.at(-1)?.timeMs ?? 0;
+  const isRecovered = recoveries.some((each) => (each.component ?? component) === component && each.at > newestMs);
+  const good = isRecovered ? [] : links.filter(isProvenAndGood);
+  const read = good.findLast(({ backup }) => backup.isRead(component));
+  const toJson = (link: typeof read) => (link ? { upTo: String(link.span.to), backup: getId(link) } : null);
+  const newest = good.at(-1);
+  return { prunable: toJson(read), prunableOnceRead: toJson(newest?.span.to === read?.span.to ? undefined : newest) };
+}
+
+function findOffset({ component, unit, stretches }: AssessedTimeline, offset: bigint) {
+  if (unit !== 'offset') return [];
+  return stretches.flatMap(({ links }, stretch) => {
+    const link = links.filter(isProvenAndGood).findLast(({ span }) => span.after < offset && offset <= span.to);
+    return link ? { component, stretch, backup: getId(link) } : [];
+  });
+}

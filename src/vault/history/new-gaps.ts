@@ -1,0 +1,42 @@
+import * as z from 'zod';
+import { toCanonicalBytes } from '../../core/canonical.ts';
+import { listHistoryGaps } from '../../core/history/gaps.ts';
+import type { HistoryFacts } from '../../core/history/stretches.ts';
+import { Instant, toInstant } from '../../core/names.ts';
+import type { Vault } from '../../core/vault.ts';
+import { readIfIntact } from '../documents.ts';
+import { getTombstonesPrefix } from '../layout.ts';
+
+/** Says when retention first saw a gap in a node's history. It is not signed, because it only causes a notification. */
+const SeenGap = z.strictObject({ format: z.literal('ledgerhold/history-gap/1'), at: Instant, text: z.string() });
+
+/** Below `tombstones/`, where retention may write, and where every release copies and verifies only numbered keys. */
+const getSeenGapsPrefix = (node: string): string => `${getTombstonesPrefix(node)}history/`;
+
+/** Long enough for every scheduler to notify, and shorter than the time after which a receiver gets an alarm again. */
+export const NEW_GAP_HOURS = 3;
+
+/** Records each gap that breaks `retention.history`, unless it is on record. */
+export async function recordNewGaps(vault: Vault, node: string, facts: HistoryFacts, now: Date): Promise<void> {
+  const gaps = listHistoryGaps(facts);
+  if (gaps.length === 0) return;
+  const prefix = getSeenGapsPrefix(node);
+  const seen = new Set(await Array.fromAsync(vault.list(prefix), ({ key }) => key));
+  for (const { component, after, to, text } of gaps) {
+    // A gap at the end of the history grows with each backup, so its start names it.
+    const key = `${prefix}${component}-${after === undefined ? `to-${to}` : `after-${after}`}.json`;
+    const gap = SeenGap.parse({ format: 'ledgerhold/history-gap/1', at: toInstant(now), text });
+    if (!seen.has(key)) await vault.putOnce(key, toCanonicalBytes(gap));
+  }
+}
+
+/** Describes the gaps that were first seen in the last `NEW_GAP_HOURS`. */
+export async function readNewGaps(vault: Vault, node: string, now: Date): Promise<string[]> {
+  const isNew = (at: Date) => Math.abs(now.getTime() - at.getTime()) < NEW_GAP_HOURS * 3_600_000;
+  const texts: string[] = [];
+  for await (const { key, modifiedAt } of vault.list(getSeenGapsPrefix(node))) {
+    const gap = isNew(modifiedAt) ? (await readIfIntact(vault, key, SeenGap))?.value : undefined;
+    if (gap !== undefined && isNew(new Date(gap.at))) texts.push(gap.text);
+  }
+  return texts;
+}

@@ -1,0 +1,99 @@
+import { chooseHistoryCover, type HistoryCover } from '../../core/history/cover.ts';
+import type { HistoryBackup, HistoryFacts } from '../../core/history/stretches.ts';
+import { listData } from '../../core/kinds/kinds.ts';
+import { toInstant } from '../../core/names.ts';
+import { listRecordedFaults } from '../../core/restore/faults.ts';
+import type { RestoreEntry } from '../../core/restore/restore-log.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import type { PruningWindows } from '../../core/sets/pruning-windows.ts';
+import type { KeptSet, RetainableSet, RetentionGuards, Stretch } from '../../core/sets/retention.ts';
+import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
+import type { Vault } from '../../core/vault.ts';
+import { readRestoreLog } from '../sets/backup-guard.ts';
+import { listRecoveries, type ReadRecord, toHistoryBackup } from './backups.ts';
+
+/** The ledger's history, as one pass of retention sees it. */
+export interface RetainedHistory {
+  readonly facts: HistoryFacts;
+  /** Absent unless the policy has `history`. */
+  readonly cover?: HistoryCover;
+  /** Set in the first vault, if the policy has `history`. In a second vault, ranges only add backups. */
+  readonly recordsGaps?: true;
+}
+
+interface HistoryRequest extends ReadRecord {
+  readonly node: string;
+  readonly keep: RetentionPolicy;
+  readonly pruningWindows?: PruningWindows | undefined;
+  readonly readLog: () => Promise<readonly RestoreEntry[]>;
+}
+
+/** Chooses the backups that `retention.history` keeps. */
+export async function planHistory(
+  request: HistoryRequest,
+  stored: readonly (readonly [Manifest, HistoryBackup['state']])[],
+): Promise<RetainedHistory> {
+  const { node, keep, pruningWindows, readLog, role } = request;
+  const backups = stored.map(([manifest, state]) => toHistoryBackup(manifest, state, request));
+  if (keep.history === undefined) return { facts: { backups, recoveries: [], pruningWindows } };
+  const facts = { backups, recoveries: listRecoveries(node, await readLog()), period: keep.history, pruningWindows };
+  return { facts, cover: chooseHistoryCover(facts), ...(role === 'first' && { recordsGaps: true }) };
+}
+
+/** Adds the history's backups to those that retention must keep. */
+export function withHistory(guards: RetentionGuards, { facts, cover, recordsGaps }: RetainedHistory): RetentionGuards {
+  if (cover === undefined) return guards;
+  const added = [...cover.kept].flatMap(([seq, reasons]) => reasons.map((reason) => [seq, reason] as const));
+  const provenStretches = recordsGaps ? listProvenStretches(facts.backups, cover) : [];
+  return { ...guards, added: [...(guards.added ?? []), ...added], provenStretches };
+}
+
+/** From each backup to the history's next one, unless the range of one between them is not known. */
+function listProvenStretches(backups: readonly HistoryBackup[], { kept, proven }: HistoryCover): Stretch[] {
+  const stretches: Stretch[] = [];
+  let to: number | undefined;
+  for (const { manifest, state } of backups.toSorted((a, b) => b.manifest.seq - a.manifest.seq)) {
+    const { seq } = manifest;
+    if (!proven.has(seq)) to = undefined;
+    if (to !== undefined) stretches.push({ from: seq, to });
+    if (proven.has(seq) && kept.has(seq) && state !== 'damaged') to = seq;
+  }
+  return stretches;
+}
+
+/** Keeps a backup that would expire before those that replace it were read back. */
+export function keepIfWaiting<S extends RetainableSet>({ cover }: RetainedHistory, decided: KeptSet<S>): KeptSet<S> {
+  const reason = decided.keep ? undefined : cover?.waiting.get(decided.set.seq);
+  return reason === undefined ? decided : { ...decided, keep: true, reasons: [reason] };
+}
+
+interface CopiesRequest extends Pick<HistoryRequest, 'node' | 'keep' | 'pruningWindows' | 'evidence'> {
+  readonly vault: Vault;
+}
+
+/** A backup in the second account. The first account has written its manifest. */
+interface CopiedBackup {
+  readonly manifest: Manifest | undefined;
+  readonly isWhole: boolean;
+  readonly parts: readonly { readonly copiedAt: Date }[];
+}
+
+/**
+ * The numbers of the backups that `history` keeps in the second account, which cannot read their data. Whoever takes
+ * over the first account can forge dates, so a backup also stays if it would by the time at which it arrived.
+ */
+export async function listCopiesForHistory(request: CopiesRequest, copies: readonly CopiedBackup[]): Promise<number[]> {
+  const { vault, node, keep, pruningWindows, evidence } = request;
+  if (keep.history === undefined) return [];
+  const choose = (recoveries: HistoryFacts['recoveries'], isByArrival: boolean) => {
+    const backups = copies.flatMap(({ manifest, isWhole, parts: [part] }): HistoryBackup[] => {
+      if (manifest === undefined || part === undefined || listData(manifest, 'aws').length > 0) return [];
+      const hasFailed = listRecordedFaults(evidence, { seq: manifest.seq }).length > 0;
+      const state = isWhole ? (hasFailed ? 'doubtful' : 'good') : 'damaged';
+      const sealedAt = isByArrival ? toInstant(part.copiedAt) : manifest.sealedAt;
+      return [{ manifest: { ...manifest, sealedAt }, state, isRead: () => true }];
+    });
+    return [...chooseHistoryCover({ backups, recoveries, period: keep.history, pruningWindows }).kept.keys()];
+  };
+  return [...choose(listRecoveries(node, await readRestoreLog(vault, node)), false), ...choose([], true)];
+}

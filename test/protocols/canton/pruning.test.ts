@@ -1,0 +1,57 @@
+import { createReadStream } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { narrowRangeNotes } from '../../../src/core/history/range.ts';
+import type { Facts } from '../../../src/core/sets/facts.ts';
+import { summarizeDump } from '../../../src/io/postgres/dumps/reader.ts';
+import { buildPruningNotes, isPruning, queryPruningNotes } from '../../../src/protocols/canton/pruning.ts';
+import { buildAppFacts, buildLedgerFacts, buildRows, loadRecordedFacts } from '../../support/sets/canton-facts.ts';
+
+const BOUND = 'lapi_parameters.participant_pruned_up_to_inclusive';
+const pruned = (offset: string | null): Facts => ({
+  [BOUND]: buildRows({ participant_pruned_up_to_inclusive: offset }),
+});
+const started = (offset: string): Facts => ({ par_pruning_operation: buildRows({ started_up_to_inclusive: offset }) });
+const UNREADABLE = [{ schema: 'public', status: 'no-such-column', column: 'any' }] as const;
+
+test.each<[string, Facts, string]>([
+  ['has never pruned', pruned(null), 'never'],
+  ['has pruned', { ...pruned('40'), ...started('40') }, '40'],
+  ['is pruning', { ...pruned('40'), ...started('70') }, '70'],
+  ['has begun its first pruning', { ...pruned(null), ...started('9') }, '9'],
+  ['has a bound that cannot be read', { [BOUND]: UNREADABLE }, 'unknown'],
+  ['has an operation that cannot be read', { ...pruned('40'), par_pruning_operation: UNREADABLE }, 'unknown'],
+])('the range of a participant that %s', (_, more, prunedUpTo) => {
+  const facts = buildLedgerFacts('100', more);
+  expect(buildPruningNotes(facts)).toEqual({ prunedUpTo, historyEnd: '100' });
+  expect(isPruning(facts)).toBe(/\d/.test(prunedUpTo));
+});
+
+test('a sequencer’s range has its synchronizer, and a mediator and an app have none', () => {
+  const { sequencer, mediator } = loadRecordedFacts('a');
+  expect(buildPruningNotes({ ...sequencer, sequencer_lower_bound: buildRows({ ts: '5' }) })).toEqual({
+    prunedUpTo: '5',
+    historyEnd: expect.stringMatching(/^\d{16}$/),
+    historyScope: expect.stringContaining('::'),
+  });
+  expect([mediator, buildAppFacts(['0', null])].map(buildPruningNotes)).toEqual([{}, {}]);
+});
+
+test('a physical backup claims only what the server had both before and after it', () => {
+  const before = { prunedUpTo: 'never', historyEnd: '100' };
+  expect(narrowRangeNotes(before, { prunedUpTo: '30', historyEnd: '120' })).toEqual({ ...before, prunedUpTo: '30' });
+  expect(narrowRangeNotes(before, {})).toEqual({ ...before, prunedUpTo: 'unknown' });
+});
+
+const fixtures = process.env['LEDGERHOLD_FIXTURES'];
+
+(fixtures === undefined ? test.skip : test).each(['participant', 'sequencer'])(
+  'the recorded dump of a real %s says that it has never pruned (needs LEDGERHOLD_FIXTURES)',
+  async (role) => {
+    const file = join(fixtures ?? '', 'canton', `a-${role}.dump`);
+    const notes = await queryPruningNotes(
+      async (queries) => (await summarizeDump('pg_dump-custom', createReadStream(file), queries)).facts,
+    );
+    expect(notes).toMatchObject({ prunedUpTo: 'never', historyEnd: expect.stringMatching(/^\d+$/) });
+  },
+);

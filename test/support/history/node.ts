@@ -1,0 +1,94 @@
+import type { Result } from '../../../src/core/evidence/record.ts';
+import { ComponentName, formatSetId, NodeName, toInstant } from '../../../src/core/names.ts';
+import type { Reason } from '../../../src/core/sets/manifest.ts';
+import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
+import type { Vault, VaultJanitor } from '../../../src/core/vault.ts';
+import { planRetentionWithReads } from '../../../src/features/serve/history.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { recordResults } from '../../../src/vault/evidence.ts';
+import { readHistoryFacts } from '../../../src/vault/history/read.ts';
+import { appendRestoreEntry } from '../../../src/vault/restores.ts';
+import { applyRetention, type RetentionRequest } from '../../../src/vault/sets/retain.ts';
+import { toRetentionResults } from '../../../src/vault/sets/retention-results.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
+import { NETWORK } from '../growth/long-histories.ts';
+import { buildReading, buildToyRun, createToySteps, type Keys } from '../sets/toy-sets.ts';
+
+export const DAY_MS = 86_400_000;
+
+/** What a participant's database says. A `bound` of 0 is "never pruned". */
+export interface LedgerState {
+  readonly bound: number | 'unknown';
+  readonly end: number;
+  readonly notes?: Readonly<Record<string, string>>;
+  readonly reason?: Reason;
+}
+
+/** The participant `bank`, whose backups and retention are the real steps over captures of a few bytes. */
+export function createPruningNode(vault: Vault, janitor: VaultJanitor, keys: Keys, start = Date.UTC(2026, 0, 1)) {
+  const node = NodeName.parse('bank');
+  const time = { ms: start };
+  const clock = { now: () => new Date(time.ms) };
+  const publicKeys = [keys.publicKey];
+  const { signer } = keys;
+  const readTrust = () => resolveTrustedKeys(vault, publicKeys);
+  const record = async (results: readonly Result[]) =>
+    recordResults({ vault, network: NETWORK, trust: await readTrust(), signer, clock, by: 'test' }, node, results);
+  const getDumpKey = (seq: number) => `sets/bank/runs/run-${seq}/1/participant.bin`;
+  let seq = 0;
+  return {
+    time,
+    record,
+    getDumpKey,
+    /** Resolves to the backup's number. */
+    async backUp({ bound, end, notes, reason = 'manual' }: LedgerState): Promise<number> {
+      seq += 1;
+      const components = [{ component: ComponentName.parse('participant'), role: 'participant' }];
+      const run = buildToyRun(`run-${seq}`, { node, protocol: 'canton', components, reason });
+      const readings = { participant: buildReading('participant', 'ledger-end', end) };
+      const steps = createToySteps({ vault, keys, protocol: getProtocol('canton'), now: clock.now }, run, readings);
+      const { finish } = steps.ports.captures;
+      const range = { prunedUpTo: bound === 0 ? 'never' : String(bound), historyEnd: String(end) };
+      Object.assign(steps.ports.captures, {
+        finish: async (handle: string) => ({ ...(await finish(handle)), notes: { ...range, ...notes } }),
+      });
+      await steps.claim();
+      await steps.capture();
+      await steps.seal();
+      return seq;
+    },
+    /** Records the restore of a backup, or its undo. */
+    recover: (act: 'restored' | 'undone', from: number) =>
+      appendRestoreEntry(vault, signer, {
+        network: NETWORK,
+        node,
+        act,
+        set: formatSetId(node, from),
+        plan: sha256(Buffer.from(String(from))),
+        at: toInstant(clock.now()),
+        user: 'ann',
+        by: 'ann',
+        databases: [{ component: 'participant', database: 'participant', keptAs: null }],
+      }),
+    /** One pass of retention. By default it reads as `prune` does; with `maxReadBytes`, as `serve` does. */
+    async prune(keep: RetentionPolicy, more: Partial<RetentionRequest> = {}, maxReadBytes = Infinity) {
+      const ctx = { signal: AbortSignal.any([]), report: () => {} };
+      const request = { vault, network: NETWORK, node, keep, timeZone: 'UTC', publicKeys, now: clock.now() };
+      const { plan, fileResults } = await planRetentionWithReads(ctx, maxReadBytes, {
+        ...request,
+        maxGapHours: () => 720,
+        ...more,
+      });
+      await record(fileResults);
+      await applyRetention(plan, { vault, janitor, signer, clock });
+      await record(toRetentionResults(plan));
+      return { plan, kept: plan.sets.flatMap(({ set, keep: isKept }) => (isKept ? set.seq : [])).toReversed() };
+    },
+    async readFacts(period?: RetentionPolicy['history']) {
+      const facts = await readHistoryFacts({ vault, trust: await readTrust(), now: clock.now(), period }, node);
+      if (facts === undefined) throw new Error('there is no backup');
+      return facts;
+    },
+  };
+}

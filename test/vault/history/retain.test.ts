@@ -1,0 +1,174 @@
+import { expect, test } from '@jest/globals';
+import { listProtectedBackups } from '../../../lambdas/prune-copies/protected-backups.ts';
+import { listHistoryGaps } from '../../../src/core/history/gaps.ts';
+import { createCalendar } from '../../../src/core/time/calendar.ts';
+import { describeHistoryOfPlan } from '../../../src/features/serve/history.ts';
+import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
+import { readNewGaps } from '../../../src/vault/history/new-gaps.ts';
+import { planRetention } from '../../../src/vault/sets/retain.ts';
+import { CountingVault } from '../../fakes/counting-vault.ts';
+import { NETWORK } from '../../support/growth/long-histories.ts';
+import { createPruningNode, DAY_MS, type LedgerState } from '../../support/history/node.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
+
+const keys = generateKeys();
+const FOREVER = { keepLast: 1, history: 'forever' } as const;
+
+type Range = readonly [bound: LedgerState['bound'], end: number, more?: Partial<LedgerState>];
+
+/** Each backup has 30 offsets, and the next one begins 10 later. */
+const STEADY = Array.from({ length: 10 }, (_, n): Range => [Math.max(0, 10 * n - 20), 10 * n + 10]);
+
+async function backUpDaily(ranges: readonly Range[]) {
+  const vault = new CountingVault();
+  const node = createPruningNode(vault, vault, keys, vault.modifiedAt.getTime() - ranges.length * DAY_MS);
+  const add = async (more: readonly Range[]) => {
+    for (const [bound, end, rest] of more) {
+      node.time.ms += DAY_MS;
+      await node.backUp({ bound, end, ...rest });
+    }
+  };
+  await add(ranges);
+  const rot = (seq: number) => {
+    const key = node.getDumpKey(seq);
+    vault.overwrite(key, vault.objects.get(key)?.toReversed() ?? new Uint8Array());
+  };
+  const listGaps = async () => listHistoryGaps(await node.readFacts('forever')).map(({ text }) => text);
+  return { ...node, vault, add, rot, listGaps };
+}
+
+test('history keeps the fewest backups whose ranges connect, and says why', async () => {
+  const node = await backUpDaily(STEADY);
+  const { kept, plan } = await node.prune(FOREVER);
+  expect(kept).toEqual([3, 6, 9, 10]);
+  expect(plan.sets.find(({ set }) => set.seq === 6)?.reasons).toEqual(['history: offsets 31 to 60 of participant']);
+  expect(await node.listGaps()).toEqual([]);
+});
+
+test('a node that has never pruned needs no backup for its history', async () => {
+  const node = await backUpDaily([10, 20, 30].map((end) => [0, end]));
+  expect((await node.prune(FOREVER)).kept).toEqual([3]);
+});
+
+test('without history, the plan says which pruned offsets will be in no backup', async () => {
+  const { plan } = await (await backUpDaily(STEADY)).prune({ keepLast: 2 });
+  expect(describeHistoryOfPlan(plan)).toEqual([expect.stringMatching(/^offsets 1 to 60 of participant were pruned/)]);
+  const unpruned = await (await backUpDaily([10, 20].map((end) => [0, end]))).prune({ keepLast: 1 });
+  expect(describeHistoryOfPlan(unpruned.plan)).toEqual([]);
+});
+
+test('nothing is deleted in favour of a backup that was not read back', async () => {
+  const node = await backUpDaily(STEADY);
+  const { kept, plan } = await node.prune(FOREVER, {}, 0);
+  expect(kept).toHaveLength(10);
+  expect(plan.sets.at(-1)?.reasons).toEqual(['history: until the read-back of bank/3']);
+  await node.record([3, 6, 9].map((seq) => ({ kind: 'read', seq, files: [] })));
+  expect((await node.prune(FOREVER, {}, 0)).kept).toEqual([3, 6, 9, 10]);
+});
+
+test('a backup that has rotted since its last read connects nothing, and its neighbours take its place', async () => {
+  const node = await backUpDaily(STEADY);
+  await node.record([3, 6, 9].map((seq) => ({ kind: 'read', seq, files: [] })));
+  node.rot(6);
+  expect((await node.prune(FOREVER)).kept).toEqual([3, 5, 6, 8, 10]);
+  expect(await node.listGaps()).toEqual([]);
+});
+
+test('a backup that has failed a restore test stays while it alone has some offsets', async () => {
+  const node = await backUpDaily(STEADY);
+  await node.prune(FOREVER);
+  await node.record([{ kind: 'restore', seq: 6, failure: 'it did not load' }]);
+  expect((await node.prune(FOREVER)).kept).toContain(6);
+  expect(await node.listGaps()).toEqual([expect.stringMatching(/^offsets 31 to 60 .* failed a test: bank\/6$/)]);
+});
+
+test('a bound that is missing, or below an earlier one, displaces no backup in any later pass', async () => {
+  const node = await backUpDaily([...STEADY, ['unknown', 110], [0, 120], [80, 130]]);
+  for (const pass of [1, 2]) expect([pass, (await node.prune(FOREVER)).kept]).toEqual([pass, [3, 6, 9, 10, 12, 13]]);
+});
+
+test.each([
+  [{ bank: 72 }, [1, 4, 7, 8]],
+  [{}, [1, 2, 3, 4, 5, 6, 7, 8]],
+])('where no bound is known, pruning windows of %j keep %j', async (pruningWindows, kept) => {
+  const node = await backUpDaily(STEADY.slice(0, 8).map(([, end]) => ['unknown', end]));
+  expect((await node.prune(FOREVER, { pruningWindows })).kept).toEqual(kept);
+  expect(await node.listGaps()).toEqual([expect.stringContaining('may be in no backup')]);
+});
+
+test.each<[string, Range, Record<string, string>?]>([
+  ['rollback', [0, 15]],
+  ['identity', [0, 35, { notes: { identity: 'new' }, reason: 'config-change' }], { identity: 'old' }],
+  ['migration', [0, 35, { notes: { migrationId: '1' } }], { migrationId: '0' }],
+  ['synchronizer', [0, 35, { notes: { synchronizers: 'a::35-0 a::35-1' } }], { synchronizers: 'a::35-0' }],
+  ['database', [0, 35, { notes: { resourceId: 'db-2' } }], { resourceId: 'db-1' }],
+])('offsets after a %s never replace those before it', async (cause, first, notes = {}) => {
+  const node = await backUpDaily([[0, 10, { notes }], [0, 30, { notes }], first]);
+  await node.add([40, 50].map((end) => [0, end, { notes: first[2]?.notes ?? {} }]));
+  const { plan } = await node.prune(FOREVER);
+  const reasons = plan.sets.find(({ set }) => set.seq === 2)?.reasons;
+  expect(reasons).toContainEqual(expect.stringMatching(new RegExp(`^history: from before a .*${cause}`)));
+  expect(reasons).toContain('history: offsets 1 to 30 of participant');
+});
+
+test('after a recovery, offsets that were pruned before the next backup are a gap, although older backups have their numbers', async () => {
+  const node = await backUpDaily(STEADY);
+  node.time.ms += 1000;
+  await node.recover('restored', 8);
+  await node.add([[90, 150]]);
+  expect((await node.prune(FOREVER)).kept).toEqual([3, 6, 8, 9, 10, 11]);
+  expect(await node.listGaps()).toEqual(['offsets 81 to 90 of participant were pruned, and are in no backup']);
+});
+
+test('the history ends with its period, which a clock that has jumped ahead does not shorten', async () => {
+  const node = await backUpDaily(STEADY);
+  const policy = { keepLast: 1, history: 5 * 86_400 };
+  expect((await node.prune(policy)).kept).toEqual([5, 8, 10]);
+  node.time.ms += 3650 * DAY_MS;
+  await node.add([[80, 110]]);
+  node.time.ms += 30 * DAY_MS;
+  expect((await node.prune(policy)).kept).toEqual([5, 8, 10, 11]);
+});
+
+test('a proven stretch replaces the gap rule after a pinned backup', async () => {
+  const ranges = STEADY.map(([bound, end], n): Range => [bound, end, n === 0 ? { reason: 'pre-upgrade' } : {}]);
+  const more = { pruningWindows: { bank: 24 } };
+  expect((await (await backUpDaily(ranges)).prune({ keepLast: 1 }, more)).kept).toHaveLength(10);
+  expect((await (await backUpDaily(ranges)).prune(FOREVER, more)).kept).toEqual([1, 3, 6, 9, 10]);
+});
+
+test('a new gap is recorded once, and a gap from before the first backup is not', async () => {
+  const node = await backUpDaily([
+    [5, 10],
+    [15, 20],
+  ]);
+  const readNew = () => readNewGaps(node.vault, 'bank', new Date(node.time.ms));
+  await node.prune({ keepLast: 5 });
+  expect(await readNew()).toEqual([]);
+  await node.prune(FOREVER);
+  expect(await readNew()).toEqual(['offsets 11 to 15 of participant were pruned, and are in no backup']);
+  await node.add([[18, 30]]);
+  await node.prune(FOREVER);
+  expect(await readNew()).toEqual([]);
+});
+
+test('planning with history makes no more requests than without', async () => {
+  const { vault, time } = await backUpDaily(STEADY);
+  const request = { vault, network: NETWORK, node: 'bank', timeZone: 'UTC', publicKeys: [keys.publicKey] };
+  const count = (keep: typeof FOREVER | { keepLast: 1 }) =>
+    vault.count(() => planRetention({ ...request, keep, now: new Date(time.ms) }));
+  const withHistory = await count(FOREVER);
+  expect(withHistory).toBeLessThanOrEqual(await count({ keepLast: 1 }));
+});
+
+test('in the second account, ranges add backups, whatever dates the first account has written', async () => {
+  const { vault, time } = await backUpDaily(STEADY);
+  const copies = await listCopiedFiles(vault, 'bank', new Date(-1));
+  const now = new Date(time.ms + DAY_MS);
+  const request = { vault, network: NETWORK, now, pruningWindows: undefined, calendar: createCalendar('UTC') };
+  const listKept = async (keep: { keepLast: 1; history?: number }) =>
+    [...(await listProtectedBackups(copies, { ...request, keep }))].map((id) => Number(id.slice(5)));
+  expect(await listKept({ keepLast: 1 })).not.toContain(3);
+  // By their own dates, only the last two are in the period. All have arrived today.
+  expect(await listKept({ keepLast: 1, history: 86_400 })).toEqual(expect.arrayContaining([3, 6, 9, 10]));
+});
