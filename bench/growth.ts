@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createS3ClientAndVaultOptions, openS3Vault } from '../src/aws/open.ts';
 import { createS3Janitor } from '../src/aws/s3/vault.ts';
+import type { RetentionPolicy } from '../src/core/sets/retention-policy.ts';
+import { listKeptSeqs } from '../src/vault/sets/kept.ts';
 import { startFakeEthereumNode } from '../test/fakes/chain/ethereum-node.ts';
 import { CountingVault } from '../test/fakes/counting-vault.ts';
 import { listTimesUpTo, recordReads, runRetention, writeToyBackups } from '../test/support/growth/long-histories.ts';
@@ -24,6 +26,7 @@ import {
 import { chooseSize } from './support/size.ts';
 
 const BACKUPS = chooseSize(10_000, 30);
+const SEVEN_YEARS_OF_BACKUPS = chooseSize(7 * 365 * 6, 40);
 const KEPT = chooseSize(100, 2);
 const CHAIN_RUNS = chooseSize(3000, 20);
 const NODES = chooseSize(30, 10);
@@ -62,6 +65,7 @@ export async function run(): Promise<BenchResult> {
       });
     };
     await measureYear();
+    await measureSevenYears(bench);
     const backups = await compare(`backups ever made, ${KEPT} kept`, BACKUPS, measureBackups);
     const runs = await compare('runs of a chain', CHAIN_RUNS, measureChain);
     await compare('nodes', NODES, measureNodes);
@@ -109,13 +113,49 @@ async function measureYear(): Promise<void> {
   }
 }
 
-async function buildNodes({ databasePort }: Bench, vault: CountingVault, count: number, backups: number) {
+/**
+ * Compares a policy for years with a `keepLast` that keeps as many backups. Rejects if its retention needs more requests,
+ * or if its idle check costs more than in a vault of a week.
+ */
+async function measureSevenYears(bench: Bench): Promise<void> {
+  const long = { within: 2 * 86_400, daily: 14, weekly: 8, monthly: 12, yearly: 7 };
+  const measure = async (name: string, written: CountingVault, nodes: object[], keep: RetentionPolicy) => {
+    const vault = written.copy();
+    await runRetention({ vault, keys, node: 'node-1' }, vault, keep, new Date());
+    const retention = { ...keep, ...(keep.within && { within: `${keep.within} s` }) };
+    const site = createSite(bench, name, vault, { nodes, retention });
+    const idle = await site.countIdleTick();
+    const life = { vault: openS3Vault(site.address), keys, node: 'node-1' };
+    const janitor = createS3Janitor(createS3ClientAndVaultOptions(site.address));
+    const pass = await site.count(() => runRetention(life, janitor, keep, new Date()));
+    const kept = (await listKeptSeqs(vault, 'node-1')).length;
+    console.log(`${name}: ${kept} kept; retention ${(pass / kept).toFixed(1)} requests for each; idle check ${idle}`);
+    return { kept, idle, perKept: pass / kept };
+  };
+  const week = new CountingVault();
+  const years = new CountingVault();
+  const { nodes } = await buildNodes(bench, week, 1, chooseSize(42, 36), {});
+  await buildNodes(bench, years, 1, SEVEN_YEARS_OF_BACKUPS, {});
+  const young = await measure('one-week', week, nodes, long);
+  const old = await measure('seven-years', years, nodes, long);
+  const released = await measure('seven-years-keep-last', years, nodes, { keepLast: old.kept });
+  if (old.perKept > released.perKept) throw new Error('a policy for years costs more requests for each kept backup');
+  if (old.idle > MAX_RATIO * young.idle) throw new Error('an idle check costs more after seven years');
+}
+
+async function buildNodes(
+  { databasePort }: Bench,
+  vault: CountingVault,
+  count: number,
+  backups: number,
+  keep: RetentionPolicy = { keepLast: KEPT },
+) {
   const names = Array.from({ length: count }, (_, n) => `node-${n + 1}`);
   const getAddress = (node: string, component: string) => `127.0.0.1:${databasePort}/${node}-${component}`;
   for (const node of names) {
     const getSource = (component: string) => getAddress(node, component);
     await writeToyBackups({ vault, keys, node }, listTimesUpTo(getLastSlot(4), backups, 4), { getSource });
-    await runRetention({ vault, keys, node }, vault, KEPT, new Date());
+    await runRetention({ vault, keys, node }, vault, keep, new Date());
     await recordReads({ vault, keys, node }, backups, (seq) => ({ seq }));
   }
   const describe = (node: string, role: string) => [

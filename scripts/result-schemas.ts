@@ -60,6 +60,7 @@ export {
 } from '../src/features/restore/run/json.ts';
 export { ResumedBackupsJson as ResumedBackupsResult } from '../src/features/restore/run/resume.ts';
 export { RecoveryWorkflowJson as RecoveryWorkflowResult } from '../src/features/restore/run/workflow/client.ts';
+export { HoldJson as HoldResult, HoldReleaseJson as HoldReleaseResult } from '../src/features/serve/hold.ts';
 export { ServeJson as ServeResult } from '../src/features/serve/json.ts';
 export { NotifyTestJson as NotifyTestResult } from '../src/features/serve/notifications/send-test.ts';
 export { PruneJson as PruneResult } from '../src/features/serve/prune.ts';

@@ -31,6 +31,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+          # The long run builds the previous release from the history.
+          fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # For scripts/install-conda-servers.sh.
       - uses: mamba-org/setup-micromamba@v2

@@ -3,13 +3,15 @@ import { getRecipients } from '../../src/core/evidence/recipients.ts';
 import { type Evidence, NO_EVIDENCE, type RestoreTest } from '../../src/core/evidence/record.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
 import { parseSetSeq } from '../../src/core/names.ts';
+import type { Journal } from '../../src/core/ports.ts';
 import { listFaults } from '../../src/core/restore/faults.ts';
 import { getIdentitiesState } from '../../src/core/sets/absent-identities.ts';
 import { isExtraBackup } from '../../src/core/sets/extra-backup.ts';
+import { RELEASE_DELAY_DAYS, RELEASE_RECEIVED } from '../../src/core/sets/hold.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { listIdentities } from '../../src/core/sets/node-identities.ts';
 import { findPruningWindowHours, type PruningWindows } from '../../src/core/sets/pruning-windows.ts';
-import { markSetsThatCloseGaps } from '../../src/core/sets/retention.ts';
+import { isPinningReason, markSetsThatCloseGaps } from '../../src/core/sets/retention.ts';
 import { getAnchoringRules, type PeriodNames, type RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
 import { formatBackup, type StoredCopy, selectExpiredCopies } from '../../src/core/snapshots/copy-retention.ts';
 import type { Vault } from '../../src/core/vault.ts';
@@ -21,7 +23,10 @@ import { listCopiesForHistory } from '../../src/vault/history/retain.ts';
 import { readManifest } from '../../src/vault/manifests.ts';
 import { readGivenUpIdentities } from '../../src/vault/rollbacks.ts';
 import { describeManifest } from '../../src/vault/sets/catalogue.ts';
-import { readActiveHolds } from '../../src/vault/sets/holds.ts';
+import { readHoldStatements } from '../../src/vault/sets/hold-statements.ts';
+import { isRestoreHold, readHolders, readPlainHolds } from '../../src/vault/sets/holds.ts';
+import { listReleasedSlots, listUserHolds } from '../../src/vault/sets/user-holds.ts';
+import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 
 type Copy = StoredCopy | CopiedFiles;
 
@@ -29,6 +34,7 @@ interface Request {
   readonly vault: Vault;
   readonly network: string;
   readonly now: Date;
+  readonly journal: Journal;
   readonly pruningWindows: PruningWindows | undefined;
   readonly keep: RetentionPolicy;
   readonly calendar: PeriodNames;
@@ -38,10 +44,8 @@ interface Request {
  * Lists the backups that stay whatever other copies have arrived: those that are pinned, on hold or unknown in this vault,
  * that the deletion gate refuses, or that the policy keeps among their node's usable backups. Rejects with `ForeignVault`.
  */
-export async function listProtectedBackups(
-  copies: readonly Copy[],
-  { vault, network, now, pruningWindows, keep, calendar }: Request,
-): Promise<ReadonlySet<string>> {
+export async function listProtectedBackups(copies: readonly Copy[], request: Request): Promise<ReadonlySet<string>> {
+  const { vault, network, now, pruningWindows, keep, calendar } = request;
   const store = { name: vault.url, network: (await readVaultFormat(vault))?.network, role: 'second' } as const;
   const found = new Set<string>();
   for (const [node, own] of Map.groupBy(copies, (copy) => copy.node)) {
@@ -53,7 +57,6 @@ export async function listProtectedBackups(
           seq,
           parts,
           manifest,
-          isPinned: manifest?.reason !== 'schedule' && manifest?.reason !== 'manual',
           isWhole: manifest !== undefined && hasAllParts(manifest, parts),
           isVerified: manifest?.verdict.status === 'proven',
           hasIdentities: manifest !== undefined && getIdentitiesState(manifest)?.state === 'held',
@@ -62,16 +65,19 @@ export async function listProtectedBackups(
       },
     );
     const evidence = await readOwnTests(vault, node);
-    const givenUp = await readGivenUpIdentities(
-      vault,
-      backups.flatMap(({ manifest }) => manifest ?? []),
-    );
+    const manifests = backups.flatMap(({ manifest }) => manifest ?? []);
+    const givenUp = await readGivenUpIdentities(vault, manifests);
     const identified = backups.map((each) => ({
       ...each,
       identities: each.manifest && listIdentities(each.manifest, givenUp),
     }));
     const refusals = listDeletionRefusals({ network, store, backups: identified, evidence });
-    const holds = await readActiveHolds(vault, node, now);
+    const plain = await readPlainHolds(vault, node, now);
+    const holds = await readHolders(vault, node, plain.filter(isRestoreHold));
+    const statements = await readEffectiveStatements(request, node, manifests);
+    const released = listReleasedSlots(statements);
+    const isPinned = (manifest: Manifest | undefined) =>
+      manifest === undefined || (isPinningReason(manifest.reason) && !released.has(manifest.slot));
     // Files that arrive without their snapshots, or backups of other nodes, must not age what can be restored.
     const usable = backups
       .filter(({ isWhole, isVerified }) => isWhole && isVerified)
@@ -87,7 +93,7 @@ export async function listProtectedBackups(
       });
     const withIdentities = usable.find(({ hasIdentities }) => hasIdentities);
     const kept = [
-      ...backups.filter(({ seq, isPinned }) => isPinned || holds.has(seq) || refusals.has(seq)),
+      ...backups.filter(({ seq, manifest }) => isPinned(manifest) || holds.has(seq) || refusals.has(seq)),
       ...(withIdentities === undefined ? [] : [withIdentities]),
       ...selectKept(getAnchoringRules(keep)),
     ];
@@ -99,11 +105,23 @@ export async function listProtectedBackups(
       (backup) => found.add(formatBackup(backup)),
     );
     // These anchor no gap.
-    for (const { seq } of selectKept(keep)) found.add(formatBackup({ node, seq }));
+    for (const { seq } of [...selectKept(keep), ...listUserHolds({ statements, plain }, manifests, now)])
+      found.add(formatBackup({ node, seq }));
     for (const seq of await listCopiesForHistory({ vault, node, keep, pruningWindows, evidence }, backups))
       found.add(formatBackup({ node, seq }));
   }
   return found;
+}
+
+/** All holds, and the releases that S3 received long enough ago. Logs those of the last day, which raises an alarm. */
+async function readEffectiveStatements({ vault, now, journal }: Request, node: string, manifests: readonly Manifest[]) {
+  const trust = await resolveTrustedKeys(vault, [...new Set(manifests.map(({ signer }) => signer))]);
+  const statements = await readHoldStatements(vault, node, trust);
+  const getAgeDays = (receivedAt: Date) => (now.getTime() - receivedAt.getTime()) / 86_400_000;
+  for (const { act, seq, by, reason, receivedAt } of statements)
+    if (act === 'release' && getAgeDays(receivedAt) < 1)
+      journal.note(RELEASE_RECEIVED, { backup: formatBackup({ node, seq }), by, reason });
+  return statements.filter(({ act, receivedAt }) => act === 'hold' || getAgeDays(receivedAt) >= RELEASE_DELAY_DAYS);
 }
 
 /** The newest result of this account's restore tests for each backup, oldest first. */

@@ -41,7 +41,7 @@ export async function run(
   const { keep, pruningWindows } = policy;
   const calendar = createCalendar(policy.timeZone);
   const expired = selectExpiredCopies(all, keep, calendar, now);
-  const spared = await listProtectedBackups(all, { vault, network, now, keep, calendar, pruningWindows });
+  const spared = await listProtectedBackups(all, { vault, network, now, journal, keep, calendar, pruningWindows });
   const count = { removed: 0, removedFiles: 0 };
   for (const [backup, parts] of Map.groupBy(expired, formatBackup)) {
     if (spared.has(backup)) continue;

@@ -195,6 +195,11 @@ export class Ledgerhold extends Construct implements IConnectable {
     return grantOperator(grantee, this.#storage, 'maintenance', this.#grants);
   }
 
+  /** Like `grantRead`, and allows placing and releasing holds. It may sign, so trust it like a signer. */
+  grantHold(grantee: IGrantable): Grant {
+    return grantOperator(grantee, this.#storage, 'hold', this.#grants);
+  }
+
   /**
    * Like `grantBackup`, and allows decrypting backups, signing records, and restoring and renaming the nodes' databases.
    * It also allows reading their secrets and those of `positions`, scaling their ECS services, starting and stopping

@@ -1,9 +1,14 @@
 import { Duration, Lazy } from 'aws-cdk-lib';
+import { TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch';
 import type { Role } from 'aws-cdk-lib/aws-iam';
+import { FilterPattern, MetricFilter } from 'aws-cdk-lib/aws-logs';
 import type { Construct } from 'constructs';
 import { type CopyRetention, pruneCopies } from '../../lambdas/prune-copies/contract.ts';
-import { getSnapshotCopyPattern } from '../../src/core/deployed-names.ts';
+import { NAMESPACE } from '../../src/core/alarms/gauges.ts';
+import { getAlarmName, getSnapshotCopyPattern } from '../../src/core/deployed-names.ts';
+import { RELEASE_DELAY_DAYS, RELEASE_RECEIVED } from '../../src/core/sets/hold.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
+import type { AlarmTopics } from '../alarms/topics.ts';
 import { addRolePermission, listRdsArns } from '../grants.ts';
 import { scheduleHourlyCall } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
@@ -49,6 +54,24 @@ export class PruneCopies extends StepLambda<typeof pruneCopies> {
       description: `Ledgerhold: retention in the second vault of ${network}`,
       because: 'The schedule starts the retention of copies.',
     });
+  }
+
+  /** Notifies the account's owner of a release, while there is time to keep the copies. */
+  notifyOfReleases(network: string, part: readonly string[], topics: AlarmTopics): void {
+    const filter = new MetricFilter(this, 'Releases', {
+      logGroup: this.lambda.logGroup,
+      filterPattern: FilterPattern.allTerms(RELEASE_RECEIVED),
+      metricNamespace: NAMESPACE,
+      metricName: getAlarmName(network, ...part, 'Releases'),
+    });
+    const alarm = filter.metric({ period: Duration.hours(1), statistic: 'Sum' }).createAlarm(this, 'ReleaseAlarm', {
+      alarmName: getAlarmName(network, ...part, 'HOLD_RELEASED'),
+      alarmDescription: `A backup's hold or pin was released, and its copy may expire in ${RELEASE_DELAY_DAYS} days. The log of this stack's retention names it after "${RELEASE_RECEIVED}". If nobody meant that, remove secondVault.retention and deploy this stack. See spec/retention.md#holds-and-releases`,
+      threshold: 1,
+      evaluationPeriods: 1,
+      treatMissingData: TreatMissingData.NOT_BREACHING,
+    });
+    alarm.addAlarmAction(topics.tell);
   }
 }
 

@@ -144,8 +144,9 @@ export class SecondVaultStack extends NetworkStack {
     const pruningWindows = compactPruningWindows(getPruningWindows(config.nodes));
     const hasStates = config.nodes.some((node) => isChainNode(node) && node.restore?.storeState) || undefined;
     const policy = { keep: secondVault.retention, timeZone, pruningWindows, hasStates };
-    const { lambda } = new PruneCopies(this, vault, policy);
-    new Alarms(this, 'Alarms', { network, topics, nodes: [], retain: lambda, part });
+    const retention = new PruneCopies(this, vault, policy);
+    retention.notifyOfReleases(network, part, topics);
+    new Alarms(this, 'Alarms', { network, topics, nodes: [], retain: retention.lambda, part });
   }
 }
 

@@ -26,6 +26,7 @@ import { listProbeArnPatterns } from '../sets/probe.ts';
 import type { Storage } from '../storage.ts';
 import type { EcsPermissions } from './ecs-deployment.ts';
 import { listMonitoringPermissions } from './monitoring.ts';
+import { listHoldObjects } from './hold-grant.ts';
 import {
   buildStackTagPatterns,
   estimateCharacters,
@@ -43,6 +44,7 @@ const LEVELS = {
   read: ['read'],
   backup: ['read', 'backup'],
   maintenance: ['read', 'maintenance'],
+  hold: ['read', 'hold'],
   restore: ['read', 'backup', 'restore'],
 } as const;
 type Level = keyof typeof LEVELS;
@@ -311,6 +313,11 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
     backup: [
       [['states:StartExecution'], [machines]],
       [['lambda:InvokeFunction'], listProbeArnPatterns(storage)],
+    ],
+    hold: [
+      [['kms:Sign'], [signingKey.keyArn]],
+      [['s3:PutObject', 's3:PutObjectRetention'], listHoldObjects(storage)],
+      [['kms:GenerateDataKey'], [bucketKey.keyArn], via('s3')],
     ],
     maintenance: [
       [['kms:Sign'], [signingKey.keyArn]],

@@ -73,6 +73,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
   ],
   'Maintain the vault': [
     entry('prune', 'remove the backups that retention does not keep', () => import('./commands/sets/prune.ts')),
+    entry('hold', 'protect a backup from retention, or release it', () => import('./commands/sets/hold.ts')),
     entry(
       'import',
       'import `pg_dump` files as a backup; for a chain, see `import-history`',

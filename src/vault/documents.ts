@@ -4,6 +4,7 @@ import { defineError, ignoreError } from '../core/errors.ts';
 import { tryParseJson } from '../core/json.ts';
 import type { Sha256 } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
+import { parseKnownFields } from '../core/unknown-fields.ts';
 import { ObjectTooLarge, type Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { getSignatureKey } from './layout.ts';
@@ -20,7 +21,7 @@ export interface Document<T> {
 export const NotADocument = defineError('NotADocument', 'violation');
 export type NotADocument = InstanceType<typeof NotADocument>;
 
-/** The document has a newer format than this version knows. */
+/** The document has a newer format, or requires a feature, that this version does not know. */
 export const UnknownFormat = defineError('UnknownFormat', 'unknown');
 export type UnknownFormat = InstanceType<typeof UnknownFormat>;
 
@@ -31,20 +32,56 @@ export async function readDocument<S extends z.ZodType>(
   schema: S,
 ): Promise<Document<z.infer<S>> | undefined> {
   const bytes = await vault.get(key);
-  return bytes === undefined
-    ? undefined
-    : { key, bytes, sha256: sha256(bytes), value: parseCanonicalDocument(key, bytes, schema) };
+  if (bytes === undefined) return undefined;
+  const document = { key, bytes, sha256: sha256(bytes) };
+  const json = parseJson(key, bytes);
+  const parsed = schema.safeParse(json);
+  if (parsed.success) return { ...document, value: requireValid(key, bytes, json, parsed) };
+  // A signature's name has the digest of its document. Whose signature it is, the caller verifies.
+  const isSealed = async () => (await vault.stat(getSignatureKey(key, document.sha256))) !== undefined;
+  const mayGrow = isSigned(schema) ? await isSealed() : isCited(schema);
+  return { ...document, value: parseNewerDocument(key, bytes, schema, mayGrow) };
 }
 
 /** Like `readDocument`, but also undefined if the document is damaged, too large or of a newer format. */
 export const readIfIntact = <S extends z.ZodType>(vault: Vault, key: string, schema: S) =>
   readDocument(vault, key, schema).catch(ignoreError(NotADocument, UnknownFormat, ObjectTooLarge));
 
-export function parseCanonicalDocument<S extends z.ZodType>(key: string, bytes: Uint8Array, schema: S): z.infer<S> {
+/** The kinds of documents that a signed one cites by digest. Their readers compare it. */
+const CITED_FORMAT =
+  /^ledgerhold\/(receipt-(start|end)|pieces|rds-snapshot|identities-absent|chain-(record|agreement))\//;
+
+const getShape = (schema: z.ZodType) =>
+  ('shape' in schema ? schema.shape : {}) as { readonly format?: { value?: unknown }; readonly signer?: unknown };
+const isSigned = (schema: z.ZodType): boolean => getShape(schema).signer !== undefined;
+const isCited = (schema: z.ZodType): boolean => CITED_FORMAT.test(String(getShape(schema).format?.value));
+
+/** For bytes whose signature or digest the caller verifies, if their kind has one. Throws like `readDocument`. */
+export const parseCanonicalDocument = <S extends z.ZodType>(key: string, bytes: Uint8Array, schema: S): z.infer<S> =>
+  parseNewerDocument(key, bytes, schema, isSigned(schema) || isCited(schema));
+
+/** With `mayGrow`, unknown fields are left out, unless the document `requires` a feature. */
+function parseNewerDocument<S extends z.ZodType>(key: string, bytes: Uint8Array, schema: S, mayGrow: boolean) {
   const json = parseJson(key, bytes);
-  const parsed = schema.safeParse(json);
+  // This release knows no feature that a document can require.
+  const features = mayGrow ? listRequiredFeatures(json) : [];
+  if (features.length > 0)
+    throw new UnknownFormat(
+      `${key} was written by a newer release, and requires ${features.join(', ')}`,
+      'Use a newer version of ledgerhold.',
+    );
+  const parsed = mayGrow ? parseKnownFields(schema, json) : schema.safeParse(json);
+  if (!parsed.success) assertNotOtherFormatVersion(key, json, schema);
+  return requireValid(key, bytes, json, parsed);
+}
+
+export function listRequiredFeatures(json: unknown): string[] {
+  const requires = typeof json === 'object' && json !== null && 'requires' in json ? json.requires : [];
+  return [requires].flat().map((feature) => JSON.stringify(feature));
+}
+
+function requireValid<T>(key: string, bytes: Uint8Array, json: unknown, parsed: z.ZodSafeParseResult<T>): T {
   if (!parsed.success) {
-    assertNotOtherFormatVersion(key, json, schema);
     const issue = parsed.error.issues[0];
     const where = issue === undefined ? '' : ` at ${issue.path.join('.') || 'its root'}: ${issue.message}`;
     throw new NotADocument(
@@ -68,8 +105,7 @@ function parseJson(key: string, bytes: Uint8Array): unknown {
 /** A known `ledgerhold/<kind>/` with another version number was written by a newer release, and is not damage. */
 function assertNotOtherFormatVersion(key: string, json: unknown, schema: z.ZodType): void {
   const format = typeof json === 'object' && json !== null && 'format' in json ? json.format : undefined;
-  const shape = 'shape' in schema ? (schema.shape as { format?: { value?: unknown } }) : {};
-  const ours = shape.format?.value;
+  const ours = getShape(schema).format?.value;
   if (typeof format !== 'string' || typeof ours !== 'string' || format === ours) return;
   const kind = ours.slice(0, ours.lastIndexOf('/') + 1);
   if (!format.startsWith(kind) || !/^\d+$/.test(format.slice(kind.length))) return;

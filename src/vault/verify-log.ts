@@ -1,10 +1,11 @@
 import type * as z from 'zod';
 import type { KnownLog } from '../core/checkpoint.ts';
+import { tryParseJson } from '../core/json.ts';
 import { createViolation, type Finding } from '../core/proof.ts';
 import { ChainDamaged, type Tombstone } from '../core/sets/manifest.ts';
 import { ObjectTooLarge, type Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
-import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
+import { type Document, listRequiredFeatures, NotADocument, readDocument, UnknownFormat } from './documents.ts';
 import type { EvidenceReader } from './evidence.ts';
 import { findAcceptedGap, toAcceptedGapNote } from './gaps.ts';
 import { getManifestKey, getManifestsPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from './layout.ts';
@@ -152,6 +153,8 @@ export async function verifyManifestOrigin<M extends LinkedManifestFields>(
   const { vault, node } = context;
   const key = log.getKey(node, seq);
   const { document: manifest, findings } = await readLogEntry(vault, key, log.schema, 'MANIFEST_MISSING', 'manifests');
+  if (findings.some(({ code }) => code === 'FORMAT_UNKNOWN'))
+    findings.push(...(await verifyNewerManifest(context, key)));
   if (manifest === undefined) return { manifest, findings };
   const { value } = manifest;
   if (
@@ -164,6 +167,14 @@ export async function verifyManifestOrigin<M extends LinkedManifestFields>(
   }
   findings.push(...(await verifyDocumentSignature(context, manifest, value.signer)));
   return { manifest, findings };
+}
+
+/** A forger must not turn damage into "written by a newer release". Another format version may be signed otherwise. */
+async function verifyNewerManifest(context: VerifyContext, key: string): Promise<Finding[]> {
+  const bytes = await context.vault.get(key);
+  const json = bytes && tryParseJson(bytes);
+  if (bytes === undefined || listRequiredFeatures(json).length === 0) return [];
+  return verifyDocumentSignature(context, { key, bytes }, String((json as { signer?: unknown }).signer));
 }
 
 /** Verifies that a manifest cites the one before it, and that no other has its slot. Call it oldest first. */

@@ -151,6 +151,10 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'splice data-snapshot': [['Store the state of the confirmed time', 'splice data-snapshot --at 2026-11-21T08:00:00Z']],
   'splice place-snapshot': [['Write the stored state to a file', `splice place-snapshot ${IDENTITY}`]],
   'splice remove-snapshot': [['Remove a stored state', 'splice remove-snapshot --at 2026-11-21T08:00:00Z']],
+  hold: [
+    ['Keep a backup until it is released', 'hold validator-1/41 --reason "case 2027-014"'],
+    ['Show what a release would let expire', 'hold --release validator-1/41 --dry-run'],
+  ],
   prune: [
     ['Show what would be removed', 'prune --dry-run'],
     ['Apply retention to one node', 'prune --node validator-1'],

@@ -41,6 +41,14 @@ export function countMaxSets(schedule: RetainedSchedule): number {
   return countSetsAfterDays(getReachSeconds(keep, everySeconds) / DAY + 1, schedule);
 }
 
+/** How many backups a pin adds each year, once it is older than all that the policy keeps. */
+export function countYearlyGrowthFromPin(schedule: RetainedSchedule): number {
+  if (schedule.keep.history === 'forever') return 0;
+  const days = getReachSeconds(schedule.keep, schedule.everySeconds) / DAY;
+  const pinned = { ...schedule, hasPin: true };
+  return countSetsAfterDays(days + 365, pinned) - countSetsAfterDays(days, pinned);
+}
+
 /** An age beyond which no rule keeps a backup. */
 function getReachSeconds(keep: RetentionPolicy, everySeconds: number): number {
   const { keepLast = 0, within = 0, history } = keep;

@@ -23,9 +23,13 @@ export interface RetainableSet {
   readonly identities?: IdentitiesState['state'] | undefined;
   /** Whether a user has pinned the set, which protects it from retention. */
   readonly pinned?: boolean;
+  /** Whether a user has ended the pin that its reason gives it. */
+  readonly isReleased?: boolean;
   /** Whether the scheduler took it between two scheduled ones. */
   readonly isExtra?: boolean;
 }
+
+export const isPinningReason = (reason: Reason): boolean => reason !== 'schedule' && reason !== 'manual';
 
 export interface RetentionGuards {
   /** Sets that somebody needs, by number, with the reason, such as a restore plan that was not applied yet. */
@@ -152,7 +156,7 @@ function markProtectedSets<S extends RetainableSet>(
     if (set === newestGood) addKeepReason(set, 'the newest backup that is in order');
     if (set.verdict !== 'proven' && set.seq > (newestGood?.seq ?? 0))
       addKeepReason(set, 'its order is unknown, but no newer backup is in order');
-    if (set.reason !== 'schedule' && set.reason !== 'manual') addKeepReason(set, `pinned: taken for ${set.reason}`);
+    if (isPinningReason(set.reason) && set.isReleased !== true) addKeepReason(set, `pinned: taken for ${set.reason}`);
     if (set.pinned === true) addKeepReason(set, 'pinned');
     if (user !== undefined) addKeepReason(set, `in use: ${user}`);
     // A future date means that a clock is wrong. Never drop a set of unknown age.

@@ -1,5 +1,7 @@
 import { getSnapshotRetention, listRdsNodes } from '../../config/aws/snapshots.ts';
 import type { SetNode } from '../../config/nodes.ts';
+import { isSetNode } from '../../config/order.ts';
+import { listChainCompanionNodes } from '../../config/payloads.ts';
 import type { Config } from '../../config/schema.ts';
 import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import {
@@ -23,6 +25,14 @@ export interface CheckedBudget extends SnapshotBudget {
 export function getNodeRetention(config: Config, node: SetNode): RetentionPolicy {
   if (node.retention !== undefined) return node.retention;
   return (listSnapshotSources(node).length > 0 ? getSnapshotRetention(config) : config.retention) ?? {};
+}
+
+/** Like `getNodeRetention`, by name. A node that has left the config has the network's. */
+export function findRetentionPolicy(config: Config, name: string): RetentionPolicy {
+  const node = [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)].find(
+    (each) => each.name === name,
+  );
+  return node === undefined ? (config.retention ?? {}) : getNodeRetention(config, node);
 }
 
 /** Computes how many RDS snapshots the deployed network needs. Empty if no node has a database in RDS. */

@@ -42,6 +42,7 @@ import { machineCheck, stateFolderCheck } from './machine.ts';
 import { MEMBERS_CHECK } from './members.ts';
 import { notificationsCheck } from './notifications.ts';
 import { oldNodesCheck } from './old-nodes.ts';
+import { pinsCheck } from './pins.ts';
 import { positionsCheck } from './positions.ts';
 import { recoveryTimeCheck } from './recovery-time.ts';
 import { replicasCheck } from './replicas.ts';
@@ -109,6 +110,7 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...secondStoreCheck, needs: 'probe', appliesTo: ({ secondVault }) => secondVault !== undefined },
   { ...memberCopiesCheck, needs: 'config', alarm: 'VAULT_BEHIND', appliesTo: hasNode(isChainNode) },
   { ...documentsCheck, needs: 'config', forEach: () => true },
+  { ...pinsCheck, needs: 'probe', appliesTo: hasNode(isSetNode) },
   { ...signingCheck, needs: 'config' },
   { ...publicKeyCopyCheck, needs: 'probe' },
   { ...encryptionCheck, needs: 'probe' },

@@ -1,7 +1,7 @@
 import { isSetNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { getPruningWindows } from '../../config/restore-policy.ts';
-import type { Config, VaultLocation } from '../../config/schema.ts';
+import type { VaultLocation } from '../../config/schema.ts';
 import { assertStoreOfNetwork, ForeignVault } from '../../core/deletion-gate.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
@@ -25,7 +25,7 @@ import {
 } from '../../vault/sets/retain.ts';
 import { toRetentionFailure, toRetentionResults } from '../../vault/sets/retention-results.ts';
 import { listEndedDamage } from '../../vault/sets/stored.ts';
-import { getNodeRetention } from '../backup/snapshot-budget.ts';
+import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
 import { openPhysicalBackupJanitor } from '../shared/janitors.ts';
@@ -100,13 +100,6 @@ export async function prepareNodeRetention(
   const { results, failure } = await reader.read();
   if (failure !== undefined) logWarning(ctx, `${node}: not read: ${failure.message}. ${failure.remedy}`);
   return prepare({ ...inspected, repositoryResults: [...results, { kind: 'bytes-read-back', bytes }] });
-}
-
-function findRetentionPolicy(config: Config, name: string): RetentionPolicy {
-  const node = [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)].find(
-    (each) => each.name === name,
-  );
-  return node === undefined ? (config.retention ?? {}) : getNodeRetention(config, node);
 }
 
 /**

@@ -114,6 +114,8 @@ async function planMoves(ports: CarryOverPorts, fork: string, node: string): Pro
   const bySlot = new Map(current.map(({ value }) => [value.slot, value]));
   const signer = await storeSignerPublicKey(vault, ports.signer);
   let head = current.at(-1)?.value;
+  // Of the stored bytes, which may have fields of a newer release.
+  let previous = current.at(-1)?.sha256 ?? null;
   const moves: Move[] = [];
   for (const was of await readLog(vault, `${fork}/${getManifestsPrefix(node)}`, Manifest)) {
     const { value } = was;
@@ -123,7 +125,8 @@ async function planMoves(ports: CarryOverPorts, fork: string, node: string): Pro
       const isCarried = digestOf(sameSlot.components) === digestOf(value.components);
       moves.push({ was, ...(isCarried && { now: sameSlot }) });
     } else if ((await isTrusted(ports, was, value.signer)) && (await hasAllFiles(vault, value))) {
-      head = Manifest.parse({ ...value, signer, seq: (head?.seq ?? 0) + 1, previous: head ? digestOf(head) : null });
+      head = Manifest.parse({ ...value, signer, seq: (head?.seq ?? 0) + 1, previous });
+      previous = digestOf(head);
       moves.push({ was, now: head });
     } else moves.push({ was });
   }
@@ -179,20 +182,20 @@ async function appendRecords(
   moves: readonly Move[],
 ): Promise<void> {
   const { vault, signer } = ports;
-  const current = (await readLog(vault, prefix, schema)).map(({ value }) => value);
+  const current = await readLog(vault, prefix, schema);
   for (const document of await readLog(vault, `${fork}/${prefix}`, schema)) {
     const { value } = document;
     if (value.signer !== undefined && !(await isTrusted(ports, document, value.signer))) continue;
     const content = await updateCitation(vault, value, moves);
-    if (content === undefined || current.some((each) => toContent(each) === toContent(content))) continue;
+    if (content === undefined || current.some((each) => toContent(each.value) === toContent(content))) continue;
     const last = current.at(-1);
     const fields = {
       ...content,
-      ...('previous' in value && { previous: last ? digestOf(last) : null }),
+      ...('previous' in value && { previous: last?.sha256 ?? null }),
       ...('signer' in value && { signer: await storeSignerPublicKey(vault, signer) }),
     };
     const signedBy = 'signer' in value ? signer : undefined;
-    current.push((await appendRecord(vault, toLog(prefix), (n) => ({ ...fields, n }), signedBy)).value);
+    current.push(await appendRecord(vault, toLog(prefix), (n) => ({ ...fields, n }), signedBy));
   }
 }
 

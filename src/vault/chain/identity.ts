@@ -29,8 +29,8 @@ export const NODE_FILES: RecordKind<StoredNodeFile> = {
 };
 
 /** With the digest, so that two vaults never have different records under one name. */
-export const getIdentityRecordName = (record: IdentityRecord): string =>
-  `${record.node}/${String(record.version).padStart(8, '0')}_${sha256(toCanonicalBytes(record))}.json`;
+export const getIdentityRecordName = (record: IdentityRecord, digest = sha256(toCanonicalBytes(record))): string =>
+  `${record.node}/${String(record.version).padStart(8, '0')}_${digest}.json`;
 
 const listRecordKeys = async (vault: Vault, folder: string, node: string): Promise<string[]> =>
   (await Array.fromAsync(vault.list(`${folder}${node}/`), ({ key }) => key)).filter((key) =>
@@ -49,7 +49,7 @@ export async function readIdentityRecords<T extends IdentityRecord>(
   const trust = await resolveTrustedKeys(vault, publicKeys);
   const records = await mapConcurrent(keys, async (key): Promise<T[]> => {
     const stored = await readIfIntact(vault, key, schema);
-    if (stored === undefined || key !== `${folder}${getIdentityRecordName(stored.value)}`) return [];
+    if (stored === undefined || key !== `${folder}${getIdentityRecordName(stored.value, stored.sha256)}`) return [];
     return (await isSignedByTrustedKey(vault, trust, stored)) ? [stored.value] : [];
   });
   return records.flat();

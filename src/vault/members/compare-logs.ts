@@ -2,6 +2,7 @@ import { ChainManifest } from '../../core/chain/chain.ts';
 import { defineError } from '../../core/errors.ts';
 import { tryParseJson } from '../../core/json.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
+import { parseKnownFields } from '../../core/unknown-fields.ts';
 import type { Vault } from '../../core/vault.ts';
 import { listFolders } from '../../core/vault-folders.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -84,7 +85,7 @@ async function hasOtherEntry(vault: Vault, key: string, own?: Uint8Array, copied
 /** A manifest whose signature is lost still shows that the copy has a backup that the vault lacks. */
 function isManifest(bytes: Uint8Array | undefined): boolean {
   const json = bytes && tryParseJson(bytes);
-  return Manifest.safeParse(json).success || ChainManifest.safeParse(json).success;
+  return [Manifest, ChainManifest].some((schema) => parseKnownFields(schema, json).success);
 }
 
 /** Tells damage from another branch without a public key: a signature's name has the digest of its document. */

@@ -1,6 +1,6 @@
 import { NodeName, Seq, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
-import { Hold } from '../../core/sets/hold.ts';
+import { Hold, parseUserHolder } from '../../core/sets/hold.ts';
 import { getRollbackKind } from '../../core/sets/rollback.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -30,16 +30,26 @@ export async function placeRetentionHold(
 }
 
 /**
- * Who holds which set now, by the set's number. Skips the holds that had ended when the summary was written. Rejects
- * with `NotADocument` if any other hold is unreadable.
+ * The records in `holds/` that are in force. Skips those that had ended when the summary was written. Rejects with
+ * `NotADocument` if any other is unreadable.
  */
-export async function readActiveHolds(
+export const readPlainHolds = async (
   vault: Vault,
   node: string,
   now: Date,
   summary?: RetentionSummary,
+): Promise<Hold[]> => (await readHolds(vault, node, now, summary)).active;
+
+/** Who holds which set now, by the set's number. Rejects like `readPlainHolds`. */
+export const readActiveHolds = async (vault: Vault, node: string, now: Date, summary?: RetentionSummary) =>
+  readHolders(vault, node, await readPlainHolds(vault, node, now, summary));
+
+/** By set number: the holder among `active`, or else the rollback that needs the set. */
+export async function readHolders(
+  vault: Vault,
+  node: string,
+  active: readonly Hold[],
 ): Promise<ReadonlyMap<number, string>> {
-  const { active } = await readHolds(vault, node, now, summary);
   const holders = new Map<number, string>(active.map(({ seq, by, until }) => [seq, `${by}, until ${until}`]));
   for (const rollback of await readOpenRollbacks(vault, node)) {
     holders.set(rollback.seq, 'the last backup before a rollback, until `ledgerhold accept-rollback`');
@@ -49,6 +59,9 @@ export async function readActiveHolds(
   }
   return holders;
 }
+
+/** Unlike a user's hold, that of a restore or a restore test anchors the gap rule. */
+export const isRestoreHold = ({ by }: Hold): boolean => parseUserHolder(by) === undefined;
 
 /** What the next summary says about holds. */
 export async function readHoldsToCarry(vault: Vault, node: string, now: Date, summary: RetentionSummary | undefined) {

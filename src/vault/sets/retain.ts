@@ -13,7 +13,9 @@ import { type BackupFacts, getIfChecked, listFaults, listRecordedFaults } from '
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { isExtraBackup } from '../../core/sets/extra-backup.ts';
 import { formatGap, GAP_ACCEPTED } from '../../core/sets/gap.ts';
+import type { Hold } from '../../core/sets/hold.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
 import { listIdentities } from '../../core/sets/node-identities.ts';
 import { findPruningWindowHours, type PruningWindows } from '../../core/sets/pruning-windows.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
@@ -34,6 +36,7 @@ import {
 import { createCalendar } from '../../core/time/calendar.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
+import { UnknownFormat } from '../documents.ts';
 import { readEvidence } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
 import { listGaps } from '../gaps.ts';
@@ -57,7 +60,8 @@ import {
   type SetWithSnapshots,
   sweepLeftovers,
 } from './expire.ts';
-import { readActiveHolds } from './holds.ts';
+import { readHoldStatements } from './hold-statements.ts';
+import { isRestoreHold, readActiveHolds, readHolders, readPlainHolds } from './holds.ts';
 import { withListedTombstones } from './listed-tombstones.ts';
 import { listSetObjects, type SetObjects, verifyOpenLog } from './open-log.ts';
 import { areExpiredDocumentsUntouched, isSummaryDue, putRetentionSummary } from './put-summary.ts';
@@ -65,6 +69,7 @@ import { DAY_MS, listSlotObjectsSince } from './slots.ts';
 import { isCopyExpected } from './stored.ts';
 import { readRetentionSummary } from './summary.ts';
 import { deleteUnreferencedChunks, getChunkRunPrefix } from './sweep-chunks.ts';
+import { listReleasedSlots, listUserHolds } from './user-holds.ts';
 import { loadCitedReceipts } from './verify-set.ts';
 
 export interface RetentionRequest {
@@ -90,6 +95,8 @@ export interface RetentionRequest {
   readonly volumes?: VolumeListing;
   /** The longest gap between kept sets that a protocol allows. Retention makes no gap longer than that. */
   readonly maxGapHours?: (protocol: string) => number | undefined;
+  /** For a preview: the number of a set whose holds and pin count as released. */
+  readonly released?: number | undefined;
   /** The config's own limits. The shorter one counts. */
   readonly pruningWindows?: PruningWindows | undefined;
 }
@@ -266,7 +273,11 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
   /** Damaged, and only in the second vault. Their other files may be whole, so they stay as long as they would have. */
   const lastCopies: LiveSet[] = [];
   const damaged: RetentionPlan['damaged'][number][] = [];
-  for (const set of all.filter(({ stored }) => !hasLeftVault(stored)).map(toLiveSet)) {
+  const statements = await readHoldStatements(firstVault ?? vault, node, trust);
+  const releasedSlots = listReleasedSlots(statements);
+  for (const present of all.filter(({ stored }) => !hasLeftVault(stored))) {
+    const { seq, slot } = present.stored.manifest.value;
+    const set = { ...toLiveSet(present), isReleased: seq === request.released || releasedSlots.has(slot) };
     const files = inspected?.get(set.seq);
     const facts = await catalogue.describe(set.stored.manifest.value, { role, replaced: HELD_ANYWAY });
     known.set(set.seq, { ...facts, archived: facts.files.filter((key) => archived.has(key)) });
@@ -287,8 +298,19 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
     }
   }
   const live = [...intact, ...damaged.map(({ set }) => set), ...lastCopies];
-  const inUse = await findReasonsBlockingSetDeletion(request, live, summary);
-  const guards = { inUse, faulty, maxGapHours: getMaxGapHours(request, intact) };
+  const holdsAt = findTimeForHolds(live, now);
+  const plain = await readPlainHolds(vault, node, holdsAt, summary);
+  const inUse = await findReasonsBlockingSetDeletion(request, live, plain.filter(isRestoreHold));
+  const manifests = live.map(({ stored }) => stored.manifest.value);
+  const held = listUserHolds({ statements, plain }, manifests, holdsAt)
+    .filter(({ seq }) => seq !== request.released)
+    .map(({ seq, text }) => [seq, text] as const);
+  const guards = {
+    inUse,
+    faulty,
+    added: held,
+    maxGapHours: getMaxGapHours(request, intact.at(-1)?.stored.manifest.value),
+  };
   const history = await planHistory(
     { ...request, evidence, role, readLog: catalogue.readRestoreLog },
     live.map(({ seq, stored }, index) => [
@@ -307,7 +329,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
       : decide([...intact, ...lastCopies]).filter(({ set }) => lastCopies.includes(set))),
     ...damaged.map(({ set, key }) => ({
       set,
-      keep: inspected === undefined || inUse.has(set.seq),
+      keep: inspected === undefined || inUse.has(set.seq) || held.some(([seq]) => seq === set.seq),
       reasons: [
         `damaged: ${key}${getKindOfId(key).keptBy === 'aws' ? ', or its snapshot,' : ''} is missing or changed`,
       ],
@@ -315,10 +337,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
   ];
   // Only the first vault's retention looks for physical backups.
   const isTakenOnTrust = role === 'second' && !evidence.failures.some(({ name }) => name === SNAPSHOT_MISSING);
-  const givenUp = await readGivenUpIdentities(
-    firstVault ?? vault,
-    live.map(({ stored }) => stored.manifest.value),
-  );
+  const givenUp = await readGivenUpIdentities(firstVault ?? vault, manifests);
   const chosen = wanted.every(({ keep }) => keep) ? undefined : await findSetThatRestoreChooses(vault, intact, known);
   const backups = live.map((set, index) => ({
     seq: set.seq,
@@ -494,6 +513,8 @@ async function partitionSetsByTrust(
   const [problem] = [...findings, ...entries.flatMap((entry) => entry.findings)].filter(
     (finding) => !isUntrustedSignerFinding(finding) && finding.code !== GAP_ACCEPTED,
   );
+  if (problem?.code === 'FORMAT_UNKNOWN')
+    throw new UnknownFormat(`nothing of ${node} expires: ${problem.text}`, 'Use a newer version of ledgerhold.');
   if (problem !== undefined) {
     const seq = problem.code === 'MANIFEST_MISSING' ? (parseKeyNumber(problem.about) ?? 0) : 0;
     const gap = (await listGaps(vault, node)).find(({ from, to }) => from <= seq && seq <= to);
@@ -587,10 +608,10 @@ function attachSnapshots(
 async function findReasonsBlockingSetDeletion(
   request: RetentionRequest,
   sets: readonly LiveSet[],
-  summary: RetentionSummary | undefined,
+  holds: readonly Hold[],
 ) {
-  const { vault, node, now, snapshots } = request;
-  const users = new Map(await readActiveHolds(vault, node, findTimeForHolds(sets, now), summary));
+  const { vault, node, snapshots } = request;
+  const users = new Map(await readHolders(vault, node, holds));
   for (const { seq, stored } of sets) {
     if (snapshots === undefined && getData(stored, 'aws').length > 0)
       users.set(seq, 'it has snapshots in RDS, which only retention on AWS can delete');
@@ -604,11 +625,11 @@ async function findReasonsBlockingSetDeletion(
   return users;
 }
 
-function getMaxGapHours(
-  { node, maxGapHours, pruningWindows }: RetentionRequest,
-  sets: readonly LiveSet[],
+/** The limit of the gap rule: the shortest of the ledger's, the config's, and what the newest set has noted. */
+export function getMaxGapHours(
+  { node, maxGapHours, pruningWindows }: Pick<RetentionRequest, 'node' | 'maxGapHours' | 'pruningWindows'>,
+  newest: Manifest | undefined,
 ): number | undefined {
-  const newest = sets.at(-1)?.stored.manifest.value;
   const ofLedger = newest === undefined ? undefined : maxGapHours?.(newest.protocol);
   const own = findPruningWindowHours(pruningWindows, node, newest);
   return own === undefined ? ofLedger : Math.min(own, ofLedger ?? own);

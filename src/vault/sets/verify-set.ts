@@ -18,6 +18,7 @@ import type { Artifact } from '../../core/sets/receipts.ts';
 import { findSharedSnapshot, sortIntoWaves, type WavePlan } from '../../core/sets/waves.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
+import { sha256 } from '../../io/digest.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getAttemptPrefix, getReceiptKey } from '../layout.ts';
 import { readReceipts, type StoredManifest, toRecordedPosition } from '../manifests.ts';
@@ -49,7 +50,9 @@ export async function verifyBackupContents(
   const receipts = await loadCitedReceipts(vault, manifest, findings);
   const artifacts = checkCitedArtifacts(manifest, receipts, findings);
   const known = getProtocolOrAddFinding(manifest, key, getProtocol, findings);
-  if (known === undefined) return { protocol: known, findings, comparisons: [], artifacts, receipts };
+  // Without a receipt of a newer release, the order and the positions cannot be judged.
+  if (known === undefined || findings.some(({ code }) => code === 'FORMAT_UNKNOWN'))
+    return { protocol: known, findings, comparisons: [], artifacts, receipts };
   const protocol = { ...known, laws: restrictInvariantsToDeclaredSources(manifest.components, known.laws) };
   const planned = checkDeclaredOrder(manifest, key, protocol, findings);
   if (planned !== undefined) findings.push(...verifyCaptureOrder(manifest, planned.predecessors, receipts));
@@ -151,9 +154,12 @@ export async function loadCitedReceipts(vault: Vault, manifest: Manifest, findin
       [start, read?.start],
       [end, read?.end],
     ] as const) {
-      if (read === undefined || found?.sha256 === cited.sha256) continue;
-      const text = found === undefined ? `${cited.key} is missing` : `${cited.key} has changed since it was stored`;
-      findings.push(createViolation(found === undefined ? 'RECEIPT_MISSING' : 'RECEIPT_CHANGED', cited.key, text));
+      if (read === undefined && !findings.some(({ code }) => code === 'FORMAT_UNKNOWN')) continue;
+      // A receipt that claims to be of a newer release must still be the cited one.
+      const digest = read === undefined ? await vault.get(cited.key).then((all) => all && sha256(all)) : found?.sha256;
+      if (digest === cited.sha256) continue;
+      const text = digest === undefined ? `${cited.key} is missing` : `${cited.key} has changed since it was stored`;
+      findings.push(createViolation(digest === undefined ? 'RECEIPT_MISSING' : 'RECEIPT_CHANGED', cited.key, text));
     }
     pairs.set(component, { start: read?.start, end: read?.end });
   }

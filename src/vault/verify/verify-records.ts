@@ -1,10 +1,13 @@
 import * as z from 'zod';
+import type { Sha256 } from '../../core/names.ts';
 import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
+import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '../../core/sets/hold.ts';
 import { Artifact } from '../../core/sets/receipts.ts';
 import { getIdentityRecordName, NODE_FILES, NODE_IDS } from '../chain/identity.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { ledgersPrefix } from '../layout.ts';
+import { getHoldStatementName } from '../sets/hold-statements.ts';
 import type { Trust } from '../trust.ts';
 import type { BytesOptions } from '../verify-bytes.ts';
 import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
@@ -21,7 +24,7 @@ interface LedgerRecord {
 interface Kind {
   readonly schema: z.ZodType<LedgerRecord>;
   /** Where a signed record belongs below its folder, if that does not follow from its artifact. */
-  readonly getName?: (record: unknown) => string;
+  readonly getName?: (record: unknown, digest: Sha256) => string;
 }
 
 const ANY: Kind = { schema: z.looseObject({ format: z.string(), dump: Artifact.optional() }) };
@@ -38,9 +41,13 @@ const KINDS: Readonly<Record<string, Kind>> = {
   ...Object.fromEntries(
     [NODE_IDS, NODE_FILES].map(({ folder, schema }): [string, Kind] => [
       folder,
-      { schema, getName: (record) => getIdentityRecordName(schema.parse(record)) },
+      { schema, getName: (record, digest) => getIdentityRecordName(schema.parse(record), digest) },
     ]),
   ),
+  [HOLD_STATEMENTS_PREFIX]: {
+    schema: HoldStatement,
+    getName: (record, digest) => getHoldStatementName(HoldStatement.parse(record), digest),
+  },
   'ledgers/splice/data-snapshots/': {
     schema: z.looseObject({ format: z.literal('ledgerhold/splice-data-snapshot/1'), dump: Artifact }),
   },
@@ -70,7 +77,9 @@ export async function verifyLedgerRecords(options: Options): Promise<{ findings:
     const record = await readOrAddFinding(findings, key, () => readDocument(options.vault, key, schema));
     if (record === undefined) continue;
     const { dump } = record.value;
-    const expectedKey = getName ? `${folder}${getName(record.value)}` : dump?.key.replace(/\.dump$/, '.json');
+    const expectedKey = getName
+      ? `${folder}${getName(record.value, record.sha256)}`
+      : dump?.key.replace(/\.dump$/, '.json');
     if (expectedKey === undefined) continue;
     const recordFindings = [
       ...(await verifyAnyTrustedSigner(options, record)),

@@ -6,6 +6,7 @@ import { createCopyStore } from '../../../src/aws/snapshots/copy-store.ts';
 import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { CopyDrillRecord } from '../../../src/core/sets/drill.ts';
+import { RELEASE_RECEIVED } from '../../../src/core/sets/hold.ts';
 import type { Reason } from '../../../src/core/sets/manifest.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import { recordCopyDrill } from '../../../src/vault/copies/copy-drills.ts';
@@ -14,6 +15,7 @@ import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.
 import { readManifest } from '../../../src/vault/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
+import { placeUserHold, releaseBackup } from '../../../src/vault/sets/user-holds.ts';
 import { generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 import { createTwoAccounts, KEY, keys, seal } from '../../support/snapshots/copies.ts';
 
@@ -22,7 +24,9 @@ let fixture: ReturnType<typeof createTwoAccounts>;
 let deployedAt: Date;
 /** When each object has reached the second vault. */
 let arrivals: Map<string, Date>;
+let noted: string[];
 beforeEach(() => {
+  noted = [];
   fixture = createTwoAccounts();
   deployedAt = new Date(fixture.now().getTime() - 1000);
   arrivals = new Map();
@@ -65,7 +69,7 @@ const prune = (keep: object = { keepLast: 1 }, network = 'toy-net', pruningWindo
       policy: { keep, timeZone: 'UTC', pruningWindows },
       fetchChosenAt: async () => deployedAt,
       clock: fixture,
-      journal: { note: () => {}, failure: () => {} },
+      journal: { note: (event) => void noted.push(event), failure: () => {} },
     },
   );
 
@@ -135,6 +139,37 @@ describe('retention in the second account', () => {
     await prune();
     expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/2', 'toy-1/4']);
   });
+
+  test('off-site retention keeps a backup of each month, and closes no gap between them', async () => {
+    for (let month = 0; month < 3; month++) {
+      await liveDays('manual', 'manual');
+      fixture.pass(29 * DAY);
+    }
+    await prune({ keepLast: 1, monthly: 2 }, 'toy-net', { 'toy-1': 24 });
+    expect(listCopiedBackups()).toEqual(['toy-1/4', 'toy-1/6']);
+  });
+
+  test.each(['hold', 'pin'])(
+    'the release of a %s notifies, and takes effect 30 days after it arrived',
+    async (kind) => {
+      await liveDays(kind === 'pin' ? 'pre-upgrade' : 'manual', 'manual');
+      const { value: backup } = (await readManifest(fixture.vault, 'toy-1', 1))!;
+      const fields = { reason: 'audit', by: 'ann' };
+      const ports = { vault: fixture.vault, signer: keys.signer, clock: fixture };
+      const ends = kind === 'hold' ? [await placeUserHold(ports, backup, fields)] : [];
+      // The time in a release is the signer's word.
+      await releaseBackup({ ...ports, clock: { now: () => new Date(0) } }, backup, fields, ends);
+      await copyFiles();
+      await prune();
+      expect(noted).toEqual([RELEASE_RECEIVED]);
+      fixture.pass(29 * DAY);
+      await prune();
+      expect([noted, listCopiedBackups()]).toEqual([[RELEASE_RECEIVED], ['toy-1/1', 'toy-1/2']]);
+      fixture.pass(DAY);
+      await prune();
+      expect(listCopiedBackups()).toEqual(['toy-1/2']);
+    },
+  );
 
   test('off-site retention keeps the newest complete backup while every newer one lacks a snapshot', async () => {
     await liveDays('manual', 'manual', 'manual');

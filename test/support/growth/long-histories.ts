@@ -3,6 +3,7 @@ import { buildChainFileName, ChainAgreement, ChainManifest, ChainRecord } from '
 import type { Extent } from '../../../src/core/evidence/record.ts';
 import { ComponentName, NetworkName, NodeName } from '../../../src/core/names.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
+import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { Vault, VaultJanitor } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
@@ -59,8 +60,13 @@ export async function writeToyBackups(
   }
 }
 
-/** Runs the retention Lambda's step. */
-export const runRetention = ({ vault, keys, node }: Life, janitor: VaultJanitor, keepLast: number, now: Date) =>
+/** Runs the retention Lambda's step. A number stands for `keepLast`. */
+export const runRetention = (
+  { vault, keys, node }: Life,
+  janitor: VaultJanitor,
+  keep: number | RetentionPolicy,
+  now: Date,
+) =>
   retainNode(
     { node: NodeName.parse(node) },
     {
@@ -70,7 +76,7 @@ export const runRetention = ({ vault, keys, node }: Life, janitor: VaultJanitor,
       signer: keys.signer,
       clock: { now: () => now },
       snapshots: { list: async () => [], remove: async () => 'gone' },
-      policy: { keep: { keepLast }, timeZone: 'UTC' },
+      policy: { keep: typeof keep === 'number' ? { keepLast: keep } : keep, timeZone: 'UTC' },
       lookupProtocol: getProtocol,
     },
   );

@@ -9,16 +9,20 @@ import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import { isDataGone, type ListedSet, type ReadableSet, type SetList } from '../../../features/status/sets/list.ts';
 import type { RenderAdvice } from '../advice.ts';
 
-const HEADER = ['BACKUP', 'SCHEDULED', 'FINISHED', 'DATABASE ORDER', 'SIZE', 'REASON', 'SIGNATURE'];
+const HEADER = ['BACKUP', 'SCHEDULED', 'FINISHED', 'DATABASE ORDER', 'SIZE', 'REASON', 'SIGNATURE', 'KEPT'];
 
 export function formatSetList(list: SetList, now: Date, node: string | undefined, render: RenderAdvice): string[] {
   const { vault, sets } = list;
   if (sets.length === 0 && node !== undefined)
     return [`No backups of ${node} in ${vault}. Leave out --node to see those of all nodes.`];
   if (sets.length === 0) return [`No backups in ${vault} yet. Take the first with ${render('`ledgerhold backup`')}.`];
-  const rows = [HEADER, ...sets.map((set) => buildSetTableRow(set, now))];
+  const rows = [HEADER, ...sets.map((set) => [...buildSetTableRow(set, now), render(formatKeptFor(set))])];
+  const hidden = [
+    ...(list.areSignaturesChecked ? [] : ['SIGNATURE']),
+    ...(sets.some((set) => formatKeptFor(set) !== '') ? [] : ['KEPT']),
+  ];
   return [
-    ...formatTable(list.areSignaturesChecked ? rows : rows.map((row) => row.slice(0, -1))),
+    ...formatTable(rows.map((row) => row.filter((_, column) => !hidden.includes(HEADER[column] ?? '')))),
     '',
     ...sets.flatMap((set) => ('fault' in set ? [`${set.id}: ${set.fault.message}. ${render(set.fault.remedy)}`] : [])),
     ...formatPhysicalBackupProblems(sets.filter((set): set is ReadableSet => !('fault' in set))),
@@ -41,6 +45,11 @@ function buildSetTableRow(set: ListedSet, now: Date): string[] {
     value.reason,
     set.signature ?? '',
   ];
+}
+
+function formatKeptFor(set: ListedSet): string {
+  if ('fault' in set || set.keptFor === undefined) return '';
+  return set.keptFor.length === 0 ? 'until the next retention' : set.keptFor.join('; ');
 }
 
 function formatState(set: ReadableSet): string {

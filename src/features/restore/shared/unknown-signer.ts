@@ -1,8 +1,10 @@
 import { isChainNode } from '../../../config/order.ts';
 import { defineError } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
+import type { Finding } from '../../../core/proof.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { UnknownFormat } from '../../../vault/documents.ts';
 import { listVaultSubfolderNames } from '../../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { resolveTrustedKeys, type Trust } from '../../../vault/trust.ts';
@@ -29,7 +31,7 @@ interface Choice extends Pick<RestorePlanRequest, 'node' | 'lost' | 'set' | 'to'
 }
 
 /**
- * Rejects with `NewerSignerUnknown` if a plan would fall back to an older backup that nobody has chosen. A chain needs
+ * Rejects with `NewerSignerUnknown` or `UnknownFormat` if a plan would fall back to an older backup that nobody has chosen. A chain needs
  * no such guard: its history does not verify without all its keys.
  */
 export async function assertNewestSignerKnown(ctx: VaultContext, choice: Choice): Promise<void> {
@@ -44,19 +46,32 @@ export async function assertNewestSignerKnown(ctx: VaultContext, choice: Choice)
   const names = (node === undefined ? await listAll() : [node]).filter((name) => !isChain(name));
   if (names.length === 0) return;
   const trust = await resolveTrustedKeys(vault, await ctx.readTrustedKeys());
+  const formatOption = (older: Manifest) =>
+    (lost ?? choice.at ?? choice.to) === undefined ? `--set ${formatSetId(older.node, older.seq)}` : '--older';
   for (const name of trust.size === 0 ? [] : names) {
-    const [newest, older] = (await findFallback(vault, trust, name, limit)) ?? [];
+    const [newest, older] = (await findFallback(vault, trust, name, limit, formatOption)) ?? [];
     if (newest === undefined || older === undefined) continue;
-    const option = (lost ?? choice.at ?? choice.to) === undefined ? `--set ${formatSetId(name, older.seq)}` : '--older';
-    throw new NewerSignerUnknown(newest, older, option);
+    throw new NewerSignerUnknown(newest, older, formatOption(older));
   }
 }
 
 /** The newest backup up to `limit`, if its signer is unknown, and the newest one whose signer is known. */
-async function findFallback(vault: Vault, trust: Trust, node: string, limit: Date | undefined) {
+async function findFallback(
+  vault: Vault,
+  trust: Trust,
+  node: string,
+  limit: Date | undefined,
+  formatOption: (older: Manifest) => string,
+) {
   let unknown: Manifest | undefined;
-  for await (const { value } of readManifestsNewestFirst(vault, node)) {
+  const unread: Finding[] = [];
+  for await (const { value } of readManifestsNewestFirst(vault, node, unread)) {
+    const newer = unread.splice(0).find(({ code }) => code === 'FORMAT_UNKNOWN');
     if (limit !== undefined && Date.parse(value.sealedAt) > limit.getTime()) continue;
+    if (newer !== undefined) {
+      const remedy = `Use a newer version of ledgerhold. To restore the backup of ${value.sealedAt} instead, and lose what came after it, add ${formatOption(value)}`;
+      throw new UnknownFormat(newer.text, remedy);
+    }
     if (trust.has(value.signer)) return unknown && ([unknown, value] as const);
     unknown ??= value;
   }

@@ -10,10 +10,12 @@ import { SnapshotsUnavailable } from '../../../core/snapshots/janitor.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../../protocols/registry.ts';
 import { describeSnapshotCall } from '../../../protocols/volumes.ts';
+import { NotADocument, UnknownFormat } from '../../../vault/documents.ts';
 import { findNewestSetSeq } from '../../../vault/manifests.ts';
 import { planRetention, type RetentionPlan, RetentionRefused } from '../../../vault/sets/retain.ts';
 import type { Dumper } from '../../backup/capture/database-capture.ts';
 import { readNodeBackupStatus } from '../../backup/node-status.ts';
+import { describePinGrowth } from '../../backup/pin-growth.ts';
 import { getNodeRetention } from '../../backup/snapshot-budget.ts';
 import { describeRdsSnapshotCall, listSnapshotSources } from '../../backup/snapshot-sources.ts';
 import { listBackupWarnings } from '../../backup/warnings.ts';
@@ -60,6 +62,7 @@ export async function planNodeBackup(
   const { node } = prepared;
   const keep = getNodeRetention(ctx.config, node);
   const retention = await previewRetention(ctx, vault, node.name, keep);
+  const pin = 'sets' in retention ? await describePinGrowth(ctx, vault, node) : undefined;
   const everySeconds = getIntervalSeconds(node);
   const physical = new Set([...getDatabaseRepositories(node).keys(), ...getDatabaseVolumes(node).keys()]);
   const dumped = [...prepared.databases.keys()].filter((component) => !physical.has(component));
@@ -85,18 +88,20 @@ export async function planNodeBackup(
     warnings: [
       ...(await listBackupWarnings(ctx, prepared, vault)),
       ...('refused' in retention ? [retention.refused] : []),
+      ...(pin === undefined ? [] : [`${pin.text}. ${pin.remedy}`]),
       ...(durationWarning === undefined ? [] : [durationWarning]),
       ...outgrown.map((text) => `${text}. ${OUTGROWN_REMEDY}`),
     ],
   };
 }
 
-/** What retention would do after the next run, or why it would refuse. */
+/** What retention would do after the next run, or why it would refuse. `released`: as in `RetentionRequest`. */
 export async function previewRetention(
   ctx: Context,
   vault: Vault,
   node: string,
   keep: RetentionPolicy,
+  released?: number,
 ): Promise<Pick<RetentionPlan, 'sets'> | { readonly refused: string }> {
   if ((await findNewestSetSeq(vault, node)) === 0) return { sets: [] };
   const now = ctx.clock.now();
@@ -113,6 +118,7 @@ export async function previewRetention(
       timeZone,
       publicKeys,
       now,
+      released,
       maxGapHours: getMaxRestorableAgeHours,
       pruningWindows: getPruningWindows(ctx.config.nodes),
       ...(snapshots && { snapshots }),
@@ -120,7 +126,7 @@ export async function previewRetention(
     });
   } catch (error) {
     // kubectl and EC2 fail with `CaptureFailed`, also when they only list snapshots.
-    const known = [RetentionRefused, ForeignVault, SnapshotsUnavailable, CaptureFailed];
+    const known = [RetentionRefused, ForeignVault, SnapshotsUnavailable, CaptureFailed, NotADocument, UnknownFormat];
     if (known.some((each) => error instanceof each) && error instanceof LedgerholdError)
       return { refused: error.message };
     throw error;

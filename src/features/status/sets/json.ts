@@ -37,6 +37,8 @@ const SetJson = z.object({
   isStillStored: z.literal(true).optional(),
   /** Volume snapshots and pgBackRest backups that are gone (`violation`), or out of reach (`unknown`). Only in a list. */
   findings: z.array(FindingJson).optional(),
+  /** Why it is kept; empty if the next retention removes it. Only in a list, with a policy or a hold. */
+  keptFor: z.array(z.string()).optional(),
   bytes: z.number(),
   components: z.array(z.string()),
   /** The manifest's SHA-256. */
@@ -81,6 +83,7 @@ export const ChainBackupDetailsJson = SetJson.omit({
   state: true,
   isStillStored: true,
   findings: true,
+  keptFor: true,
   components: true,
   identities: true,
 }).extend({
@@ -113,6 +116,7 @@ function toSetJson({
   state,
   isStillStored,
   physical = [],
+  keptFor,
   signature,
 }: ReadableSet): Json<typeof SetJson> {
   const { node, seq, slot, fence, reason, sealedAt, verdict, components } = manifest.value;
@@ -128,6 +132,7 @@ function toSetJson({
     state,
     ...(isStillStored && { isStillStored }),
     ...(physical.length > 0 && { findings: physical }),
+    ...(keptFor && { keptFor }),
     bytes: getSetBytes(manifest.value),
     components: components.map(({ component }) => component),
     manifest: manifest.sha256,

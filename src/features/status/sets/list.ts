@@ -17,6 +17,7 @@ import { listKeptSeqs } from '../../../vault/sets/kept.ts';
 import { listObjectSizes } from '../../../vault/verify-size.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { createPhysicalBackupVerifier } from '../../verify/physical-backups.ts';
+import { explainKeptSets } from './kept-for.ts';
 import { checkSignaturesIfKeysGiven, type SignatureStatus } from './signatures.ts';
 
 export interface ReadableSet extends StoredSet {
@@ -27,6 +28,8 @@ export interface ReadableSet extends StoredSet {
   readonly physical?: readonly Finding[];
   /** An earlier read or restore test has found it damaged. */
   readonly isDamaged?: boolean;
+  /** Why it is kept; empty if the next retention removes it. Only in a list, with a policy or a hold. */
+  readonly keptFor?: readonly string[] | undefined;
   /** Undefined if no public keys were given. */
   readonly signature: SignatureStatus | undefined;
 }
@@ -64,7 +67,11 @@ export async function listVaultSets(ctx: VaultContext, request: SetListRequest =
   const physical = new Map<StoredSet, Finding[]>();
   const readEvidence = memoize((node: string) => readEvidenceWithKeys(vault, [], node, ctx.clock.now()));
   const damaged = new Set<StoredSet>();
-  for (const set of stored.filter(isReadable).filter(({ tombstone }) => tombstone === undefined)) {
+  const kept = stored.filter(isReadable).filter(({ tombstone }) => tombstone === undefined);
+  const keptFor = new Map<string, readonly string[]>();
+  for (const [node, own] of Map.groupBy(kept, ({ manifest }) => manifest.value.node))
+    for (const [id, reasons] of await explainKeptSets(ctx, vault, node, own)) keptFor.set(id, reasons);
+  for (const set of kept) {
     const { value } = set.manifest;
     physical.set(set, await verifyPhysical(value));
     if (isKnownDamaged(await readEvidence(value.node), value)) damaged.add(set);
@@ -76,6 +83,7 @@ export async function listVaultSets(ctx: VaultContext, request: SetListRequest =
         ...(stillStored.has(set) && { isStillStored: true }),
         physical: physical.get(set) ?? [],
         isDamaged: damaged.has(set),
+        keptFor: keptFor.get(set.id),
       };
     return { ...set, state: set.fault.kind === 'violation' ? 'damaged' : 'unreadable' };
   });

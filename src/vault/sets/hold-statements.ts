@@ -1,0 +1,51 @@
+import { toCanonicalBytes } from '../../core/canonical.ts';
+import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '../../core/sets/hold.ts';
+import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { sha256 } from '../../io/digest.ts';
+import { NotADocument, putSigned, readDocument, readIfIntact } from '../documents.ts';
+import { getSignatureKey } from '../layout.ts';
+import { isSignedByTrustedKey, type SigningPorts, type Trust } from '../trust.ts';
+
+const toId = (digest: string): string => digest.slice(0, 16);
+
+export const getHoldStatementName = ({ node, act }: HoldStatement, digest: string): string =>
+  `${node}/${act}-${toId(digest)}.json`;
+
+export interface StoredStatement extends HoldStatement {
+  readonly id: string;
+  /** Whether a trusted key has signed it. A hold counts without that, and a release does not. */
+  readonly isTrusted: boolean;
+  /** When the store received it or its signature, whichever was later. */
+  readonly receivedAt: Date;
+}
+
+/** Resolves to the statement's id. */
+export async function putHoldStatement({ vault, signer }: SigningPorts, statement: HoldStatement): Promise<string> {
+  const digest = sha256(toCanonicalBytes(statement));
+  await putSigned(vault, signer, HOLD_STATEMENTS_PREFIX + getHoldStatementName(statement, digest), statement);
+  return toId(digest);
+}
+
+/**
+ * All holds and releases of a node, oldest first. Leaves out a release that cannot be read. Rejects with `NotADocument`
+ * or `UnknownFormat` if a hold cannot be read, because nobody knows which backup it protects.
+ */
+export async function readHoldStatements(vault: Vault, node: string, trust: Trust): Promise<StoredStatement[]> {
+  const listed = await Array.fromAsync(vault.list(`${HOLD_STATEMENTS_PREFIX}${node}/`));
+  const times = new Map(listed.map(({ key, modifiedAt }) => [key, modifiedAt.getTime()]));
+  const keys = [...times.keys()].filter((key) => /\/(hold|release)-[0-9a-f]{16}\.json$/.test(key));
+  const statements = await mapConcurrent(keys, async (key): Promise<StoredStatement[]> => {
+    const isHold = /\/hold-[^/]+$/.test(key);
+    const stored = await (isHold ? readDocument : readIfIntact)(vault, key, HoldStatement);
+    if (stored === undefined) return [];
+    if (key !== HOLD_STATEMENTS_PREFIX + getHoldStatementName(stored.value, stored.sha256)) {
+      if (!isHold) return [];
+      throw new NotADocument(`${key} has changed since it was stored`, 'Put it back from another copy of the vault.');
+    }
+    const receivedAt = new Date(Math.max(times.get(key) ?? 0, times.get(getSignatureKey(key, stored.sha256)) ?? 0));
+    const isTrusted = await isSignedByTrustedKey(vault, trust, stored);
+    return [{ ...stored.value, id: toId(stored.sha256), isTrusted, receivedAt }];
+  });
+  return statements.flat().sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
+}
