@@ -55,6 +55,7 @@ async function answerQuestion(request: InputOf<typeof probe>, ports: ProbePorts)
     synchronizers: reader.readSynchronizers,
     notes: reader.readNotes,
     users: reader.readUsers,
+    commitments: reader.readCommitments,
     clients: reader.listClients,
   };
   return questions[request.question]();

@@ -9,10 +9,11 @@ import type { Vault } from '../../src/core/vault.ts';
 import { NoSuchDatabase } from '../../src/io/postgres/errors.ts';
 import { createValidatingPositionReader, ForeignDatabase, WrongDatabase } from '../../src/protocols/position-reader.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
+import { readCommitmentsNote } from '../../src/vault/sets/commitments.ts';
 import { findNewestManifest, readManifestsNewestFirst } from '../../src/vault/sets/newest.ts';
 
 export interface InspectPorts {
-  readonly reader: Pick<DatabaseReader, 'readPositions' | 'readNotes'>;
+  readonly reader: Pick<DatabaseReader, 'readPositions' | 'readNotes' | 'readCommitments'>;
   readonly protocol: Protocol;
   /** The node's registered identity. */
   readonly identity: string | undefined;
@@ -32,16 +33,18 @@ export async function inspectDatabase(part: Part, ports: InspectPorts): Promise<
   const { reader, protocol, identity, vault, clock } = ports;
   // A user that may read the positions but no other table still checks the backup.
   const inventory = reader.readNotes().catch(() => undefined);
+  const commitments = readCommitmentsNote(part, reader.readCommitments, vault, clock.now());
   try {
     const reading = await createValidatingPositionReader(protocol, part, identity)(reader.readPositions);
-    return { ...recordReading(reading, protocol, clock.now()), inventory: await inventory };
+    const result = recordReading(reading, protocol, clock.now());
+    return { ...result, notes: { ...result.notes, ...(await commitments) }, inventory: await inventory };
   } catch (error) {
-    await inventory;
+    await Promise.all([inventory, commitments]);
     const loss = await toLoss(error, part, vault);
     // Only a stored backup records a replacement, which pages at once.
     if (loss !== undefined && !(await isReplaced(part, ports))) throw loss;
     const why = error instanceof LedgerholdError ? `${error.message}. ${error.remedy}` : getErrorMessage(error);
-    const notes = { [PROBE_NOTE.failure]: why };
+    const notes = { [PROBE_NOTE.failure]: why, ...(await commitments) };
     return loss === undefined ? { notes } : { notes, reading: { status: 'unknown', reason: loss.message } };
   }
 }

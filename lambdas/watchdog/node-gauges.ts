@@ -25,6 +25,7 @@ const COUNTED_ALARMS = {
   IDENTITY_UNREADABLE: 'IdentityFaults',
   CONSENSUS_STALLED: 'ConsensusStalls',
   BLOCKS_REPLACED: 'Replacements',
+  CHAIN_HALTED: 'ChainHalts',
 } as const satisfies Partial<Record<AwsAlarm, GaugeName>>;
 
 function listCountedAlarms({ chain, credentials, identities }: WatchedNode): (keyof typeof COUNTED_ALARMS)[] {
@@ -33,7 +34,9 @@ function listCountedAlarms({ chain, credentials, identities }: WatchedNode): (ke
     'ORDER_VIOLATED',
     'SET_UNPROVEN',
     'SET_DAMAGED',
-    ...(chain === undefined ? (['NODE_WENT_BACK'] as const) : (['CONSENSUS_STALLED', 'BLOCKS_REPLACED'] as const)),
+    ...(chain === undefined
+      ? (['NODE_WENT_BACK'] as const)
+      : (['CONSENSUS_STALLED', 'BLOCKS_REPLACED', 'CHAIN_HALTED'] as const)),
     ...(identities === undefined ? [] : (['IDENTITIES_MISSING'] as const)),
     ...(identities === undefined && credentials.length === 0 ? [] : (['IDENTITY_UNREADABLE'] as const)),
   ];

@@ -99,6 +99,8 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
   if (!isBlind) gauges.set('KeysUnconfirmed', unconfirmed.length, { network });
   const gaps = findings.filter(({ alarm }) => alarm === 'HISTORY_GAP');
   if (gaps.length > 0) gauges.set('HistoryGaps', gaps.length, { network });
+  const disagreeing = findings.filter(({ alarm }) => alarm === 'COUNTERPARTY_DISAGREES');
+  if (!isBlind) gauges.set('Disagreements', disagreeing.length, { network });
   // Each stack has its own schedule, so its run must not speak for the others.
   if (!ofNetwork && nodes[0]) gauges.set('WatchdogRuns', 1, { network, node: nodes[0].node });
   const isSilent = isBlind && !(await isReportedByKeyEndangered(ports, measurer));

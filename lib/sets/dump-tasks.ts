@@ -118,6 +118,8 @@ function grantDumpTaskPermissions(role: Role, storage: Storage, node: string, so
       `leases/${node}/*`,
       // The task reads its own encrypted dump, to check whether it was written if S3's response is lost.
       ...dumps.map(({ name }) => `sets/${node}/runs/*/${name}.dump*`),
+      // The last backup has the mismatches of ACS commitments that are still open.
+      `sets/${node}/manifests/*`,
       // The task reads restore records, to refuse a database that a failover has replaced.
       ...listRecordPatterns('capture', node),
     ],

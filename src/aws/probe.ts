@@ -66,6 +66,7 @@ export function openProbe(
       readSynchronizers: () => ask({ component, identifier, question: 'synchronizers' }, ANSWERS.synchronizers),
       readNotes: () => ask({ component, identifier, question: 'notes' }, ANSWERS.notes),
       readUsers: () => ask({ component, identifier, question: 'users' }, ANSWERS.users),
+      readCommitments: () => ask({ component, identifier, question: 'commitments' }, ANSWERS.commitments),
       listClients: () => ask({ component, identifier, question: 'clients' }, ANSWERS.clients),
     }),
   };

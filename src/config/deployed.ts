@@ -59,7 +59,7 @@ export function countDeployedResources(config: Config): Deployed {
       countGaugesWithDimension('node') * nodes.length +
       nodes.filter(({ replicated }) => replicated === true).length +
       stacks.slice(1).filter((stack) => stack.nodes.length > 0).length +
-      stacks.flatMap((stack) => (stack.chain === true ? stack.nodes : [])).length +
+      2 * stacks.flatMap((stack) => (stack.chain === true ? stack.nodes : [])).length +
       sum(nodes, ({ components }) => components),
     // One KMS key each for the bucket, data keys, signatures and alarms, and a fifth if there are secrets.
     keys: (secrets > 0 ? 5 : 4) + (hasSecond ? 2 : 0),
@@ -96,7 +96,7 @@ function getOncePerStackAlarms(
   if (!isFirstStack) return has;
   for (const each of ['retention', 'RETENTION_FAILED', 'KEY_ENDANGERED', 'CHECK_FAILED', 'WATCHDOG_SILENT'] as const)
     has.add(each);
-  has.add('config').add('KEY_UNCONFIRMED');
+  has.add('config').add('KEY_UNCONFIRMED').add('COUNTERPARTY_DISAGREES');
   if (sources.some((source) => 'rds' in source)) has.add('SNAPSHOT_QUOTA');
   if (isSecondVaultCopiedOnAws(config)) has.add('second vault');
   return has;
@@ -125,5 +125,5 @@ function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Monitor
 const countGaugesWithDimension = (dimension: Dimension): number =>
   Object.entries(GAUGES).filter(
     ([name, { of }]) =>
-      of.at(-1) === dimension && !['ReplicationFaults', 'Replacements', 'HistoryGaps', 'WatchdogRuns'].includes(name),
+      of.at(-1) === dimension && !['ReplicationFaults', 'Replacements', 'ChainHalts', 'HistoryGaps', 'WatchdogRuns'].includes(name),
   ).length;

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { Maintenance } from './maintenance.ts';
+import { CounterpartyCounts } from './sets/commitments.ts';
 
 /** `unknown`: the check could not run, or could not decide. */
 export const Severity = z.enum(['ok', 'warn', 'fail', 'unknown']);
@@ -68,6 +69,8 @@ export const Recovery = z.object({
   isReplicated: z.literal(true).optional(),
   /** Something else copies the node's database, so `lossSeconds` is only the age of the backup's other files. */
   isLossUnknown: z.literal(true).optional(),
+  /** For a week after a participant's recovery: how its counterparties have answered its ACS commitments. */
+  counterparties: CounterpartyCounts.optional(),
   /** The loss above which a person is needed. Absent for a node without a schedule. */
   maxLossSeconds: z.number().optional(),
   /** Why the node cannot be restored, or why not from its newest backup. */

@@ -4,6 +4,7 @@ import { getNamePrefix } from './deployed-names.ts';
 import { ComponentName, NodeName } from './names.ts';
 import type { Inventory } from './rotation/inventory.ts';
 import type { NodeKeys } from './rotation/node-keys.ts';
+import { Commitments } from './sets/commitments.ts';
 import type { Facts } from './sets/facts.ts';
 import { defineCaptureFailure } from './sets/receipts.ts';
 import { RdsIdentifier, SnapshotKind } from './snapshots/snapshots.ts';
@@ -32,6 +33,7 @@ export const ANSWERS = {
   notes: z.record(z.string(), z.string()),
   /** A field is absent if the database lacks its table, or has more users than a query returns. */
   users: z.object({ ledger: names.optional(), wallets: names.optional() }),
+  commitments: Commitments,
   clients: z.array(z.object({ text: z.string(), mayWrite: z.boolean(), ours: z.boolean() })),
 };
 
@@ -52,6 +54,8 @@ export interface DatabaseReader {
   readonly readNotes: () => Promise<Record<string, string>>;
   /** The names of a participant's Ledger API users, or of a validator app's wallet users. */
   readonly readUsers: () => Promise<DatabaseUsers>;
+  /** A participant's ACS commitments, summed up for each counterparty. */
+  readonly readCommitments: () => Promise<Commitments>;
   /** At most ten, writers first. Also works if the server lacks the database. */
   readonly listClients: () => Promise<z.infer<typeof ANSWERS.clients>>;
 }

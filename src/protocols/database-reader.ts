@@ -2,7 +2,9 @@ import type { QueryFacts } from '../core/ports.ts';
 import type { DatabaseReader } from '../core/probe.ts';
 import { type PostgresSource, parseConnection } from '../io/postgres/connection.ts';
 import { withDatabaseServer } from '../io/postgres/servers/database-server.ts';
+import { openSession } from '../io/postgres/sessions/session.ts';
 import { openSnapshotWithoutNotes } from '../io/postgres/sessions/snapshot.ts';
+import { queryCommitments } from './canton/commitments.ts';
 import { queryInventory, queryInventoryNotes } from './canton/inventory.ts';
 import { querySynchronizers } from './canton/synchronizers.ts';
 import { queryUsers } from './canton/users.ts';
@@ -25,6 +27,10 @@ export function createDirectReader(
     readSynchronizers: () => read(querySynchronizers),
     readNotes: () => read(queryInventoryNotes),
     readUsers: () => read(queryUsers),
+    readCommitments: async () => {
+      await using session = await openSession(parseConnection(source), { environment });
+      return await queryCommitments(session);
+    },
     listClients: () =>
       withDatabaseServer(source, { environment }, (server) => server.listClients(parseConnection(source).database)),
   };

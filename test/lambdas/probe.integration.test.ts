@@ -97,7 +97,13 @@ describeWithPostgres('the database probe', () => {
   test('the probe gives the same answers as a direct connection', async () => {
     const direct = createDirectReader({ url: server.url('postgres') }, splice, {});
     const probed = open('ledger');
-    for (const method of ['readPositions', 'readInventory', 'readSynchronizers', 'readNotes'] as const)
+    for (const method of [
+      'readPositions',
+      'readInventory',
+      'readSynchronizers',
+      'readNotes',
+      'readCommitments',
+    ] as const)
       expect(await probed[method]()).toEqual(await direct[method]());
     expect(await probed.readWaitProgress('later-timestamp')).toHaveProperty('common_sequenced_events');
     expect((await probed.listClients())[0]).toMatchObject({ text: expect.stringMatching(/^canton /), mayWrite: true });
@@ -247,7 +253,8 @@ function createValidator({ isShared = false, identity = undefined as string | un
     const inspect = (order: CaptureOrder) => {
       const answer = order.role === 'participant' ? participant : app;
       const readPositions = async () => (answer instanceof Error ? Promise.reject(answer) : answer);
-      const reader = { readPositions, readNotes: async () => ({ packages: 'none' }) };
+      const readCommitments = async () => ({ counterparties: [] });
+      const reader = { readPositions, readCommitments, readNotes: async () => ({ packages: 'none' }) };
       const readResourceId = async () => rds.state.instances.get(order.role)?.shape.DbiResourceId;
       return inspectDatabase(order, { ...deps, protocol, identity, reader, readResourceId });
     };

@@ -1,5 +1,6 @@
 import { createFirstOccurrenceFilter, NEEDS } from '../../core/checks/results.ts';
 import type { Assessment, HealthFinding, Recovery } from '../../core/findings.ts';
+import { describeCounterpartyCounts } from '../../core/sets/commitments.ts';
 import { formatSeconds, formatTable } from '../../features/shared/format.ts';
 import type { RenderAdvice } from './advice.ts';
 
@@ -42,12 +43,13 @@ export function formatFindings(findings: readonly HealthFinding[], render: Rende
 
 /** `yes, from validator-1/7; 3 h 5 min would be lost`. */
 export function formatRecovery(recovery: Recovery): string {
-  const { restorable, backup, lossSeconds, isReplicated, isLossUnknown, reason } = recovery;
+  const { restorable, backup, lossSeconds, isReplicated, isLossUnknown, reason, counterparties } = recovery;
   const age = lossSeconds === undefined ? undefined : formatSeconds(lossSeconds);
   const lost = isReplicated ? `its replica has every change, and the backup is ${age} old` : `${age} would be lost`;
   const loss = age === undefined || isLossUnknown ? 'the loss is not known' : lost;
   const from = backup === undefined ? '' : `, from ${backup}; ${loss}`;
-  return `${restorable === 'no' ? 'NO' : restorable}${from}${reason === undefined ? '' : ` (${reason})`}`;
+  const answers = counterparties === undefined ? '' : `; ${describeCounterpartyCounts(counterparties)}`;
+  return `${restorable === 'no' ? 'NO' : restorable}${from}${reason === undefined ? '' : ` (${reason})`}${answers}`;
 }
 
 /** `verified 38 min ago · restore tested 2 days ago (validator-1/200) · key confirmed 19 days ago`. */

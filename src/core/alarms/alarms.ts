@@ -276,6 +276,25 @@ export const ALARMS = {
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('ConsensusStalls'), each: 'chain' },
   },
+  CHAIN_HALTED: {
+    level: 'notify',
+    means: 'a chain that also makes empty blocks has made none: it has halted, or the configured nodes are cut off',
+    serve: true,
+    aws: { ...newestSetRule, metric: createGaugeMetric('ChainHalts'), each: 'chain' },
+  },
+  ARCHIVE_STALLED: {
+    level: 'notify',
+    means:
+      'a log file of PostgreSQL has waited 15 minutes for `archive_command`; a point-in-time recovery ends before it',
+    serve: true,
+  },
+  COUNTERPARTY_DISAGREES: {
+    level: 'notify',
+    means:
+      'for two hours, a participant and a counterparty have disagreed on their shared contracts: one of them has forked',
+    serve: true,
+    aws: { ...newestSetRule, metric: createGaugeMetric('Disagreements'), each: 'network' },
+  },
   BLOCKS_REPLACED: {
     level: 'page',
     means:

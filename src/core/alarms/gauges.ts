@@ -29,6 +29,10 @@ export const GAUGES = {
   Damages: { unit: 'Count', of: ['network', 'node'] },
   /** 1 if the newest chain run failed because the nodes do not agree on a new block. */
   ConsensusStalls: { unit: 'Count', of: ['network', 'node'] },
+  /** 1 if the newest chain run found no new block, although the genesis asks for empty ones. */
+  ChainHalts: { unit: 'Count', of: ['network', 'node'] },
+  /** Participants whose newest backup records a lasting mismatch of ACS commitments. */
+  Disagreements: { unit: 'Count', of: ['network'] },
   /** 1 for a day after a chain run found that final blocks were replaced. */
   Replacements: { unit: 'Count', of: ['network', 'node'] },
   /** Secrets of the node's identities that cannot be used, or do not match the newest set. */

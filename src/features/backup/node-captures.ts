@@ -9,6 +9,7 @@ import { sha256 } from '../../io/digest.ts';
 import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { assertCompatiblePgDumpIfReachable } from '../../io/postgres/dumps/tool.ts';
 import { openSnapshotWithoutNotes } from '../../io/postgres/sessions/snapshot.ts';
+import { createDirectReader } from '../../protocols/database-reader.ts';
 import type { Fetched } from '../../protocols/fetched.ts';
 import { createValidatingPositionReader } from '../../protocols/position-reader.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
@@ -22,6 +23,7 @@ import type { PreparedNode } from '../shared/nodes.ts';
 import { withChainHeadNote } from './capture/after-chain.ts';
 import type { LocalCapture } from './capture/captures.ts';
 import { readReusableChunks, storeChunks } from './capture/chunks.ts';
+import { withCommitmentsNote } from './capture/commitments.ts';
 import { type CapturePorts, captureDatabase, storeCaptureArtifact } from './capture/database-capture.ts';
 import { withServiceStopped } from './capture/halts.ts';
 import { createPgBackRestCaptures } from './capture/pgbackrest.ts';
@@ -60,7 +62,9 @@ export function createComponentCaptureFactory(
         ...createDatabaseCapture(component, database, prepared, { ...ports, env }, quiesce),
         ...(takeVolume && getDatabaseVolumes(node).has(component) && { take: takeVolume }),
       };
-      return node.chain === undefined ? capture : withChainHeadNote(node.chain.name, ports.vault, capture);
+      if (node.chain !== undefined) return withChainHeadNote(node.chain.name, ports.vault, capture);
+      const reader = createDirectReader(database, prepared.protocol, env);
+      return ports.dumper === undefined ? withCommitmentsNote(capture, reader, ports) : capture;
     }
     const inRds = listSnapshotSources(node).find((each) => each.component === component);
     if (inRds !== undefined && quiesce !== undefined)

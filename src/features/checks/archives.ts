@@ -6,7 +6,6 @@ import {
   toOkFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
-import { LedgerholdError } from '../../core/errors.ts';
 import { STALE_SECONDS } from '../../core/evidence/queries.ts';
 import { formatIsoSeconds } from '../../core/names.ts';
 import { formatRecoverySettingResetArgs } from '../../core/restore/server-steps.ts';
@@ -17,6 +16,7 @@ import { type PostgresSource, parseConnection } from '../../io/postgres/connecti
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import type { Archive } from '../../io/postgres/wal/archive.ts';
 import { readArchiver, type WalArchiverStatus } from '../../io/postgres/wal/archiver.ts';
+import { readArchiveWaitSeconds } from '../../io/postgres/wal/backlog.ts';
 import { ArchiveLost, createPgBackRestClient } from '../../io/postgres/wal/backrest.ts';
 import { listBackups, type Repository } from '../../io/postgres/wal/repository.ts';
 import { findRepositoryRisks, MAX_RETENTION } from '../../io/postgres/wal/risks.ts';
@@ -32,6 +32,7 @@ import type { Check, CheckContext } from './check.ts';
 export const archivesCheck: Check = {
   id: 'archives',
   title: 'archived logs',
+  otherAlarm: 'ARCHIVE_STALLED',
   run: async (ctx) => {
     const findings: CheckFinding[] = [];
     const seen = new Set<string>();
@@ -60,6 +61,9 @@ async function checkArchive(
 ): Promise<CheckFinding[]> {
   const environment = ctx.childEnv;
   const archiver = await queryWalArchiverStatus(source, environment);
+  // Before the repository is asked, which may hang for the same reason.
+  const stall = findArchiverStall(id, server.stanza, archiver, ctx.clock.now());
+  if (stall !== undefined && (stall.waits !== undefined || !archiver.isFailing)) return [stall];
   const versionProblem = explainIfPgBackRestTooOld(
     await createPgBackRestClient(server, environment).readVersion(),
     archiver.major,
@@ -77,9 +81,6 @@ async function checkArchive(
       return evaluateArchive(id, server.stanza, { archive, archiver, now: ctx.clock.now().getTime() });
     } catch (error) {
       if (error instanceof ArchiveLost) return [toFailFinding(`${id}: ${error.message}`, error.remedy)];
-      // The server knows that its log goes nowhere, even if the repository does not answer here.
-      if (archiver.isFailing && error instanceof LedgerholdError)
-        return [toFailFinding(`${id}: archive_command fails, and ${error.message}`, error.remedy)];
       if (ownRepository && (await listBackups(ownRepository, { environment })).length === 0)
         return [
           toWarnFinding(`${id}: pgBackRest has no backup yet`, `Run \`ledgerhold backup --node ${id.split('/')[0]}\`.`),
@@ -87,7 +88,9 @@ async function checkArchive(
       throw error;
     }
   });
-  return [...archiveProblems, ...checkLeftoverRecoveryTarget(id, archiver)];
+  // The repository may know why the command fails, as after an upgrade of PostgreSQL.
+  const causes = stall && [stall, ...archiveProblems.filter(({ level }) => level === 'fail')];
+  return [...(causes ?? archiveProblems), ...checkLeftoverRecoveryTarget(id, archiver)];
 }
 
 /** The node's answer is about our own backups, and says nothing about base backups that others take. */
@@ -139,9 +142,32 @@ function checkLeftoverRecoveryTarget(id: string, { recoveryTarget }: WalArchiver
 async function queryWalArchiverStatus(
   source: PostgresSource,
   environment: NodeJS.ProcessEnv,
-): Promise<WalArchiverStatus> {
+): Promise<ArchiverProgress> {
   await using session = await openSession(parseConnection(source), { environment });
-  return await readArchiver(session);
+  return { ...(await readArchiver(session)), waitSeconds: await readArchiveWaitSeconds(session) };
+}
+
+/** `waitSeconds`: for how long the oldest finished log file has waited. */
+type ArchiverProgress = WalArchiverStatus & { readonly waitSeconds: number | undefined };
+
+/** An idle server has no file that waits. A short failure, as when the repository restarts, pages nobody. */
+export function findArchiverStall(
+  id: string,
+  stanza: string,
+  { isOn, isFailing, waitSeconds }: ArchiverProgress,
+  now: Date,
+): CheckFinding | undefined {
+  if (!isOn) return undefined;
+  const remedy = `Run \`pgbackrest --stanza=${stanza} check\` on the server.`;
+  const secondsLeft = waitSeconds === undefined ? 0 : MAX_LAG_SECONDS - waitSeconds;
+  if (isFailing) {
+    const finding = toFailFinding(`${id}: PostgreSQL cannot archive its log: archive_command fails`, remedy);
+    const until = new Date(now.getTime() + secondsLeft * 1000).toISOString();
+    return secondsLeft > 0 ? { ...finding, waits: { until, for: 'PostgreSQL’s next attempts' } } : finding;
+  }
+  if (waitSeconds === undefined || secondsLeft > 0) return undefined;
+  const text = `${id}: archive_command hangs or does not keep up: a log file has waited for ${formatSeconds(waitSeconds)}`;
+  return { ...toWarnFinding(text, remedy), alarm: 'ARCHIVE_STALLED' };
 }
 
 /** The oldest pgBackRest that supports each major version of PostgreSQL. Source: pgBackRest's release notes. */
@@ -169,7 +195,6 @@ interface ArchiveState {
 }
 
 export function evaluateArchive(id: string, stanza: string, { archive, archiver, now }: ArchiveState): CheckFinding[] {
-  const check = `Run \`pgbackrest --stanza=${stanza} check\` on the server.`;
   if (!archiver.isOn)
     return [
       toFailFinding(
@@ -181,8 +206,6 @@ export function evaluateArchive(id: string, stanza: string, { archive, archiver,
     const text = `${id}: the archive is of PostgreSQL ${archive.major}, but the server is ${archiver.major}`;
     return [toFailFinding(text, `Run \`pgbackrest --stanza=${stanza} stanza-upgrade\`, then a full backup.`)];
   }
-  if (archiver.isFailing)
-    return [toFailFinding(`${id}: PostgreSQL cannot archive its log: archive_command fails`, check)];
   const backup = `\`pgbackrest --stanza=${stanza} --type=full backup\``;
   const broken = findArchiveContinuityProblem(archive, archiver);
   const findings = [

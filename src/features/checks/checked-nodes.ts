@@ -11,6 +11,7 @@ import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
 import { explainUntestable, getRestoreTestSeconds, WEEKLY_TESTS } from '../../config/restore-tests.ts';
 import { setting } from '../../core/checks/remedy.ts';
 import type { Vault } from '../../core/vault.ts';
+import { listMutedCounterparties } from '../../protocols/canton/counterparties.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { CheckedNode, ConfiguredSchedule } from '../../vault/checks/ports.ts';
@@ -71,6 +72,8 @@ export async function listConfiguredCheckedNodes(
         acceptLoss: getSetLedger(node.protocol).listAcceptedLosses?.(node) ?? [],
         readCopies: async () => (await live?.readCopies(node)) ?? [],
       },
+      ...(live && { readCommitments: () => live.readCommitments(node) }),
+      mutedCounterparties: listMutedCounterparties(node),
       databases: Object.keys(node.components),
       ...common,
       ageLimit: getRestoreAgeLimit(node),

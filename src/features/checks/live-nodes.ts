@@ -1,4 +1,5 @@
 import { isSetNode } from '../../config/order.ts';
+import type { Commitments } from '../../core/sets/commitments.ts';
 import { type LedgerCopy } from '../../core/sets/ledger-copies.ts';
 import { createCache } from '../../io/async/cache.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -20,6 +21,7 @@ import type { Context } from '../shared/context.ts';
 import { openLiveDatabases } from '../shared/database-readers.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
+import { readLiveCommitments } from './counterparties.ts';
 
 /** What several checks ask of the running nodes. Each answer has a time limit, and is shared. */
 export interface LiveNodes {
@@ -27,6 +29,8 @@ export interface LiveNodes {
   readonly prepare: (node: SetNode) => Promise<PreparedNode>;
   /** The positions of the databases that answer, by `<node>/<component>`. */
   readonly readPositions: () => Promise<ReadonlyMap<string, LivePosition>>;
+  /** The ACS commitments of the participants that answer, by component. */
+  readonly readCommitments: (node: SetNode) => Promise<ReadonlyMap<string, Commitments>>;
   /** Where the parts of a node are that no backup holds. Empty if nothing answers. */
   readonly readCopies: (node: SetNode) => Promise<readonly LedgerCopy[]>;
 }
@@ -42,9 +46,16 @@ export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
   return {
     prepare,
     readPositions: () => cache.read('positions', briefly, read),
+    readCommitments: (node) =>
+      cache.read(`commitments ${node.name}`, REUSE_COMMITMENTS, () =>
+        readLiveCommitments(ctx, node, prepare, timeoutSeconds),
+      ),
     readCopies: (node) => cache.read(`copies ${node.name}`, briefly, () => readLiveCopies(ctx, node, timeoutSeconds)),
   };
 }
+
+/** The query reads a whole table, and a mismatch counts only after hours. */
+const REUSE_COMMITMENTS = { maxAgeMs: 600_000 };
 
 /** The vault's checks wait for this, and `restore plan` gives them ten seconds. */
 const COPIES_TIMEOUT_SECONDS = 8;

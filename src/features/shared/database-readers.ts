@@ -80,6 +80,7 @@ export function openRdsDatabase(ctx: ReaderContext, part: RdsComponent, selector
     readSynchronizers: () => ask((reader) => reader.readSynchronizers()),
     readNotes: () => ask((reader) => reader.readNotes()),
     readUsers: () => ask((reader) => reader.readUsers()),
+    readCommitments: () => ask((reader) => reader.readCommitments()),
     listClients: () => ask((reader) => reader.listClients()),
   };
 }

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import type { StoppableService } from '../fetched.ts';
 import { defineSetNodeSchema } from '../node-schema.ts';
 import { Seconds } from '../values.ts';
+import { MutedCounterparties } from './counterparties.ts';
 import { IgnoredDatabases } from './other-databases.ts';
 
 const Command = z.string().min(1);
@@ -15,6 +16,7 @@ const Quiesce = z.strictObject({
 
 export const CantonNode = defineSetNodeSchema('canton', {
   ...IgnoredDatabases.shape,
+  ...MutedCounterparties.shape,
   quiesce: Quiesce.optional().describe(
     'Each run stops the writers for some seconds, so that its dumps have all databases at one moment',
   ),

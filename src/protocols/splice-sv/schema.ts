@@ -1,4 +1,5 @@
 import type * as z from 'zod';
+import { MutedCounterparties } from '../canton/counterparties.ts';
 import { IgnoredDatabases } from '../canton/other-databases.ts';
 import { CantonNode } from '../canton/quiesce.ts';
 import { defineSetNodeSchema } from '../node-schema.ts';
@@ -14,6 +15,7 @@ export const SvNode = defineSetNodeSchema('splice-sv', {
     'The SV app’s API: `url` ends in /api/sv, such as https://sv.sv.example.com/api/sv. Or where you keep the identities',
   ),
   ...IgnoredDatabases.shape,
+  ...MutedCounterparties.shape,
   scan,
   quiesce,
   cometbft: Volume.optional().describe(

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { MutedCounterparties } from '../canton/counterparties.ts';
 import { IgnoredDatabases } from '../canton/other-databases.ts';
 import { Login } from '../login.ts';
 import { defineSetNodeSchema } from '../node-schema.ts';
@@ -43,6 +44,7 @@ export const SpliceNode = defineSetNodeSchema('splice', {
   participant: participantId.optional().describe('Registered id. Default: from the first successful backup'),
   identities: Identities,
   ...IgnoredDatabases.shape,
+  ...MutedCounterparties.shape,
   scan: ServiceUrl.optional(),
 });
 export type SpliceNode = z.infer<typeof SpliceNode>;

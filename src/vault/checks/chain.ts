@@ -9,6 +9,7 @@ import type { Vault } from '../../core/vault.ts';
 import { readHistory } from '../chain/history.ts';
 import { findNewestTrustedChainManifest, readChainManifestsNewestFirst } from '../chain/newest-history.ts';
 import { readRecoveryPoint } from '../chain/observations.ts';
+import { findChainStandstill } from '../chain/standstill.ts';
 import { type ChainState, readChainState } from '../chain/state.ts';
 import { verifyAgreement } from '../chain/verify-evidence.ts';
 import { readDocument } from '../documents.ts';
@@ -67,6 +68,7 @@ export async function readChainBackups(node: string, ports: InspectorPorts): Pro
       capturedAt: new Map(recoveryPoint && [[CHAIN_COMPONENT, recoveryPoint]]),
     },
     rejections: [],
+    standstill: await findChainStandstill(vault, signed.value, ports.readChainState),
     isCatchingUp: hasReachedFilesPerRunLimit(signed.value),
   };
 }

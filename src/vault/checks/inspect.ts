@@ -19,6 +19,7 @@ import { findNewestAttemptSinceSlot } from '../sets/newest-attempt.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../trust.ts';
 import { readChainBackups } from './chain.ts';
 import { addConfirmations, addDrill } from './confirmations.ts';
+import { countAnswersAfterRecovery } from './counterparties.ts';
 import type { SourceSet } from './fit.ts';
 import { createSourceComparison, listReaderInvariants } from './fit.ts';
 import { addFailedRebuild, addLedgerCopies, type JudgedCopy, judgeLedgerCopies } from './ledger-copies.ts';
@@ -138,7 +139,11 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       if (backup === undefined) return answer;
       const confirmed = addConfirmations(answer, node, backup, await ports.readEvidence(node), now);
       const tested = addFailedRebuild(confirmed, (await readDrill(node.name))?.record);
-      return addLedgerCopies(tested, await inspector.readCopies(node));
+      const counterparties = await countAnswersAfterRecovery(node, ports, () => inspector.readRestoreLog(node));
+      return {
+        ...addLedgerCopies(tested, await inspector.readCopies(node)),
+        ...(counterparties && { counterparties }),
+      };
     },
   };
   return inspector;

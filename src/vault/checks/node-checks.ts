@@ -17,6 +17,7 @@ import { findObservedSplit, findRecentFinalBlockReplacement } from '../chain/obs
 import { readOpenRollbacks } from '../rollbacks.ts';
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
 import { findLastFailure } from '../sets/newest-attempt.ts';
+import { commitmentsCheck } from './commitments.ts';
 import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
 import { historyGapCheck } from './history.ts';
 import { identitiesCheck } from './identities.ts';
@@ -345,6 +346,7 @@ export const VAULT_CHECKS: readonly VaultCheck[] = [
   keyCheck,
   clockCheck,
   standstillCheck,
+  commitmentsCheck,
   rollbackCheck,
   lastRunCheck,
   scheduleCheck,

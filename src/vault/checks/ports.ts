@@ -3,12 +3,14 @@ import type { Finding } from '../../core/proof.ts';
 import type { ChooseSetOptions } from '../../core/restore/objections.ts';
 import type { RdsLocation } from '../../core/restore/other-region.ts';
 import type { RestoreNeeds } from '../../core/restore/rds-groups.ts';
+import type { Commitments } from '../../core/sets/commitments.ts';
 import { type LedgerCopy } from '../../core/sets/ledger-copies.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
+import type { Standstill } from '../chain/standstill.ts';
 import type { ListedChainState } from '../chain/state.ts';
 import type { StoredEvidence } from '../evidence.ts';
 import type { StoredDrill } from '../sets/drills.ts';
@@ -30,6 +32,9 @@ export interface CheckedNode {
     readonly acceptLoss: readonly string[];
     readCopies(): Promise<readonly LedgerCopy[]>;
   };
+  /** The ACS commitments of the node's participants that answer now, by component. */
+  readonly readCommitments?: () => Promise<ReadonlyMap<string, Commitments> | undefined>;
+  readonly mutedCounterparties?: readonly string[] | undefined;
   /** If false, what was found in an earlier second vault does not count. */
   readonly hasSecondVault?: boolean;
   /** The interval of the restore tests that `serve` runs. */
@@ -113,6 +118,8 @@ export interface NodeBackups {
   readonly rejections: readonly Rejection[];
   /** Why it is not certain that the usable backup can be restored. */
   readonly doubt?: string;
+  /** The newest run of a chain found no new block, although it should have. */
+  readonly standstill?: Standstill | undefined;
   /** The newest run of a chain reached its limit of files, and the next one continues at once. */
   readonly isCatchingUp?: boolean;
 }

@@ -1,6 +1,7 @@
 import { toWarnFinding } from '../../core/checks/results.ts';
 import { findStandstill } from '../../core/sets/ledger-time.ts';
-import type { CheckedNode, NodeBackups } from './ports.ts';
+import type { VaultCheck } from './inspect.ts';
+import type { NodeBackups } from './ports.ts';
 
 export const STANDSTILL_REMEDY =
   'Check that the node runs and is connected, that the config names the databases that it uses, and that this machine’s clock is right. Then back up again.';
@@ -12,12 +13,17 @@ export const listStandstills = (newest: NodeBackups['newest']): string[] =>
     return since === undefined ? [] : `${end.node}/${end.component} stands still: its newest event is from ${since}`;
   });
 
-/** Only a warning: the backups age from that event, so `restorable` raises the alarm once the limit is passed. */
-export const standstillCheck = {
+/** For sets only a warning: their backups age from that event, so `restorable` raises the alarm once the limit is passed. */
+export const standstillCheck: VaultCheck = {
   id: 'standstill',
   title: 'newest event',
-  needs: 'vault' as const,
-  appliesTo: ({ kind }: CheckedNode) => kind === 'sets',
-  run: async (node: CheckedNode, inspector: { readBackups(node: CheckedNode): Promise<NodeBackups> }) =>
-    listStandstills((await inspector.readBackups(node)).newest).map((text) => toWarnFinding(text, STANDSTILL_REMEDY)),
+  needs: 'vault',
+  run: async (node, inspector) => {
+    const { newest, standstill } = await inspector.readBackups(node);
+    if (standstill === undefined) return listStandstills(newest).map((text) => toWarnFinding(text, STANDSTILL_REMEDY));
+    const remedy = `Check the validators and their peers. Once blocks come again, run \`ledgerhold backup --node ${node.name}\`.`;
+    const finding = toWarnFinding(`${node.name}: ${standstill.text}`, remedy);
+    const isWatched = standstill.isHalted && (await inspector.readSchedule(node))?.enabled !== false;
+    return [isWatched ? { ...finding, alarm: 'CHAIN_HALTED' } : finding];
+  },
 };

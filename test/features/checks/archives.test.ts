@@ -1,5 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { evaluateArchive, explainIfPgBackRestTooOld } from '../../../src/features/checks/archives.ts';
+import {
+  evaluateArchive,
+  explainIfPgBackRestTooOld,
+  findArchiverStall,
+} from '../../../src/features/checks/archives.ts';
 
 const NOW = 1_798_070_963_000;
 const FILE = '0000000200000000000000';
@@ -26,7 +30,6 @@ describe('doctor’s check of a WAL archive', () => {
     [{ archiver: { ...archiver, timeoutSeconds: 0 } }, /^warn .*archive_timeout = 0 .* until a log file is full/],
     [{ archiver: { ...archiver, timeoutSeconds: 3600 } }, /^warn .*archive_timeout = 3600 .* up to 1 h/],
     [{ archiver: { ...archiver, isOn: false } }, /^fail .*archive_mode is off/],
-    [{ archiver: { ...archiver, isFailing: true } }, /^fail .*archive_command fails/],
     [{ archiver: { ...archiver, major: 16 } }, /^fail .*archive is of PostgreSQL 15, but the server is 16/],
     [{ archive: cut }, /^fail .*gap at 0+20+5, so nothing after 2026-12-24T00:07:53Z can be restored/],
     [{ archive: cut, archiver: { ...archiver, lastArchived: `${FILE}05` } }, /^fail .*gap at/],
@@ -35,6 +38,19 @@ describe('doctor’s check of a WAL archive', () => {
     [{ archiver: { ...archiver, lastArchived: '00000001000000000000000F' } }, /^fail .*is on timeline 1, but another/],
   ])('`doctor` reports whether PostgreSQL’s WAL archiving works and is up to date, given %j', (known, text) => {
     expect(find(known)).toEqual([typeof text === 'string' ? text : expect.stringMatching(text)]);
+  });
+
+  test.each([
+    [{ waitSeconds: 0 }, undefined],
+    [{ waitSeconds: 899 }, undefined],
+    [{ waitSeconds: 900 }, 'warn ARCHIVE_STALLED'],
+    [{ waitSeconds: 900, isOn: false }, undefined],
+    [{ waitSeconds: 120, isFailing: true }, 'fail 2026-12-24T00:22:23.000Z'],
+    [{ waitSeconds: 900, isFailing: true }, 'fail'],
+    [{ waitSeconds: undefined, isFailing: true }, 'fail'],
+  ])('an archiver that hangs or fails gets 15 minutes, given %j', (state, expected) => {
+    const found = findArchiverStall('sync/sequencer', 'main', { ...archiver, ...state }, new Date(NOW));
+    expect(found && [found.level, found.alarm, found.waits?.until].filter(Boolean).join(' ')).toBe(expected);
   });
 
   test('doctor fails for an unusable pgBackRest repository, even if another one works', () => {

@@ -114,6 +114,7 @@ describe('one watchdog run', () => {
       'Damages toy-1': 0,
       FailedChecks: 0,
       KeysUnconfirmed: 0,
+      Disagreements: 0,
       KeysEndangered: 0,
       SnapshotQuotaUsed: 12,
       NodesWatched: 1,

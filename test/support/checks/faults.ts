@@ -585,6 +585,18 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     alarm: 'CLOCK_WRONG',
     gauge: ['FailedChecks', 0],
   },
+  commitments: {
+    cause: async (site, { server }) => {
+      const { bank } = await createCantonDatabases(site, server);
+      await site.setNodes(bank.toNode());
+      await bank.query(`CREATE TABLE par_outstanding_acs_commitments AS SELECT 1 AS synchronizer_idx, 0 AS from_exclusive,
+        1000000 AS to_inclusive, 'quarry::1220'::text AS counter_participant, 3 AS matching_state`);
+      await site.run('backup');
+    },
+    message: /differ from those of quarry::1220 since 1970/,
+    alarm: 'COUNTERPARTY_DISAGREES',
+    gauge: ['Disagreements', 0],
+  },
   standstill: {
     cause: async (site, validator) => {
       const { bank } = await backUpParticipant(site, validator);

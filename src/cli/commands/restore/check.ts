@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
 import { Sha256 } from '../../../core/names.ts';
+import { countRestoredCounterparties } from '../../../features/checks/counterparties.ts';
 import { ChainCheckJson } from '../../../features/restore/ledgers/chain/check.ts';
 import { getOwnRestore, isOwnPlan, RESTORE_LEDGERS } from '../../../features/restore/ledgers/ledgers.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/run/check-json.ts';
 import { checkRecoverySteps } from '../../../features/restore/run/check-steps.ts';
 import { fetchLastPlan } from '../../../features/restore/run/plans.ts';
+import type { CheckablePlan } from '../../../features/restore/shared/plan-file.ts';
 import { readCheckableOrChainPlan } from '../../../features/restore/shared/plan-file.ts';
 import { checkRestoredNetwork } from '../../../features/restore/steps/check-restore.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
@@ -12,7 +14,7 @@ import { UsageError } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext, loadVaultContext } from '../../context.ts';
-import { formatRestoreCheck } from '../../render/restore/check.ts';
+import { formatCounterparties, formatRestoreCheck } from '../../render/restore/check.ts';
 import { formatChainCheck } from '../../render/restore/check-chain.ts';
 import { formatCheckedSteps } from '../../render/restore/run.ts';
 import { parseTolerance, TOLERANCE_OPTION } from './tolerance-option.ts';
@@ -82,10 +84,20 @@ async function runRestoreCheck(
     toleranceSeconds,
   });
   const steps = await checkRecoverySteps(ctx, file, result.status === 'fits' ? ['compare'] : []);
+  const counterparties = await countRestoredCounterparties(ctx, listNodes(plan));
   return {
     ...OUTCOMES[result.status],
-    data: { ...toRestoreCheckJson(result), steps },
+    data: { ...toRestoreCheckJson(result), steps, ...(counterparties.length > 0 && { counterparties }) },
     schema: RestoreCheckJson,
-    text: [...formatRestoreCheck(result), ...formatCheckedSteps(steps, cli.renderAdvice)],
+    text: [
+      ...formatRestoreCheck(result),
+      ...formatCounterparties(counterparties),
+      ...formatCheckedSteps(steps, cli.renderAdvice),
+    ],
   };
+}
+
+function listNodes(plan: CheckablePlan): string[] {
+  if ('node' in plan) return [plan.node];
+  return 'moves' in plan ? plan.moves.map(({ id }) => id.replace(/\/.*/, '')) : plan.parts.map(({ node }) => node);
 }

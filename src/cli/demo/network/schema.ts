@@ -81,6 +81,13 @@ CREATE TABLE common_sequenced_events (
 );
 CREATE UNIQUE INDEX idx_common_sequenced_events_sequencer_counter
   ON common_sequenced_events (physical_synchronizer_idx, sequencer_counter);
+CREATE TABLE par_outstanding_acs_commitments (
+  synchronizer_idx integer NOT NULL,
+  from_exclusive bigint NOT NULL,
+  to_inclusive bigint NOT NULL,
+  counter_participant character varying COLLATE "C" NOT NULL,
+  matching_state smallint NOT NULL
+);
 CREATE TABLE lapi_parameters (
   ledger_end bigint,
   participant_id character varying COLLATE "C" NOT NULL,

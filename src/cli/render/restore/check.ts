@@ -1,4 +1,5 @@
 import type { WaitProgress } from '../../../core/restore/waits.ts';
+import { type CounterpartyCounts, describeCounterpartyCounts } from '../../../core/sets/commitments.ts';
 import { formatIsoMicroseconds } from '../../../core/sets/positions.ts';
 import { describeStepsForOutsideMembers, OUTSIDE_MEMBERS_TITLE } from '../../../features/restore/shared/wording.ts';
 import type { RestoreCheckResult } from '../../../features/restore/steps/check-restore.ts';
@@ -28,6 +29,12 @@ export function formatRestoreCheck({ status, comparison, failover }: RestoreChec
     ...formatBulletSectionIfAny(AFTER_FAILOVER, failover?.after ?? []),
   ];
 }
+
+export const formatCounterparties = (nodes: readonly { node: string; counts?: CounterpartyCounts }[]): string[] =>
+  formatBulletSectionIfAny(
+    'ACS commitments, which nothing waits for:',
+    nodes.map(({ node, counts }) => `${node}: ${counts ? describeCounterpartyCounts(counts) : 'not checked'}`),
+  );
 
 /** Formats a progress line: the ledger time that a source has reached, and the time it must pass to end the wait. */
 export function formatWaitProgress({ source, reached, needed, isOver }: WaitProgress): string {

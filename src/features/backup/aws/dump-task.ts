@@ -10,10 +10,12 @@ import { LEASE_SECONDS, StaleFence } from '../../../core/sets/slot.ts';
 import { type Vault, VaultUnavailable } from '../../../core/vault.ts';
 import { withOutageWaits } from '../../../io/outages.ts';
 import { formatSourceWithoutCredentials } from '../../../io/postgres/connection.ts';
+import { createDirectReader } from '../../../protocols/database-reader.ts';
 import { getProtocol } from '../../../protocols/step-protocols.ts';
 import { getAttemptPrefix } from '../../../vault/layout.ts';
 import { confirmLease, type LeasePorts } from '../../../vault/leases.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
+import { readCommitmentsNote } from '../../../vault/sets/commitments.ts';
 import { writeDumpResult, writeHeartbeat } from '../../../vault/sets/dump-records.ts';
 import type { Environment } from '../../shared/context.ts';
 import { Interrupted } from '../../shared/interrupted.ts';
@@ -81,7 +83,7 @@ async function dumpDatabaseIfAllowed(task: DumpTask, { signal, progress }: Captu
   // The address is checked against the restore log here, because only this task can read the secret that holds it.
   const getAddressIfDumpedComponent = (componentName: string) =>
     componentName === component ? formatSourceWithoutCredentials(resolved) : undefined;
-  // The guard is built without manifests: the task may not read them, and they matter only for RDS.
+  // The guard is built without manifests: they matter only for RDS.
   assertBackupAllowed(
     node,
     deriveBackupRestrictions(await readRestoreLog(task.vault, node)),
@@ -89,7 +91,10 @@ async function dumpDatabaseIfAllowed(task: DumpTask, { signal, progress }: Captu
   );
   const database = { source: resolved, protocol: getProtocol(protocol), registered: participant, bytesPerSecond };
   const order = { ...task.order, prefix: getAttemptPrefix(node, slot, fence) };
-  return captureDatabase(database, order, task, { signal, progress });
+  const captured = await captureDatabase(database, order, task, { signal, progress });
+  const { readCommitments } = createDirectReader(database.source, database.protocol, task.env);
+  const note = await readCommitmentsNote(order, readCommitments, task.vault, task.clock.now());
+  return { ...captured, notes: { ...captured.notes, ...note } };
 }
 
 /** Runs `work` while writing heartbeats. Aborts it when the task is stopped, or when another attempt takes the slot. */

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { CheckedStep } from '../../../core/restore/steps.ts';
+import { CounterpartyCounts } from '../../../core/sets/commitments.ts';
 import { OutsideMembers } from '../../../core/sets/outside-members.ts';
 import type { Json } from '../../shared/json.ts';
 import type { RestoreCheckResult } from '../steps/check-restore.ts';
@@ -22,6 +23,8 @@ export const RestoreCheckJson = z.strictObject({
   readers: z.array(z.string()),
   steps: z.array(CheckedStep).optional(),
   waits: z.array(NetworkPlan.shape.waits.element.extend({ isOver: z.boolean(), progress: z.array(ProgressJson) })),
+  /** For each restored node with a participant. Without `counts`, its ACS commitments are not checked. */
+  counterparties: z.array(z.object({ node: z.string(), counts: CounterpartyCounts.optional() })).optional(),
   /** The manual follow-up steps for the operator. Present only when a failover was checked. */
   after: z.array(z.string()).optional(),
 });

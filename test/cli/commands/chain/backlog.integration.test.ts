@@ -107,6 +107,8 @@ test('a backup warns if no node of a QBFT chain has produced a new block for an 
     exit: 0,
     json: { warnings: [expect.stringMatching(/^no new block since 2026-11-01T01:00\S+ on the monitor, bank-1,/)] },
   });
+  // Without its genesis, the chain may just be idle.
+  expect(JSON.stringify((await network.run(2.5, 'status')).json)).not.toContain('CHAIN_HALTED');
 });
 
 test('a QBFT chain whose genesis delays empty blocks may be idle for that long', async () => {
@@ -124,6 +126,11 @@ test('a QBFT chain whose genesis delays empty blocks may be idle for that long',
   );
   expect((await network.run(3, 'backup')).json).toMatchObject({ warnings: [] });
   expect((await network.run(5, 'backup')).json).toMatchObject({ warnings: [expect.stringMatching(/has halted/)] });
+  expect((await network.run(5.5, 'status')).json).toMatchObject({
+    assessment: {
+      findings: expect.arrayContaining([expect.objectContaining({ alarm: 'CHAIN_HALTED', level: 'notify' })]),
+    },
+  });
 });
 
 describe('the RPO of a chain', () => {

@@ -1,0 +1,40 @@
+import { expect, test } from '@jest/globals';
+import { parseConnection } from '../../../../src/io/postgres/connection.ts';
+import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
+import { readArchiveWaitSeconds } from '../../../../src/io/postgres/wal/backlog.ts';
+import { describeWithPostgres } from '../../../support/postgres.ts';
+import { pollUntilDefined } from '../../../support/processes.ts';
+
+describeWithPostgres('a server whose archive_command hangs', () => {
+  test('has a waiting log file only once it has finished one, also for a user without pg_monitor', async () => {
+    const settings = { wal_level: 'replica', archive_mode: 'on' };
+    const server = await startThrowawayPostgres({ settings });
+    try {
+      await using session = await openSession(parseConnection({ url: server.url('postgres') }), { environment: {} });
+      const finishFile = () =>
+        session.run(`SELECT pg_logical_emit_message(true, 'a', 'b'); SELECT pg_switch_wal(); SELECT pg_sleep(1.2)`);
+      const readWaits = async () => {
+        const waits = [await readArchiveWaitSeconds(session)];
+        await session.run('SET ROLE plain');
+        waits.push(await readArchiveWaitSeconds(session));
+        await session.run('RESET ROLE');
+        return waits.map((seconds = Number.NaN) => Math.sign(seconds));
+      };
+      await session.run(`ALTER SYSTEM SET archive_command = 'true'`);
+      await session.run('SELECT pg_reload_conf(); CREATE ROLE plain');
+      await finishFile();
+      await pollUntilDefined(
+        async () => (await session.queryRows('SELECT FROM pg_stat_archiver WHERE archived_count > 0'))[0],
+        'an archived file',
+      );
+      expect(await readWaits()).toEqual([0, 0]);
+      await session.run(`ALTER SYSTEM SET archive_command = ''`);
+      await session.run('SELECT pg_reload_conf(); SELECT pg_sleep(1)');
+      for (const _ of [1, 2, 3]) await finishFile();
+      expect(await readWaits()).toEqual([1, 1]);
+    } finally {
+      await server.stop();
+    }
+  });
+});
