@@ -55,7 +55,7 @@ export type RestoreEntry = z.infer<typeof RestoreEntry>;
 
 /** Describes what was restored, when and by whom. */
 export function describeRestoreEntry(entry: RestoreEntry): string {
-  const { act, set = 'a backup that was set aside', at, by, databases = [] } = entry;
+  const { act, set = 'a backup that is not among its own', at, by, databases = [] } = entry;
   if (act === 'undone') return `no longer from ${set}: undone at ${at}, by ${by}`;
   const [to] = databases.flatMap((each) => each.to ?? []).toSorted((a, b) => Date.parse(a) - Date.parse(b));
   const isStandby = databases.some(({ position }) => position !== undefined);

@@ -8,6 +8,7 @@ import { DeliveryTotals } from '../../core/members/delivery.ts';
 import { Member, MemberId } from '../../core/members/members.ts';
 import { MAX_SEQ, NodeName } from '../../core/names.ts';
 import { Report } from '../../core/report/report.ts';
+import { StepOutcome } from '../../core/restore/run-record.ts';
 import { ListedStep } from '../../core/restore/steps.ts';
 import { DrillRecord } from '../../core/sets/drill.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
@@ -250,10 +251,27 @@ const Members = z.object({
   command: z.string(),
 });
 
+const OpenRecovery = z.object({
+  nodes: z.array(z.string()),
+  by: z.string(),
+  startedAt: z.string(),
+  /** The time of its newest record. */
+  updatedAt: z.string(),
+  /** `stalled`: it is recorded as running, but has recorded nothing for too long. */
+  state: z.enum(['running', 'waiting', 'stalled']),
+  /** Whether a trusted key has signed that record. */
+  isVerified: z.boolean(),
+  steps: z.array(z.object({ id: z.string(), title: z.string(), outcome: StepOutcome.nullable(), isOpen: z.boolean() })),
+  /** Whether only a person can tell that the open step is done. */
+  needsConfirmation: z.boolean(),
+  command: z.string(),
+});
+
 const Recovery = z.object({
+  open: OpenRecovery.nullable(),
   /** Newest first. */
   tests: z.array(RestoreTest),
-  /** The keys of test records that cannot be read. */
+  /** The keys of test and recovery records that cannot be read. */
   unreadable: z.array(z.string()),
   restores: z.array(z.object({ at: z.string(), isUndone: z.boolean(), text: z.string() })),
   steps: z.array(z.object({ text: z.string(), command: z.string() })),

@@ -31,6 +31,19 @@ const OPERATOR_MENU: Menu = [
 ];
 const MEMBER_MENU: Menu = [['copy', 'My copy']];
 
+/** Leaves out the views that have no content. Members receive only chains. */
+function selectMenu({ member, nodes }: ConsoleStateJson): Menu {
+  if (member !== null) return MEMBER_MENU;
+  const hasChain = nodes.some(({ isChain }) => isChain);
+  const hasContent: Partial<Record<IconName, boolean>> = {
+    backups: nodes.some(({ isChain }) => !isChain),
+    chain: hasChain,
+    members: hasChain,
+  };
+  // Without nodes the vault is empty or unreadable, and each view says so.
+  return OPERATOR_MENU.filter(([path]) => nodes.length === 0 || (hasContent[path] ?? true));
+}
+
 const FAULT_TITLES = {
   empty: 'The vault is empty',
   damaged: 'The vault is damaged',
@@ -87,7 +100,7 @@ const Gate = ({ title, children }: { title: string; children: ComponentChildren 
 function Shell({ current }: { current: ConsoleStateJson }) {
   const { member, network, location, actions, fault, person } = current;
   const { problem } = state.value;
-  const menu = member === null ? OPERATOR_MENU : MEMBER_MENU;
+  const menu = selectMenu(current);
   const [view = menu[0]?.[0]] = route.value;
   useEffect(() => void prefetchViews(current), []);
   return (
@@ -154,7 +167,7 @@ async function prefetchViews({ member, nodes }: ConsoleStateJson): Promise<void>
   await prefetchView('overview');
   if (withBackups !== undefined) await prefetchView('backups', { node: withBackups.name });
   if (chain !== undefined) await prefetchView('chain', { node: chain.name });
-  await prefetchView('members');
+  if (chain !== undefined) await prefetchView('members');
   if (nodes[0] !== undefined) await prefetchView('recovery', { node: nodes[0].name });
 }
 

@@ -1,12 +1,16 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import type { Result } from '../../../src/core/evidence/record.ts';
-import { Fence, NodeName } from '../../../src/core/names.ts';
+import { Fence, NodeName, toInstant } from '../../../src/core/names.ts';
+import { noteOpenStep, noteSteps } from '../../../src/core/restore/open-step.ts';
+import type { RunRecord } from '../../../src/core/restore/run-record.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { countBackupsByDay } from '../../../src/features/console/views/days.ts';
 import { recordResults } from '../../../src/vault/evidence.ts';
+import { getRestoreKey } from '../../../src/vault/layout.ts';
 import { claimSlotLease, recordRefusalAsFailedLease } from '../../../src/vault/leases.ts';
 import { SETS } from '../../../src/vault/manifest-log.ts';
+import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { countViewersRequests, openToyConsole } from '../../support/console/service.ts';
@@ -256,5 +260,77 @@ describe('polling an unchanged bucket', () => {
     await writeToyBackups({ vault, keys: original.keys, node: 'validator-1' }, later);
     expect(await countPolls({ ...original, vault })).toBeLessThanOrEqual(small + 2);
     expect(small).toBeLessThan(30);
+  });
+});
+
+describe('an open recovery', () => {
+  const at = toInstant(NOW);
+  const record = { ...NODE, network: NETWORK, plan: 'a'.repeat(64), at, user: 'ops', by: 'ops on vm' };
+  const titles = { stop: 'Stop the node', data: 'Restore the data', keys: 'Add keys', start: 'Start the node' };
+
+  async function openRecovery(state: RunRecord['state']) {
+    const copy = await openCopy();
+    const notes = {};
+    noteSteps(
+      notes,
+      Object.entries(titles).map(([id, title]) => ({ id, title })),
+    );
+    noteOpenStep(notes, { id: 'keys', title: '3 of 4: Add keys' }, true);
+    const steps = [
+      { id: 'stop', how: 'confirmed', at },
+      { id: 'data', how: 'ran', at },
+    ];
+    const run = {
+      turn: 1,
+      state,
+      holder: 'vm',
+      nodes: [NODE.node],
+      startedAt: at,
+      file: 'p',
+      options: {},
+      steps,
+      notes,
+    };
+    const append = (entry: object) =>
+      appendRestoreEntry(copy.vault, copy.keys.signer, { ...record, ...entry } as never);
+    await append({ act: 'restored', set: 'validator-1/30' });
+    await append({ act: 'run', run });
+    return { ...copy, append, run };
+  }
+
+  test('the console shows its steps, what it waits for and its command, and no finished restore', async () => {
+    const { read, wait, append, run } = await openRecovery('stopped');
+    expect(await read('recovery', NODE)).toMatchObject({
+      restores: [],
+      open: {
+        state: 'waiting',
+        isVerified: true,
+        needsConfirmation: true,
+        command: 'ledgerhold restore run --node validator-1 --done keys --vault vault',
+        steps: [
+          { title: 'Stop the node', outcome: 'confirmed', isOpen: false },
+          { title: 'Restore the data', outcome: 'ran' },
+          { title: 'Add keys', outcome: null, isOpen: true },
+          { title: 'Start the node', outcome: null, isOpen: false },
+        ],
+      },
+    });
+    await append({ act: 'run', run: { ...run, turn: 2, state: 'finished' } });
+    wait(3600);
+    expect(await read('recovery', NODE)).toMatchObject({ open: null, restores: [{ isUndone: false }] });
+  });
+
+  test('the console calls it stalled if its command records nothing', async () => {
+    const { read, wait } = await openRecovery('running');
+    expect((await read('recovery', NODE)).open).toMatchObject({ state: 'running', needsConfirmation: false });
+    wait(2 * 3600);
+    expect((await read('recovery', NODE)).open).toMatchObject({ state: 'stalled' });
+  });
+
+  test('the console names a damaged record, and shows the rest', async () => {
+    const { read, vault } = await openRecovery('stopped');
+    const key = getRestoreKey(NODE.node, 3);
+    await vault.putOnce(key, Buffer.from('{"act":'));
+    expect(await read('recovery', NODE)).toMatchObject({ unreadable: [key], open: { state: 'waiting' } });
   });
 });

@@ -20,6 +20,7 @@ import {
   listConfiguredNodes,
   type VaultReader,
 } from '../vault-reader.ts';
+import { listUnreadableRestoreEntries, readOpenRecovery } from './open-recovery.ts';
 
 type Recovery = ViewData<'recovery'>;
 
@@ -30,10 +31,18 @@ export async function readRecovery(reader: VaultReader, { node }: ViewQuery<'rec
   const { ctx, configured } = reader;
   const isChain = reader.nodes.some((each) => each.name === node && each.isChain);
   const identity = isChain || configured?.config.encryption === 'none' ? {} : { identity: getIdentity(reader) };
-  const [tests, restores] = await Promise.all([readRestoreTests(reader, node), readRestores(reader, node)]);
+  const [{ tests, unreadable }, restores, open, damaged] = await Promise.all([
+    readRestoreTests(reader, node),
+    readRestores(reader, node),
+    readOpenRecovery(reader, node, identity),
+    listUnreadableRestoreEntries(reader, node),
+  ]);
   return {
-    ...tests,
-    restores,
+    open,
+    tests,
+    unreadable: [...damaged, ...unreadable],
+    // The data of an open recovery may be restored, but its node is not back yet.
+    restores: restores.filter(({ at }) => open === null || Date.parse(at) < Date.parse(open.startedAt)),
     isTestable:
       configured?.config.nodes.some(
         (each) => each.name === node && explainUntestable(configured.config, each) === undefined,

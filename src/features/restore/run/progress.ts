@@ -1,5 +1,5 @@
 import pLimit from 'p-limit';
-import { noteOpenStep } from '../../../core/restore/open-step.ts';
+import { noteOpenStep, noteSteps } from '../../../core/restore/open-step.ts';
 import { Yielded } from '../../shared/invocation.ts';
 import type { Step } from '../contracts/recovery.ts';
 import { runSteps, type StepEvent } from '../loop/loop.ts';
@@ -11,6 +11,7 @@ const HEARTBEAT_MS = 5 * 60_000;
 /** Like `runSteps`, but the record names the open step, and is renewed while a long step is at work. */
 export const runRecordedSteps: typeof runSteps = async (recovery, run, journal, options) => {
   const { notes } = journal.record;
+  noteSteps(notes, recovery.steps);
   const note = (step: Pick<Step, 'id' | 'title'> | undefined, needsDone?: boolean): void => {
     const place = `${recovery.steps.findIndex(({ id }) => id === step?.id) + 1} of ${recovery.steps.length}`;
     noteOpenStep(notes, step && { id: step.id, title: `${place}: ${step.title}` }, needsDone);

@@ -12,6 +12,24 @@ export type Tone = 'ok' | 'good' | 'warn' | 'fail' | 'unknown' | 'neutral' | 'in
 const MAX_TEXT_LENGTH = 600;
 const FOLDED_LENGTH = 200;
 
+const EXACT_TIME = /\b(\d{4}-\d\d-\d\d)T(\d\d:\d\d:\d\d)\.\d+Z/g;
+const NAME_WITH_HYPHEN = /(?<![\w/-])([a-z][a-z\d]{0,23}(?:-[a-z\d]{1,23}){1,3}(?:\/\d+)?)(?![\w-])/;
+
+/** Leaves out milliseconds, and keeps a name such as `validator-1/4` on one line. */
+const formatProse = (text: string) =>
+  text
+    .replace(EXACT_TIME, '$1 $2 UTC')
+    .split(NAME_WITH_HYPHEN)
+    .map((part, n) =>
+      n % 2 === 1 && part.length <= 32 ? (
+        <span key={n} class="name">
+          {part}
+        </span>
+      ) : (
+        part
+      ),
+    );
+
 /** Text from the vault or a server. What is between backticks is a command; a very long text is folded. */
 export function Text({ text }: { text: string }) {
   const [isOpen, setOpen] = useState(false);
@@ -19,7 +37,7 @@ export function Text({ text }: { text: string }) {
   const shown = isLong && !isOpen ? `${text.slice(0, FOLDED_LENGTH)}…` : text;
   return (
     <>
-      {shown.split(/`([^`]+)`/).map((part, n) => (n % 2 === 1 ? <code key={n}>{part}</code> : part))}
+      {shown.split(/`([^`]+)`/).map((part, n) => (n % 2 === 1 ? <code key={n}>{part}</code> : formatProse(part)))}
       {isLong && (
         <button type="button" class="link" onClick={() => setOpen(!isOpen)}>
           {isOpen ? 'Show less' : 'Show all'}
@@ -44,7 +62,7 @@ export const Sentence = ({ text }: { text: string }) => (
 
 export const Badge = ({ tone, children }: { tone: Tone; children: ComponentChildren }) => (
   <span class={`status ${tone}`}>
-    <Icon name={tone} />
+    <Icon name={tone === 'good' ? 'recorded' : tone} />
     <span>{children}</span>
   </span>
 );

@@ -155,7 +155,7 @@ function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeAc
           cell: (row) => <Restorable recovery={row.recovery} />,
         },
         { title: 'Evidence', kind: 'wide', cell: (row) => <Evidence recovery={row.recovery} /> },
-        { title: 'Loss if it failed now', cell: (row) => <Loss recovery={row.recovery} checkedAt={checkedAt} /> },
+        { title: 'Not backed up yet', cell: (row) => <Loss recovery={row.recovery} checkedAt={checkedAt} /> },
         { title: 'Schedule', cell: (row) => <Schedule {...row} /> },
         { title: 'Last 30 days', kind: 'wide', cell: ({ activity }) => <Days node={activity.name} /> },
       ]}
@@ -173,7 +173,11 @@ function Restorable({ recovery }: Pick<RecoveryProps, 'recovery'>) {
   return (
     <>
       <Badge tone={recovery === undefined ? 'unknown' : getTone(recovery)}>{capitalize(restorable)}</Badge>
-      {backup !== undefined && <Note>from {backup}</Note>}
+      {backup !== undefined && (
+        <Note>
+          <Text text={`from ${backup}`} />
+        </Note>
+      )}
       {reason !== undefined && (
         <Note>
           <Text text={reason} />
@@ -247,7 +251,7 @@ function Schedule({ activity, recovery, everySeconds, maintenanceUntil, isPaused
   if (everySeconds === undefined && maxLossSeconds === undefined) return <BasisLabel kind="unknown" />;
   return (
     <>
-      {everySeconds === undefined ? 'On' : `Every ${formatAge(everySeconds)}`}
+      {everySeconds === undefined ? 'On' : `Every ${formatAge(everySeconds).replace(/^1 (day|week)$/, '$1')}`}
       {nextRunAt !== undefined && (
         <Note>
           next <Ago at={nextRunAt} />

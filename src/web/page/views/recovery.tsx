@@ -6,6 +6,7 @@ import { Table } from '../components/table.tsx';
 import { Badge, BasisLabel, capitalize, Note, Sentence, SIGNATURE_FAULTS, Text, When } from '../components/text.tsx';
 import { formatDuration, formatPercent, formatTime } from '../format.ts';
 import { useView } from '../store.ts';
+import { OpenRecovery } from './open-recovery.tsx';
 
 export const RecoveryView = ({ nodes }: { nodes: readonly NodeActivityJson[] }) => (
   <NodePage title="Recovery" nodes={nodes} empty={<Empty title="Nothing to restore">The vault has no node yet.</Empty>}>
@@ -16,29 +17,25 @@ export const RecoveryView = ({ nodes }: { nodes: readonly NodeActivityJson[] }) 
 function NodeRecovery({ node }: { node: string }) {
   return (
     <Loaded view={useView('recovery', { node })}>
-      {({ tests, unreadable, restores, steps, testCommand, isTestable }) => (
+      {({ open, tests, unreadable, restores, steps, testCommand, isTestable }) => (
         <>
           {unreadable.map((key) => (
             <Notice key={key} tone="fail" title={`The record ${key} cannot be read`} />
           ))}
-          <Panel title={`To restore ${node}`} tools={<Note>The console never restores. Run these in a terminal.</Note>}>
-            <ol class="steps">
-              {steps.map(({ text, command }) => (
-                <li key={command}>
-                  {text}
-                  <Snippet text={command} />
-                </li>
-              ))}
-            </ol>
-          </Panel>
-          <RecoverySteps node={node} />
+          {open === null ? <NewRecovery node={node} steps={steps} /> : <OpenRecovery recovery={open} />}
           <Panel
             title="Restore tests"
             command={testCommand}
             tools={isTestable && <ActionButton action={{ kind: 'restore-test', node }} label="Back up and test" />}
           >
             {tests.length === 0 ? (
-              <Empty title={unreadable.length === 0 ? 'No restore test yet' : 'No readable restore test'}>
+              <Empty
+                title={
+                  unreadable.some((key) => key.startsWith('drills/'))
+                    ? 'No readable restore test'
+                    : 'No restore test yet'
+                }
+              >
                 Only a test shows that the node comes back, and how long that takes.
               </Empty>
             ) : (
@@ -54,6 +51,22 @@ function NodeRecovery({ node }: { node: string }) {
     </Loaded>
   );
 }
+
+const NewRecovery = ({ node, steps }: { node: string } & Pick<ViewData<'recovery'>, 'steps'>) => (
+  <>
+    <Panel title={`To restore ${node}`} tools={<Note>The console never restores. Run these in a terminal.</Note>}>
+      <ol class="steps">
+        {steps.map(({ text, command }) => (
+          <li key={command}>
+            {text}
+            <Snippet text={command} />
+          </li>
+        ))}
+      </ol>
+    </Panel>
+    <RecoverySteps node={node} />
+  </>
+);
 
 /** Read once, because planning asks the node. */
 const RecoverySteps = ({ node }: { node: string }) => (
