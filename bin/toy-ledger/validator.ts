@@ -4,16 +4,26 @@ import { startSimulatedLedgerTraffic } from '../../src/cli/demo/network/causal-l
 import { createDemoTables, type DemoDatabases, type Sql } from '../../src/cli/demo/network/databases.ts';
 import { deriveParticipant } from './participant.ts';
 
-/** Without an action, it creates the tables and a short history. `destroy` drops the participant's tables. */
+/**
+ * Without an action, it creates the tables and a short history. `destroy` commits what only the transaction log has, and
+ * then drops the participant's tables.
+ */
 export type ToyRequest =
   | { readonly action?: 'read' | 'destroy' }
   | { readonly action: 'run'; readonly seconds: number };
 
+export interface ToyState {
+  /** The participant's ledger end. */
+  readonly offset: number;
+  /** A whole second at which it had that offset, on the database's clock. */
+  readonly at: string;
+}
+
 const FIRST_UPDATES = 20n;
 const now = () => new Date();
 
-/** The trial's Lambda in the databases' VPC, which plays the validator. Resolves to the participant's ledger end. */
-export async function handler(request: ToyRequest): Promise<number> {
+/** The trial's Lambda in the databases' VPC, which plays the validator. */
+export async function handler(request: ToyRequest): Promise<ToyState> {
   // If an idle connection breaks, the next query reports it.
   const createClient = (variable: string) => new Client(process.env[variable]).on('error', () => {});
   const app = createClient('APP_URL');
@@ -24,9 +34,13 @@ export async function handler(request: ToyRequest): Promise<number> {
     const databases = { app: toSql(app), participant: toSql(participant) };
     if (request.action === undefined) await fill(databases);
     if (request.action === 'run') await commitUntil(databases, Date.now() + request.seconds * 1000);
-    const { rows } = await participant.query('SELECT ledger_end FROM lapi_parameters');
-    if (request.action === 'destroy') await participant.query('DROP SCHEMA participant CASCADE');
-    return Number(rows[0].ledger_end);
+    if (request.action === 'destroy') await commitUntil(databases, Date.now() + 2000).then(() => sleep(1000));
+    const { rows } = await participant.query(
+      "SELECT ledger_end, date_trunc('second', now()) AS at FROM lapi_parameters",
+    );
+    if (request.action === 'destroy')
+      await sleep(1000).then(() => participant.query('DROP SCHEMA participant CASCADE'));
+    return { offset: Number(rows[0].ledger_end), at: rows[0].at.toISOString() };
   } finally {
     await Promise.all([app.end(), participant.end()]);
   }

@@ -11,6 +11,9 @@ export const COST_PARAMETER = 'AcceptCost';
 /** The output with the name of the Lambda that plays the validator. */
 export const TOY_OUTPUT = 'ToyValidator';
 
+/** The output with the ARN of the role that has `grantRestore`. */
+export const ON_CALL_OUTPUT = 'OnCallRole';
+
 /** docs/demo.md has the sum. */
 export const TRIAL_COST =
   'about 3 US dollars a day, mostly for two db.t4g.micro instances, two VPC endpoints and alarms';

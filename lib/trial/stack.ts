@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Annotations, type App, CfnOutput, CfnParameter, CfnResource, CfnRule, Duration, Fn, Stack } from 'aws-cdk-lib';
+import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import { CfnBucket } from 'aws-cdk-lib/aws-s3';
 import { Ledgerhold } from '../construct/ledgerhold.ts';
 import type { LedgerholdProps } from '../props.ts';
@@ -34,9 +35,13 @@ export class TrialStack extends Stack {
       members: [{ id: names.TRIAL_MEMBER, account }],
       retention: { keepLast: 3 },
       testRestoreEvery: Duration.days(30),
+      recoveryWorkflow: true,
       settings: { aws: { reports: { every: 'day' }, objectLock: { records: '1 day', artifacts: '1 day' } } },
     });
     for (const id of ['notifies-nobody', 'untested']) Annotations.of(backup).acknowledgeWarning(`ledgerhold:${id}`);
+    const onCall = new Role(this, 'OnCall', { assumedBy: new AccountRootPrincipal() });
+    backup.grantRestore(onCall);
+    new CfnOutput(this, names.ON_CALL_OUTPUT, { value: onCall.roleArn });
     new CfnOutput(this, 'PagerTopic', { value: backup.pagerTopic.topicArn });
     new CfnOutput(this, names.TOY_OUTPUT, { value: toy.validator.functionName });
     // The first backup must find the ledger in the databases.

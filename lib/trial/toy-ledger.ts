@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { Duration, RemovalPolicy, Stage } from 'aws-cdk-lib';
+import { Annotations, Duration, RemovalPolicy, Stage } from 'aws-cdk-lib';
 import {
   InstanceType,
   InterfaceVpcEndpointAwsService,
@@ -50,6 +50,7 @@ export class ToyLedger extends Construct {
     super(scope, id);
     for (const rule of ['VPC7', 'RDS3', 'RDS10', 'RDS11', 'RDS13', 'SMG4', 'L1'])
       acknowledge(this, `AwsSolutions-${rule}`, 'It is a toy, which should cost little and be easy to remove.');
+    Annotations.of(this).acknowledgeWarning('ledgerhold:transaction-log', 'The trial leaves nothing behind.');
     this.secret = new Secret(this, 'Secret', { generateSecretString: { excludePunctuation: true } }) as ISecret;
     const vpc = new Vpc(this, 'Vpc', { maxAzs: 2, subnetConfiguration: [{ name: 'databases', ...ISOLATED }] }) as IVpc;
     this.vpc = vpc;
@@ -79,7 +80,7 @@ export class ToyLedger extends Construct {
         storageEncryptionKey: key,
         databaseName,
         credentials: rds.Credentials.fromPassword(USER, password),
-        backupRetention: Duration.days(0),
+        backupRetention: Duration.days(1),
         removalPolicy: RemovalPolicy.DESTROY,
         vpc,
         vpcSubnets: ISOLATED,

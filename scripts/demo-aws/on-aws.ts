@@ -11,6 +11,7 @@ import { getErrorMessage } from '../../src/core/errors.ts';
 import { formatCount } from '../../src/core/format-count.ts';
 import type { AwsLocation } from '../../src/core/members/template.ts';
 import { runCdk } from '../emulator/cdk.ts';
+import { checkCredentialsLast } from './credentials.ts';
 import { COMMAND, DemoUnavailable, TrialNotRemoved } from './errors.ts';
 import { saveLogs } from './logs.ts';
 import { runPipeline } from './pipeline.ts';
@@ -42,7 +43,9 @@ export async function runInAccount(
   if (!skipRestores)
     console.log('It has four RDS instances during a restore. AWS’s Free plan allows two: there, add --skip-restores.');
   await requireYes('Type yes to accept the cost: ', signal);
-  const target = await openAccount(place);
+  const { target, sts, isRootUser } = await openAccount(place);
+  const warning = checkCredentialsLast(await sts.config.credentials(), process.env, new Date());
+  if (warning !== undefined) console.log(warning);
   const existing = (await listTrialStacks(target)).find(({ isDeleted }) => !isDeleted);
   if (existing !== undefined) {
     const remedy = existing.isTrial ? `Remove it first: ${formatRemoveCommand(place)}` : 'Use another Region.';
@@ -61,7 +64,8 @@ export async function runInAccount(
     // A rollback would delete the logs of what has failed.
     return await runCdk([...args, '--no-rollback', `--context=trial=${account}`], cwd, env, signal);
   };
-  const whySkipsRestores = skipRestores ? 'you gave --skip-restores' : undefined;
+  const whyNoRole = isRootUser ? 'the root user cannot assume the on-call role' : undefined;
+  const whySkipsRestores = skipRestores ? 'you gave --skip-restores' : whyNoRole;
   let exit = 0;
   try {
     await runPipeline({ ...target, cwd, env, cdk, whySkipsRestores, signal, report, announce });
@@ -93,7 +97,7 @@ async function describeDeployment(target: Account): Promise<string> {
 /** Removes a trial that `cdk deploy` has made, or that a killed demo has left. */
 export async function removeFromAccount(place: AwsLocation, signal: AbortSignal): Promise<number> {
   await requireYes(`Type yes to delete the trial in ${place.account}, ${place.region}, with its backups: `, signal);
-  const target = await openAccount(place);
+  const { target } = await openAccount(place);
   const stacks = await listTrialStacks(target);
   if (stacks.length === 0)
     throw new DemoUnavailable(`there is no trial in ${place.region}`, 'Name the Region that it was deployed to.');
@@ -126,11 +130,13 @@ async function requireYes(question: string, signal: AbortSignal): Promise<void> 
 }
 
 /** Rejects with `DemoUnavailable` unless the credentials are those of this account. */
-async function openAccount({ account, region }: AwsLocation): Promise<Account> {
+async function openAccount({ account, region }: AwsLocation) {
   const remedy = `Use the credentials of an administrator of ${account}, such as with AWS_PROFILE.`;
-  const { Account } = await new STSClient({ region }).send(new GetCallerIdentityCommand()).catch((cause: unknown) => {
+  const sts = new STSClient({ region });
+  const { Account, Arn = '' } = await sts.send(new GetCallerIdentityCommand()).catch((cause: unknown) => {
     throw new DemoUnavailable(`AWS did not accept a login: ${getErrorMessage(cause)}`, remedy, { cause });
   });
   if (Account !== account) throw new DemoUnavailable(`your credentials are for the account ${Account}`, remedy);
-  return { account, connection: { region } };
+  const target: Account = { account, connection: { region } };
+  return { target, sts, isRootUser: Arn.endsWith(':root') };
 }

@@ -16,6 +16,7 @@ import { DemoStepFailed } from './errors.ts';
 import { loseAndRecover, openToyValidator } from './recovery.ts';
 import { MEMBER_STACK } from './remove.ts';
 import { runLedgerhold, type Target } from './target.ts';
+import { openRecoveryWorkflow } from './workflow.ts';
 
 /** How to run `ledgerhold` against the deployed trial. */
 export interface Deployment {
@@ -33,7 +34,7 @@ type Invitation = Readonly<Record<'invitation' | 'fingerprint' | 'bucket' | 'cop
 interface PublishedConfig {
   readonly vault: { readonly s3: { readonly bucket: string } };
   readonly nodes: readonly [
-    { readonly components: Readonly<Record<'validator-app' | 'participant', { rds: string }>> },
+    { readonly components: Readonly<Record<'validator-app' | 'participant', { rds?: string }>> },
   ];
 }
 
@@ -42,7 +43,7 @@ const STACK = ['--stack', trial.TRIAL_STACK];
 /** Deploys the trial, verifies one backup of each kind, and recovers the validator. Stops at the first step that fails. */
 export async function runPipeline(target: Target): Promise<Deployment> {
   const { cwd, env, report, announce, whySkipsRestores } = target;
-  const { config, pagerTopic, toy } = await deploy(target);
+  const { config, pagerTopic, toy, workflow } = await deploy(target);
   if (target.fillsDatabases === true) await toy({});
   // The invitation comes first, so that the operator's side meets a bucket that does not exist yet.
   const invited = await runLedgerhold<Invitation>(target, [...STACK, 'members', 'invite', trial.TRIAL_MEMBER]);
@@ -54,6 +55,7 @@ export async function runPipeline(target: Target): Promise<Deployment> {
   report('chain', `Lambdas exported blocks 0 to ${head.number}; both validators agree`);
   announce?.('backing up the validator, for about 15 minutes');
   await backUp(target, trial.TRIAL_VALIDATOR);
+  const backedUpAt = Date.now();
   await checkSnapshotOrder(target, config);
   await checkIdentities(target);
   const vault = `s3://${config.vault.s3.bucket}/${trial.TRIAL_NETWORK}`;
@@ -66,7 +68,8 @@ export async function runPipeline(target: Target): Promise<Deployment> {
   report('member', `${trial.TRIAL_MEMBER} deployed the file, and verified its copy of all blocks`);
   if (whySkipsRestores === undefined) {
     await testRestore(target);
-    await loseAndRecover(target, toy);
+    const instances = Object.values(config.nodes[0].components).flatMap(({ rds }) => rds ?? []);
+    await loseAndRecover(target, { toy, workflow, instances, backedUpAt });
   } else for (const step of ['restore test', 'data loss', 'recovery']) report(step, `skipped: ${whySkipsRestores}`);
   await checkNothingPages(target, pagerTopic);
   return { cwd, env, vault, publicKey: invited.fingerprint, memberBucket: invited.bucket };
@@ -84,7 +87,12 @@ async function deploy(target: Target) {
   const { Stacks } = await new CloudFormationClient(connection).send(new DescribeStacksCommand({ StackName }));
   const read = (name: string) => Stacks?.[0]?.Outputs?.find(({ OutputKey }) => OutputKey === name)?.OutputValue ?? '';
   const config = JSON.parse(read(CONFIG_OUTPUT)) as PublishedConfig;
-  return { config, pagerTopic: read('PagerTopic'), toy: openToyValidator(target, read(trial.TOY_OUTPUT)) };
+  return {
+    config,
+    pagerTopic: read('PagerTopic'),
+    toy: openToyValidator(target, read(trial.TOY_OUTPUT)),
+    workflow: openRecoveryWorkflow(target, read(trial.ON_CALL_OUTPUT)),
+  };
 }
 
 /** The deployment starts a first backup by itself, which may still be running. */

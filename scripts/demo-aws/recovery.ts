@@ -1,12 +1,18 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
-import type { ToyRequest } from '../../bin/toy-ledger/validator.ts';
-import { TRIAL_STACK, TRIAL_VALIDATOR } from '../../lib/trial/names.ts';
+import { RDSClient } from '@aws-sdk/client-rds';
+import type { ToyRequest, ToyState } from '../../bin/toy-ledger/validator.ts';
+import { TRIAL_VALIDATOR } from '../../lib/trial/names.ts';
+import { fetchInstance } from '../../src/aws/snapshots/describe.ts';
+import { SOURCE_MARGIN_SECONDS } from '../../src/core/restore/points.ts';
+import type { WorkflowReport } from '../../src/core/restore/workflow.ts';
 import { waitFor } from '../emulator/poll.ts';
 import { DemoStepFailed } from './errors.ts';
-import { runLedgerhold, type Target } from './target.ts';
+import type { Target } from './target.ts';
+import type { RunWorkflow } from './workflow.ts';
 
-/** Calls the Lambda that plays the validator. Resolves to its ledger offset, except for `run`, which does not wait. */
-export type ToyValidator = (request: ToyRequest) => Promise<number>;
+/** Calls the Lambda that plays the validator. `run` does not wait, and resolves to no state. */
+export type ToyValidator = (request: ToyRequest) => Promise<Partial<ToyState>>;
 
 export function openToyValidator({ connection, signal }: Target, FunctionName: string): ToyValidator {
   const lambda = new LambdaClient(connection);
@@ -16,7 +22,7 @@ export function openToyValidator({ connection, signal }: Target, FunctionName: s
     const { FunctionError, Payload } = await lambda.send(command, { abortSignal: signal });
     const answer = Payload?.transformToString();
     if (FunctionError !== undefined) throw new DemoStepFailed(`the toy validator failed: ${answer}`);
-    return Number(answer);
+    return answer ? JSON.parse(answer) : {};
   };
 }
 
@@ -25,30 +31,70 @@ const START_STEP = `start-${TRIAL_VALIDATOR}`;
 const ADDITIONS_STEP = `additions-${TRIAL_VALIDATOR}`;
 const RUN_SECONDS = 120;
 
-/** Destroys the participant's data, and recovers the node from outside its VPC. */
-export async function loseAndRecover(target: Target, toy: ToyValidator): Promise<void> {
-  const { report, announce, signal } = target;
-  const before = await toy({ action: 'destroy' });
-  report('data loss', `dropped the participant’s tables at ledger offset ${before}`);
+export interface DeployedTrial {
+  readonly toy: ToyValidator;
+  readonly workflow: RunWorkflow;
+  /** The validator's RDS instances. */
+  readonly instances: readonly string[];
+  /** When its backup ended, in milliseconds since 1970. */
+  readonly backedUpAt: number;
+}
 
-  announce?.('recovering the validator, for about 45 minutes');
-  const atStart = await runRecovery(target, '--node', TRIAL_VALIDATOR, '--done', ADDITIONS_STEP);
-  if (atStart === undefined) throw new DemoStepFailed('the recovery has ended before the validator was started');
-  const after = await toy({ action: 'read' });
-  if (after !== before) throw new DemoStepFailed(`the restored ledger offset is ${after}, not ${before}`);
+/** Destroys the participant's data, and recovers the node from its transaction logs with the recovery workflow. */
+export async function loseAndRecover(target: Target, trial: DeployedTrial): Promise<void> {
+  const { report, announce, signal } = target;
+  const { toy, workflow } = trial;
+  // The app goes back further than its participant, and should not go back behind the backup.
+  await sleep(Math.max(0, trial.backedUpAt + SOURCE_MARGIN_SECONDS * 1000 - Date.now()), undefined, { signal });
+  const { offset: backedUp = 0 } = await toy({ action: 'read' });
+  const { offset: lost = 0, at = '' } = await toy({ action: 'destroy' });
+  if (lost <= backedUp) throw new DemoStepFailed('the validator has committed nothing since its backup');
+  report('data loss', `dropped the participant’s tables at ledger offset ${lost}`);
+
+  announce?.('recovering the validator, for about an hour');
+  await waitUntilLogged(target, trial.instances, Date.parse(at));
+  let result = await workflow({ node: TRIAL_VALIDATOR, at });
+  result = await workflow(requireNextInput(result));
+  if (result.message.includes(ADDITIONS_STEP)) result = await workflow(requireNextInput(result));
+  if (!waitsForStart(result))
+    throw new DemoStepFailed(`the recovery does not wait for the start: ${JSON.stringify(result)}`);
+  const { offset: restored } = await toy({ action: 'read' });
+  if (restored !== lost) throw new DemoStepFailed(`the restored ledger offset is ${restored}, not ${lost}`);
 
   await toy({ action: 'run', seconds: RUN_SECONDS });
   // A failed call shows as a node that has stopped.
   const keepRunning = () => void toy({ action: 'run', seconds: RUN_SECONDS }).catch(() => {});
   using _ = setInterval(keepRunning, (RUN_SECONDS / 2) * 1000);
-  await waitFor('the validator’s start', async () => (await runRecovery(target)) === undefined || undefined, signal);
-  report('recovery', `restored to ledger offset ${after}; the validator runs again`);
+  const continueOnce = async () => {
+    result = await workflow(requireNextInput(result));
+    return waitsForStart(result) ? undefined : result;
+  };
+  const { status, message } = await waitFor('the validator’s start', continueOnce, signal);
+  if (status !== 'RECOVERED') throw new DemoStepFailed(message);
+  report('recovery', `the workflow restored offset ${restored} from the log, as on-call`);
 }
 
-/** Resolves to undefined if the node is recovered, and to the start step if the run waits there. */
-async function runRecovery(target: Target, ...args: readonly string[]): Promise<string | undefined> {
-  const command = ['--stack', TRIAL_STACK, 'restore', 'run', '--fenced', ...args];
-  const { step } = await runLedgerhold<{ step: { id: string } | null }>(target, command, 'WAITING');
-  if (step === null || step.id === START_STEP) return step?.id;
-  throw new DemoStepFailed(`the recovery waits at ${JSON.stringify(step)}`);
+const waitsForStart = ({ status, message }: WorkflowReport): boolean =>
+  status === 'WAITING' && message.includes(START_STEP);
+
+/** The probe must make every other check. */
+function requireNextInput({ next, message, instructions }: WorkflowReport): object {
+  if (next !== undefined && (next.done ?? []).every((step) => step === ADDITIONS_STEP)) return next;
+  throw new DemoStepFailed([message, ...instructions].join(' '));
+}
+
+/** RDS stores its logs every five minutes, and restores only to whole seconds before their end. */
+async function waitUntilLogged(
+  { connection, signal }: Target,
+  instances: readonly string[],
+  time: number,
+): Promise<void> {
+  const rds = new RDSClient(connection);
+  for (const id of instances) {
+    const findLogged = async () => {
+      await sleep(1000, undefined, { signal });
+      return Number((await fetchInstance(rds, id))?.LatestRestorableTime) > time + 2000 || undefined;
+    };
+    await waitFor(`the transaction log of ${id}`, findLogged, signal);
+  }
 }

@@ -129,6 +129,27 @@ describe('npm run demo:aws refuses to start', () => {
     expect(trapped).toBe(0);
   });
 
+  test('the AWS demo refuses credentials that would expire before it has removed the trial', async () => {
+    const identity = `<GetCallerIdentityResult><Account>${ACCOUNT}</Account></GetCallerIdentityResult>`;
+    await using sts = await serve((_request, response) =>
+      response.end(`<GetCallerIdentityResponse>${identity}</GetCallerIdentityResponse>`),
+    );
+    const child = start(REAL_ACCOUNT, {
+      AWS_PROFILE: undefined,
+      AWS_ENDPOINT_URL_STS: sts.origin,
+      AWS_ACCESS_KEY_ID: 'key',
+      AWS_SECRET_ACCESS_KEY: 'secret',
+      AWS_SESSION_TOKEN: 'token',
+      AWS_CREDENTIAL_EXPIRATION: new Date(Date.now() + 3_600_000).toISOString(),
+    });
+    child.stdin.end('yes\n');
+    expect(await waitForResult(child)).toMatchObject({
+      status: 2,
+      stderr: expect.stringMatching(/expire at[^]*AWS_PROFILE/),
+    });
+    expect(trapped).toBe(0);
+  });
+
   test('the AWS demo refuses to open the console unless a demo was left running', async () => {
     const result = await waitForResult(start(['--console']));
     expect(result).toMatchObject({ status: 2, stderr: expect.stringContaining('-- --keep') });
@@ -188,7 +209,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       expect(lines.length).toBeLessThanOrEqual(20);
       expect(lines.filter((line) => line.length > 80)).toEqual([]);
       expect(result.stdout).toMatch(
-        /cdk deploy[^]*invitation[^]*blocks 0 to 100[^]*validator-app, then participant[^]*Secrets Manager[^]*is verified[^]*verified its copy[^]*restore test +both snapshots[^]*tables at ledger offset (\d+)\n +recovery +restored to ledger offset \1;[^]*no alarm pages[^]*saw 2 nodes; IAM denied no call[^]*does not show[^]*--console[^]*--stop/,
+        /cdk deploy[^]*invitation[^]*blocks 0 to 100[^]*validator-app, then participant[^]*Secrets Manager[^]*is verified[^]*verified its copy[^]*restore test +both snapshots[^]*tables at ledger offset (\d+)\n +recovery +the workflow restored offset \1 from the log[^]*no alarm pages[^]*saw 2 nodes; IAM denied no call[^]*does not show[^]*--console[^]*--stop/,
       );
     });
 

@@ -26,6 +26,8 @@ export interface RdsSourceFacts {
   readonly engineVersion: string;
   readonly encrypted: boolean;
   readonly kmsKey: string | undefined;
+  /** For how long RDS keeps its transaction log. */
+  readonly logDays?: number | undefined;
   /** The database that this replica replicates from; undefined for a primary. */
   readonly replicaOf: string | undefined;
   /** The cluster that this instance belongs to, if any. */
@@ -79,6 +81,7 @@ async function fetchInstanceFacts(client: RDSClient, id: string): Promise<RdsSou
     engineVersion: found.EngineVersion ?? '',
     encrypted: found.StorageEncrypted === true,
     kmsKey: found.KmsKeyId,
+    logDays: found.BackupRetentionPeriod,
     replicaOf: found.ReadReplicaSourceDBInstanceIdentifier ?? found.ReadReplicaSourceDBClusterIdentifier,
     memberOf: found.DBClusterIdentifier,
     settings: extractInstanceSettings(found),

@@ -87,3 +87,15 @@ test('doctor looks up RDS databases in the config’s Region', async () => {
   await found("aws: { account: '111122223333', region: eu-central-2 }\n");
   expect(asked.at(-1)).toBe('eu-central-2');
 });
+
+test('doctor warns of an RDS instance without automated backups', async () => {
+  rds.addInstance('ledger-1', { BackupRetentionPeriod: 0 });
+  expect(await found()).toContainEqual(expect.stringMatching(/^warn participant: ledger-1 has no transaction log/));
+});
+
+test.each(['gone', 'deleting'])('the remedy for an RDS instance that is %s starts with a recovery', async (status) => {
+  if (status === 'deleting') rds.addInstance(status, {}, holdStatus(status));
+  await expect(requireUsableSource('instance', status, { rds: rds.client() })).rejects.toMatchObject({
+    remedy: expect.stringMatching(/^If the node’s database was deleted, recover it.*restore run/),
+  });
+});

@@ -11,6 +11,7 @@ export interface RdsSourceInfo {
   readonly engineVersion: string;
   readonly status: string;
   readonly encrypted: boolean;
+  readonly logDays?: number | undefined;
 }
 
 /** Rejects if no usable snapshot can be taken. `copied`: snapshots will be copied to another account. */
@@ -51,10 +52,16 @@ export const rdsCheck = createRdsSnapshotReadinessCheck(async (region) =>
 
 function toSourceFindings({ component, kind, id }: SnapshotSource, found: RdsSourceInfo): CheckFinding[] {
   const about = `${component}: ${kind} ${id}, ${found.engine} ${found.engineVersion}, ${found.status}`;
-  if (found.encrypted) return [toOkFinding(about)];
-  const remedy = 'Copy a snapshot of it with a KMS key of yours, and restore the database from that copy.';
-  return [
-    toOkFinding(about),
-    toWarnFinding(`${component}: ${id} is not encrypted, and neither are its snapshots`, remedy),
-  ];
+  const findings = [toOkFinding(about)];
+  if (!found.encrypted) {
+    const remedy = 'Copy a snapshot of it with a KMS key of yours, and restore the database from that copy.';
+    findings.push(toWarnFinding(`${component}: ${id} is not encrypted, and neither are its snapshots`, remedy));
+  }
+  if (found.logDays === 0) {
+    const text = `${component}: ${id} has no transaction log, so a recovery would lose everything since the last snapshot`;
+    findings.push(
+      toWarnFinding(text, 'Give it a backup retention period of at least one day. RDS restarts it for that.'),
+    );
+  }
+  return findings;
 }
