@@ -25,8 +25,8 @@ import type { SecondPlace } from '../second-vault-location.ts';
 import { listProbeArnPatterns } from '../sets/probe.ts';
 import type { Storage } from '../storage.ts';
 import type { EcsPermissions } from './ecs-deployment.ts';
-import { listMonitoringPermissions } from './monitoring.ts';
 import { listHoldObjects } from './hold-grant.ts';
+import { listMonitoringPermissions } from './monitoring.ts';
 import {
   buildStackTagPatterns,
   estimateCharacters,
@@ -316,7 +316,7 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
     ],
     hold: [
       [['kms:Sign'], [signingKey.keyArn]],
-      [['s3:PutObject', 's3:PutObjectRetention'], listHoldObjects(storage)],
+      [['s3:PutObject', 's3:PutObjectRetention'], listHoldObjects(storage), boundedLock],
       [['kms:GenerateDataKey'], [bucketKey.keyArn], via('s3')],
     ],
     maintenance: [

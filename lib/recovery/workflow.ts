@@ -103,12 +103,7 @@ function grantRecovery(role: Role, storage: Storage, { captures, nodes, secretAr
     secretArns: secretArns.filter((arn) => ![...logins].some(({ secretFullArn }) => secretFullArn === arn)),
     used: grants?.used ?? [],
   });
-  addRolePermission(role, {
-    because: 'Secrets Manager decrypts a secret with the permissions of the caller. A config does not name its key.',
-    actions: ['kms:Decrypt'],
-    resources: secretArns.length === 0 ? [] : [formatArn(role, 'kms', 'key/*')],
-    conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('secretsmanager', Stack.of(role).region) } },
-  });
+
   addRolePermission(role, {
     because: 'It acts only while its execution runs, and while no other holds the recovery.',
     actions: ['states:DescribeExecution'],

@@ -1,6 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, matchesGlob } from 'node:path';
+import { runInNewContext } from 'node:vm';
 import { runSimulation } from '@cloud-copilot/iam-simulate';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { App, Duration, Stack } from 'aws-cdk-lib';
@@ -10,10 +11,12 @@ import { AccountRootPrincipal, ManagedPolicy, Role, User } from 'aws-cdk-lib/aws
 import { Key } from 'aws-cdk-lib/aws-kms';
 import { DatabaseInstance, DatabaseInstanceEngine, type DatabaseInstanceProps } from 'aws-cdk-lib/aws-rds';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
+import { AwsSolutionsChecks } from 'cdk-nag';
 import { Ledgerhold } from '../../../lib/cdk.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { TrialStack } from '../../../lib/trial/stack.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
-import { listStatements } from '../../support/second-vault-stacks.ts';
+import { flattenIntrinsics, listStatements } from '../../support/second-vault-stacks.ts';
 
 const env = { account: '111111111111', region: 'eu-central-1' };
 const PLACE = `${env.region}:${env.account}`;
@@ -46,8 +49,10 @@ const backup = new Ledgerhold(stack, 'Backup', {
     return { name, protocol: 'canton', components: { participant: { database, positions } }, probe: { vpc } };
   }),
 });
+const guide = readFileSync(join(import.meta.dirname, '../../../docs/cdk.md'), 'utf8');
+const [, forIdentityCenter = ''] = /### Identity Center[^]*?```ts\n([^]*?)```/.exec(guide) ?? [];
+runInNewContext(forIdentityCenter, { stack, backup, Role, AccountRootPrincipal });
 for (const grantee of [
-  new Role(stack, 'OnCall', { assumedBy: new AccountRootPrincipal() }),
   Role.fromRoleName(stack, 'Imported', 'on-call'),
   Role.fromRoleArn(stack, 'Sso', SSO_ROLE),
   Role.fromRoleArn(stack, 'Immutable', SSO_ROLE, { mutable: false }),
@@ -76,6 +81,25 @@ test('synthesis warns of a database without a log, and of one that would take it
 test('synthesis warns of each policy that IAM would refuse, and of no other', () => {
   expect(listWarned('ledgerhold:policy-size').toSorted()).toEqual(['Managed', 'Person']);
   expect(listWarned('ledgerhold:identity-center')).toContain('Sso');
+});
+
+test('the guide’s role for Identity Center trusts the permission set’s role', () => {
+  const [role] = Object.values(
+    template.findResources('AWS::IAM::Role', { Properties: { RoleName: 'ledger-on-call' } }),
+  );
+  const Condition = role?.['Properties'].AssumeRolePolicyDocument.Statement[0].Condition;
+  const pattern = String(flattenIntrinsics(Condition.ArnLike['aws:PrincipalArn']));
+  expect([SSO_ROLE, SSO_ROLE.replace('OnCall', 'Billing')].map((arn) => matchesGlob(arn, pattern))).toEqual([
+    true,
+    false,
+  ]);
+});
+
+test('the trial’s on-call role and databases cause no warning, also not of cdk-nag', () => {
+  const app = new App({ outdir: join(outdir, 'trial'), context: { [UNBUNDLED]: true } });
+  const trial = new TrialStack(app, { account: env.account, isEmulated: false, hasData: true });
+  Annotations.fromStack(trial).hasNoWarning('*', Match.stringLikeRegexp('ledgerhold:'));
+  expect(new AwsSolutionsChecks().validateScope(trial).violations).toEqual([]);
 });
 
 describe('the permissions', () => {

@@ -52,7 +52,7 @@ export const rdsCheck = createRdsSnapshotReadinessCheck(async (region) =>
 
 function toSourceFindings({ component, kind, id }: SnapshotSource, found: RdsSourceInfo): CheckFinding[] {
   const about = `${component}: ${kind} ${id}, ${found.engine} ${found.engineVersion}, ${found.status}`;
-  const findings = [toOkFinding(about)];
+  const findings: CheckFinding[] = [toOkFinding(about)];
   if (!found.encrypted) {
     const remedy = 'Copy a snapshot of it with a KMS key of yours, and restore the database from that copy.';
     findings.push(toWarnFinding(`${component}: ${id} is not encrypted, and neither are its snapshots`, remedy));
