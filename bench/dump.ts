@@ -1,11 +1,12 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { generateAgeIdentity } from '../src/io/age.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
 import { listToolFolders, parseMajorVersion } from '../src/io/postgres/tool-folder.ts';
 import type { BenchResult } from './result.ts';
-import { fillDatabase } from './support/large-database.ts';
+import { BINARY_TABLES, fillDatabase } from './support/large-database.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { chooseSize } from './support/size.ts';
 
@@ -13,22 +14,22 @@ import { chooseSize } from './support/size.ts';
 const GIGABYTES = Number(process.env['GIGABYTES'] ?? 1);
 /** An odd count, so that the median is a measured value. */
 const ROUNDS = Number(process.env['ROUNDS'] ?? chooseSize(3, 1));
-const MAX_RATIO = 1.5;
-const DISCARDED = 'pg_dump -Fc -Z0 to nowhere';
-const RESTIC = 'pg_dump | restic backup --stdin';
+const PEER = 'pg_dump -Fd -j 2 -Z zstd:1, age, SHA-256 and sync';
+const UNENCRYPTED = 'pg_dump -Fd -j 2 -Z zstd:1 alone';
 
 /** Runs a command, and resolves to the seconds that count. `target` is a path that does not exist yet. */
 type Measure = (target: string) => Promise<number>;
 
 /**
  * Times the capture of a participant's database into a vault: its positions, and its dump, which is scanned, compressed,
- * encrypted, hashed and synced. The peer is the faster of a parallel `pg_dump` and restic.
+ * encrypted, hashed and synced. The peer does the same work with a parallel `pg_dump` and standard tools.
  */
 export async function run(): Promise<BenchResult> {
   const server = await startThrowawayPostgres({ settings: { max_wal_size: '4GB', shared_buffers: '256MB' } });
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
   try {
-    await fillDatabase(server);
+    const peerServer = await requirePeerTools(server);
+    await fillDatabase(server, BINARY_TABLES);
     runShell(server, '"$TOOLS/psql" --quiet --set=ON_ERROR_STOP=1 --command="$1"', buildParticipantSql());
     // Flush now, so that no measurement pays for these writes.
     execFileSync('sync');
@@ -44,32 +45,31 @@ export async function run(): Promise<BenchResult> {
       if (result.megabytes > peak.megabytes) peak = result;
       return result.seconds;
     };
-    const measureDiscarded = () => measureSeconds(() => runShell(server, '"$TOOLS/pg_dump" -Fc -Z0'));
-    const seconds = await measureInterleaved<string>(ROUNDS, [DISCARDED, 'ours'], (kind) =>
-      measure(kind === 'ours' ? measureOurs : measureDiscarded),
+    const measureScript = (script: string) => (target: string) =>
+      measureSeconds(() => runShell(peerServer, script, target));
+    const { recipient } = await generateAgeIdentity();
+    const kinds = {
+      ours: measureOurs,
+      [PEER]: measureScript(`export RECIPIENT=${recipient}; ${PARALLEL_DUMP} && ${SEAL_FILES}`),
+      [UNENCRYPTED]: measureScript(`${PARALLEL_DUMP} --no-sync`),
+    };
+    const seconds = await measureInterleaved(ROUNDS, ['ours', PEER, UNENCRYPTED], (kind) => measure(kinds[kind]));
+    const ours = computeMedian(seconds.ours);
+    const peer = computeMedian(seconds[PEER]);
+    const unencrypted = computeMedian(seconds[UNENCRYPTED]);
+    console.error(
+      `${UNENCRYPTED}: ${unencrypted.toFixed(2)} s; ours takes ${(ours / unencrypted).toFixed(2)} times as long`,
     );
-    // The others run only once, to keep the benchmark short.
-    const peers = listPeers(server);
-    const others = { ...peers, ...(await findZstdDump(server)) };
-    for (const [name, work] of Object.entries(others)) seconds[name] = [await measure(work)];
-    const getMedian = (kind: string) => computeMedian(seconds[kind] ?? []);
-    const ours = getMedian('ours');
-    for (const kind of [DISCARDED, ...Object.keys(others)]) {
-      console.error(
-        `${kind}: ${getMedian(kind).toFixed(2)} s; ours takes ${(ours / getMedian(kind)).toFixed(2)} times as long`,
-      );
-    }
     console.error(
       `a dump of ${(peak.bytes / 1e9).toFixed(2)} GB took ${peak.megabytes} MB of memory at most, and was read back`,
     );
-    const [peer = ''] = Object.keys(peers).toSorted((a, b) => getMedian(a) - getMedian(b));
     return {
       name: 'dump',
       unit: 's',
       ours,
-      ratio: ours / getMedian(peer),
-      peer: { name: peer, value: getMedian(peer) },
-      limit: { name: `${MAX_RATIO} × ${DISCARDED}`, value: MAX_RATIO * getMedian(DISCARDED) },
+      ratio: ours / peer,
+      peer: { name: PEER, value: peer },
+      limit: { name: 'the peer', value: peer },
     };
   } finally {
     await server.stop();
@@ -77,41 +77,24 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-const createParallelDump =
-  (server: ThrowawayPostgres, compression: string): Measure =>
-  (target) =>
-    measureSeconds(() => runShell(server, `"$TOOLS/pg_dump" -Fd -j 2 -Z ${compression} -f "$1"`, target));
+/** Compresses while it dumps, so nothing is left to do but to encrypt, hash and sync each file. */
+const PARALLEL_DUMP = '"$TOOLS/pg_dump" -Fd -j 2 -Z zstd:1 -f "$1"';
+const SEAL_FILES = `find "$1" -type f ! -name '*.age' -print0 |
+  xargs -0 -P 2 -I FILE bash -o pipefail -c 'age -r "$RECIPIENT" "$1" | tee "$1.age" | openssl sha256 && rm "$1" && sync "$1.age"' bash FILE`;
 
-/** The fastest that `pg_dump` can do with a compression like ours, without hashing or encrypting. Needs version 16. */
-async function findZstdDump(server: ThrowawayPostgres): Promise<Record<string, Measure>> {
-  const name = 'pg_dump -Fd -j 2 -Z zstd:1 (for information)';
+/** The server with a `pg_dump` that has zstd. */
+async function requirePeerTools(server: ThrowawayPostgres): Promise<ThrowawayPostgres> {
   const found = await listToolFolders(['pg_dump'], server.tools, process.env);
   const tools = found.find(({ major }) => major >= Math.max(16, parseMajorVersion(server.version)))?.folder;
-  if (tools !== undefined) return { [name]: createParallelDump({ ...server, tools }, 'zstd:1') };
-  console.error(`skipped: ${name}, because no pg_dump 16 or later is installed`);
-  return {};
-}
-
-/** `pg_dump` gets the fastest level of its default compression, gzip. */
-function listPeers(server: ThrowawayPostgres): Record<string, Measure> {
-  const peers = { 'pg_dump -Fd -j 2 -Z 1': createParallelDump(server, '1') };
-  if (spawnSync('restic', ['version']).status !== 0) {
-    console.error(`skipped: ${RESTIC}, because restic is not installed`);
-    return peers;
-  }
-  const restic = 'restic --quiet --no-cache --repo "$1"';
-  const measureRestic: Measure = (target) => {
-    mkdirSync(target);
-    runShell(server, `${restic} init`, target);
-    return measureSeconds(() => runShell(server, `"$TOOLS/pg_dump" -Fc -Z0 | ${restic} backup --stdin`, target));
-  };
-  return { ...peers, [RESTIC]: measureRestic };
+  if (tools === undefined || spawnSync('age', ['--version']).status !== 0)
+    throw new Error('this benchmark needs age, and pg_dump 16 or later');
+  return { ...server, tools };
 }
 
 /** Runs a script that can connect to the server, and discards its output. */
 function runShell({ tools, port, password }: ThrowawayPostgres, script: string, argument = ''): void {
   const connection = { PGHOST: '127.0.0.1', PGPORT: String(port), PGUSER: 'postgres', PGDATABASE: 'postgres' };
-  const env = { ...process.env, ...connection, PGPASSWORD: password, RESTIC_PASSWORD: password, TOOLS: tools };
+  const env = { ...process.env, ...connection, PGPASSWORD: password, TOOLS: tools };
   execFileSync('bash', ['-o', 'pipefail', '-c', script, 'bash', argument], {
     env,
     stdio: ['ignore', 'ignore', 'inherit'],

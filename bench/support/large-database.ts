@@ -16,10 +16,20 @@ const TABLES = [
      repeat(md5('dso'), 2), i % 50) AS payload FROM generate_series(1, ${ROWS}) i`,
 ];
 
-/** Fills the server's database `postgres` with a gigabyte. */
-export async function fillDatabase(server: ThrowawayPostgres): Promise<void> {
+const selectBytes = (parts: number) =>
+  `(SELECT decode(string_agg(md5(i::text || part), ''), 'hex') FROM generate_series(1, ${parts}) part)`;
+
+/** Like Canton's: encrypted messages, and serialized contracts that repeat their parties and templates. A dump has them in hexadecimal. */
+export const BINARY_TABLES = [
+  `CREATE TABLE payloads AS SELECT i AS id, ${selectBytes(64)} AS bytes FROM generate_series(1, ${ROWS / 4}) i`,
+  `CREATE TABLE contracts AS SELECT i AS id, ${selectBytes(4)} || convert_to(repeat(format('validator-%s::1220%s Splice.Amulet:Amulet ',
+     i % 50, repeat(md5((i % 50)::text), 2)), 4), 'UTF8') AS payload FROM generate_series(1, ${ROWS / 2}) i`,
+];
+
+/** Fills the server's database `postgres` with what gives a dump of a gigabyte. */
+export async function fillDatabase(server: ThrowawayPostgres, tables = TABLES): Promise<void> {
   const session = await openSession(parseConnection({ url: server.url('postgres') }), { environment: process.env });
-  for (const table of TABLES) await session.run(table);
+  for (const table of tables) await session.run(table);
   await session.run('VACUUM (FREEZE, ANALYZE)');
   await session.run('CHECKPOINT');
   await session.close();

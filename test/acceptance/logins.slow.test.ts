@@ -5,29 +5,14 @@ import { setTimeout } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { generate } from 'selfsigned';
 import { type CliFixture, startCliFixture } from '../support/cli/fixture.ts';
+import { handOverToManagedRole, queryOnce } from '../support/postgres/managed.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { connectPostgres } from '../support/sets/demo-network.ts';
 
-/** As on Cloud SQL, the administrator is no superuser. */
-const ROLES = `CREATE ROLE cloudsqlsuperuser CREATEDB CREATEROLE;
-  CREATE ROLE ledger LOGIN CREATEDB CREATEROLE IN ROLE cloudsqlsuperuser`;
-const HAND_OVER = `DO $$ DECLARE command text; BEGIN
-  EXECUTE format('ALTER DATABASE %I OWNER TO ledger', current_database());
-  FOR command IN SELECT format('ALTER SCHEMA %I OWNER TO ledger', nspname) FROM pg_namespace WHERE nspname !~ '^pg_|^information_|^public$'
-    UNION ALL SELECT format('ALTER TABLE %I.%I OWNER TO ledger', schemaname, tablename) FROM pg_tables WHERE schemaname !~ '^pg_|^information_'
-  LOOP EXECUTE command; END LOOP; END $$`;
 const IDENTITY = ['--identity', 'identity.txt'];
 
 describeWithPostgres('a node whose database has no superuser and no fixed password', () => {
   let fixture: CliFixture;
-  const query = async (text: string, url = fixture.network.server.url('postgres')) => {
-    const client = await connectPostgres(url);
-    try {
-      return (await client.query(text)).rows;
-    } finally {
-      await client.end();
-    }
-  };
+  const query = (sql: string, url = fixture.network.server.url('postgres')) => queryOnce(url, sql);
   const demand = async (rule: string) => {
     const [{ hba_file: file }] = await query('SHOW hba_file');
     const others = (await readFile(file, 'utf8')).replace(/^.* ledger .*\n/gm, '');
@@ -57,8 +42,7 @@ describeWithPostgres('a node whose database has no superuser and no fixed passwo
     fixture = await startCliFixture();
     const { network } = fixture;
     await network.halt();
-    await query(ROLES);
-    for (const url of [network.appUrl, network.participantUrl]) await query(HAND_OVER, url);
+    await handOverToManagedRole(network);
     const pems = await generate([{ name: 'commonName', value: 'ledger' }], {
       keyType: 'ec',
       algorithm: 'sha256',

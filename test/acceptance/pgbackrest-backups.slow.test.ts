@@ -1,5 +1,5 @@
 import { exec } from 'node:child_process';
-import { mkdtemp, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -109,21 +109,6 @@ nodes:
     for (const role of ROLES) await rm(network.server(role).socketDir, { recursive: true, force: true });
     await repository.remove();
     await rm(cwd, { recursive: true, force: true });
-  });
-
-  test('doctor and `plan` recommend pgBackRest once a database is too large for dumps', async () => {
-    const query = `SELECT current_setting('data_directory') || '/base/' || oid FROM pg_database WHERE datname = 'app'`;
-    const { stdout } = await promisify(exec)(`psql -XAtc "${query}" ${network.url('app')}`);
-    // PostgreSQL adds up the lengths of the files, and a sparse one takes no room.
-    const ballast = join(stdout.trim(), 'ballast');
-    await writeFile(ballast, '');
-    await truncate(ballast, 500e9);
-    await configure('app', VIA, 'backup: false');
-    await succeed('backup');
-    const advice = /validator-app has outgrown dumps: at 500\S* GB.* 135\S* GB[^]*pgBackRest or volume snapshots/;
-    for (const command of ['doctor', 'plan']) expect((await run(command)).text).toMatch(advice);
-    await rm(ballast);
-    await rm(join(cwd, 'vault'), { recursive: true });
   });
 
   test('two databases on one server share a single pgBackRest backup', async () => {

@@ -1,4 +1,3 @@
-import { getIntervalSeconds } from '../../config/every.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
@@ -8,11 +7,10 @@ import {
   toUnknownFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { ProbeUnavailable } from '../../core/probe.ts';
 import { type Facts } from '../../core/sets/facts.ts';
-import { describeOutgrownDump, OUTGROWN_REMEDY } from '../../core/sets/outgrown-dumps.ts';
 import { describeOrderOnly, type Reading } from '../../core/sets/positions.ts';
 import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { requireCompatiblePgDump } from '../../io/postgres/dumps/tool.ts';
@@ -26,6 +24,7 @@ import { CONFIRM_WAL } from '../../io/volumes/preflight.ts';
 import { createValidatingPositionReader } from '../../protocols/position-reader.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/volumes.ts';
+import { findSlowDumps } from '../backup/slow-dumps.ts';
 import { checkDatabaseVolume } from '../backup/volumes/snapshots.ts';
 import { NotTheOwner } from '../restore/shared/errors.ts';
 import { resolveSourcesWithSuperuserLogin } from '../restore/shared/sources.ts';
@@ -54,6 +53,9 @@ export const databasesCheck: Check = {
             : checkDatabase(ctx, prepared, source, { component, role });
         findings.push(...(await catchErrorAsFinding(check)));
       }
+      // The vault's own checks report a vault that cannot be read.
+      const slow = await findSlowDumps(ctx.vault, prepared).catch(ignoreError(LedgerholdError));
+      if (slow !== undefined) findings.push(toWarnFinding(slow.text, slow.remedy));
       // A server that cannot be reached has its finding already.
       const others = await catchErrorAsFinding(() => checkOtherDatabases(ctx, prepared));
       findings.push(...others.filter(({ level }) => level === 'warn'));
@@ -97,11 +99,9 @@ async function checkDatabase(
     await assertStanzaFitsServer(repository, source, { environment, signal: ctx.signal });
     return [toOkFinding(`${about}, backed up by pgBackRest as ${repository.stanza}`), ...common];
   }
-  const outgrown = describeOutgrownDump(part.component, snapshot.bytes, getIntervalSeconds(node));
   const tool = await requireCompatiblePgDump(connection, snapshot.serverVersion, { environment });
   return [
     toOkFinding(`${about}, dumped by pg_dump ${tool.version}`),
-    ...(outgrown === undefined ? [] : [toWarnFinding(outgrown, OUTGROWN_REMEDY)]),
     ...common,
     ...(await checkPermissions(part.component, source, restoreSource, { environment })),
   ];

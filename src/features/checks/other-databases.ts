@@ -1,8 +1,13 @@
 import { isSetNode } from '../../config/order.ts';
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { type PostgresSource, setUrlDatabase } from '../../io/postgres/connection.ts';
 import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts';
 import { isCantonLedger } from '../../protocols/canton/ordering.ts';
 import { IgnoredDatabases, mayNeedBackup, TAKE_OR_IGNORE } from '../../protocols/canton/other-databases.ts';
+import { RECOGNITION_QUERIES, recognizeDatabase } from '../../protocols/canton/recognize.ts';
+import { withDatabaseSnapshot } from '../restore/survey/parts.ts';
 import type { Context } from '../shared/context.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
 
@@ -22,10 +27,51 @@ export async function checkOtherDatabases(ctx: Context, prepared: PreparedNode):
       .filter(mayNeedBackup)
       .map(({ name }) => name)
       .filter((name) => !known.some((each) => each.server === server && each.names.includes(name)));
-    const text = `the server of ${prepared.node.name}/${first?.component} has databases that are not in the config: ${names.sort().join(', ')}`;
-    if (names.length > 0) findings.push({ ...toWarnFinding(text, TAKE_OR_IGNORE), code: 'OTHER_DATABASES' });
+    const ofOtherNodes = await listDatabasesOfOtherNodes(ctx, prepared, source, names);
+    const warn = (some: readonly string[], what: string, remedy: string) => {
+      const text = `the server of ${prepared.node.name}/${first?.component} has ${what} that are not in the config: ${some.toSorted().join(', ')}`;
+      if (some.length > 0) findings.push({ ...toWarnFinding(text, remedy), code: 'OTHER_DATABASES' });
+    };
+    warn(
+      names.filter((name) => !ofOtherNodes.includes(name)),
+      'databases',
+      TAKE_OR_IGNORE,
+    );
+    warn(ofOtherNodes, 'databases of other nodes', OWN_NODE_OR_IGNORE);
   }
   return findings;
+}
+
+const OWN_NODE_OR_IGNORE =
+  'Give each its own node in the config, or add it to `ignoreDatabases` if somebody else backs it up. If this node has moved to one of them, correct its `url`.';
+
+/** Canton nodes, and the apps of other participants. A database that this user cannot read is judged by its name. */
+async function listDatabasesOfOtherNodes(
+  ctx: Context,
+  { databases }: PreparedNode,
+  server: PostgresSource,
+  names: readonly string[],
+): Promise<string[]> {
+  if (names.length === 0) return [];
+  const recognize = (source: PostgresSource) =>
+    withDatabaseSnapshot(source, ctx.childEnv, async (query) => recognizeDatabase(await query(RECOGNITION_QUERIES)));
+  const own = await mapConcurrent(
+    [...databases.values()],
+    (each) => recognize(each).catch(ignoreError(LedgerholdError)),
+    1,
+  );
+  const isOfOtherNode = async (name: string) => {
+    try {
+      const found = await recognize({ ...server, url: setUrlDatabase(server.url, name) });
+      if (found?.role !== 'app') return found !== undefined;
+      return found.readsFrom.length > 0 && !own.some((each) => found.readsFrom.includes(each?.identity ?? ''));
+    } catch (error) {
+      if (!(error instanceof LedgerholdError)) throw error;
+      return /participant|sequencer|mediator|validator/.test(name);
+    }
+  };
+  const verdicts = await mapConcurrent(names, isOfOtherNode, 1);
+  return names.filter((_, index) => verdicts[index]);
 }
 
 function listKnownDatabases({ node, components }: PreparedNode) {

@@ -51,15 +51,15 @@ export async function resolveLogin(login: ConfiguredLogin, ports: LoginPorts): P
   }
   const isFixed = [login.url, password].every((each) => typeof each !== 'object' || each.env !== undefined);
   if (isFixed) return { url };
-  let latest = url;
+  let latest: Login | undefined;
   const readLogin = async (): Promise<Login> => {
     try {
-      latest = await readUrl(login, ports.secrets);
+      latest = parseUrlLogin(await readUrl(login, ports.secrets));
     } catch (error) {
       // The file may be half written, or Secrets Manager down, while the last login is still valid.
       if (!(error instanceof LedgerholdError)) throw error;
     }
-    return parseUrlLogin(latest);
+    return latest ?? parseUrlLogin(url);
   };
   return { url, readLogin };
 }

@@ -58,6 +58,7 @@ export interface Connection extends Server, Login, Pick<PostgresSource, 'readLog
 /** Parses a configured database URL. Throws `BadPostgresSource`, which omits the URL because of its password. */
 export function parseConnection(source: PostgresSource): Connection {
   const { url, servers } = parsePostgresUrl(source.url);
+  assertSupportedParameters(url);
   const via = source.via === undefined ? [] : splitShellWords(source.via);
   assertNoSecretArguments(via);
   if (servers[0].host === '' && via.length === 0) throw createUrlError('it has no host');
@@ -120,6 +121,14 @@ function parsePostgresUrl(urlText: string): { readonly url: URL; readonly server
     throw createUrlError(
       'it is not a valid address; in a password write / as %2F, ? as %3F, # as %23, @ as %40, % as %25',
     );
+  const server = toServer(url);
+  const [host, ...hosts] = url.searchParams.get('host')?.split(',') ?? [];
+  if (host !== undefined)
+    return { url, servers: [{ ...server, host }, ...hosts.map((each) => ({ ...server, host: each }))] };
+  return { url, servers: [server, ...others.map((each) => toServer(URL.parse(`postgres://${each}`)))] };
+}
+
+function assertSupportedParameters(url: URL): void {
   for (const name of url.searchParams.keys()) {
     // Do not ignore unknown parameters: a revocation list would seem to be used, but would not.
     if (!POSTGRES_URL_PARAMETERS.includes(name))
@@ -127,11 +136,6 @@ function parsePostgresUrl(urlText: string): { readonly url: URL; readonly server
   }
   if (!['any', 'primary', 'read-write'].includes(url.searchParams.get('target_session_attrs') ?? 'any'))
     throw createUrlError('backups and restores need the primary; remove target_session_attrs');
-  const server = toServer(url);
-  const [host, ...hosts] = url.searchParams.get('host')?.split(',') ?? [];
-  if (host !== undefined)
-    return { url, servers: [{ ...server, host }, ...hosts.map((each) => ({ ...server, host: each }))] };
-  return { url, servers: [server, ...others.map((each) => toServer(URL.parse(`postgres://${each}`)))] };
 }
 
 function toServer(url: URL | null): Server {

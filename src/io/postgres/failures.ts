@@ -46,6 +46,9 @@ export const isServerFullError = (error: unknown): boolean =>
 export const isDatabaseRefused = (error: unknown): error is CaptureFailed =>
   error instanceof NoSuchDatabase || (error instanceof LoginRefused && /\bCONNECT\b|pg_hba\.conf/.test(error.message));
 
+export const formatLiftTempFileLimit = (user: string): string =>
+  `ALTER ROLE ${quoteIdentifier(user)} SET temp_file_limit = -1;`;
+
 /** Rules that classify failures; the first match wins. Codes are SQLSTATEs, or Node's codes for socket errors. */
 const FAILURES: readonly FailureRule[] = [
   // Failures of the command that runs PostgreSQL's programs.
@@ -177,7 +180,7 @@ const FAILURES: readonly FailureRule[] = [
     pattern: /temp_file_limit/,
     error: PostgresToolFailed,
     remedy: ({ user }) =>
-      `Raise the limit in the server’s settings, or let a superuser run this: ALTER ROLE ${quoteIdentifier(user)} SET temp_file_limit = -1;`,
+      `Raise the limit in the server’s settings, or let a superuser run this: ${formatLiftTempFileLimit(user)}`,
   },
   {
     codes: /^53200$/,
@@ -235,6 +238,12 @@ export function createToolError(
 
 /** Remedies for refused rows, indexes or constraints. */
 const RESTORE_REMEDIES = [
+  {
+    // `configuration_limit_exceeded`
+    codes: ['53400'],
+    error: PostgresToolFailed,
+    remedy: 'Raise `temp_file_limit` in the server’s settings, or restore as a user who may set it. Then run again.',
+  },
   {
     codes: [INSUFFICIENT_PRIVILEGE],
     error: DatabaseNotReadable,

@@ -15,7 +15,7 @@ import { DatabaseFiller, EMPTY_PATH } from './restores/fill.ts';
 import { DatabaseLoader } from './restores/load.ts';
 import { restorePlainDump } from './restores/plain.ts';
 import { type DumpedDatabase, parseDumpedDatabase, replaceDatabaseName } from './servers/database-options.ts';
-import { queryDatabaseOwner, queryServerFacts } from './servers/facts.ts';
+import { LIFT_TEMP_FILE_LIMIT, queryDatabaseOwner, queryServerFacts } from './servers/facts.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from './sessions/query-facts.ts';
 import { openSession, queryRequiredValue } from './sessions/session.ts';
 import { createStatementRunner, type StatementRunner } from './sessions/statement-runner.ts';
@@ -168,6 +168,7 @@ function buildSessionSetupSql(entries: readonly TocEntry[], jobs: number): strin
   const readKibibytes = (name: string) => `pg_size_bytes(current_setting('${name}')) / 1024`;
   const sortMemory = `greatest(${readKibibytes('maintenance_work_mem')}, least(${readKibibytes('shared_buffers')} / ${jobs}, 1048576))`;
   return `${findRawEncodingSql(entries)}${entries.find(({ kind }) => kind === 'STDSTRINGS')?.sql ?? ''}
+    ${LIFT_TEMP_FILE_LIMIT};
     SET synchronous_commit = off;
     SET min_parallel_table_scan_size = '512MB';
     DO $$ BEGIN

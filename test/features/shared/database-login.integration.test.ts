@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { resolveLogin, runPasswordCommand } from '../../../src/features/shared/database-login.ts';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
+import { parseConnection, parseUrlLogin } from '../../../src/io/postgres/connection.ts';
 
 const target = { host: 'ledger.abc.eu-central-2.rds.amazonaws.com', port: 5432, user: 'backup' };
 const url = `postgres://backup@${target.host}/participant`;
@@ -39,6 +39,10 @@ test('a secret is read for each connection, and its last value stands in while i
   expect(await readLogin?.(target)).toEqual({ user: 'backup', password: 'second' });
   expect(await readLogin?.(target)).toEqual({ user: 'backup', password: 'second' });
   expect(await readLogin?.(target)).toEqual({ user: 'clone', password: 'a/b' });
+});
+
+test('the login of a superuser’s address is read whatever its parameters', () => {
+  expect(parseUrlLogin('postgres://root:a%2Fb@db?connect_timeout=5')).toEqual({ user: 'root', password: 'a/b' });
 });
 
 describe('RDS’s IAM login', () => {

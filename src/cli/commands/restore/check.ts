@@ -8,6 +8,7 @@ import { checkRecoverySteps } from '../../../features/restore/run/check-steps.ts
 import { fetchLastPlan } from '../../../features/restore/run/plans.ts';
 import type { CheckablePlan } from '../../../features/restore/shared/plan-file.ts';
 import { readCheckableOrChainPlan } from '../../../features/restore/shared/plan-file.ts';
+import { checkNodeWithoutPlan } from '../../../features/restore/steps/check-node.ts';
 import { checkRestoredNetwork } from '../../../features/restore/steps/check-restore.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
@@ -17,9 +18,11 @@ import { loadContext, loadVaultContext } from '../../context.ts';
 import { formatCounterparties, formatRestoreCheck } from '../../render/restore/check.ts';
 import { formatChainCheck } from '../../render/restore/check-chain.ts';
 import { formatCheckedSteps } from '../../render/restore/run.ts';
+import { formatBulletSectionIfAny } from '../../render/restore/steps.ts';
 import { parseTolerance, TOLERANCE_OPTION } from './tolerance-option.ts';
 
 interface CheckFlags extends VaultAccess {
+  readonly node?: string;
   readonly wait?: boolean;
   readonly tolerance?: string;
   readonly rpc?: readonly string[];
@@ -37,9 +40,10 @@ export function defineCheck(command: Command, act: HandlerFactory): void {
     .command('check')
     .description('after a restore or a failover: compare all positions, and show what must still be waited for')
     .argument(
-      '<plan>',
+      '[plan]',
       'the file that `restore plan` or `restore failover` wrote; with --lost, its network.json; or the digest of the last recovery’s plan',
     )
+    .option('--node <name>', 'instead of a plan: check a stopped node whose databases were restored by other means')
     .option('--wait', 'keep checking until commands can be submitted again')
     .option('--rpc <url...>', 'for a chain: JSON-RPC URLs of the nodes to check; default: those of the config')
     .option(...TOLERANCE_OPTION)
@@ -48,10 +52,29 @@ export function defineCheck(command: Command, act: HandlerFactory): void {
 
 async function runRestoreCheck(
   cli: CliContext,
-  { wait, tolerance, rpc, ...access }: CheckFlags,
+  { node, wait, tolerance, rpc, ...access }: CheckFlags,
   [named = '']: readonly string[],
 ): Promise<CommandResult> {
   const toleranceSeconds = parseTolerance(tolerance);
+  if ((node === undefined) === (named === ''))
+    throw new UsageError(
+      'give either a plan or --node',
+      'Name the plan of the restore, or with --node a node that was restored by other means.',
+    );
+  if (node !== undefined) {
+    if (rpc !== undefined) throw new UsageError('--rpc is for a chain’s plan', 'Leave it out.');
+    const { unseen, ...result } = await checkNodeWithoutPlan(await loadContext(cli, access), node, {
+      wait,
+      toleranceSeconds,
+    });
+    const text = [...formatRestoreCheck(result), ...formatBulletSectionIfAny('This check cannot see:', unseen)];
+    return {
+      ...OUTCOMES[result.status],
+      data: { ...toRestoreCheckJson(result), unseen },
+      schema: RestoreCheckJson,
+      text,
+    };
+  }
   const digest = Sha256.safeParse(named).data;
   const file = digest === undefined ? named : await fetchLastPlan(await loadContext(cli, access), digest, undefined);
   const plan = await readCheckableOrChainPlan(createBaseContext(cli), file);

@@ -6,6 +6,7 @@ export function formatChainPlan({ node, everySeconds, next }: ChainBackupPlan): 
   const who = validators.map((each) => each.name).join(', ');
   const needed = agreement === 'all' ? 'all of' : `${agreement} of`;
   const every = formatSeconds(everySeconds);
+  const from = node.at === undefined ? '' : ` from ${node.at}`;
   return [
     '',
     `${name}  chain, ${client}`,
@@ -13,7 +14,7 @@ export function formatChainPlan({ node, everySeconds, next }: ChainBackupPlan): 
       ['  up to', `the newest block on which the monitor node agrees with ${needed} these validators: ${who}`],
       ...(confirmations === 0 ? [] : [['  wait', `until a block is ${confirmations} blocks below the newest`]]),
       ['  export', `and verify from block ${next} on, at most ${blocksPerFile} blocks in a file (${compression})`],
-      ['  every', `${every}, so a restore loses at most ${every} of blocks, plus the time that a backup takes`],
+      ['  every', `${every}${from}, so a restore loses at most ${every} of blocks, plus the time that a backup takes`],
     ]),
   ];
 }

@@ -40,6 +40,7 @@ function formatNodePlan(
 ): string[] {
   const { node, protocol, plan } = prepared;
   const every = formatSeconds(everySeconds);
+  const from = node.at === undefined ? '' : ` from ${node.at}`;
   return [
     '',
     `${node.name}  ${protocol.title}`,
@@ -50,7 +51,7 @@ function formatNodePlan(
       ),
     ]),
     ...formatTable([
-      ['  every', `${every}, so a restore loses at most ${every} of changes, plus the time that a backup takes`],
+      ['  every', `${every}${from}, so a restore loses at most ${every} of changes, plus the time that a backup takes`],
       ...describeLogRestoreDataLoss(logs).map((loss) => ['  by log', `${loss}; \`status --verbose\` measures it`]),
       ['  retention', `${formatRetention(keep) || 'keeps all backups'}; ${summarizeRetention(retention)}`],
       ...(retention ?? [])

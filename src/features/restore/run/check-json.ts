@@ -27,6 +27,8 @@ export const RestoreCheckJson = z.strictObject({
   counterparties: z.array(z.object({ node: z.string(), counts: CounterpartyCounts.optional() })).optional(),
   /** The manual follow-up steps for the operator. Present only when a failover was checked. */
   after: z.array(z.string()).optional(),
+  /** With `--node`: what the check cannot see. */
+  unseen: z.array(z.string()).optional(),
 });
 
 export function toRestoreCheckJson({ comparison, failover }: RestoreCheckResult): Json<typeof RestoreCheckJson> {

@@ -137,7 +137,7 @@ async function checkNetworkPlan(
 }
 
 /** Checks once, or with `wait` until the waits are over or a fork is found. */
-async function repeatWhileWaiting(
+export async function repeatWhileWaiting(
   ctx: Context,
   wait: boolean | undefined,
   check: () => Promise<NetworkComparison>,

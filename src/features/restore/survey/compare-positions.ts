@@ -13,7 +13,7 @@ import {
 } from '../../../core/restore/network-plan.ts';
 import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
 import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '../../../core/sets/outside-members.ts';
-import { getReadingIfKnown } from '../../../core/sets/positions.ts';
+import { getReadingIfKnown, isOrderOnly } from '../../../core/sets/positions.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
 import type { Context } from '../../shared/context.ts';
@@ -50,6 +50,10 @@ interface ComparedPlan extends PlannedWaits, Pick<NetworkPlan, 'outside'> {
   readonly parts: readonly ChosenPart[];
   /** A time after the old node's stop, for databases that were restored by hand. Milliseconds since 1970. */
   readonly stoppedBy?: number;
+  /** A node whose databases' names the caller has found. */
+  readonly prepared?: PreparedNode;
+  /** Gets the id of each database that has no position. */
+  readonly onOrderOnly?: (id: string) => void;
 }
 
 /** Reads all databases of a network plan again, and compares their positions. */
@@ -62,7 +66,7 @@ export async function compareNetworkPositions(
   const moved = new Set(planned.filter(goesBack).map(({ id }) => id));
   const configured = listConfiguredDatabasesWithInvariants(ctx);
   const invariants = listInvariants(configured);
-  const nodes = new Map<string, PreparedNode>();
+  const nodes = new Map<string, PreparedNode>(plan.prepared && [[plan.prepared.node.name, plan.prepared]]);
   const inspected: InspectedPart[] = [];
   // Read readers before their sources, because a running network advances between the reads.
   for (const part of listAffectedDatabases(configured, moved)) {
@@ -181,6 +185,7 @@ async function inspectRestoredPart(
   const source = prepared.databases.get(component);
   const database = openDatabase(ctx, prepared, component, restore);
   const reading = await readCurrentPosition(configured, prepared, database.readPositions);
+  if (isOrderOnly(reading)) plan.onOrderOnly?.(id);
   // A whole server is restored from archived WAL, and has no plan of its own.
   const isServer = restore === undefined && choice?.kind === 'time' && choice.set === undefined;
   const server = isServer && source ? await readRecoveryStatus(source, choice.at, environment) : undefined;

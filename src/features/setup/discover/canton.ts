@@ -1,4 +1,5 @@
 import { ComponentName } from '../../../core/names.ts';
+import { splitPostgresHosts } from '../../../core/normalize-url.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import type { Installation } from '../../../protocols/canton/installation.ts';
 import { createDirectReader } from '../../../protocols/database-reader.ts';
@@ -133,14 +134,17 @@ function toPostgresConfig(
   via: string | undefined,
   hide: (password: string) => object,
 ) {
-  const { password, sslRootCert, sslMode } = parseConnection({ url, ...(via !== undefined && { via }) });
+  const { password } = parseConnection({ url, ...(via !== undefined && { via }) });
   // A service starts in another folder. Behind `via`, the path is one of that other place.
   const absolute =
-    sslRootCert === undefined || via !== undefined || !sslMode.startsWith('verify')
-      ? url
-      : url.replace(/(?<=[?&]sslrootcert=)[^&]*/, () => encodeURIComponent(ctx.resolvePath(sslRootCert)));
+    via === undefined
+      ? url.replace(/(?<=[?&]ssl(?:rootcert|cert|key)=)[^&]*/g, (path) =>
+          encodeURIComponent(ctx.resolvePath(decodeURIComponent(path.replaceAll('+', ' ')))),
+        )
+      : url;
   // The config takes an address without a host only from a file.
-  if (!URL.canParse(absolute)) return { url: hide(absolute), ...(via !== undefined && { via }) };
+  if (!URL.canParse(splitPostgresHosts(absolute).first))
+    return { url: hide(absolute), ...(via !== undefined && { via }) };
   return {
     url: setPassword(absolute, ''),
     ...(password !== undefined && { password: hide(password) }),

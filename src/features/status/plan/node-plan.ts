@@ -3,7 +3,6 @@ import type { AnyNode } from '../../../config/nodes.ts';
 import { getPruningWindows } from '../../../config/restore-policy.ts';
 import { ForeignVault } from '../../../core/deletion-gate.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { describeOutgrownDump, OUTGROWN_REMEDY } from '../../../core/sets/outgrown-dumps.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { RetentionPolicy } from '../../../core/sets/retention-policy.ts';
 import { SnapshotsUnavailable } from '../../../core/snapshots/janitor.ts';
@@ -14,13 +13,12 @@ import { NotADocument, UnknownFormat } from '../../../vault/documents.ts';
 import { findNewestSetSeq } from '../../../vault/manifests.ts';
 import { planRetention, type RetentionPlan, RetentionRefused } from '../../../vault/sets/retain.ts';
 import type { Dumper } from '../../backup/capture/database-capture.ts';
-import { readNodeBackupStatus } from '../../backup/node-status.ts';
 import { describePinGrowth } from '../../backup/pin-growth.ts';
+import { findSlowDumps } from '../../backup/slow-dumps.ts';
 import { getNodeRetention } from '../../backup/snapshot-budget.ts';
 import { describeRdsSnapshotCall, listSnapshotSources } from '../../backup/snapshot-sources.ts';
 import { listBackupWarnings } from '../../backup/warnings.ts';
 import { findPgBackRestConfig } from '../../restore/kinds/pgbackrest/plan/servers.ts';
-import { describeRunLongerThanInterval } from '../../restore/kinds/pgbackrest/plan/slow-runs.ts';
 import type { Context } from '../../shared/context.ts';
 import { openPhysicalBackupJanitor } from '../../shared/janitors.ts';
 import { getDatabaseVolumes, getMaxRestorableAgeHours, listRdsSnapshots } from '../../shared/node-snapshots.ts';
@@ -64,15 +62,7 @@ export async function planNodeBackup(
   const retention = await previewRetention(ctx, vault, node.name, keep);
   const pin = 'sets' in retention ? await describePinGrowth(ctx, vault, node) : undefined;
   const everySeconds = getIntervalSeconds(node);
-  const physical = new Set([...getDatabaseRepositories(node).keys(), ...getDatabaseVolumes(node).keys()]);
-  const dumped = [...prepared.databases.keys()].filter((component) => !physical.has(component));
-  const isDumped = dumped.length > 0 && (await findNewestSetSeq(vault, node.name)) > 0;
-  const status = isDumped ? await readNodeBackupStatus(vault, node.name, ctx.clock.now()) : undefined;
-  const durationWarning = status && describeRunLongerThanInterval(status, everySeconds);
-  const outgrown = dumped.flatMap(
-    (component) =>
-      describeOutgrownDump(component, Number(status?.last?.value.facts[`${component}.bytes`]), everySeconds) ?? [],
-  );
+  const slow = await findSlowDumps(vault, prepared);
   return {
     prepared,
     keep,
@@ -89,8 +79,7 @@ export async function planNodeBackup(
       ...(await listBackupWarnings(ctx, prepared, vault)),
       ...('refused' in retention ? [retention.refused] : []),
       ...(pin === undefined ? [] : [`${pin.text}. ${pin.remedy}`]),
-      ...(durationWarning === undefined ? [] : [durationWarning]),
-      ...outgrown.map((text) => `${text}. ${OUTGROWN_REMEDY}`),
+      ...(slow === undefined ? [] : [`${slow.text}. ${slow.remedy}`]),
     ],
   };
 }

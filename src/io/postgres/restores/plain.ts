@@ -2,6 +2,7 @@ import type { Writable } from 'node:stream';
 import type { Connection } from '../connection.ts';
 import { createRestoreRejectedError, createToolError } from '../failures.ts';
 import { quoteIdentifier } from '../quote.ts';
+import { LIFT_TEMP_FILE_LIMIT } from '../servers/facts.ts';
 import { getSqlState } from '../sql-state.ts';
 import { PSQL_WRITES, type RunningTool, startTool, type ToolEnd, type ToolOptions } from '../tools.ts';
 
@@ -15,7 +16,15 @@ export async function restorePlainDump(
   const { signal } = options;
   const as = role === undefined ? [] : [`--command=SET ROLE ${quoteIdentifier(role)}`];
   const onError = ['--set=ON_ERROR_STOP=1', '--set=VERBOSITY=verbose'];
-  const args = ['--no-psqlrc', '--quiet', ...onError, PSQL_WRITES, ...as, '--file=-'];
+  const args = [
+    '--no-psqlrc',
+    '--quiet',
+    ...onError,
+    PSQL_WRITES,
+    `--command=${LIFT_TEMP_FILE_LIMIT}`,
+    ...as,
+    '--file=-',
+  ];
   const psql = await startTool('psql', connection, args, options);
   const stopOnAbort = () => void psql.stop();
   signal?.addEventListener('abort', stopOnAbort, { once: true });

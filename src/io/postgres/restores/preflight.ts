@@ -1,6 +1,8 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import { formatPasswordHintIfLoginRole, parseCreatedRole, parseRolesInGrantOrAlterRole } from '../dumps/entry-sql.ts';
 import { unquoteIdentifier } from '../dumps/table-shape.ts';
+import { formatLiftTempFileLimit } from '../failures.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { filterSupportedOptions, parseDatabaseOptions } from '../servers/database-options.ts';
 import type { Ownership } from '../servers/database-properties.ts';
@@ -46,12 +48,22 @@ export function listManualRestoreSteps(
     ...roles,
     ...membership,
     ...form,
+    ...(facts === undefined ? [] : listMissingSortSpace(Number(receiptNotes['largestIndex'] ?? 0), facts)),
   ];
   return [
     ...before.map((each) => ({ ...each, when: 'before' as const })),
     ...superuser.map((make) => ({ what: parseObjectTitle(make), why, make, when: 'after' as const })),
     ...listUndumpedObjects(receiptNotes).map((each) => ({ ...each, when: 'after' as const })),
   ];
+}
+
+/** In memory, the sort of an index takes up to this many times its size. */
+const SORT_OVERHEAD = 3;
+
+function listMissingSortSpace(indexBytes: number, { sortLimit, user }: ServerFacts): LeftOut[] {
+  if (!sortLimit || indexBytes <= sortLimit.files || indexBytes * SORT_OVERHEAD <= sortLimit.memory) return [];
+  const why = `temp_file_limit is ${formatBytes(sortLimit.files)}, and ${user} may not lift it`;
+  return [{ what: `room to sort an index of ${formatBytes(indexBytes)}`, why, make: formatLiftTempFileLimit(user) }];
 }
 
 /** Objects of the database that are not in its dump. */

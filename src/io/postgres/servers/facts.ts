@@ -20,7 +20,13 @@ export interface ServerFacts {
   readonly extensions: ReadonlyMap<string, { readonly superuserOnly: boolean }>;
   /** Settings that the user may set on a database, in lower case. A superuser may set all others too. */
   readonly settings: ReadonlySet<string>;
+  /** In bytes. Null unless the server has a `temp_file_limit` that the user may not lift. */
+  readonly sortLimit?: { readonly files: number; readonly memory: number } | null;
 }
+
+/** Building an index sorts it in temporary files, which a limit for the node's queries may not allow. */
+export const LIFT_TEMP_FILE_LIMIT = `DO $$ BEGIN PERFORM set_config('temp_file_limit', '-1', false);
+  EXCEPTION WHEN insufficient_privilege THEN NULL; END $$`;
 
 /** SQL for the privilege needed to act as another role: `SET` from PostgreSQL 16 on, `MEMBER` before. */
 export const ACT_AS_ROLE_PRIVILEGE_SQL = `CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' ELSE 'MEMBER' END`;
@@ -34,6 +40,7 @@ const GRANTED_SETTINGS = `SELECT parname FROM pg_parameter_acl WHERE has_paramet
 
 /** Detects ICU by `und-x-icu`: from 16 on, a server built without ICU still lists other ICU collations. */
 export async function queryServerFacts(session: Session): Promise<ServerFacts> {
+  await session.run(LIFT_TEMP_FILE_LIMIT);
   const [row] = await session.queryRows(`SELECT json_build_object(
     'version', current_setting('server_version_num')::int / 10000,
     'user', current_user,
@@ -44,6 +51,9 @@ export async function queryServerFacts(session: Session): Promise<ServerFacts> {
     'roles', (SELECT json_object_agg(rolname, json_build_object('superuser', rolsuper,
       'within', pg_has_role(oid, ${ACT_AS_ROLE_PRIVILEGE_SQL}))) FROM pg_roles),
     'tablespaces', (SELECT json_object_agg(spcname, has_tablespace_privilege(oid, 'CREATE')) FROM pg_tablespace),
+    'sortLimit', (SELECT json_build_object('files', setting::bigint * 1024,
+      'memory', pg_size_bytes(current_setting('maintenance_work_mem')))
+      FROM pg_settings WHERE name = 'temp_file_limit' AND setting <> '-1'),
     'icu', EXISTS (SELECT FROM pg_collation WHERE collname = 'und-x-icu'),
     'extensions', (SELECT json_object_agg(v.name, json_build_object('superuserOnly', v.superuser AND NOT v.trusted))
       FROM pg_available_extension_versions v JOIN pg_available_extensions e

@@ -1,10 +1,21 @@
+import { PROVIDER_ROLES } from '../../../core/sets/slow-dumps.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { formatDatabaseOptions, queryDatabaseOptions } from '../servers/database-options.ts';
 import { queryRequiredValue, quoteLiteral } from './session.ts';
 import { type Session } from './session-port.ts';
 
 /** Keys of a receipt's notes about a database. A note is a size, or lines of SQL or names; never a setting's value. */
-const DATABASE_NOTES = ['database', 'bytes', 'roles', 'extensions', 'settings', 'superuser', 'undumped'] as const;
+const DATABASE_NOTES = [
+  'database',
+  'bytes',
+  'roles',
+  'extensions',
+  'settings',
+  'superuser',
+  'undumped',
+  'provider',
+  'largestIndex',
+] as const;
 
 /** SQL condition: the member may act as the role. From version 16 on, a role's creator is a member who may not. */
 const MAY_ACT_AS_ROLE = `coalesce(to_jsonb(a)->>'set_option', to_jsonb(a)->>'inherit_option', 'true') = 'true'`;
@@ -53,6 +64,10 @@ const NOTE_QUERIES: Readonly<Record<Exclude<(typeof DATABASE_NOTES)[number], 'da
       FROM pg_event_trigger
     UNION ALL ${SUBSCRIPTIONS} 'on'`,
   undumped: `${SUBSCRIPTIONS} 'off'`,
+  provider: `SELECT rolname AS line, 1 AS place FROM pg_roles WHERE rolname = ANY ('{${PROVIDER_ROLES.join()}}')`,
+  // From the statistics, because measuring an index waits for its lock. Smaller ones are sorted in memory.
+  largestIndex: `SELECT max(relpages) * current_setting('block_size')::bigint AS line, 1 AS place FROM pg_class
+    WHERE relkind = 'i' HAVING max(relpages) > 128`,
 };
 
 /** Reads, in the session's transaction, what a restore must know before it opens the dump. */

@@ -1,0 +1,99 @@
+import type { AnyNode } from '../../../config/nodes.ts';
+import { ignoreError } from '../../../core/errors.ts';
+import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import { requireNamedOrOnlyNode } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
+import { openLiveDatabases } from '../../shared/database-readers.ts';
+import { DeploymentSilent } from '../../shared/effective-database.ts';
+import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { listPostRollbackWaits } from '../failover/follow-ups.ts';
+import { compareNetworkPositions } from '../survey/compare-positions.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+  prepareNodeWithNewestSetFallback,
+} from '../survey/parts.ts';
+import { type RestoreCheckRequest, type RestoreCheckResult, repeatWhileWaiting } from './check-restore.ts';
+
+export interface NodeCheckResult extends RestoreCheckResult {
+  /** What no database of the config shows, one sentence each. */
+  readonly unseen: readonly string[];
+}
+
+/**
+ * Compares the databases of a node that somebody else has restored with each other, and with their readers and sources
+ * in the config. Needs no backup, and writes nothing.
+ */
+export async function checkNodeWithoutPlan(
+  ctx: Context,
+  name: string,
+  { wait = false, toleranceSeconds }: Pick<RestoreCheckRequest, 'wait' | 'toleranceSeconds'>,
+): Promise<NodeCheckResult> {
+  const node = requireNamedOrOnlyNode(ctx.config, name);
+  const parts = listConfiguredDatabasesWithInvariants(ctx).filter((part) => part.node === node.name);
+  if (parts.length === 0)
+    throw new UsageError(`${node.name} has no databases with positions to compare`, 'Give the plan of its recovery.');
+  const prepared = await prepareStoppedNode(ctx, node);
+  // A node must run to catch up.
+  const inUse = wait ? [] : await describeDatabasesInUse(ctx, prepared);
+  const plan = {
+    prepared,
+    // The backup is not one of ours, so it has no name.
+    parts: parts.map((part) => ({ ...part, choice: { kind: 'set', set: '' } as const })),
+    waits: listPostRollbackWaits(parts),
+    toleranceSeconds,
+    needsWaits: wait,
+    stoppedBy: ctx.clock.now().getTime(),
+  };
+  const orderOnly = new Set<string>();
+  const result = await repeatWhileWaiting(ctx, wait, async () => {
+    const comparison = await compareNetworkPositions(ctx, { ...plan, onOrderOnly: (id) => orderOnly.add(id) }, []);
+    return { ...comparison, open: [...inUse, ...comparison.open] };
+  });
+  return { ...result, unseen: listUnseen(parts, [...orderOnly]) };
+}
+
+/** A stopped node cannot say which databases it uses. Only then is the vault read. */
+async function prepareStoppedNode(ctx: Context, node: AnyNode): Promise<PreparedNode> {
+  try {
+    return await prepareSetNode(ctx, node).catch(async (error: unknown) => {
+      if (!(error instanceof DeploymentSilent)) throw error;
+      return prepareNodeWithNewestSetFallback(ctx, node, await ctx.openVault());
+    });
+  } catch (cause) {
+    if (!(cause instanceof DeploymentSilent)) throw cause;
+    const remedy = 'Do not start the node. Write the database’s name into `url`, and remove `database` for this check.';
+    throw new DeploymentSilent(cause.message, remedy, { cause });
+  }
+}
+
+/** A source that runs catches up past its reader, which hides a fork. */
+async function describeDatabasesInUse(ctx: Context, prepared: PreparedNode): Promise<string[]> {
+  const found: string[] = [];
+  for (const [component, database] of openLiveDatabases(ctx, prepared)) {
+    // The comparison reports a database that does not answer.
+    const clients = (await database.listClients().catch(ignoreError(CaptureFailed))) ?? [];
+    const writers = clients.filter(({ mayWrite, ours }) => mayWrite && !ours).map(({ text }) => text);
+    if (writers.length > 0)
+      found.push(
+        `${prepared.node.name}/${component} is in use by ${writers.join(', ')}: stop the node, and check again`,
+      );
+  }
+  return found;
+}
+
+function listUnseen(parts: readonly ConfiguredPart[], orderOnly: readonly string[]): string[] {
+  const invariants = listInvariants(parts);
+  const sources = parts.filter(({ role }) =>
+    invariants.some(({ upper, withinNode }) => withinNode && upper.role === role),
+  );
+  return [
+    ...orderOnly.map((id) => `The position of ${id}. It must be restored to an earlier time than what it reads from.`),
+    ...sources.map(({ id }) => `Readers of ${id} that are not in the config. None may be ahead of it.`),
+    'Whether a synchronizer outside the config has pruned events that this node still needs.',
+    'Keys, packages and users that were added after the restored time. Add them again.',
+    'Whether the node has run since the restore, or still runs on its old databases.',
+  ];
+}

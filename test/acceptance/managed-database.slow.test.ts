@@ -1,0 +1,81 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { type CliFixture, startCliFixture } from '../support/cli/fixture.ts';
+import { handOverToManagedRole, queryOnce } from '../support/postgres/managed.ts';
+import { describeWithPostgres } from '../support/postgres.ts';
+
+const CHECK = ['restore', 'check', '--node', 'validator-1'];
+
+describeWithPostgres('a node on a managed server', () => {
+  let fixture: CliFixture;
+  const administer = (sql: string) => queryOnce(fixture.network.server.url('postgres'), sql);
+  const getName = (url: string) => new URL(url).pathname.slice(1);
+  const useManagedRole = async () => {
+    const { network, env } = fixture;
+    await handOverToManagedRole(network);
+    env['VALIDATOR_DB_URL'] = network.server.url(getName(network.appUrl), 'ledger');
+    env['PARTICIPANT_DB_URL'] = network.server.url(getName(network.participantUrl), 'ledger');
+  };
+  beforeEach(async () => {
+    fixture = await startCliFixture();
+  });
+  afterEach(() => fixture.stop());
+
+  test('`restore check --node` needs no backup, and passes only a stopped node whose databases fit', async () => {
+    const { network, folder } = fixture;
+    expect((await fixture.run(CHECK)).json).toMatchObject({
+      code: 'NOT_COMPARED',
+      open: expect.arrayContaining([expect.stringContaining('stop the node')]),
+    });
+    await network.halt();
+    await useManagedRole();
+    expect((await fixture.run(CHECK)).json).toMatchObject({
+      code: 'FITS',
+      compared: 1,
+      unseen: expect.arrayContaining([expect.stringContaining('Readers of'), expect.stringContaining('has pruned')]),
+    });
+    await queryOnce(network.participantUrl, 'UPDATE participant.lapi_parameters SET ledger_end = 0');
+    expect(await fixture.run(CHECK)).toMatchObject({ status: 1, json: { code: 'FORKED' } });
+    expect(existsSync(join(folder, 'vault'))).toBe(false);
+    expect(await fixture.run(['restore', 'check'])).toMatchObject({ status: 2 });
+  });
+
+  test('doctor advises what this server has, and takes no other validator’s database for an app', async () => {
+    const { network, yaml } = fixture;
+    await network.halt();
+    await useManagedRole();
+    await administer(`CREATE DATABASE neighbor TEMPLATE "${getName(network.participantUrl)}"`);
+    await queryOnce(
+      network.participantUrl,
+      "CREATE TABLE public.big AS SELECT repeat('x', 1000) FROM generate_series(1, 3000)",
+    );
+    await queryOnce(network.participantUrl, 'ALTER TABLE public.big OWNER TO ledger');
+    await fixture.config('ledgerhold.yaml', `${yaml}    every: 2 seconds\n    rateLimit: 1 MB/s\n`);
+    expect(await fixture.run(['backup'])).toMatchObject({ status: 0 });
+    const { stdout } = await fixture.run(['doctor']);
+    expect(stdout).toMatch(/participant has outgrown dumps.*provider’s point-in-time recovery/);
+    expect(stdout).toContain('has databases of other nodes that are not in the config: neighbor');
+    expect(stdout).not.toMatch(/role: app|with pgBackRest/);
+    expect((await fixture.run(['plan'])).stdout).toContain('provider’s point-in-time recovery');
+  });
+
+  test('a plan names a `temp_file_limit` that is too low, and a user who may lift it restores', async () => {
+    const { network } = fixture;
+    await network.halt();
+    await queryOnce(
+      network.participantUrl,
+      'CREATE TABLE public.big AS SELECT md5(i::text) FROM generate_series(1, 300000) i; CREATE INDEX ON public.big (md5)',
+    );
+    await useManagedRole();
+    await administer(
+      "ALTER ROLE ledger SET temp_file_limit = '1MB'; ALTER ROLE ledger SET maintenance_work_mem = '1MB'",
+    );
+    await fixture.run(['backup']);
+    expect((await fixture.run(['restore', 'plan'])).stdout).toContain('SET temp_file_limit = -1');
+    await administer('GRANT SET ON PARAMETER temp_file_limit TO ledger');
+    expect((await fixture.run(['restore', 'plan', '--out', 'plan.json'])).stdout).not.toContain('temp_file_limit');
+    const apply = ['restore', 'apply', 'plan.json', '--fenced', '--identity', 'identity.txt'];
+    expect((await fixture.run(apply)).json).toEqual(expect.objectContaining({ ok: true }));
+  });
+});
