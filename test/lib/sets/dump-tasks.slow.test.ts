@@ -10,6 +10,7 @@ import { getRecordedGrants } from '../../../lib/grants.ts';
 import { allowDecryptingSecrets } from '../../../lib/secret-keys.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
 import { getCaptureSources, getFargateNodes } from '../../../src/config/capture-sources.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import { NetworkName } from '../../../src/core/names.ts';
@@ -216,4 +217,17 @@ test('a dump task may log in with IAM as its user, read its root certificate, an
     { actions: ['rds-db:connect'], resources: [expect.stringMatching(/:dbuser:\*\/iam$/)] },
     { actions: ['kms:Decrypt'], resources: [key] },
   ]);
+});
+
+test('`at` reaches EventBridge and the step that starts missing backups, but not the recorded schedule', () => {
+  const config = configWith(`${PLACE}\n    every: 12 hours\n    at: '02:30'`);
+  const app = new App({ outdir: mkdtempSync(join(folder, 'out-')), context: { [UNBUNDLED]: true } });
+  const stack = new Stack(app, 'Test');
+  const sources = { captures: getCaptureSources(config), fargate: getFargateNodes(config) };
+  new LedgerBackup(stack, 'LedgerBackup', { network: config.network, nodes: getBackupNodes(config), ...sources });
+  const template = Template.fromStack(stack);
+  for (const ScheduleExpression of ['cron(30 2,14 * * ? *)', 'rate(4 minutes)']) {
+    const Input = Match.stringLikeRegexp(String.raw`"maxLossSeconds":\d+\},"at":"02:30"`);
+    template.hasResourceProperties('AWS::Scheduler::Schedule', { ScheduleExpression, Target: { Input } });
+  }
 });

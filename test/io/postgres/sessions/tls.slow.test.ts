@@ -3,6 +3,7 @@ import { chmod, chown, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { resolveDumpSource } from '../../../../src/features/backup/aws/dump-source.ts';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
@@ -105,6 +106,16 @@ describeWithTls('a session with a server that speaks TLS', () => {
     const strange = { name: 'ServerNotVerified', kind: 'refused' };
     await expect(encrypted('localhost', { ...via, sslRootCert: other() })).rejects.toMatchObject(strange);
     await expect(encrypted('127.0.0.1', { ...via, sslRootCert: root() })).rejects.toMatchObject(strange);
+  });
+
+  test('a dump task with `verifyTls` trusts the authorities in its image, whatever the sslmode', async () => {
+    const connect = async (RDS_CA_FILE: string) => {
+      const url = `${server.url('postgres').replace('127.0.0.1', 'localhost')}?sslmode=require`;
+      const { sslRootCert = '' } = await resolveDumpSource({ url, verifyTls: true }, { RDS_CA_FILE });
+      return encrypted('localhost', { sslRootCert, query: '?sslmode=require' }).finally(() => rm(sslRootCert));
+    };
+    expect(await connect(root())).toBe(true);
+    await expect(connect(other())).rejects.toMatchObject({ name: 'ServerNotVerified' });
   });
 
   test.each(ways)('a PostgreSQL connection is encrypted and verified as its sslmode requires (%s)', async (_, via) => {
