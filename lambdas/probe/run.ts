@@ -57,6 +57,7 @@ async function answerQuestion(request: InputOf<typeof probe>, ports: ProbePorts)
     users: reader.readUsers,
     commitments: reader.readCommitments,
     clients: reader.listClients,
+    changedRows: reader.countChangedRows,
   };
   return questions[request.question]();
 }

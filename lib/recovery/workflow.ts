@@ -1,4 +1,4 @@
-import { Duration, Stack } from 'aws-cdk-lib';
+import { CfnOutput, Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { ITopic } from 'aws-cdk-lib/aws-sns';
 import {
@@ -15,14 +15,15 @@ import {
   Wait,
   WaitTime,
 } from 'aws-cdk-lib/aws-stepfunctions';
-import { LambdaInvoke, SnsPublish } from 'aws-cdk-lib/aws-stepfunctions-tasks';
+import { LambdaInvoke } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
 import { CONFIG_OUTPUT, getRecoveryMachineName } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { getProbeName } from '../../src/core/probe.ts';
 import { advanceRecovery, type WorkflowReport } from '../../src/core/restore/workflow.ts';
+import { buildNotification } from '../../src/core/restore/workflow-notification.ts';
 import { sha256 } from '../../src/io/digest.ts';
-import { addRolePermission, formatArn, recordPermissionReasons } from '../grants.ts';
+import { addRolePermission, formatArn } from '../grants.ts';
 import { buildEcsPermissions } from '../operator/ecs-deployment.ts';
 import { grantOperator } from '../operator/grants.ts';
 import { listGrantedDatabases } from '../operator/restore-grants.ts';
@@ -30,6 +31,7 @@ import type { LedgerBackup } from '../sets/ledger-backup.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { createTracedStateMachine } from '../workflow-parts.ts';
+import { AbortedRecoveryNotice, createPublishTask, grantNotification } from './notifications.ts';
 import type { RecoveryScope } from './scope.ts';
 
 /** An invocation yields after a minute. The rest is for a call in progress, such as one that wakes an idle probe. */
@@ -55,7 +57,7 @@ const INTERRUPTED = {
 export class RecoveryWorkflow extends Construct {
   constructor(scope: Construct, id: string, { storage, watch }: LedgerBackup, recovery: RecoveryScope) {
     super(scope, id);
-    const { region, stackName } = Stack.of(this);
+    const { stackName } = Stack.of(this);
     const step = new StepLambda(this, 'Loop', {
       step: advanceRecovery,
       timeout: LAMBDA_TIMEOUT,
@@ -65,20 +67,15 @@ export class RecoveryWorkflow extends Construct {
     });
     this.node.addValidation({ validate: () => explainUnreadableConfig(Stack.of(this)) });
     const topic = watch.topics.all as ITopic;
-    const { role } = createTracedStateMachine(this, {
+    const stateMachine = createTracedStateMachine(this, {
       flow: buildFlow(this, step, topic),
       steps: [step],
       timeout: Duration.days(3),
       stateMachineName: getRecoveryMachineName(storage.network),
     });
-    recordPermissionReasons(role, { because: 'It reports how a recovery has ended.', actions: ['sns:Publish'] });
-    addRolePermission(role as Role, {
-      because:
-        'SNS encrypts a message with the permissions of its publisher. The key of an imported topic is not known.',
-      actions: ['kms:Decrypt', 'kms:GenerateDataKey'],
-      resources: [topic.masterKey?.keyArn ?? formatArn(this, 'kms', 'key/*')],
-      conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('sns', region) } },
-    });
+    grantNotification(stateMachine.role, topic);
+    new AbortedRecoveryNotice(this, 'Aborted', stateMachine, topic);
+    new CfnOutput(this, 'Arn', { value: stateMachine.stateMachineArn });
   }
 }
 
@@ -120,26 +117,20 @@ function buildFlow(scope: Construct, { lambda }: StepLambda<typeof advanceRecove
   const hasStatus = (status: string) => Condition.stringEquals('$.status', status);
   const end = new Choice(scope, 'HowEnded')
     .when(hasStatus('RECOVERED'), new Succeed(scope, 'Recovered', { outputPath: '$.report' }))
+    .when(hasStatus('UNDONE'), new Succeed(scope, 'Undone', { outputPath: '$.report' }))
+    .when(hasStatus('ABANDONED'), new Succeed(scope, 'Abandoned', { outputPath: '$.report' }))
     .when(hasStatus('CHECKED'), new Succeed(scope, 'DryRunEnded', { outputPath: '$.report' }))
     .when(hasStatus('WAITING'), new Fail(scope, 'WaitsForPerson', { errorPath: '$.error', causePath: '$.cause' }))
     .otherwise(new Fail(scope, 'Failed', { errorPath: '$.error', causePath: '$.cause' }));
-  const notify = new SnsPublish(scope, 'Notify', {
-    topic,
-    subject: JsonPath.stringAt('$.notification.subject'),
-    message: TaskInput.fromJsonPathAt('$.notification.text'),
-    resultPath: JsonPath.DISCARD,
-  });
+  const notify = createPublishTask(scope, topic);
   // The result must not be lost with its notification.
-  notify.addRetry({ maxAttempts: 3 }).addCatch(end, { resultPath: '$.notifyError' }).next(end);
+  notify.addCatch(end, { resultPath: '$.notifyError' }).next(end);
   const interrupted = new Pass(scope, 'Interrupted', {
     result: Result.fromObject({
       status: INTERRUPTED.status,
       error: INTERRUPTED.error.name,
       cause: JSON.stringify(INTERRUPTED),
-      notification: {
-        subject: 'Ledgerhold recovery: FAILED',
-        text: `${INTERRUPTED.message}. ${INTERRUPTED.instructions.join(' ')}`,
-      },
+      notification: buildNotification(INTERRUPTED.status, [INTERRUPTED.message, ...INTERRUPTED.instructions]),
     }),
   });
   const advance = new LambdaInvoke(scope, 'Advance', {
@@ -158,10 +149,7 @@ function buildFlow(scope: Construct, { lambda }: StepLambda<typeof advanceRecove
   advance.addRetry({ errors: ['Lambda.ClientExecutionTimeoutException'], interval: LAMBDA_TIMEOUT, backoffRate: 1 });
   advance.addRetry(RETRY).addCatch(interrupted.next(notify));
   const wait = new Wait(scope, 'Wait', { time: WaitTime.secondsPath('$.waitSeconds') });
-  const isRunning = new Choice(scope, 'IsRunning')
-    .when(hasStatus('RUNNING'), wait.next(advance))
-    .when(Condition.isPresent('$.notification'), notify)
-    .otherwise(end);
+  const isRunning = new Choice(scope, 'IsRunning').when(hasStatus('RUNNING'), wait.next(advance)).otherwise(notify);
   const start = new Pass(scope, 'Start', { result: Result.fromObject({ failures: 0, warnings: [] }) });
   return start.next(advance).next(isRunning);
 }

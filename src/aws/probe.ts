@@ -67,6 +67,7 @@ export function openProbe(
       readNotes: () => ask({ component, identifier, question: 'notes' }, ANSWERS.notes),
       readUsers: () => ask({ component, identifier, question: 'users' }, ANSWERS.users),
       readCommitments: () => ask({ component, identifier, question: 'commitments' }, ANSWERS.commitments),
+      countChangedRows: () => ask({ component, identifier, question: 'changedRows' }, ANSWERS.changedRows),
       listClients: () => ask({ component, identifier, question: 'clients' }, ANSWERS.clients),
     }),
   };

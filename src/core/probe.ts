@@ -35,6 +35,7 @@ export const ANSWERS = {
   users: z.object({ ledger: names.optional(), wallets: names.optional() }),
   commitments: Commitments,
   clients: z.array(z.object({ text: z.string(), mayWrite: z.boolean(), ours: z.boolean() })),
+  changedRows: z.number(),
 };
 
 export type DatabaseUsers = z.infer<typeof ANSWERS.users>;
@@ -56,6 +57,8 @@ export interface DatabaseReader {
   readonly readUsers: () => Promise<DatabaseUsers>;
   /** A participant's ACS commitments, summed up for each counterparty. */
   readonly readCommitments: () => Promise<Commitments>;
+  /** The rows that were inserted, updated or deleted since the server's statistics were reset. */
+  readonly countChangedRows: () => Promise<number>;
   /** At most ten, writers first. Also works if the server lacks the database. */
   readonly listClients: () => Promise<z.infer<typeof ANSWERS.clients>>;
 }

@@ -1,6 +1,7 @@
 import type { QueryFacts } from '../core/ports.ts';
 import type { DatabaseReader } from '../core/probe.ts';
 import { type PostgresSource, parseConnection } from '../io/postgres/connection.ts';
+import { DatabaseUnavailable } from '../io/postgres/errors.ts';
 import { withDatabaseServer } from '../io/postgres/servers/database-server.ts';
 import { openSession } from '../io/postgres/sessions/session.ts';
 import { openSnapshotWithoutNotes } from '../io/postgres/sessions/snapshot.ts';
@@ -30,6 +31,12 @@ export function createDirectReader(
     readCommitments: async () => {
       await using session = await openSession(parseConnection(source), { environment });
       return await queryCommitments(session);
+    },
+    countChangedRows: async () => {
+      const { database } = parseConnection(source);
+      const rows = await withDatabaseServer(source, { environment }, (server) => server.countChangedRows(database));
+      if (rows !== undefined) return rows;
+      throw new DatabaseUnavailable(`the statistics of ${database} cannot be read`, 'Check that it accepts logins.');
     },
     listClients: () =>
       withDatabaseServer(source, { environment }, (server) => server.listClients(parseConnection(source).database)),

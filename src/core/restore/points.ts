@@ -185,8 +185,22 @@ export function toPointInTimePlan(plan: RestorePlan, points: ReadonlyMap<string,
   return { ...plan, components };
 }
 
+const listRestorePoints = ({ components }: Pick<RestorePlan, 'components'>): Instant[] =>
+  components
+    .flatMap(({ target }) => (target.kind === 'rds' ? (target.log?.to ?? []) : []))
+    .toSorted((a, b) => Date.parse(a) - Date.parse(b));
+
 /** The earliest point in time of a plan; undefined if it restores a set. */
-export function findEarliestRestorePoint({ components }: Pick<RestorePlan, 'components'>): Instant | undefined {
-  const points = components.flatMap(({ target }) => (target.kind === 'rds' ? (target.log?.to ?? []) : []));
-  return points.toSorted((a, b) => Date.parse(a) - Date.parse(b))[0];
-}
+export const findEarliestRestorePoint = (plan: Pick<RestorePlan, 'components'>): Instant | undefined =>
+  listRestorePoints(plan)[0];
+
+/** The point that was asked for. Readers go to an earlier one, and catch up. */
+export const findLatestRestorePoint = (plan: Pick<RestorePlan, 'components'>): Instant | undefined =>
+  listRestorePoints(plan).at(-1);
+
+/** A note of a plan that was made for the end of the logs. The released format has no field that says so. */
+export const LOG_END_NOTE =
+  'The end of the log repeats every mistake until then, such as deleted rows. To leave one out, choose an earlier time with --at.';
+
+export const isPlannedToLogEnd = ({ components }: Pick<RestorePlan, 'components'>): boolean =>
+  components.some(({ notes }) => notes?.includes(LOG_END_NOTE));

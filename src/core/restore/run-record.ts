@@ -43,6 +43,11 @@ export type RunRecord = z.infer<typeof RunRecord>;
 export const findOutcome = ({ steps }: Pick<RunRecord, 'steps'>, step: string): StepOutcome | undefined =>
   steps.find(({ id }) => id === step)?.how;
 
+/** In the record of an undo: the digest of the plan that it takes back. */
+export const UNDO_NOTE = 'undoes';
+
+export const isUndoRun = ({ notes }: Pick<RunRecord, 'notes'>): boolean => UNDO_NOTE in notes;
+
 export const PAUSE_STEP = 'pause-backups';
 export const RESUME_STEP = 'resume-backups';
 

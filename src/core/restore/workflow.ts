@@ -4,7 +4,9 @@ import { NodeName, Sha256 } from '../names.ts';
 import { formatSuggestion } from '../nearest.ts';
 import { defineStep } from '../step.ts';
 import { ACCEPTABLE_HAZARDS } from './objections.ts';
+import { RecoveryOutcome } from './outcome.ts';
 import { CheckedStep } from './steps.ts';
+import { Notification } from './workflow-notification.ts';
 
 const Text = z.string().min(1).max(500);
 const Texts = z.array(Text).max(100);
@@ -28,6 +30,9 @@ export const WorkflowInput = z.strictObject({
   done: Texts.exactOptional(),
   skip: Texts.exactOptional(),
   takeOver: z.boolean().exactOptional(),
+  /** Gives up the open recovery at once, and changes no node. */
+  abandon: z.literal(true).exactOptional(),
+  undo: z.literal(true).exactOptional(),
 });
 export type WorkflowInput = z.infer<typeof WorkflowInput>;
 
@@ -63,6 +68,10 @@ function describeIssue(issue: z.core.$ZodIssue): string {
 
 function findConflict(input: WorkflowInput): string | undefined {
   if ((input.node === undefined) === (input.lost === undefined)) return 'the input needs either "node" or "lost"';
+  const action = (['abandon', 'undo'] as const).find((key) => input[key]);
+  const others = ['set', 'at', 'use', 'newNames', 'accept', ...(action === 'abandon' ? ['undo', 'plan'] : [])];
+  const other = action && others.find((key) => key in input);
+  if (other !== undefined) return `"${action}" cannot be used with "${other}"`;
   if (input.plan === undefined)
     return (input.fenced ?? input.resume) === undefined ? undefined : '"fenced" and "resume" need the "plan"';
   if (input.fenced !== true) return '"plan" needs "fenced": true, which confirms that no other copy of the node runs';
@@ -76,19 +85,21 @@ export function findChoiceKey(input: WorkflowInput): string | undefined {
   return (['lost', 'set', 'at', 'newNames', 'accept'] as const).find((key) => input[key] !== undefined);
 }
 
-/** The result of an execution: its output if it succeeds, and its cause if it fails. */
+/** The result of an execution: its output if it succeeds, and its cause if it fails. The console shows it in this order. */
 export const WorkflowReport = z.object({
-  status: z.enum(['CHECKED', 'RECOVERED', 'WAITING', 'FAILED']),
+  status: z.enum(['CHECKED', 'RECOVERED', 'UNDONE', 'ABANDONED', 'WAITING', 'FAILED']),
   message: z.string(),
+  loses: z.array(z.string()).optional(),
   /** What a person must do or know now. */
   instructions: z.array(z.string()),
-  /** The input of the next execution. Absent when the node is recovered. */
+  /** The input of the next execution. Absent at the end, and if only a person can correct the input. */
   next: WorkflowInput.optional(),
+  warnings: z.array(z.string()).optional(),
+  /** Only when the recovery or the undo has finished. */
+  ...RecoveryOutcome.partial().shape,
   summary: z.array(z.string()).optional(),
-  loses: z.array(z.string()).optional(),
   steps: z.array(z.string()).optional(),
   checks: z.array(CheckedStep).optional(),
-  warnings: z.array(z.string()).optional(),
   error: z.object({ name: z.string(), kind: z.string() }).optional(),
 });
 export type WorkflowReport = z.infer<typeof WorkflowReport>;
@@ -110,8 +121,7 @@ const Ended = z.object({
   /** For the state that fails the execution. */
   error: z.string(),
   cause: z.string(),
-  /** Absent if the execution has changed nothing. */
-  notification: z.object({ subject: z.string(), text: z.string() }).optional(),
+  notification: Notification,
 });
 
 /** An invocation yields at its first poll or step after this time. */

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { defineError } from '../../core/errors.ts';
+import { defineError, type LedgerholdError } from '../../core/errors.ts';
 import { sha256 } from '../../io/digest.ts';
 
 /** This runner cannot read a database in RDS. That says nothing about the database, so a person may confirm the check. */
@@ -16,6 +16,8 @@ export interface DatabaseAccess {
   readonly unreachable: Map<string, Error>;
   /** The components that it has asked without a probe. */
   readonly askedDirectly: Set<string>;
+  /** The last failure to read a database that has a probe. */
+  probeFailure?: LedgerholdError;
   markReadable(database: string): void;
   /** Shares `readable` with the runner's earlier and later processes, through the notes of a run. */
   keepIn(notes: Record<string, string>): void;

@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { type DatabaseReader, ProbeRefused, ProbeUnavailable } from '../../core/probe.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
-import { DatabaseNotReadable, DatabaseUnavailable } from '../../io/postgres/errors.ts';
+import { DatabaseNotReadable, DatabaseUnavailable, NoSuchDatabase } from '../../io/postgres/errors.ts';
 import { createDirectReader } from '../../protocols/database-reader.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import type { LoadedConfig } from './config.ts';
@@ -63,6 +63,8 @@ export function openRdsDatabase(ctx: ReaderContext, part: RdsComponent, selector
     } catch (cause) {
       if (access === undefined || !(cause instanceof LedgerholdError)) throw cause;
       const { message, remedy } = cause;
+      const isProbed = part.config.probe !== undefined && typeof database !== 'string';
+      if (isProbed && !(cause instanceof NoSuchDatabase)) access.probeFailure = cause;
       if (access.readable.has(key) && !(cause instanceof DatabaseNotReadable))
         throw new DatabaseSilent(`${part.id} could be read earlier, but not now: ${message}`, remedy, { cause });
       if (cause instanceof DatabaseUnseen) throw cause;
@@ -81,6 +83,7 @@ export function openRdsDatabase(ctx: ReaderContext, part: RdsComponent, selector
     readNotes: () => ask((reader) => reader.readNotes()),
     readUsers: () => ask((reader) => reader.readUsers()),
     readCommitments: () => ask((reader) => reader.readCommitments()),
+    countChangedRows: () => ask((reader) => reader.countChangedRows()),
     listClients: () => ask((reader) => reader.listClients()),
   };
 }

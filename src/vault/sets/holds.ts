@@ -10,6 +10,7 @@ import { NotADocument, readDocument } from '../documents.ts';
 import { getHoldKey, getHoldsPrefix } from '../layout.ts';
 import { appendRecord, toLog } from '../numbered.ts';
 import { readOpenRollbacks } from '../rollbacks.ts';
+import { hasRecoveryHoldEnded } from './recovery-hold.ts';
 
 interface HoldRequest {
   readonly node: string;
@@ -85,7 +86,9 @@ async function readHolds(vault: Vault, node: string, now: Date, summary: Retenti
     holds.push(hold);
     n = Math.max(n, hold.n);
   }
-  return { n, active: listActiveHolds(holds, now) };
+  const active = listActiveHolds(holds, now);
+  const haveEnded = await mapConcurrent(active, (hold) => hasRecoveryHoldEnded(vault, hold));
+  return { n, active: active.filter((_, at) => haveEnded[at] !== true) };
 }
 
 /** `holds`: oldest first, because a holder's newest hold on a set counts. */

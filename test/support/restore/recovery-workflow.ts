@@ -57,7 +57,7 @@ export async function startWorkflowStack(options?: Parameters<typeof startStack>
         previous = output;
         continue;
       }
-      if (output.notification !== undefined) lambda.notifications.push(output.notification.text);
+      lambda.notifications.push(JSON.parse(output.notification.message).default);
       if (output.error === '') execution.succeed(output.report);
       else execution.fail(output.error, output.cause);
       return output.report;

@@ -3,6 +3,7 @@ import { isChainNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
 import { CHAIN_HAZARDS } from '../../../core/restore/chain-plan.ts';
 import { ACCEPTABLE_HAZARDS } from '../../../core/restore/objections.ts';
+import { isUndoRun } from '../../../core/restore/run-record.ts';
 import { assessBeforeRestore } from '../../../features/checks/restore-plan.ts';
 import type { Recovery } from '../../../features/restore/contracts/recovery.ts';
 import type { RestorePlanRequest } from '../../../features/restore/contracts/request.ts';
@@ -52,6 +53,7 @@ interface RunFlags extends Omit<RestorePlanRequest, 'accept'>, VaultAccess, Fenc
   readonly jobs?: number;
   readonly takeOver?: boolean;
   readonly abandon?: boolean;
+  readonly undo?: boolean;
   readonly workflow?: boolean;
 }
 
@@ -89,6 +91,9 @@ export function defineRun(command: Command, act: HandlerFactory): void {
     .option('--take-over', 'continue a recovery whose process on another machine has ended')
     .option('--workflow', 'on AWS: run it in the recovery workflow, or follow the execution that runs it')
     .option('--abandon', 'give up the unfinished recovery; changes no node')
+    .addOption(
+      new Option('--undo', 'in RDS: return the nodes of the last recovery to their old databases').conflicts('abandon'),
+    )
     .action(act<RunFlags>(runRestore));
 }
 
@@ -121,12 +126,12 @@ export async function runRestore(
   // With --quiet, a question would come without what it is about.
   const ask = cli.flags.quiet === true ? undefined : cli.ask;
   if (flags.workflow === true) {
-    const { node, lost, set, at, use, newNames, done, skip, takeOver, dryRun } = flags;
+    const { node, lost, set, at, use, newNames, done, skip, takeOver, undo, dryRun } = flags;
     const { to, only, out, full, apart, timeline, withRepairs, tolerance } = flags;
     const unsupported = { to, only, out, full, apart, timeline, withRepairs, tolerance, datadir };
     refuseOptions({ ...unsupported, timeout: flags.timeout, vault: flags.vault }, 'cannot be used with --workflow');
     if (planFile !== undefined) throw new UsageError('the workflow makes its own plan', `Leave out ${planFile}.`);
-    const input = { node, lost, set, at, use, newNames, accept, done, skip, takeOver };
+    const input = { node, lost, set, at, use, newNames, accept, done, skip, takeOver, undo };
     const confirm = async (name: string) =>
       toFenceConfirmation(flags) ?? (await askForFence(ask, lost ?? [name], ctx.config));
     return (await import('./run-workflow.ts')).runRestoreInWorkflow(cli, ctx, { input, dryRun }, confirm);
@@ -139,7 +144,7 @@ export async function runRestore(
       if (!nodes.some(({ protocol }) => RESTORE_LEDGERS[protocol]?.buildRecovery !== undefined))
         warnOfIgnoredOptions(ctx, { datadir }, 'no node is restored into a folder');
     }
-    if (isContinued) return;
+    if (isContinued || flags.undo === true) return;
     for (const message of await describeRunningNodes(ctx, recovery)) cli.warn(cli.renderAdvice(message));
     for (const message of await describeLiveSchedulers(ctx, recovery.nodes)) cli.warn(cli.renderAdvice(message));
   };
@@ -172,7 +177,12 @@ export async function runRestore(
   };
   const result = await askForNewPage(ctx, await vault.run(() => runRecovery(ctx, request)));
   const data = toRecoveryRunJson(result);
-  const output = { code: result.status, data, schema: RecoveryRunJson };
+  const isUndo = isUndoRun(result.record);
+  const output = {
+    code: isUndo && result.status === 'RECOVERED' ? 'UNDONE' : result.status,
+    data,
+    schema: RecoveryRunJson,
+  };
   if (result.status === 'CHECKED') {
     const { recovery, record, checks = [] } = result;
     const isContinued = record.steps.length > 0;
@@ -187,6 +197,7 @@ export async function runRestore(
     data,
     result.pending?.step.isConditional === true && cli.flags.verbose !== true,
     cli.renderAdvice,
+    isUndo,
   );
   return { ...output, exit: result.status === 'RECOVERED' ? 0 : 3, text };
 }

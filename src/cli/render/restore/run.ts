@@ -1,3 +1,4 @@
+import { describeEnd, UNCHECKED_TITLE } from '../../../core/restore/outcome.ts';
 import type { RunRecord } from '../../../core/restore/run-record.ts';
 import { isPausingBackups } from '../../../core/restore/run-record.ts';
 import type { CheckedStep } from '../../../core/restore/steps.ts';
@@ -63,9 +64,10 @@ export function formatStepEvent(event: StepEvent, isVerbose: boolean, render: Re
 }
 
 export function formatRunResult(
-  { nodes, steps, step, recoveryMilliseconds, after }: ReturnType<typeof toRecoveryRunJson>,
+  { nodes, steps, step, recoveryMilliseconds, unchecked, lost, after }: ReturnType<typeof toRecoveryRunJson>,
   hidesDirections: boolean,
   render: RenderAdvice,
+  isUndo = false,
 ): string[] {
   const names = nodes.join(', ');
   if (step === null) {
@@ -73,11 +75,15 @@ export function formatRunResult(
       recoveryMilliseconds === null
         ? 'No new ledger activity was observed'
         : `Processing resumed after ${formatMilliseconds(recoveryMilliseconds)}`;
-    const isUnseen =
-      recoveryMilliseconds === null && steps.some(({ by, outcome }) => by === 'wait' && outcome === 'skipped');
+    const end = describeEnd(nodes, { unchecked }, { hasResumed: recoveryMilliseconds !== null, isUndo });
     const hasBackup = steps.some(({ id, outcome }) => id.startsWith('backup-') && outcome !== 'skipped');
     return [
-      `${isUnseen ? 'Restored and started' : 'Recovered'} ${names}. ${time}${hasBackup ? ', and there is a new backup' : ''}.`,
+      `${end}. ${time}${hasBackup ? ', and there is a new backup' : ''}.`,
+      ...formatBulletSectionIfAny('It has lost:', lost),
+      ...formatBulletSectionIfAny(
+        UNCHECKED_TITLE,
+        unchecked.map(({ title }) => title),
+      ),
       ...formatBulletSectionIfAny('Afterwards:', after.map(render)),
     ];
   }
@@ -88,10 +94,19 @@ export function formatRunResult(
     ...(step.detail ? [`  ${render(step.detail)}`] : []),
     ...(step.by === 'ledgerhold' ? [] : hidesDirections ? ASK_FOR_DIRECTIONS : formatDirections(step, render)),
     '',
-    step.state === 'unknown'
-      ? `No check can tell when that is done. When it is, or if there is nothing to do, run this again with --done ${step.id}`
-      : `When that is done, run this again.${step.isSkippable ? ` To continue without this step, add --skip ${step.id}` : ''}`,
+    describeContinuation(step, render),
   ];
+}
+
+function describeContinuation(
+  { id, state, isSkippable, probeFailure }: NonNullable<ReturnType<typeof toRecoveryRunJson>['step']>,
+  render: RenderAdvice,
+): string {
+  if (probeFailure !== undefined)
+    return `The probe fails, so repair it, and run this again. ${render(probeFailure.remedy)} Only if you have made this check yourself, add --done ${id}`;
+  if (state === 'unknown')
+    return `No check can tell when that is done. When it is, or if there is nothing to do, run this again with --done ${id}`;
+  return `When that is done, run this again.${isSkippable ? ` To continue without this step, add --skip ${id}` : ''}`;
 }
 
 export const formatAbandoned = (record: RunRecord, formatCommand: BaseContext['formatCommand']): string[] => [

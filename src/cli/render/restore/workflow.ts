@@ -16,7 +16,11 @@ export const formatWorkflowPlan = (
 
 export function formatWorkflowResult(result: WorkflowResult, render: RenderAdvice): string[] {
   const { message, instructions, next } = result;
-  const lines = [...formatWorkflowPlan(result, render), message, ...instructions.map((line) => `  ${render(line)}`)];
+  const lines = [
+    ...formatWorkflowPlan(result, render),
+    render(message),
+    ...instructions.map((line) => `  ${render(line)}`),
+  ];
   if (next === undefined) return lines;
   const done = next.done === undefined ? '' : ` --done ${next.done.join(' ')}`;
   return [

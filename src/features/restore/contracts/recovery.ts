@@ -102,13 +102,20 @@ export interface Recovery {
   readonly summary: readonly string[];
   /** What the restore needs, such as a version. Plans print it too. */
   readonly facts: readonly string[];
+  /** The first item says how much, if that is known. */
   readonly loses: readonly string[];
+  /** What is restored, to which time, and how much that loses, in a few sentences. */
+  readonly overview?: string;
   /** What must hold before the first change. A run that continues reads them until it has done a step with conditions. */
   readonly preconditions?: readonly RunCondition[];
   readonly inspections?: readonly Inspect[];
   readonly steps: readonly Step[];
   /** What is left to know when the ledger moves again. */
   readonly after: readonly string[];
+  /** Advice to delete what the recovery has replaced. Only for an outcome that was observed, and lost nothing. */
+  readonly cleanUp?: readonly string[];
+  /** The backups that retention keeps after an outcome that was not observed, until the probe has checked a later one. */
+  readonly probedSets?: readonly Pick<RestorePlan, 'node' | 'seq'>[];
   /** The items of `after` that the finished run shows to be needless. */
   readonly listSettled?: (run: RunState) => Promise<readonly string[]>;
   /** Further items for `after`, which only the finished run can know. */

@@ -22,6 +22,8 @@ export interface Waiter extends WaitOptions {
 /** The step at which a run has stopped. */
 export interface PendingStep extends StepCheck {
   readonly step: Step;
+  /** The check cannot tell because a configured probe fails. Then nothing may suggest a confirmation. */
+  readonly probeFailure?: LedgerholdError | undefined;
 }
 
 /** `isOutage`: what the check asks has not answered. */

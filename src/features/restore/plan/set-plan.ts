@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type ComponentName, type Instant, toInstant } from '../../../core/names.ts';
 import { getAgeLimitDeadline, type Verdict } from '../../../core/restore/objections.ts';
 import { buildRestorePlan, PartialRestore, type PlanInput, type RestorePlan } from '../../../core/restore/plan.ts';
-import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
+import { findEarliestRestorePoint, LOG_END_NOTE, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
 import { type ListedStep, toListedStep } from '../../../core/restore/steps.ts';
 import type { CurrentNames } from '../../../core/restore/targets.ts';
 import { sha256 } from '../../../io/digest.ts';
@@ -122,7 +122,7 @@ async function openPlanning(
 
 async function buildSetPlan(
   planning: NodePlanning,
-  { only }: RestorePlanRequest,
+  { only, at }: RestorePlanRequest,
   { backup, accepted, passedOver, byLog, fitting }: ChosenSet,
   now: Date,
 ): Promise<RestorePlan> {
@@ -139,6 +139,7 @@ async function buildSetPlan(
     ...restored.flatMap((each) => (each.component === component ? (each.warning ?? []) : [])),
     ...listUnconfirmedNameNotes(planning, component),
     ...notes,
+    ...(byLog && at === 'latest' && component === (wanted?.[0] ?? parts[0]?.component) ? [LOG_END_NOTE] : []),
   ];
   const input: PlanInput = {
     id: randomUUID(),

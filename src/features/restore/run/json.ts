@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { RecoveryOutcome, readRecoveryOutcome } from '../../../core/restore/outcome.ts';
 import { findOutcome, StepOutcome } from '../../../core/restore/run-record.ts';
 import { CheckedStep, ListedStep, toListedStep } from '../../../core/restore/steps.ts';
 import type { Json } from '../../shared/json.ts';
@@ -11,6 +12,8 @@ export const RecoveryRunJson = z.object({
   startedAt: z.string(),
   /** From the start until the ledger moved. Null if that was not seen. */
   recoveryMilliseconds: z.number().nullable(),
+  /** `outcome` is null, and the lists are empty, until the run has finished. */
+  ...RecoveryOutcome.extend({ outcome: RecoveryOutcome.shape.outcome.nullable() }).shape,
   summary: z.array(z.string()),
   loses: z.array(z.string()),
   steps: z.array(ListedStep.extend({ outcome: StepOutcome.nullable() })),
@@ -19,6 +22,8 @@ export const RecoveryRunJson = z.object({
     state: CheckedStep.shape.state,
     detail: z.string().nullable(),
     isSkippable: z.boolean(),
+    /** Present if the check cannot tell because the node's probe fails. */
+    probeFailure: z.object({ message: z.string(), remedy: z.string() }).optional(),
   }).nullable(),
   /** What `restore apply` would print for each data step that this call has carried out. */
   applied: z.array(ApplyJson),
@@ -28,6 +33,8 @@ export const RecoveryRunJson = z.object({
 });
 
 export const AbandonedJson = RecoveryRunJson.pick({ nodes: true, plan: true });
+
+const UNFINISHED = { outcome: null, unchecked: [], lost: [] };
 
 export const toRecoveryRunJson = ({
   recovery,
@@ -41,6 +48,7 @@ export const toRecoveryRunJson = ({
   startedAt: record.startedAt,
   recoveryMilliseconds:
     record.recoveredAt === undefined ? null : Date.parse(record.recoveredAt) - Date.parse(record.startedAt),
+  ...(record.state === 'finished' ? RecoveryOutcome.parse(readRecoveryOutcome(record)) : UNFINISHED),
   summary: [...recovery.summary, ...recovery.facts],
   loses: [...recovery.loses],
   steps: recovery.steps.map((step) => ({
@@ -55,6 +63,9 @@ export const toRecoveryRunJson = ({
           state: pending.state,
           detail: pending.detail ?? null,
           isSkippable: pending.step.isSkippable === true,
+          ...(pending.probeFailure && {
+            probeFailure: { message: pending.probeFailure.message, remedy: pending.probeFailure.remedy },
+          }),
         },
   applied: applied.map(toApplyJson),
   ...(checks && { checks: [...checks] }),

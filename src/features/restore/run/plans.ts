@@ -7,7 +7,7 @@ import { removeSecrets } from '../../../config/without-secrets.ts';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
 import type { Sha256 } from '../../../core/names.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import type { RunRecord } from '../../../core/restore/run-record.ts';
+import { type RunRecord, UNDO_NOTE } from '../../../core/restore/run-record.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { openEncryption } from '../../shared/config.ts';
@@ -30,6 +30,8 @@ export interface LoadedPlan {
   readonly nodePlans: readonly RestorePlan[];
   /** Of all of them, so that an edit of any is noticed. */
   readonly digest: Sha256;
+  /** For an undo: the plan's own digest. */
+  readonly undoes?: Sha256;
 }
 
 export async function loadPlan(ctx: BaseContext, path: string): Promise<LoadedPlan> {
@@ -46,6 +48,9 @@ export async function loadPlan(ctx: BaseContext, path: string): Promise<LoadedPl
   }
   return { plan, file, nodePlans, digest: sha256(serializePlans(plan, nodePlans)) };
 }
+
+/** An undo has its own digest, so that no release continues it as the recovery, and no input confirms both. */
+export const toUndoDigest = (plan: Sha256): Sha256 => sha256(Buffer.from(`undo ${plan}`));
 
 export const listPlans = ({ plan, nodePlans }: Pick<LoadedPlan, 'plan' | 'nodePlans'>): RunnablePlan[] => [
   ...new Set([plan, ...nodePlans]),
@@ -97,7 +102,7 @@ export async function findPlanFile(
   const decrypt = files.isEncrypted ? await openDecryption(ctx, identity) : (each: AsyncIterable<Uint8Array>) => each;
   if (decrypt === undefined) throw createError('add --identity FILE, which opens the copy in the vault');
   const bytes = gunzipSync(await collect(decrypt(Readable.from([Buffer.from(files.data, 'base64')]))));
-  if (sha256(bytes) !== entry.plan) throw createError(copy);
+  if (sha256(bytes) !== (entry.run.notes[UNDO_NOTE] ?? entry.plan)) throw createError(copy);
   return writePlans(ctx, JSON.parse(bytes.toString()), join(into, `restore-${entry.node}-`), basename(entry.run.file));
 }
 

@@ -1,12 +1,19 @@
 import pLimit from 'p-limit';
 import { noteOpenStep, noteSteps } from '../../../core/restore/open-step.ts';
 import { Yielded } from '../../shared/invocation.ts';
-import type { Step } from '../contracts/recovery.ts';
+import type { RunState, Step } from '../contracts/recovery.ts';
 import { runSteps, type StepEvent } from '../loop/loop.ts';
+import type { PendingStep } from '../loop/wait.ts';
 import type { Journal } from '../records/journal.ts';
 
 /** Far below the time after which the checks call a recovery stalled. */
 const HEARTBEAT_MS = 5 * 60_000;
+
+/** A step without a check is a person's work, whatever the probe does. */
+function findProbeFailure({ step, state }: PendingStep, steps: readonly Step[], { ctx }: RunState) {
+  const isManual = steps.some(({ id, check }) => id === step.id && check === undefined);
+  return state === 'unknown' && !isManual ? ctx.databaseAccess?.probeFailure : undefined;
+}
 
 /** Like `runSteps`, but the record names the open step, and is renewed while a long step is at work. */
 export const runRecordedSteps: typeof runSteps = async (recovery, run, journal, options) => {
@@ -37,8 +44,9 @@ export const runRecordedSteps: typeof runSteps = async (recovery, run, journal, 
   if (run.ctx.invocation !== undefined) run.ctx.invocation.journal = { ...journal, save };
   try {
     const pending = await runSteps(recovery, run, { ...journal, save }, { ...options, onStep });
-    note(pending?.step, pending?.state === 'unknown');
-    return pending;
+    const probeFailure = pending && findProbeFailure(pending, recovery.steps, run);
+    note(pending?.step, pending?.state === 'unknown' && probeFailure === undefined);
+    return probeFailure && pending ? { ...pending, probeFailure } : pending;
   } catch (error) {
     if (error instanceof Yielded) await save();
     throw error;

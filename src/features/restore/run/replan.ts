@@ -4,13 +4,19 @@ import { rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { closeOpenStep } from '../../../core/restore/checkpoint.ts';
 import { type ChosenPart, listRestoredParts } from '../../../core/restore/network-plan.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { PointChoice } from '../../../core/restore/point-choice.ts';
-import type { RecoveryOptions } from '../../../core/restore/run-record.ts';
+import { listRdsTargets } from '../../../core/restore/rds.ts';
+import type { RecoveryOptions, RunRecord } from '../../../core/restore/run-record.ts';
 import type { Context } from '../../shared/context.ts';
+import { findInRds, toRdsComponent } from '../../shared/rds-database.ts';
+import { openPlanVault } from '../../shared/vaults.ts';
 import type { RunnablePlan, Step } from '../contracts/recovery.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
+import { findSetNode } from '../deployment/node.ts';
 import { mayReviewPoints } from '../plan/log-route.ts';
 import { type Journal, openJournal, type RunEntry } from '../records/journal.ts';
+import { readLastAct, tryRecordRestore } from '../records/record.ts';
 import { type PlanSuperseded } from '../steps/points.ts';
 import { loadPlan, packPlan } from './plans.ts';
 import { planBestRoute } from './route.ts';
@@ -27,6 +33,7 @@ export function keepPointChoice(ctx: Context, plan: RunnablePlan, choice: Restor
 
 interface OpenRun extends Pick<RunEntry, 'node'> {
   readonly plan: RunnablePlan;
+  readonly nodePlans: readonly RestorePlan[];
   readonly steps: readonly Step[];
   readonly journal: Journal;
   readonly identity: string | undefined;
@@ -38,10 +45,10 @@ interface OpenRun extends Pick<RunEntry, 'node'> {
  */
 export async function replacePlan(
   ctx: Context,
-  { node, plan, steps, journal, identity }: OpenRun,
-  { message, request, notes }: PlanSuperseded,
+  { node, plan, nodePlans, steps, journal, identity }: OpenRun,
+  { message, request, notes, discardsCopies }: PlanSuperseded,
 ): Promise<{ readonly file: string; readonly isWider: boolean }> {
-  ctx.report({ type: 'progress', message: `planning again: ${message}` });
+  ctx.report({ type: discardsCopies ? 'warning' : 'progress', message: `planning again: ${message}` });
   const out = await setPlanAside(journal, 'restores' in plan);
   const next = await loadPlan(
     ctx,
@@ -60,6 +67,8 @@ export async function replacePlan(
     checkpoint.ended = [];
     checkpoint.isPlanWider = isWider;
   }
+  const discarded = discardsCopies ? nodePlans : [];
+  const changed = Object.entries({ ...record.notes, ...notes, ...(await noteUnusedCopies(ctx, discarded)) });
   await openJournal(ctx, { node, plan: next.digest, run: record }).save({
     state: 'stopped',
     file: ctx.resolvePath(next.file),
@@ -68,9 +77,40 @@ export async function replacePlan(
     steps: record.steps.filter(
       ({ id, how }) => stops.some((step) => step.id === id) || (how === 'skipped' && id === 'last-commits'),
     ),
-    notes: { ...record.notes, ...notes },
+    notes: Object.fromEntries(changed.flatMap(([key, value]) => (value === undefined ? [] : [[key, value]]))),
   });
+  for (const each of discarded) await recordUnused(ctx, each);
   return { file: next.file, isWider };
+}
+
+const UNUSED_PREFIX = 'unused copy ';
+
+async function noteUnusedCopies(ctx: Context, plans: readonly RestorePlan[]): Promise<RunRecord['notes']> {
+  const notes: RunRecord['notes'] = {};
+  for (const plan of plans)
+    for (const [component, { beside }] of listRdsTargets(plan)) {
+      const node = findSetNode(ctx, plan.network, plan.node);
+      const copy = node && (await findInRds(ctx, toRdsComponent(node, component), { plan })).found;
+      if (copy !== undefined) notes[UNUSED_PREFIX + beside] = 'yes';
+    }
+  return notes;
+}
+
+export const describeUnusedCopies = ({ notes }: RunRecord): string[] =>
+  Object.keys(notes)
+    .filter((key) => key.startsWith(UNUSED_PREFIX))
+    .map((key) => `${key.slice(UNUSED_PREFIX.length)} is an outdated copy that nothing uses. It costs money.`);
+
+/** Otherwise the log would say that the history after this plan's points was given up. */
+async function recordUnused(ctx: Context, plan: RestorePlan): Promise<void> {
+  const vault = await openPlanVault(ctx, plan);
+  if ((await readLastAct(vault, plan)) !== 'restored') return;
+  const databases = listRdsTargets(plan).map(([component, { beside, replaces }]) => ({
+    component,
+    database: replaces?.id ?? beside,
+    keptAs: beside,
+  }));
+  await tryRecordRestore(ctx, vault, plan, { act: 'undone', databases });
 }
 
 /** Frees the plan's path, and returns it. The record follows the old plan, so that a run that is killed here goes on. */

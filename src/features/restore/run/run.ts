@@ -1,14 +1,13 @@
-import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { toInstant } from '../../../core/names.ts';
+import { type NodeName, toInstant } from '../../../core/names.ts';
+import { concludeRun } from '../../../core/restore/outcome.ts';
 import { groupClassChoices } from '../../../core/restore/rds-settings.ts';
 import type { RecoveryOptions, RunRecord } from '../../../core/restore/run-record.ts';
-import { findOutcome, isPausingBackups, PAUSE_STEP } from '../../../core/restore/run-record.ts';
+import { findOutcome, isPausingBackups, PAUSE_STEP, UNDO_NOTE } from '../../../core/restore/run-record.ts';
 import type { CheckedStep } from '../../../core/restore/steps.ts';
 import { describeChanges } from '../../../core/rotation/inventory.ts';
-import { quoteShellPath } from '../../../core/shell-quote.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
@@ -16,53 +15,45 @@ import type { Context } from '../../shared/context.ts';
 import { createDatabaseAccess } from '../../shared/database-access.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { Yielded } from '../../shared/invocation.ts';
-import { refuseOptions, UsageError } from '../../shared/usage-error.ts';
-import { assertChoiceMatchesPlan } from '../apply/apply.ts';
-import type { Recovery, Run, Step } from '../contracts/recovery.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import type { Inspection, Recovery, Run, RunnablePlan } from '../contracts/recovery.ts';
 import { PERMISSIONS_CHECK } from '../contracts/recovery.ts';
-import { listRequestedNodes, type RestorePlanRequest } from '../contracts/request.ts';
 import type { ApplyResult } from '../contracts/results.ts';
 import { assertDeploymentsUsable } from '../deployment/control.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import type { LoopOptions } from '../loop/loop.ts';
 import type { PendingStep } from '../loop/wait.ts';
 import { buildRecovery } from '../plan/build-recovery.ts';
-import type { RunEntry } from '../records/journal.ts';
-import { assertRunTrusted, listLastRuns, openJournal } from '../records/journal.ts';
-import { assertNotRunning, closeRecovery, explainStaleness, selectOpenRuns } from '../records/open-recovery.ts';
+import type { Journal, RunEntry } from '../records/journal.ts';
+import { assertRunTrusted, isOpenRun, listLastRuns, openJournal } from '../records/journal.ts';
+import { assertNotRunning, closeRecovery, selectOpenRuns } from '../records/open-recovery.ts';
 import { PlanOutdated } from '../shared/errors.ts';
 import type { FenceConfirmation } from '../shared/fence-statement.ts';
 import { protectDeliveredCopy } from '../shared/read-only.ts';
 import { RecoveryConflict } from '../shared/run-errors.ts';
 import { pauseBackups } from '../steps/backups.ts';
 import { PlanSuperseded } from '../steps/points.ts';
-import { applyDefaultNode } from '../survey/choose-set.ts';
 import { toChangeNotes } from '../survey/noted-changes.ts';
 import type { ActionOptions } from './actions.ts';
 import { createRun } from './actions.ts';
+import { choosePlan, describeChoice, findOpenRun, type PlanRequest } from './choose-plan.ts';
+import { listClosingItems, withRecoveryHold } from './conclusion.ts';
 import { checkWithoutChange } from './dry-run.ts';
 import type { LoadedPlan } from './plans.ts';
-import { findPlanFile, loadPlan, openVaultOfPlan, packPlan } from './plans.ts';
+import { loadPlan, openVaultOfPlan, packPlan, toUndoDigest } from './plans.ts';
 import { runRecordedSteps } from './progress.ts';
 import { keepPointChoice, replacePlan } from './replan.ts';
-import { addMissingStanzas, planBestRoute } from './route.ts';
+import { assertUndoable, buildUndo } from './undo.ts';
 
 /** How long to wait for one command, or for the node. */
 export const DEFAULT_TIMEOUT_SECONDS = 1800;
 
-export interface RunRequest extends LoopOptions, ActionOptions {
-  /** A saved plan. Default: that of the unfinished run, or else a new one. */
-  readonly planFile?: string | undefined;
-  readonly choice: RestorePlanRequest;
+export interface RunRequest extends LoopOptions, ActionOptions, PlanRequest {
   readonly options: RecoveryOptions;
-  /** Continue a run whose process cannot be seen to have ended. */
-  readonly takeOver?: boolean | undefined;
   /** Make the checks, and change nothing. Nobody is asked to confirm. */
   readonly dryRun?: boolean | undefined;
   /** The synchronizer's ledger-time tolerance. A run that continues keeps it. */
   readonly toleranceSeconds?: number | undefined;
-  /** Called before a new plan is made. */
-  readonly onPlan?: () => Promise<unknown>;
   /** Called once, before the first change. Rejects unless a person confirms that no other copy of the nodes runs. */
   readonly confirm: (recovery: Recovery, isContinued: boolean) => Promise<FenceConfirmation>;
 }
@@ -94,6 +85,18 @@ export async function runRecovery(base: Context, request: RunRequest): Promise<R
   }
 }
 
+/** A run whose steps are built, and whose record is open in memory. */
+interface OpenedRun {
+  readonly ctx: Context;
+  readonly request: RunRequest;
+  readonly loaded: LoadedPlan;
+  /** The node in whose log the records are. */
+  readonly node: NodeName;
+  readonly recovery: Recovery;
+  readonly journal: Journal;
+  readonly isContinued: boolean;
+}
+
 /** `given`: the confirmation of the plan that this one replaces. */
 async function carryOutPlan(
   ctx: Context,
@@ -101,189 +104,176 @@ async function carryOutPlan(
   request: RunRequest,
   given?: FenceConfirmation,
 ): Promise<RunResult> {
-  const { plan, file, nodePlans, digest } = loaded;
+  const [opened, inspections] = await inspectAccess(await openRun(ctx, loaded, request), given !== undefined);
+  if (request.dryRun === true) return previewRun(opened, inspections);
+  const { recovery, journal, isContinued } = opened;
+  const fenced = given ?? (await request.confirm(recovery, isContinued));
+  const { run, applied } = await beginRun(opened, fenced);
+  const end = await advanceRun(opened, run);
+  if (end === undefined) return { ...(await finishRun(opened, run)), applied };
+  if ('isWider' in end) {
+    const isUninterrupted = !end.isWider && (request.isUninterrupted ?? !isContinued);
+    const again = { ...request, planFile: end.file, choice: {}, isUninterrupted };
+    return carryOutPlan(ctx, await loadPlan(ctx, end.file), again, end.isWider ? undefined : fenced);
+  }
+  await journal.save({ state: 'stopped' });
+  return { status: 'WAITING', recovery, record: journal.record, applied, pending: end };
+}
+
+/** Builds the steps, and refuses whatever the records or the request rule out. Stores nothing. */
+async function openRun(ctx: Context, given: LoadedPlan, request: RunRequest): Promise<OpenedRun> {
+  const { plan, file, nodePlans } = given;
   if (plan.network !== ctx.config.network)
     throw new UsageError(
       `the plan is for network ${plan.network}, the config for ${ctx.config.network}`,
       'Name the config of that network with --config.',
     );
   const runs = await listLastRuns(ctx);
-  const earlier = runs.find((each) => each.plan === digest && each.run.state !== 'abandoned');
-  if (earlier !== undefined) await assertRunTrusted(ctx, earlier);
-  const own = request.planFile === undefined ? keepPointChoice(ctx, plan, request.choice) : {};
-  const { classes } = groupClassChoices(request.choice.use);
-  for (const kind of RESTORE_KINDS) kind.plan.assertOptions?.({ use: classes ?? [] }, ctx.config);
-  const options = { ...(earlier?.run.options ?? own), ...request.options, ...(classes && { classes }) };
+  const { loaded, earlier, undone } = await findEarlierRun(ctx, given, request, runs);
+  const options = resolveOptions(ctx, plan, request, earlier);
   const source = { ctx, vault: await openVaultOfPlan(ctx, plan), identity: request.identity, options };
-  const built = await buildRecovery(source, plan, file, nodePlans);
-  const { nodes, steps } = built;
-  const [first = requireNamedOrOnlyNode(ctx.config, undefined).name] = nodes.map(
+  const recovery = await (loaded.undoes === undefined
+    ? buildRecovery(source, plan, file, nodePlans)
+    : buildUndo(source, loaded));
+  const [first = requireNamedOrOnlyNode(ctx.config, undefined).name] = recovery.nodes.map(
     (name) => requireNamedOrOnlyNode(ctx.config, name).name,
   );
-  const node = earlier?.node ?? first;
+  const node = (earlier ?? undone)?.node ?? first;
   if (earlier?.run.state === 'finished')
     throw new PlanOutdated(
       `it was carried out already, at ${earlier.at}`,
       'To recover again, run `ledgerhold restore run` without a plan.',
     );
-  for (const open of selectOpenRuns(runs, nodes)) {
+  for (const open of selectOpenRuns(runs, recovery.nodes)) {
     await assertNotRunning(ctx, open, request.takeOver);
-    if (open !== earlier)
+    if (open !== earlier && open !== undone)
       throw new RecoveryConflict(
         `the unfinished recovery of ${open.node} has another plan than ${file}, or that was edited`,
         'use its plan unchanged',
       );
   }
-  checkNamedSteps(ctx, built, request);
-  await assertDeploymentsUsable(ctx, built, [...(request.done ?? []), ...listStepsDoneByOthers(earlier)]);
+  checkNamedSteps(ctx, recovery, request);
+  await assertDeploymentsUsable(ctx, recovery, [...(request.done ?? []), ...listStepsDoneByOthers(earlier)]);
 
-  const turn = runs.find((each) => each.node === node)?.run.turn ?? 0;
   const begun = {
-    turn,
+    turn: runs.find((each) => each.node === node)?.run.turn ?? 0,
     holder: '',
-    nodes: [...nodes],
+    nodes: [...(undone?.run.nodes ?? recovery.nodes)],
     startedAt: toInstant(ctx.clock.now()),
     steps: [],
-    notes: { choice: describeChoice(request.choice) },
+    notes: { choice: describeChoice(request.choice), ...(loaded.undoes && { [UNDO_NOTE]: loaded.undoes }) },
   };
   const journal = openJournal(ctx, {
     node,
-    plan: digest,
+    plan: loaded.digest,
     run: { ...begun, ...earlier?.run, state: 'running', file: ctx.resolvePath(file), options },
   });
+  const { notes } = journal.record;
+  if (request.toleranceSeconds !== undefined) notes['tolerance'] = String(request.toleranceSeconds);
+  if (loaded.undoes === undefined) Object.assign(notes, toChangeNotes(nodePlans));
+  ctx.databaseAccess?.keepIn(notes);
+  return { ctx, request, loaded, node, recovery, journal, isContinued: earlier !== undefined };
+}
+
+/** `earlier`: the run that this one continues. `undone`: the recovery that a new undo takes back. */
+async function findEarlierRun(ctx: Context, given: LoadedPlan, { undo }: RunRequest, runs: readonly RunEntry[]) {
+  const ofUndo = runs.find(({ run }) => run.notes[UNDO_NOTE] === given.digest);
+  const isUndo = undo === true || (ofUndo !== undefined && isOpenRun(ofUndo));
+  const loaded = isUndo ? { ...given, digest: toUndoDigest(given.digest), undoes: given.digest } : given;
+  const earlier = runs.find((each) => each.plan === loaded.digest && each.run.state !== 'abandoned');
+  const undone =
+    isUndo && earlier === undefined ? (ofUndo ?? runs.find(({ plan }) => plan === given.digest)) : undefined;
+  if (isUndo && (earlier ?? undone) === undefined)
+    throw new UsageError(`${given.file} is not the plan of a node’s last recovery`, 'Leave the plan out.');
+  for (const entry of [earlier, undone]) if (entry !== undefined) await assertRunTrusted(ctx, entry);
+  if (undone !== undefined) assertUndoable(ctx, given, undone);
+  return { loaded, earlier, undone };
+}
+
+function resolveOptions(ctx: Context, plan: RunnablePlan, request: RunRequest, earlier?: RunEntry): RecoveryOptions {
+  const isOwnPlan = request.planFile === undefined && request.undo !== true;
+  const own = isOwnPlan ? keepPointChoice(ctx, plan, request.choice) : {};
+  const { classes } = groupClassChoices(request.choice.use);
+  for (const kind of RESTORE_KINDS) kind.plan.assertOptions?.({ use: classes ?? [] }, ctx.config);
+  return { ...(earlier?.run.options ?? own), ...request.options, ...(classes && { classes }) };
+}
+
+/** Adds to the summary what this runner can read and do, unless the first change is made or confirmed. */
+async function inspectAccess(opened: OpenedRun, isConfirmed: boolean): Promise<[OpenedRun, Inspection[]]> {
+  const { ctx, request, recovery, journal } = opened;
   const { record } = journal;
-  if (request.toleranceSeconds !== undefined) record.notes['tolerance'] = String(request.toleranceSeconds);
-  Object.assign(record.notes, toChangeNotes(nodePlans));
-  ctx.databaseAccess?.keepIn(record.notes);
-  const isUnderWay = request.dryRun !== true && (given !== undefined || findOutcome(record, PAUSE_STEP) !== undefined);
+  if (request.dryRun !== true && (isConfirmed || findOutcome(record, PAUSE_STEP) !== undefined)) return [opened, []];
   const state = { ctx, identity: request.identity, notes: record.notes, done: request.done };
-  const inspections = await mapConcurrent(isUnderWay ? [] : (built.inspections ?? []), (inspect) => inspect(state));
-  const recovery = { ...built, summary: [...built.summary, ...inspections.flatMap(({ summary }) => summary)] };
-  if (request.dryRun === true) {
-    const run = { ...createRun(ctx, request, {}, record.notes), done: request.done, isDryRun: true };
-    return {
-      status: 'CHECKED',
-      recovery,
-      record,
-      applied: [],
-      checks: [
-        ...(await checkWithoutChange(recovery, run, record, request.skip)),
-        ...inspections.flatMap(({ checks }) => checks),
-      ],
-      unchecked: inspections.flatMap(({ unchecked = [] }) => unchecked),
-    };
-  }
-  const fenced = given ?? (await request.confirm(recovery, earlier !== undefined));
-  if (earlier === undefined) record.startedAt = toInstant(ctx.clock.now());
-  await journal.save({ files: earlier === undefined ? await packPlan(ctx, loaded) : undefined });
-  if (isPausingBackups(record)) await pauseBackups(ctx, plan, nodes);
-  const actions = createRun(ctx, { ...request, classes: options.classes }, fenced, record.notes);
+  const inspections = await mapConcurrent(recovery.inspections ?? [], (inspect) => inspect(state));
+  const summary = [...recovery.summary, ...inspections.flatMap((each) => each.summary)];
+  return [{ ...opened, recovery: { ...recovery, summary } }, inspections];
+}
+
+async function previewRun(opened: OpenedRun, inspections: readonly Inspection[]): Promise<RunResult> {
+  const { ctx, request, recovery, journal } = opened;
+  const { record } = journal;
+  const run = { ...createRun(ctx, request, {}, record.notes), done: request.done, isDryRun: true };
+  const checks = await checkWithoutChange(recovery, run, record, request.skip);
+  return {
+    status: 'CHECKED',
+    recovery,
+    record,
+    applied: [],
+    checks: [...checks, ...inspections.flatMap((each) => each.checks)],
+    unchecked: inspections.flatMap(({ unchecked = [] }) => unchecked),
+  };
+}
+
+/** Stores the first record of this runner, and gives it the actions. `applied` grows with each data step. */
+async function beginRun(
+  { ctx, request, loaded, recovery, journal, isContinued }: OpenedRun,
+  fenced: FenceConfirmation,
+) {
+  const { record } = journal;
+  if (!isContinued) record.startedAt = toInstant(ctx.clock.now());
+  await journal.save({ files: isContinued ? undefined : await packPlan(ctx, loaded) });
+  if (isPausingBackups(record)) await pauseBackups(ctx, loaded.plan, recovery.nodes);
+  const actions = createRun(ctx, { ...request, classes: record.options.classes }, fenced, record.notes);
   const applied: ApplyResult[] = [];
   const apply: Run['apply'] = async (...args) => {
     const result = await actions.apply(...args);
     if (result.kind !== 'tested') applied.push(result);
     return result;
   };
-  const pending = await runRecordedSteps(recovery, { ...actions, apply, done: request.done }, journal, request)
-    .catch((error: unknown) => {
-      if (!(error instanceof PlanSuperseded)) throw error;
-      return replacePlan(ctx, { node, plan, steps, journal, identity: request.identity }, error);
-    })
-    .catch(async (error: unknown) => {
-      if (error instanceof Yielded) throw error;
-      // A run that has failed its first checks leaves nothing to continue, and must not stand in the way of a better plan.
-      const isUnbegun = record.steps.every(
-        ({ id }) => earlier === undefined && steps.find((step) => step.id === id)?.phase === 'check',
-      );
-      await queryWithFallback(() => journal.save({ state: isUnbegun ? 'abandoned' : 'stopped' }), undefined);
-      if (error instanceof PlanOutdated && !isUnbegun) throw new RecoveryConflict(error.message);
-      throw error;
-    });
-  if (pending !== undefined && 'isWider' in pending) {
-    const again = {
-      ...request,
-      planFile: pending.file,
-      choice: {},
-      isUninterrupted: !pending.isWider && (request.isUninterrupted ?? earlier === undefined),
-    };
-    return carryOutPlan(ctx, await loadPlan(ctx, pending.file), again, pending.isWider ? undefined : fenced);
+  return { run: { ...actions, apply, done: request.done }, applied };
+}
+
+/** Resolves to the step at which the run stops, to the plan that replaces this one, or to undefined at the end. */
+async function advanceRun({ ctx, request, loaded, node, recovery, journal, isContinued }: OpenedRun, run: Run) {
+  const { steps } = recovery;
+  try {
+    return await runRecordedSteps(withRecoveryHold(recovery, journal.record), run, journal, request).catch(
+      (error: unknown) => {
+        if (!(error instanceof PlanSuperseded)) throw error;
+        return replacePlan(ctx, { ...loaded, node, steps, journal, identity: request.identity }, error);
+      },
+    );
+  } catch (error) {
+    if (error instanceof Yielded) throw error;
+    // A run that has failed its first checks leaves nothing to continue, and must not stand in the way of a better plan.
+    const isUnbegun = journal.record.steps.every(
+      ({ id }) => !isContinued && steps.find((step) => step.id === id)?.phase === 'check',
+    );
+    await queryWithFallback(() => journal.save({ state: isUnbegun ? 'abandoned' : 'stopped' }), undefined);
+    if (error instanceof PlanOutdated && !isUnbegun) throw new RecoveryConflict(error.message);
+    throw error;
   }
-  await journal.save(
-    pending === undefined ? { state: 'finished', ...findRecoveryTime(steps, record) } : { state: 'stopped' },
-  );
-  if (pending !== undefined) return { status: 'WAITING', recovery, record, applied, pending };
-  const settled = (await recovery.listSettled?.(actions)) ?? [];
-  const findings = (await recovery.listFindings?.(actions)) ?? [];
-  const after = [...findings, ...recovery.after.filter((item) => !settled.includes(item))];
-  return { status: 'RECOVERED', recovery: { ...recovery, after }, record, applied };
+}
+
+async function finishRun({ recovery, journal }: OpenedRun, run: Run): Promise<Omit<RunResult, 'applied'>> {
+  const { record } = journal;
+  await journal.save(concludeRun(recovery.steps, record));
+  const after = await listClosingItems(recovery, run, record);
+  return { status: 'RECOVERED', recovery: { ...recovery, after }, record };
 }
 
 const listStepsDoneByOthers = (entry: RunEntry | undefined): string[] =>
   (entry?.run.steps ?? []).filter(({ how }) => how !== 'ran').map(({ id }) => id);
-
-/** Nothing, if a person has skipped the wait for the ledger. */
-function findRecoveryTime(steps: readonly Step[], record: RunRecord): Pick<RunRecord, 'recoveredAt'> {
-  const ends = record.steps.filter(({ id }) => steps.some((step) => step.id === id && step.endsOutage === true));
-  const last = ends.at(-1);
-  return last === undefined || ends.some(({ how }) => how === 'skipped') ? {} : { recoveredAt: last.at };
-}
-
-/** `scratch`: the folder for the plans of a dry run. */
-async function choosePlan(
-  ctx: Context,
-  { planFile, choice, identity, takeOver, onPlan }: RunRequest,
-  scratch?: string,
-): Promise<LoadedPlan> {
-  const { set, to, at, only, lost, out, timeline, survivor, compare, use, newNames } = choice;
-  if (planFile !== undefined) {
-    if (ctx.config.nodes.some(({ name }) => name === planFile) && !existsSync(ctx.resolvePath(planFile)))
-      throw new UsageError(`${planFile} is a node, not a plan`, `Write --node ${planFile}.`);
-    refuseOptions(
-      { set, to, at, only, lost, out, timeline, survivor, compare, use: groupClassChoices(use).others, newNames },
-      'does not change what a plan restores',
-      'Leave it out, or leave the plan out.',
-    );
-    const loaded = await loadPlan(ctx, planFile);
-    if ('node' in loaded.plan) assertChoiceMatchesPlan(loaded.plan, { only, set, node: choice.node });
-    return loaded;
-  }
-  const open = await findOpenRun(ctx, choice);
-  if (open === undefined) {
-    await onPlan?.();
-    const resolved = await applyDefaultNode(ctx, choice, { isForRun: true });
-    if (scratch !== undefined)
-      return loadPlan(ctx, await planBestRoute(ctx, { ...resolved, out: out ?? join(scratch, 'plan') }));
-    await addMissingStanzas(ctx, resolved);
-    return loadPlan(ctx, await planBestRoute(ctx, resolved));
-  }
-  await assertNotRunning(ctx, open, takeOver);
-  await assertRunTrusted(ctx, open);
-  refuseOptions(
-    { survivor, compare },
-    'is only for a new plan',
-    'Give it to `ledgerhold restore plan` in the folder of the unfinished recovery, and run this again without it.',
-  );
-  const wanted = describeChoice(choice);
-  const isOther = wanted !== describeChoice({}) && wanted !== open.run.notes['choice'];
-  const doubt = isOther ? 'has other options' : await explainStaleness(ctx, open);
-  // A plan that the advice names must outlast a dry run.
-  const file = await findPlanFile(ctx, open, identity, doubt === undefined ? scratch : undefined);
-  if (doubt !== undefined) {
-    const why = `a recovery of ${open.node} is unfinished since ${open.at}, and ${doubt}`;
-    throw new RecoveryConflict(why, `name only its plan: \`ledgerhold restore run ${quoteShellPath(file)}\``);
-  }
-  return loadPlan(ctx, file);
-}
-
-/** Leaves out the instance classes, which a run that continues may change. */
-const describeChoice = ({ set, to, at, only, lost, timeline, use, newNames }: RestorePlanRequest): string =>
-  JSON.stringify({ set, to, at, only, lost: lost?.toSorted(), timeline, use: groupClassChoices(use).others, newNames });
-
-async function findOpenRun(ctx: Context, choice: RestorePlanRequest): Promise<RunEntry | undefined> {
-  const [open, another] = selectOpenRuns(await listLastRuns(ctx), listRequestedNodes(choice));
-  if (another === undefined) return open;
-  throw new UsageError(`the recoveries of ${open?.node} and ${another.node} are unfinished`, 'Name one with --node.');
-}
 
 /** An unknown id only warns: a script may name a step that this recovery does not need. */
 function checkNamedSteps(

@@ -60,7 +60,7 @@ function assertNotOtherPlanKind(file: string, value: unknown): void {
   if (NetworkPlan.safeParse(value).success) {
     throw new PlanUnreadable(
       `${file} is the plan for a whole network`,
-      'Run the commands of the runbook.md in its folder, one after the other.',
+      'Give it to `ledgerhold restore run`, with --undo to take it back. `restore apply` takes the plans of its nodes, which are in the same folder.',
     );
   }
   if (FailoverPlan.safeParse(value).success) {

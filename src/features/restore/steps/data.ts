@@ -1,6 +1,6 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { getDatabaseNamesByComponent, getRestoreMarkIdentity } from '../../../core/restore/plan.ts';
-import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
+import { findLatestRestorePoint } from '../../../core/restore/points.ts';
 import { isMarkFromPlan, parseRestoreMark } from '../../../core/restore/state.ts';
 import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import { listPlacedComponents } from '../../../core/restore/targets.ts';
@@ -80,7 +80,7 @@ export function buildDataStep(source: StepSource, set: PlannedSet): Step {
       directions: RESTORE_KINDS.flatMap((kind) => kind.listDirections?.(plan) ?? []),
       requires: [],
     };
-  const at = findEarliestRestorePoint(plan);
+  const at = findLatestRestorePoint(plan);
   const later = (plan.foreseen ?? []).filter(({ when }) => when === 'after');
   return {
     id,

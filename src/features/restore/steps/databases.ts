@@ -7,14 +7,11 @@ import {
 } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { getDatabaseNamesByComponent } from '../../../core/restore/plan.ts';
-import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import { RESUME_STEP } from '../../../core/restore/run-record.ts';
 import { DONE, guardSteps, notDone, type StepCheck } from '../../../core/restore/steps.ts';
-import { getTargetForm } from '../../../core/restore/targets.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { DatabaseUnavailable } from '../../../io/postgres/errors.ts';
 import type { Context } from '../../shared/context.ts';
-import { formatTimeAgo } from '../../shared/format.ts';
 import type { KindSteps, Recovering } from '../contracts/kind.ts';
 import type { RestoreLedger } from '../contracts/ledger.ts';
 import type { Recovery, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
@@ -23,23 +20,26 @@ import type { RecoveredNode } from '../deployment/node.ts';
 import { listClients, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { findConfiguredContext } from '../shared/configured-context.ts';
-import {
-  describeAfterStart,
-  describePlannedPart,
-  formatPartId,
-  listOtherNodeCautionTexts,
-  listSetCautions,
-} from '../shared/wording.ts';
+import { describeAfterStart, formatPartId } from '../shared/wording.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { buildBackupSteps } from './backups.ts';
 import { selectClosingItems } from './closing.ts';
 import { buildDataStep, buildPlanSteps, requireInPlace } from './data.ts';
 import { describeEffort } from './effort.ts';
+import { listLateWriteConditions } from './late-writes.ts';
 import { buildMovingSteps, describeUnseenMediators } from './moving.ts';
 import { buildPointSteps } from './points.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
-import { buildStopStep, listClientConditions, requireAlive, requireDown, requireRunning } from './running.ts';
+import {
+  buildStopStep,
+  listClientConditions,
+  listProbeConditions,
+  requireAlive,
+  requireDown,
+  requireRunning,
+} from './running.ts';
 import { buildStartSteps } from './start.ts';
+import { summarizeRecovery } from './summary.ts';
 
 /** The recovery of a node with databases, or of several that must fit together. */
 export async function buildDatabaseRecovery(
@@ -49,20 +49,8 @@ export async function buildDatabaseRecovery(
   nodePlans: readonly RestorePlan[],
   ledgers: Readonly<Record<string, RestoreLedger>>,
 ): Promise<Recovery> {
-  const ctx = findConfiguredContext(source.ctx);
   const isNetwork = plan.format === 'ledgerhold/network-restore-plan/1';
-  const sets = await Promise.all(
-    isNetwork
-      ? nodePlans.map((each, at) =>
-          readPlannedSet(source.vault, each, join(dirname(file), plan.restores[at]?.file ?? '')),
-        )
-      : [readPlannedSet(source.vault, plan, file)],
-  );
-  const nodes = await mapConcurrent(
-    [...Map.groupBy(listPartsInOrder(ctx, plan), ({ node }) => node)],
-    ([name, parts]) =>
-      resolveRecoveredNode(source, plan.network, { name, parts, sets: sets.filter((set) => set.plan.node === name) }),
-  );
+  const { sets, nodes } = await resolveRecoveredNodes(source, plan, file, nodePlans);
   const names = nodes.map(({ name }) => name);
   const backups = await buildBackupSteps(source, plan, names, async (run, node) => {
     for (const each of kinds) await each.beforeBackup?.(run, node);
@@ -87,9 +75,17 @@ export async function buildDatabaseRecovery(
     RESTORE_KINDS,
     async (kind): Promise<KindSteps> => kind.buildSteps?.(recovering) ?? {},
   );
+  const late = listLateWriteConditions(recovering);
+  const guardSwitch = (step: Step): Step =>
+    step.requires === undefined ? step : { ...step, requires: [...step.requires, ...late.unswitched] };
   const serving = [...kinds.flatMap((each) => each.restored ?? []), ...nodes.flatMap(listServerConditions)];
   const restored = [...serving, ...sets.map(requireInPlace)];
-  const ready = [...restored, ...kinds.flatMap((each) => each.ready ?? []), ...listPositionConditions(plan, nodes)];
+  const ready = [
+    ...restored,
+    ...kinds.flatMap((each) => each.ready ?? []),
+    ...late.switched,
+    ...listPositionConditions(plan, nodes),
+  ];
   const steps: Step[] = [
     ...kinds.flatMap((each) => each.check ?? []),
     ...buildPlanSteps(source, sets),
@@ -101,7 +97,7 @@ export async function buildDatabaseRecovery(
     ...guardActs(nodes.flatMap((node) => buildStorageSteps(kinds, node))),
     ...kinds.flatMap((each) => each.prepare ?? []),
     ...guardSteps(
-      [...heldDown, ...serving],
+      [...heldDown, ...late.unswitched, ...serving],
       sets.map((set) => buildDataStep(source, set)),
     ),
     ...needs.flatMap(({ databases }) => databases),
@@ -109,7 +105,7 @@ export async function buildDatabaseRecovery(
       [...down, ...restored],
       [...buildCompareSteps(source, plan, file, nodes), ...kinds.flatMap((each) => each.archive ?? [])],
     ),
-    ...kinds.flatMap((each) => each.switch ?? []),
+    ...kinds.flatMap((each) => each.switch ?? []).map(guardSwitch),
     ...guardSteps(
       ready,
       nodes.flatMap((node) =>
@@ -131,16 +127,19 @@ export async function buildDatabaseRecovery(
     ),
   ];
   const { after, listSettled } = selectClosingItems(plan.after, nodes, steps);
+  const { summary, loses, overview, cleanUp } = summarizeRecovery(recovering);
   return {
     nodes: names,
-    summary: [
-      ...(isNetwork ? summarizeNetwork(plan) : summarizeNode(plan, source.ctx.clock.now())),
-      ...kinds.flatMap((each) => each.summary ?? []),
-      ...(await describeEffort(source, nodes)),
-    ],
+    overview,
+    summary: [...summary, ...kinds.flatMap((each) => each.summary ?? []), ...(await describeEffort(source, nodes))],
     facts: needs.flatMap(({ facts }) => facts),
-    loses: plan.loses,
-    preconditions: [...kinds.flatMap((each) => each.preconditions ?? []), ...nodes.flatMap(listClientConditions)],
+    loses,
+    preconditions: [
+      ...nodes.flatMap(listProbeConditions),
+      ...kinds.flatMap((each) => each.preconditions ?? []),
+      ...nodes.flatMap(listClientConditions),
+      ...late.first,
+    ],
     inspections: kinds.flatMap((each) => each.inspect ?? []),
     steps,
     after: [
@@ -150,9 +149,34 @@ export async function buildDatabaseRecovery(
       ...kinds.flatMap((each) => each.after ?? []),
       ...describeUnseenMediators(nodes),
     ],
+    cleanUp,
+    probedSets: nodes.flatMap((node) => (node.config?.probe === undefined ? [] : node.sets.map((set) => set.plan))),
     listSettled,
     listFindings: async (run) => (await mapConcurrent(needs, (each) => each.listFindings(run))).flat(),
   };
+}
+
+export async function resolveRecoveredNodes(
+  source: StepSource,
+  plan: RestorePlan | NetworkPlan,
+  file: string,
+  nodePlans: readonly RestorePlan[],
+): Promise<Pick<Recovering, 'sets' | 'nodes'>> {
+  const ctx = findConfiguredContext(source.ctx);
+  const isNetwork = plan.format === 'ledgerhold/network-restore-plan/1';
+  const sets = await Promise.all(
+    isNetwork
+      ? nodePlans.map((each, at) =>
+          readPlannedSet(source.vault, each, join(dirname(file), plan.restores[at]?.file ?? '')),
+        )
+      : [readPlannedSet(source.vault, plan, file)],
+  );
+  const nodes = await mapConcurrent(
+    [...Map.groupBy(listPartsInOrder(ctx, plan), ({ node }) => node)],
+    ([name, parts]) =>
+      resolveRecoveredNode(source, plan.network, { name, parts, sets: sets.filter((set) => set.plan.node === name) }),
+  );
+  return { sets, nodes };
 }
 
 /** Sources come before what reads from them. */
@@ -161,22 +185,6 @@ function listPartsInOrder(ctx: Context | undefined, plan: RestorePlan | NetworkP
   const order = listIdsSourcesFirst(configured, listInvariants(configured));
   return listRestoredParts(plan).toSorted((a, b) => order.indexOf(formatPartId(a)) - order.indexOf(formatPartId(b)));
 }
-
-export function summarizeNode(plan: RestorePlan, now: Date): string[] {
-  const at = findEarliestRestorePoint(plan);
-  const route = at === undefined ? `from ${plan.set}, taken` : `by its transaction logs, to ${at},`;
-  const isKept = plan.components.some(({ target }) => getTargetForm(target).changes === 'databases');
-  return [
-    `Restore ${plan.node} ${route} ${formatTimeAgo(at ?? plan.sealedAt, now)}.${isKept ? ' The old databases are kept.' : ''}`,
-  ];
-}
-
-const summarizeNetwork = (plan: NetworkPlan): string[] => [
-  `Restore ${plan.network}. The old databases are kept.`,
-  ...plan.parts.map((part) => `  ${formatPartId(part)} ${describePlannedPart(part)}`),
-  ...listSetCautions(plan),
-  ...listOtherNodeCautionTexts(plan),
-];
 
 /** A reboot stops PostgreSQL too. Empty if the deployment cannot start it: then the run waits for it. */
 function listServerConditions(node: RecoveredNode): RunCondition[] {

@@ -4,7 +4,6 @@ import { addTransitiveReaders, type NetworkPlan } from '../../../core/restore/ne
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { PointChoice } from '../../../core/restore/point-choice.ts';
 import { byHand, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
-import { findNewestEventTime } from '../../../core/restore/survivors.ts';
 import type { Context } from '../../shared/context.ts';
 import { isRunningInRds } from '../../shared/rds-database.ts';
 import type { RunState, Step, StepSource } from '../contracts/recovery.ts';
@@ -14,16 +13,33 @@ import { findSameRecovery, resolveRestorePoints } from '../kinds/points.ts';
 import { findConfiguredContext } from '../shared/configured-context.ts';
 import { formatPartId } from '../shared/wording.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
-import { readLiveDatabase } from '../survey/survivors.ts';
+import { findNotedMark, isWrittenSince, noteMark, readWriteMark } from './write-marks.ts';
 
-/** No failure: it makes the run plan again with `request`, and keep `notes` once it has. */
+export const POINTS_STEP = 'points';
+
+/** Set once the logs in RDS have passed the stop. */
+export const LOGGED_NOTE = 'last commits logged';
+
+/** The databases whose points the run has chosen after the stop. */
+export const CHOSEN_NOTE = 'points chosen';
+
+/** No failure: it makes the run plan again with `request`, and change `notes` once it has. */
 export class PlanSuperseded extends Error {
   readonly request: RestorePlanRequest;
-  readonly notes: RunState['notes'];
-  constructor(why: string, request: RestorePlanRequest, notes: RunState['notes']) {
+  /** An undefined value removes its note. */
+  readonly notes: Partial<RunState['notes']>;
+  /** The new plan uses nothing that this one has restored. */
+  readonly discardsCopies: boolean;
+  constructor(
+    why: string,
+    request: RestorePlanRequest,
+    notes: PlanSuperseded['notes'],
+    { discardsCopies = false } = {},
+  ) {
     super(why);
     this.request = request;
     this.notes = notes;
+    this.discardsCopies = discardsCopies;
   }
 }
 
@@ -40,6 +56,7 @@ export function buildPointSteps(
   const choice = source.options?.points;
   if (ctx === undefined || choice === undefined) return { stopped: [], restored: [] };
   const planned = listPlannedChoices(plan);
+  const reviewed = [...planned.keys()].join();
   const review = describeReview(ctx, plan, choice);
   const define = (id: string, title: string, mayMove: (run: RunState) => Promise<boolean>): Step => ({
     id,
@@ -47,10 +64,11 @@ export function buildPointSteps(
     isSkippable: true,
     action: async (run) => {
       // Once for the same databases, because the log of RDS never stops growing.
-      const reviewed = [...planned.keys()].join();
-      if (run.notes[id] === reviewed) return;
-      const changes = await listChanges(run.ctx, plan, review, await mayMove(run));
-      if (changes.length > 0) throw new PlanSuperseded(changes.join(', '), review.request, { [id]: reviewed });
+      const changes = run.notes[id] === reviewed ? [] : await listChanges(run.ctx, plan, review, await mayMove(run));
+      const chosen = id === POINTS_STEP ? { [CHOSEN_NOTE]: reviewed } : {};
+      if (changes.length > 0)
+        throw new PlanSuperseded(changes.join(', '), review.request, { [id]: reviewed, ...chosen });
+      Object.assign(run.notes, chosen);
     },
   });
   const inRds = review.parts.filter(
@@ -63,7 +81,8 @@ export function buildPointSteps(
       : 'Wait until the logs in RDS have the last commits',
     action: 'wait',
     directions: [byHand('RDS takes about five minutes', 'skip this step only to give up what is not logged yet')],
-    check: (run) => checkLastEventsLogged(run, inRds),
+    // A write after the choice must not move the marks with which the run notices it.
+    check: async (run) => (run.notes[CHOSEN_NOTE] === reviewed ? DONE : checkLastEventsLogged(run, inRds)),
     isSkippable: true,
   };
   const hasSurvivors = 'recoveries' in plan && review.parts.length > review.lost.size;
@@ -71,7 +90,7 @@ export function buildPointSteps(
     stopped: [
       ...(choice.at === 'latest' && inRds.length > 0 ? [wait] : []),
       define(
-        'points',
+        POINTS_STEP,
         'Choose the points in time again, now that nothing writes',
         async (run) => !(await isBegun(run)),
       ),
@@ -88,7 +107,7 @@ interface Review {
 }
 
 /** What the run has stopped counts as lost, so that the new plan starts it again. */
-function describeReview(ctx: Context, plan: RestorePlan | NetworkPlan, choice: PointChoice): Review {
+export function describeReview(ctx: Context, plan: RestorePlan | NetworkPlan, choice: PointChoice): Review {
   const all = listConfiguredDatabasesWithInvariants(ctx);
   const request = { ...choice, stage: 'stopped' } as const;
   if (!('restores' in plan)) {
@@ -134,21 +153,33 @@ const isInCluster = ({ config, component }: ConfiguredPart): boolean =>
  * A log must pass the node's stop, because not every commit is a ledger event. The log of an idle cluster may not
  * grow, so it must only pass the last event, if that can be read.
  */
-async function checkLastEventsLogged({ ctx, notes }: RunState, parts: readonly ConfiguredPart[]): Promise<StepCheck> {
+async function checkLastEventsLogged(run: RunState, parts: readonly ConfiguredPart[]): Promise<StepCheck> {
+  const { ctx, notes } = run;
   const behind: string[] = [];
   for (const part of parts) {
+    // The log of a deleted or stopped database does not grow.
+    if (!(await isRunningInRds(ctx, part))) continue;
+    // Read before the time, so that the log has everything up to the mark.
+    const mark = await readWriteMark(run, part);
     const window = await findLog(part)?.readEnd(ctx);
     if (typeof window !== 'object') continue;
-    const stoppedAt = Number((notes[getStopTimeNote(part.node)] ??= String(window.now)));
-    const live = await readLiveDatabase(ctx, part);
-    // The log of a deleted or stopped database does not grow.
-    if (live === undefined && !(await isRunningInRds(ctx, part))) continue;
-    const lastEvent = live && findNewestEventTime(live.reading);
+    const stopTime = getStopTimeNote(part.node);
+    const before = findNotedMark(run, part);
+    const isNew = mark !== undefined && (before === undefined || isWrittenSince(before, mark));
+    // A cluster's mark stays unless the wait for an event covers the change.
+    if (isNew && (before === undefined || !isInCluster(part) || mark.eventAt !== before.eventAt)) {
+      noteMark(run, part, mark);
+      notes[stopTime] = String(window.now);
+    }
+    const stoppedAt = Number((notes[stopTime] ??= String(window.now)));
+    const lastEvent = mark?.eventAt;
     const needed = isInCluster(part) ? (lastEvent ?? stoppedAt) : Math.max(lastEvent ?? 0, stoppedAt);
     // RDS restores only to whole seconds before the end.
     if (window.to > needed + 1000) continue;
     const what = needed === lastEvent ? 'has an event of' : 'may have commits until';
     behind.push(`${part.id} ${what} ${formatIsoSeconds(needed)}, and its log ends at ${formatIsoSeconds(window.to)}`);
   }
-  return behind.length === 0 ? DONE : notDone(behind[0]);
+  if (behind.length > 0) return notDone(behind[0]);
+  notes[LOGGED_NOTE] = 'yes';
+  return DONE;
 }

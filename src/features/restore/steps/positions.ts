@@ -35,6 +35,8 @@ export function buildCompareSteps(
   plan: CheckablePlan,
   file: string,
   nodes: readonly RecoveredNode[],
+  comparePositions = async (run: RunState): Promise<Record<'forks' | 'open', readonly string[]>> =>
+    (await checkRestoredNetwork(run.ctx, { plan, file })).comparison,
 ): Step[] {
   const command =
     'check' in plan
@@ -47,7 +49,7 @@ export function buildCompareSteps(
     alwaysActs: true,
     requires: [],
     action: async (run) => {
-      const { forks, open } = (await checkRestoredNetwork(run.ctx, { plan, file })).comparison;
+      const { forks, open } = await comparePositions(run);
       if (forks.length > 0) throw new RecoveryWouldFork(forks);
       for (const message of open) run.ctx.report({ type: 'warning', message });
       run.notes['uncompared'] = String(open.length);

@@ -1,7 +1,11 @@
+import { LedgerholdError } from '../../../core/errors.ts';
+import { ProbeRefused, ProbeUnavailable } from '../../../core/probe.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { type DatabaseClient } from '../../../io/postgres/servers/clients.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
+import { openRdsDatabase } from '../../shared/database-readers.ts';
+import { toRdsComponent } from '../../shared/rds-database.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { isInUse, mayBeNode, requireNoOtherClients } from '../deployment/clients.ts';
 import { checkDeploymentDown, commandsOrPerson } from '../deployment/control.ts';
@@ -54,6 +58,25 @@ export function listClientConditions(node: RecoveredNode): RunCondition[] {
   if (!node.parts.some(({ component }) => node.prepared?.databases.has(component))) return [];
   const listBlocking = async (run: RunState) => (await listNodeClients(run, node)).filter(blocksRestore);
   return [requireNoOtherClients(`clients-${node.name}`, node.name, listBlocking)];
+}
+
+/** Without its probe, the recovery would be blind once the node is down. */
+export function listProbeConditions({ name, config, parts, prepared }: RecoveredNode): RunCondition[] {
+  if (config?.probe === undefined) return [];
+  const read = async ({ ctx }: RunState): Promise<StepCheck> => {
+    for (const { component } of parts.filter((each) => prepared?.databases.has(each.component) !== true)) {
+      try {
+        await openRdsDatabase(ctx, toRdsComponent(config, component)).listClients();
+      } catch (error) {
+        // A database that does not answer may be the reason for the recovery.
+        if (!(error instanceof LedgerholdError)) throw error;
+        if (error.cause instanceof ProbeUnavailable || error.cause instanceof ProbeRefused) throw error;
+      }
+    }
+    return DONE;
+  };
+  const remedy = 'Repair the probe, and run this again.';
+  return [{ id: `probe-${name}`, title: `the probe of ${name} answers`, read, remedy, answeredBy: 'compare' }];
 }
 
 /** A person has confirmed that no copy runs, so this looks only for signs of one. */

@@ -14,7 +14,7 @@ import { writeSecretFile } from '../shared/secret-files.ts';
 import { openComponentArtifact } from '../survey/open-component.ts';
 import { buildBackupSteps } from './backups.ts';
 import { buildPlanSteps } from './data.ts';
-import { summarizeNode } from './databases.ts';
+import { summarizeNode } from './summary.ts';
 
 /** A ledger's own steps, which come between the pause of the backups and the new backup. */
 export type WalletRecovery = (

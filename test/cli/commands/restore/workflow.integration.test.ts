@@ -49,7 +49,14 @@ describe('the recovery workflow', () => {
     expect(checked?.message).toMatch(/is unchanged\. (?!All).*\. Permissions: not checked/);
     expect(checked?.next).toEqual({ ...NODE, plan: expect.stringMatching(/^[0-9a-f]{64}$/), fenced: true });
     expect(listVault(stack).filter((key) => !before.includes(key))).toEqual(['plans', `plans/${digest}.json`]);
-    expect([listChanges(stack), stack.lambda.notifications]).toEqual([[], []]);
+    expect(checked?.message).toMatch(
+      /^Restore bank by its transaction logs, to .* It loses at most .*\(5 min.* repeats every mistake/,
+    );
+    expect(Object.keys(checked ?? {}).slice(0, 3)).toEqual(['status', 'message', 'loses']);
+    expect([listChanges(stack), stack.lambda.notifications.splice(0)]).toEqual([
+      [],
+      [expect.stringContaining('dry run')],
+    ]);
     expect(await stack.json('verify', '--all')).toMatchObject({ ok: true });
 
     const fence = { fencedBy: 'on-call', because: 'its host is gone' };
@@ -66,7 +73,13 @@ describe('the recovery workflow', () => {
     let report = await stack.execute(waiting?.next);
     expect(await stack.execute(waiting?.next)).toMatchObject(failure('RecoveryInputInvalid', 'outdated'));
     while (report?.status === 'WAITING') report = await stack.execute(report.next);
-    expect(report).toMatchObject(RECOVERED);
+    expect(report).toMatchObject({
+      ...RECOVERED,
+      outcome: 'confirmed',
+      message: expect.stringMatching(/^Restored bank\. The ledger was not seen/),
+    });
+    expect(report?.unchecked?.map(({ id }) => id)).toEqual(expect.arrayContaining(['compare', 'moving-bank']));
+    expect(report?.instructions.join()).not.toContain('Delete');
     expect(listChanges(stack)).toEqual(ONE_RECOVERY);
     const [restore] = stack.listCalls('RestoreDBInstanceToPointInTime');
     expect(Date.parse(restore?.['RestoreTime'] as string)).toBeGreaterThan(stoppedAt);
@@ -75,11 +88,11 @@ describe('the recovery workflow', () => {
 
     const check = /`ledgerhold (restore check \S+) --wait/.exec(report?.instructions.join() ?? '')?.[1] ?? '';
     expect(await stack.json(...check.split(' '))).toMatchObject({ code: 'NOT_COMPARED' });
-    const undo = /ledgerhold (restore apply .*) --stack/.exec(report?.instructions.at(-1) ?? '')?.[1] ?? '';
-    expect(await stack.json(...undo.split(' '))).toMatchObject({ code: 'UNDONE' });
+    const undo = ['restore', 'apply', check.split(' ')[2] ?? '', '--fenced', '--undo'];
+    expect(await stack.json(...undo)).toMatchObject({ code: 'UNDONE' });
   });
 
-  test('bad input changes nothing, and the error shows valid input', async () => {
+  test('bad input changes nothing, and the error offers only an input that asks for the same', async () => {
     const canton = (name: string, participant: object) => ({ name, protocol: 'canton', components: { participant } });
     const rpc = 'http://127.0.0.1:1';
     const others = [
@@ -96,35 +109,45 @@ describe('the recovery workflow', () => {
     await using stack = await startWorkflowStack();
     const checked = await stack.execute(CONFIRMED);
     const next = checked?.next;
+    const ofSet = await plan(stack, { ...NODE, set: 'latest' });
     await stack.editConfig('nodes:\n', `nodes:\n${others.map((node) => `  - ${JSON.stringify(node)}\n`).join('')}`);
     const before = listVault(stack);
+    const at = '2026-01-01T00:00:00Z';
     const inputs: [unknown, name: string, text: string, suggested?: object][] = [
-      [{}, 'RecoveryInputInvalid', 'needs either "node"', { node: 'first' }],
+      [{}, 'RecoveryInputInvalid', 'needs either "node"'],
       ['bank', 'RecoveryInputInvalid', 'a JSON object'],
-      [{ Comment: 'Insert your JSON here' }, 'RecoveryInputInvalid', 'unknown key "Comment"', { node: 'first' }],
-      [checked, 'RecoveryInputInvalid', 'only the value of its "next"'],
+      [{ Comment: 'Insert your JSON here' }, 'RecoveryInputInvalid', 'unknown key "Comment"'],
+      [checked, 'RecoveryInputInvalid', 'only the value of its "next"', NODE],
       [{ lost: 'bank/participant' }, 'RecoveryInputInvalid', '"lost"'],
       [{ nodes: 'bank' }, 'RecoveryInputInvalid', 'Did you mean "node"?'],
+      [{ ...NODE, time: at }, 'RecoveryInputInvalid', 'unknown key "time"'],
+      [{ ...NODE, at }, 'OutsideLog', 'outside the logs'],
       [{ node: 'banks' }, 'UnknownNode', 'no node banks'],
-      [{ node: 'bnak' }, 'UnknownNode', 'no node bnak', { node: 'first' }],
-      [{ ...NODE, fenced: true }, 'RecoveryInputInvalid', 'need the "plan"'],
+      [{ ...NODE, at, fenced: true }, 'RecoveryInputInvalid', 'need the "plan"', { ...NODE, at }],
+      [{ ...NODE, abandon: true, at }, 'RecoveryInputInvalid', '"abandon" cannot be used with "at"'],
+      [{ ...NODE, abandon: true }, 'UsageError', 'no recovery is unfinished'],
+      [{ ...NODE, undo: true }, 'UsageError', 'no recovery to undo'],
       [{ ...next, fenced: 'true' }, 'RecoveryInputInvalid', '"fenced"'],
-      [{ ...next, fenced: false }, 'RecoveryInputInvalid', 'needs "fenced": true'],
-      [{ ...next, at: 'latest' }, 'RecoveryInputInvalid', '"at" does not change'],
+      [{ ...next, fenced: false }, 'RecoveryInputInvalid', 'needs "fenced": true', NODE],
+      [{ ...next, at: 'latest' }, 'RecoveryInputInvalid', '"at" does not change', { ...NODE, at: 'latest' }],
       [{ ...next, plan: 'f'.repeat(64) }, 'RecoveryInputInvalid', 'no dry run has stored'],
-      [{ ...next, resume: 1 }, 'RecoveryInputInvalid', 'no open recovery'],
-      [{ ...next, skip: ['stop-bank'] }, 'UsageError', 'cannot be skipped'],
+      [{ ...next, resume: 1 }, 'RecoveryInputInvalid', 'no open recovery', NODE],
+      [{ ...ofSet, skip: ['stop-bank'] }, 'UsageError', 'cannot be skipped', { ...NODE, set: 'latest' }],
     ];
-    for (const [input, name, text, suggested = NODE] of inputs)
-      expect(await stack.execute(input)).toMatchObject({ ...failure(name, text), status: 'FAILED', next: suggested });
+    for (const [input, name, text, suggested] of inputs) {
+      const report = await stack.execute(input);
+      expect(report).toMatchObject({ ...failure(name, text), status: 'FAILED' });
+      expect(report?.next).toEqual(suggested);
+    }
     for (const node of ['shop', 'disk', 'chain'])
       expect(await stack.execute({ node })).toMatchObject({
         ...failure('NotSupportedYet', 'all in RDS'),
-        instructions: [expect.stringContaining(`restore run --node ${node} --stack Ledger`)],
+        instructions: expect.arrayContaining([expect.stringContaining(`restore run --node ${node} --stack Ledger`)]),
       });
     stack.pass(25 * 3600);
     expect(await stack.execute(next)).toMatchObject(failure('RecoveryInputInvalid', 'more than 24 hours old'));
-    expect([listVault(stack), listChanges(stack), stack.lambda.notifications]).toEqual([before, [], []]);
+    expect([listVault(stack), listChanges(stack)]).toEqual([before, []]);
+    expect(stack.lambda.notifications).toHaveLength(stack.lambda.history.length);
   });
 
   test('a Lambda that dies after each change in RDS, each record and its last step restores and renames once', async () => {
@@ -248,9 +271,7 @@ describe('the recovery workflow', () => {
     Object.assign(process.env, ecs.env);
     await stack.editConfig(kubernetes, 'ecs: { cluster: ledger, services: [participant] }');
     const done = [...UNSEEN.filter((id) => !/^(stop|start)-/.test(id)), 'up-bank'];
-    expect(await stack.execute({ ...waiting?.next, ...CONFIRMED, done })).toMatchObject({
-      message: expect.stringMatching(/^Recovered/),
-    });
+    expect(await stack.execute({ ...waiting?.next, ...CONFIRMED, done })).toMatchObject(RECOVERED);
     expect(counts).toEqual([
       [0, 0],
       [2, ONE_RECOVERY.length],
@@ -295,12 +316,14 @@ describe('the recovery workflow', () => {
     expect(failed).toMatchObject({ error: { name: 'RdsUnavailable' }, next: { resume: expect.any(Number) } });
     // Eleven invocations, in each of which the SDK tries three times.
     expect(refusals).toBe(33);
-    expect(stack.lambda.notifications).toHaveLength(1);
+    expect(stack.lambda.notifications).toEqual([
+      expect.stringContaining('dry run'),
+      expect.stringContaining('RDS did not'),
+    ]);
     stack.rds.onCall(() => undefined);
     const report = await stack.execute({ ...failed?.next, done: UNSEEN });
     expect(report).toMatchObject(RECOVERED);
-    // `restore apply` refuses a network's plan.
-    expect(report?.instructions.join()).not.toContain('restore apply');
+    expect(report?.instructions.at(-1)).toContain('{"node":"bank","undo":true}');
   });
 
   testInLongRun('a restore of twelve hours uses under half of the history’s 25,000 events', async () => {

@@ -21,6 +21,7 @@ import { appendSignedBackupGuardEntry, warnOnFailure } from '../../records/entri
 import { requireStillDone } from '../../shared/conditions.ts';
 import { findConfiguredContext } from '../../shared/configured-context.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
+import { getRenamingNote } from '../../shared/step-ids.ts';
 import { findRdsComponent } from './choices.ts';
 import { waitForFirstBackups } from './first-backup.ts';
 import { swapRdsNames } from './names.ts';
@@ -119,8 +120,6 @@ async function describeRdsRecovery(
       after.add(
         'The CDK app needs no change. Do not take back a change that has replaced a database: CloudFormation would replace it again.',
       );
-      if (target.replaces.resourceId !== undefined)
-        after.add(`No stack has ${target.replaces.keptAs}. Delete it when you no longer need it.`);
     }
     if (listRdsTargets(plan).length > 0 && (await readOpenReplacements(vault, plan.node)).length > 0)
       after.add(
@@ -131,8 +130,6 @@ async function describeRdsRecovery(
 }
 
 const listTargets = ({ sets }: RecoveredNode) => sets.flatMap(({ plan }) => listRdsTargets(plan));
-
-const getRenamingNote = ({ name }: RecoveredNode): string => `renaming ${name}`;
 
 const CLIENTS_UNSEEN = 'its connections to RDS cannot be seen';
 
@@ -161,7 +158,7 @@ export async function checkRdsUnused(run: RunState, node: RecoveredNode): Promis
   if (typeof writers !== 'string' && writers.length > 0)
     return notDone(`its databases in RDS are in use by ${writers.map(({ text }) => text).join(', ')}`);
   // The workflow yields in the middle of the renames, when no database answers under the name.
-  const isRenaming = run.ctx.invocation !== undefined && getRenamingNote(node) in run.notes;
+  const isRenaming = run.ctx.invocation !== undefined && getRenamingNote(node.name) in run.notes;
   if (control !== undefined || config === undefined || isRenaming) return DONE;
   // A node that waits for its lost database shows no sign, and connects as soon as the restored one has the name.
   const areRunning = await mapConcurrent(renamed, ([component]) =>
@@ -226,9 +223,9 @@ function buildRenameSteps(node: RecoveredNode, restored: readonly Restored[], { 
     alwaysActs: true,
     requires: down,
     action: async ({ ctx, notes }) => {
-      notes[getRenamingNote(node)] = 'yes';
+      notes[getRenamingNote(node.name)] = 'yes';
       await renameDatabases(ctx, node, restored, source.options?.classes);
-      Reflect.deleteProperty(notes, getRenamingNote(node));
+      Reflect.deleteProperty(notes, getRenamingNote(node.name));
     },
     check: async () => {
       const [open] = await listNotRenamed(restored);

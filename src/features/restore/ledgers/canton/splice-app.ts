@@ -1,3 +1,4 @@
+import { noteUnchecked } from '../../../../core/restore/outcome.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { describeReadinessProblem, isAnswered, readAppStatus } from '../../../../protocols/splice/app-status.ts';
 import type { SpliceNode } from '../../../../protocols/splice/schema.ts';
@@ -27,6 +28,8 @@ export const buildReadinessStep = (node: RecoveredNode, checksOnly: boolean): St
     const seen = await checkReadiness(run, node);
     if (checksOnly) return seen;
     run.notes[getUncheckedNote(node)] = seen.state === 'unknown' ? (seen.detail ?? '') : '';
+    const unchecked = seen.state === 'unknown' ? `Make sure that the app of ${node.name} is ready` : '';
+    noteUnchecked(run.notes, `ready-${node.name}`, unchecked);
     if (seen.state !== 'unknown') return seen;
     // `progress` keeps a short time limit from ending the run during these attempts.
     const attempt = countAttempt(run, node);

@@ -1,7 +1,13 @@
 import type { Config } from '../../../../config/schema.ts';
 import type { Sha256 } from '../../../../core/names.ts';
 import { readCheckpoint } from '../../../../core/restore/checkpoint.ts';
-import { findOutcome, PAUSE_STEP, type RecoveryOptions, type RunRecord } from '../../../../core/restore/run-record.ts';
+import {
+  findOutcome,
+  isUndoRun,
+  PAUSE_STEP,
+  type RecoveryOptions,
+  type RunRecord,
+} from '../../../../core/restore/run-record.ts';
 import {
   buildWorkflowInput,
   findChoiceKey,
@@ -9,6 +15,7 @@ import {
   type WorkflowInput,
   type WorkflowReport,
 } from '../../../../core/restore/workflow.ts';
+import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { Invocation } from '../../../shared/invocation.ts';
 import type { Recovery } from '../../contracts/recovery.ts';
@@ -18,10 +25,12 @@ import { isOpenRun, listLastRuns, type RunEntry, readLastRun } from '../../recor
 import { assertNotRunning, explainStaleness, selectOpenRuns } from '../../records/open-recovery.ts';
 import { RecoveryConflict } from '../../shared/run-errors.ts';
 import { assertNewestSignerKnown } from '../../shared/unknown-signer.ts';
-import { findPlanFile, loadPlan, writePlans } from '../plans.ts';
-import { DEFAULT_TIMEOUT_SECONDS, type RunRequest, runRecovery } from '../run.ts';
+import { requireLastRun } from '../choose-plan.ts';
+import { findPlanFile, loadPlan, toUndoDigest, writePlans } from '../plans.ts';
+import { abandonRecovery, DEFAULT_TIMEOUT_SECONDS, type RunRequest, runRecovery } from '../run.ts';
 import { describeRunningNodes } from '../running.ts';
-import { describeDryRun, describeRecovered, describeWait, describeWiderPlan } from './report.ts';
+import { explainNoUndo } from '../undo.ts';
+import { describeAbandoned, describeDryRun, describeRecovered, describeWait, describeWiderPlan } from './report.ts';
 import { assertRecoveredByWorkflow } from './scope.ts';
 import { readStoredPlan, storePlan } from './stored-plans.ts';
 
@@ -50,7 +59,7 @@ class PlanWidened extends Error {
 }
 
 function buildRequest({ ctx, input, reloadContext, staySeconds }: Job): RunRequest {
-  const { done, skip, takeOver, use, fencedBy, because } = input;
+  const { done, skip, takeOver, undo, use, fencedBy, because } = input;
   return {
     choice: { ...(use && { use }) },
     options: {},
@@ -60,6 +69,7 @@ function buildRequest({ ctx, input, reloadContext, staySeconds }: Job): RunReque
     done,
     skip,
     takeOver,
+    undo,
     reloadContext,
     confirm: async (recovery) => {
       assertRecoveredByWorkflow(ctx, recovery.nodes);
@@ -72,10 +82,10 @@ function buildRequest({ ctx, input, reloadContext, staySeconds }: Job): RunReque
 /** Makes the checks of a new or an open recovery, and stores a new plan. */
 export async function runDryRun(job: Job): Promise<WorkflowReport> {
   const { ctx, input } = job;
-  const { plan: _, done, skip, takeOver, fencedBy, because, ...choice } = input;
+  const { plan: _, done, skip, takeOver, undo, fencedBy, because, ...choice } = input;
   const names = listRequestedNodes(input) ?? [];
   assertRecoveredByWorkflow(ctx, names);
-  const [open] = selectOpenRuns(await listLastRuns(ctx), names);
+  const [open] = undo ? [await requireLastRun(ctx, input)] : selectOpenRuns(await listLastRuns(ctx), names);
   const request = { ...buildRequest(job), dryRun: true };
   const result = await runRecovery(ctx, {
     ...request,
@@ -87,14 +97,16 @@ export async function runDryRun(job: Job): Promise<WorkflowReport> {
   const loaded = await loadPlan(ctx, record.file);
   if (open === undefined) {
     for (const message of await describeRunningNodes(ctx, recovery)) ctx.report({ type: 'warning', message });
-    await storePlan(ctx, loaded, record);
+    await storePlan(ctx, loaded, record, choice);
   }
   const kept = { done, skip, takeOver, fencedBy, because, use: open && input.use };
-  return describeDryRun(ctx, result, toInput(record, loaded.digest, { resume: open?.run.turn, ...kept }));
+  const digest = isUndoRun(record) ? toUndoDigest(loaded.digest) : loaded.digest;
+  return describeDryRun(ctx, result, toInput(record, digest, { resume: open?.run.turn, ...kept }));
 }
 
 async function findOpenPlan({ ctx, input }: Job, open: RunEntry): Promise<string> {
-  await assertNotRunning(ctx, open, input.takeOver);
+  if (isOpenRun(open)) await assertNotRunning(ctx, open, input.takeOver);
+  if (input.undo) return findPlanFile(ctx, open, 'kms');
   const unfinished = `a recovery of ${open.node} is unfinished since ${open.at}`;
   const key = findChoiceKey(input);
   if (key !== undefined) throw new RecoveryConflict(`${unfinished}, so "${key}" cannot apply`, 'give only its node');
@@ -104,8 +116,29 @@ async function findOpenPlan({ ctx, input }: Job, open: RunEntry): Promise<string
   return findPlanFile(ctx, open, 'kms');
 }
 
-const toInput = ({ nodes }: RunRecord, plan: Sha256, more: object): WorkflowInput =>
-  buildWorkflowInput({ node: nodes[0], plan, fenced: true, ...more });
+const toInput = (record: RunRecord, plan: Sha256, more: object): WorkflowInput =>
+  buildWorkflowInput({ node: record.nodes[0], undo: isUndoRun(record) || undefined, plan, fenced: true, ...more });
+
+export async function abandon({ ctx, input }: Job): Promise<WorkflowReport> {
+  const names = listRequestedNodes(input) ?? [];
+  assertRecoveredByWorkflow(ctx, names);
+  const last = await findOwnRun(ctx);
+  // The invocation that gave it up may have died before it could answer.
+  if (last === undefined) await abandonRecovery(ctx, { choice: { lost: names }, takeOver: input.takeOver });
+  const entry = last ?? (await requireLastRun(ctx, input));
+  return describeAbandoned(entry.run, await mayUndo(ctx, entry));
+}
+
+export async function findOwnRun(ctx: Job['ctx']): Promise<RunEntry | undefined> {
+  const { answer: runs } = await queryWithFallback(() => listLastRuns(ctx), []);
+  return runs.find(({ run }) => run.holder === ctx.invocation.execution);
+}
+
+async function mayUndo(ctx: Context, entry: RunEntry): Promise<boolean> {
+  const load = async () => loadPlan(ctx, await findPlanFile(ctx, entry, 'kms'));
+  const { answer: loaded } = await queryWithFallback(load, undefined);
+  return loaded !== undefined && explainNoUndo(ctx, loaded, entry) === undefined;
+}
 
 /** The input that continues after this record. The checks before the first change are repeated, and need their answers. */
 export function toResumeInput({ plan, run }: RunEntry, input: WorkflowInput): WorkflowInput {
@@ -122,7 +155,7 @@ export async function carryOut(job: Job, digest: Sha256): Promise<WorkflowReport
   const last = await readLastRun(ctx, node);
   const own = last?.run.holder === ctx.invocation.execution ? last : undefined;
   // The invocation that finished has died before it could answer.
-  if (own?.run.state === 'finished') return describeRecovered(ctx, own);
+  if (own?.run.state === 'finished') return describeRecovered(ctx, own, await mayUndo(ctx, own));
   const isContinued = own !== undefined && isOpenRun(own);
   if (isContinued) Object.assign(ctx.invocation.checkpoint, readCheckpoint(own.run));
   const plan = isContinued
@@ -136,9 +169,12 @@ export async function carryOut(job: Job, digest: Sha256): Promise<WorkflowReport
   const entry = await readLastRun(ctx, node);
   if (entry === undefined) throw new TypeError('a recovery without a record');
   if (result instanceof PlanWidened) return describeWiderPlan(result.recovery, toResumeInput(entry, input));
-  if (result.pending === undefined) return describeRecovered(ctx, entry, result.recovery.after);
+  if (result.pending === undefined)
+    return describeRecovered(ctx, entry, await mayUndo(ctx, entry), result.recovery.after);
   return describeWait(ctx, job.deployed, result.pending, toResumeInput(entry, input));
 }
+
+const getUndoDigest = ({ plan, run }: RunEntry): Sha256 => (isUndoRun(run) ? plan : toUndoDigest(plan));
 
 /** An input applies only to the state of the node's records for which it was issued. */
 async function findConfirmedPlan(
@@ -157,9 +193,11 @@ async function findConfirmedPlan(
     );
   }
   if (stored === undefined) {
-    if (last?.plan === digest && isOpenRun(last)) return { planFile: await findPlanFile(ctx, last, 'kms') };
+    const isMeant = last && (input.undo ? getUndoDigest(last) === digest : last.plan === digest && isOpenRun(last));
+    if (last && isMeant) return { planFile: await findPlanFile(ctx, last, 'kms') };
     throw new RecoveryInputInvalid(`${input.node} has no open recovery with the plan ${digest}`);
   }
+  if (input.undo) throw new RecoveryInputInvalid('this input recovers, and cannot undo');
   const [plan] = stored.plans;
   if (ctx.clock.now().getTime() - Date.parse(plan.createdAt) > PLAN_HOURS * 3_600_000)
     throw new RecoveryInputInvalid(`this input is outdated: its plan is more than ${PLAN_HOURS} hours old`);

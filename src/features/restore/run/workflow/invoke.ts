@@ -1,9 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { isRecoveredByWorkflow } from '../../../../config/aws/recovery.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { findNearestWord } from '../../../../core/nearest.ts';
 import type { Clock, Journal } from '../../../../core/ports.ts';
 import { readCheckpoint } from '../../../../core/restore/checkpoint.ts';
 import {
@@ -12,18 +10,19 @@ import {
   parseWorkflowInput,
   WAITING_ERROR,
   type WorkflowInput,
-  type WorkflowReport,
+  WorkflowReport,
 } from '../../../../core/restore/workflow.ts';
+import { buildNotification } from '../../../../core/restore/workflow-notification.ts';
 import type { InputOf, OutputOf } from '../../../../core/step.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { loadConfig } from '../../../shared/config.ts';
 import { type BaseContext, createContext, type Environment } from '../../../shared/context.ts';
 import { Yielded } from '../../../shared/invocation.ts';
 import { fetchStackConfig } from '../../../shared/stack-config.ts';
-import { isOpenRun, listLastRuns, type RunEntry } from '../../records/journal.ts';
-import { carryOut, type Job, runDryRun, toResumeInput } from './execution.ts';
+import { isOpenRun, type RunEntry } from '../../records/journal.ts';
+import { abandon, carryOut, findOwnRun, type Job, runDryRun, toResumeInput } from './execution.ts';
 import { describeFailure, formatReport } from './report.ts';
 import { keepOnlyEcsDeployments } from './scope.ts';
+import { suggestDryRun } from './suggestion.ts';
 
 type Event = InputOf<typeof advanceRecovery>;
 type Output = OutputOf<typeof advanceRecovery>;
@@ -55,15 +54,13 @@ export async function invokeRecovery(event: Event, ports: InvocationPorts): Prom
   try {
     const outcome = await runInvocation(event, ports, folder, report);
     if ('waitSeconds' in outcome) return { status: 'RUNNING', ...outcome, warnings: [...warnings] };
-    return toEnd(event, { ...outcome.report, warnings: [...warnings] }, outcome.notifies);
+    return toEnd(event, WorkflowReport.parse({ ...outcome, warnings: [...warnings] }));
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
 
-type Outcome =
-  | { readonly waitSeconds: number; readonly failures: number }
-  | { readonly report: WorkflowReport; readonly notifies: boolean };
+type Outcome = { readonly waitSeconds: number; readonly failures: number } | WorkflowReport;
 
 async function runInvocation(
   { execution, input: given, previous }: Event,
@@ -77,10 +74,11 @@ async function runInvocation(
     opened = await openJob(execution, ports, folder, report);
     input = parseWorkflowInput(given);
     const job = { ...opened, input };
-    if (input.plan !== undefined) return { report: await carryOut(job, input.plan), notifies: true };
-    return { report: await runDryRun({ ...job, ctx: { ...job.ctx, access: { record: false } } }), notifies: false };
+    if (input.abandon) return await abandon(job);
+    if (input.plan !== undefined) return await carryOut(job, input.plan);
+    return await runDryRun({ ...job, ctx: { ...job.ctx, access: { record: false } } });
   } catch (error) {
-    const own = opened && (await findOwnRun(opened));
+    const own = opened && (await findOwnRun(opened.ctx));
     if (error instanceof Yielded) return { waitSeconds: getWaitSeconds(own, ports.clock.now()), failures: 0 };
     ports.journal.failure('failed', { execution, step: 'recovery' }, error);
     const isRecovery = Object(given).plan !== undefined;
@@ -89,9 +87,8 @@ async function runInvocation(
       return { waitSeconds: RETRIES.waitSeconds, failures: previous.failures + 1 };
     // A plan that has grown must be shown before it is confirmed.
     const mayResume = own !== undefined && isOpenRun(own) && readCheckpoint(own.run).isPlanWider !== true;
-    const next = mayResume ? toResumeInput(own, input) : opened && suggestDryRun(opened, given);
-    // An outage may hide the record of a recovery that has stopped the node.
-    return { report: describeFailure(error, next), notifies: own !== undefined || (isRecovery && isOutage) };
+    if (mayResume) return describeFailure(error, toResumeInput(own, input));
+    return describeFailure(error, opened && (await suggestDryRun(opened, given, isOutage)));
   }
 }
 
@@ -128,49 +125,24 @@ async function openJob(
   };
 }
 
-async function findOwnRun({ ctx }: Pick<Job, 'ctx'>): Promise<RunEntry | undefined> {
-  const { answer: runs } = await queryWithFallback(() => listLastRuns(ctx), []);
-  return runs.find(({ run }) => run.holder === ctx.invocation.execution);
-}
-
 function getWaitSeconds(own: RunEntry | undefined, now: Date): number {
   const since = own?.run.steps.at(-1)?.at;
   const age = since === undefined ? 0 : (now.getTime() - Date.parse(since)) / 1000;
   return Math.min(Math.max(Math.round(age / 10), WAIT_SECONDS.min), WAIT_SECONDS.max);
 }
 
-function suggestDryRun({ deployed }: Pick<Job, 'deployed'>, given: unknown): WorkflowInput | undefined {
-  const nodes = deployed.nodes.filter(isRecoveredByWorkflow);
-  // The node may be under a misspelled key, in a list, or in a result that was pasted whole.
-  const value = Object(given).next ?? given;
-  const words = [Object(value).node, value, ...Object.values(Object(value))].flat();
-  const names = deployed.nodes.map(({ name }) => name);
-  const texts = words.filter((each) => typeof each === 'string').map((each) => each.slice(0, 100).replace(/\/.*/, ''));
-  const [named] = [
-    ...texts.filter((each) => names.some((name) => name === each)),
-    ...texts.flatMap((each) => findNearestWord(each, names) ?? []),
-  ];
-  // Another node is no substitute for one that the workflow cannot recover.
-  const node = named === undefined ? nodes[0] : nodes.find(({ name }) => name === named);
-  return node && { node: node.name };
-}
-
 /** Step Functions' limit for the cause of a failure. */
 const MAX_CAUSE_CHARACTERS = 32_768;
 
-function toEnd({ execution }: Event, report: WorkflowReport, notifies: boolean): Output {
+function toEnd({ execution }: Event, report: WorkflowReport): Output {
   const { status, message, instructions, next, error } = report;
   const brief = { status, message: message.slice(0, 2000), instructions: instructions.slice(-1), next, error };
   const cause = JSON.stringify(report);
-  const notification = {
-    subject: `Ledgerhold recovery: ${status}`,
-    text: `${formatReport(report)}\n\nExecution: ${execution}`,
-  };
   return {
     status,
     report,
     error: error?.name ?? (status === 'WAITING' ? WAITING_ERROR : ''),
     cause: cause.length > MAX_CAUSE_CHARACTERS ? JSON.stringify(brief) : cause,
-    ...(notifies && { notification }),
+    notification: buildNotification(status, [...formatReport(report), `Execution: ${execution}`]),
   };
 }

@@ -1,15 +1,15 @@
-import { basename } from 'node:path';
 import type { Config } from '../../../../config/schema.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Sha256 } from '../../../../core/names.ts';
 import { buildNodeControl } from '../../../../core/restore/deployments.ts';
+import { describeEnd, readRecoveryOutcome, UNCHECKED_TITLE } from '../../../../core/restore/outcome.ts';
 import type { Command } from '../../../../core/restore/plan.ts';
+import { isPausingBackups, isUndoRun, type RunRecord } from '../../../../core/restore/run-record.ts';
 import { isByHand, toListedStep } from '../../../../core/restore/steps.ts';
 import type { WorkflowInput, WorkflowReport } from '../../../../core/restore/workflow.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { Recovery } from '../../contracts/recovery.ts';
 import type { PendingStep } from '../../loop/wait.ts';
-import { NETWORK_PLAN_FILE } from '../../plan/network/plan-folder.ts';
 import type { RunEntry } from '../../records/journal.ts';
 import { formatStepTitle } from '../../shared/wording.ts';
 import type { RunResult } from '../run.ts';
@@ -37,13 +37,14 @@ export function describeDryRun(
   const verdict = hasPassed
     ? 'The listed checks have passed'
     : 'Some checks have not passed, so the recovery would stop there';
+  const purpose = next.resume === undefined ? 'recover' : 'continue the open recovery';
   const people = ctx.config.restore?.people ?? 1;
   return {
     status: 'CHECKED',
-    message: `This was a dry run, and ${recovery.nodes.join(', ')} is unchanged. ${[verdict, ...unchecked, PLAN_NOTES].join('. ')}.`,
+    message: `${recovery.overview ?? recovery.summary[0]} This was a dry run, and ${recovery.nodes.join(', ')} is unchanged. ${[verdict, ...unchecked, PLAN_NOTES].join('. ')}.`,
     instructions: [
-      ...(people > 1 ? [`${people} people must each run: ${formatApproveCommand(ctx, next.plan)}`] : []),
-      `To ${next.resume === undefined ? 'recover' : 'continue the open recovery'}, start an execution with the input in "next".`,
+      ...(people > 1 && !next.undo ? [`${people} people must each run: ${formatApproveCommand(ctx, next.plan)}`] : []),
+      `To ${next.undo ? 'undo' : purpose}, start an execution with the input in "next".`,
       FENCE_NOTE,
     ],
     next,
@@ -64,7 +65,7 @@ export const describeWiderPlan = (recovery: Recovery, next: WorkflowInput): Work
 export function describeWait(
   ctx: Context,
   deployed: Config,
-  { step, state, detail }: PendingStep,
+  { step, state, detail, probeFailure }: PendingStep,
   resume: WorkflowInput,
 ): WorkflowReport {
   const own = step.action === 'person' || step.action === 'wait' ? (step.directions ?? []) : [];
@@ -72,17 +73,24 @@ export function describeWait(
     step.id === 'approve'
       ? [`Each approver runs: ${formatApproveCommand(ctx, resume.plan)}`]
       : [...listKubectlCommands(deployed, step.id), ...own].map(formatDirection);
-  const isConfirmed = state === 'unknown';
+  const isConfirmed = state === 'unknown' && probeFailure === undefined;
+  const continuation = isConfirmed
+    ? 'No check can verify this step. When it is done, or if there is nothing to do, start an execution with the input in "next".'
+    : 'When this step is done, start an execution with the input in "next".';
+  const skipping =
+    step.isSkippable === true && !isConfirmed ? [`To continue without it, add "skip": ["${step.id}"].`] : [];
+  const repair = probeFailure && [
+    `The probe fails: ${probeFailure.message}. ${probeFailure.remedy}`,
+    'Repair the probe, and start an execution with the input in "next".',
+    `Only if you have made this check yourself, add "${step.id}" to the list "done" of that input.`,
+  ];
   return {
     status: 'WAITING',
-    message: `The recovery of ${resume.node} is not finished. It waits at the step ${step.id}: ${step.title}.`,
+    message: `The ${resume.undo ? 'undo' : 'recovery'} of ${resume.node} is not finished. It waits at the step ${step.id}: ${step.title}.`,
     instructions: [
       ...(detail ? [`Last check: ${detail}`] : []),
       ...directions,
-      isConfirmed
-        ? 'No check can verify this step. When it is done, or if there is nothing to do, start an execution with the input in "next".'
-        : 'When this step is done, start an execution with the input in "next".',
-      ...(step.isSkippable === true && !isConfirmed ? [`To continue without it, add "skip": ["${step.id}"].`] : []),
+      ...(repair ?? [continuation, ...skipping]),
     ],
     next: isConfirmed ? { ...resume, done: [...(resume.done ?? []), step.id] } : resume,
   };
@@ -100,25 +108,57 @@ function listKubectlCommands({ nodes }: Config, step: string): readonly Command[
   });
 }
 
+const formatUndoInput = ({ nodes }: RunRecord): string => JSON.stringify({ node: nodes[0], undo: true });
+
 export function describeRecovered(
   ctx: Context,
   { plan, run: record }: Pick<RunEntry, 'plan' | 'run'>,
-  after: readonly string[] = [
-    `\`${ctx.formatCommand(['restore', 'check', plan, '--wait'])}\` exits when your apps may submit to the ledger again.`,
-  ],
+  mayUndo: boolean,
+  after: readonly string[] = isUndoRun(record)
+    ? []
+    : [
+        `\`${ctx.formatCommand(['restore', 'check', plan, '--wait'])}\` exits when your apps may submit to the ledger again.`,
+      ],
 ): WorkflowReport {
-  const nodes = record.nodes.join(', ');
-  const message =
-    record.recoveredAt === undefined
-      ? `Restored and started ${nodes}. The ledger was not seen to advance.`
-      : `Recovered ${nodes}. Processing resumed at ${record.recoveredAt}.`;
-  const undo = ctx.formatCommand(['restore', 'apply', plan, '--fenced', '--undo']);
-  const isOfNetwork = basename(record.file) === NETWORK_PLAN_FILE;
-  const wayBack = isOfNetwork ? [] : [`To return to the old databases, stop the node and run: ${undo}`];
+  const { resumedAt, ...outcome } = readRecoveryOutcome(record);
+  const isUndo = isUndoRun(record);
+  const message = [
+    `${describeEnd(record.nodes, outcome, { hasResumed: resumedAt !== undefined, isUndo })}.`,
+    resumedAt === undefined ? 'The ledger was not seen to advance.' : `Processing resumed at ${resumedAt}.`,
+    ...outcome.lost.map((text) => `Commits are lost: ${text}.`),
+    ...(outcome.unchecked.length === 0
+      ? []
+      : [`${UNCHECKED_TITLE} ${outcome.unchecked.map(({ id }) => id).join(', ')}.`]),
+  ];
+  const wayBack =
+    mayUndo && !isUndo ? [`To return to the old databases, start an execution with ${formatUndoInput(record)}`] : [];
   // The plan names its own file, which was only in the Lambda.
   const items = after.map((item) => item.replace(/(?<=\brestore check )[^\s`]+/g, plan));
-  return { status: 'RECOVERED', message, instructions: [...items, ...wayBack] };
+  return {
+    status: isUndo ? 'UNDONE' : 'RECOVERED',
+    message: message.join(' '),
+    instructions: [...items, ...wayBack],
+    ...outcome,
+  };
 }
+
+export const describeAbandoned = (record: RunRecord, mayUndo: boolean): WorkflowReport => ({
+  status: 'ABANDONED',
+  message: `The recovery of ${record.nodes.join(', ')} is given up. Nothing was stopped, started or undone.`,
+  instructions: isPausingBackups(record)
+    ? [
+        'Backups stay paused until another recovery ends. Start one with a dry run.',
+        ...(mayUndo
+          ? [
+              `To run on the old databases instead, and resume backups, start an execution with ${formatUndoInput(record)}`,
+            ]
+          : []),
+      ]
+    : [],
+});
+
+const OPTION_NOTE =
+  'In the input, an option is a key: --done ID is "done": ["ID"], and --take-over is "takeOver": true. To abandon, give only "node" and "abandon": true.';
 
 /** Omits the message of another library's error, which may quote a secret. */
 export function describeFailure(error: unknown, next: WorkflowInput | undefined): WorkflowReport {
@@ -131,22 +171,25 @@ export function describeFailure(error: unknown, next: WorkflowInput | undefined)
     message: isOurs ? error.message : `unexpected ${name}`,
     instructions: [
       remedy,
-      ...(/ --(done|skip|set|at|use|accept|lost|take-over|new-names)\b/.test(remedy)
-        ? ['In the input, an option is a key: --done ID is "done": ["ID"], and --take-over is "takeOver": true.']
-        : []),
-      ...(next === undefined ? [] : [`The input in "next" ${purpose}.`]),
+      ...(/ --(done|skip|set|at|use|accept|lost|take-over|new-names|abandon|undo)\b/.test(remedy) ? [OPTION_NOTE] : []),
+      next === undefined ? 'Correct your input, and start an execution with it.' : `The input in "next" ${purpose}.`,
     ],
     next,
     error: { name, kind: isOurs ? error.kind : 'external' },
   };
 }
 
-/** The report for a notification. */
-export const formatReport = ({ message, instructions, next, summary = [], warnings = [] }: WorkflowReport): string =>
-  [
-    message,
-    ...summary,
-    ...warnings.map((each) => `Warning: ${each}`),
-    ...instructions,
-    ...(next === undefined ? [] : [`next: ${JSON.stringify(next)}`]),
-  ].join('\n\n');
+/** The paragraphs of a notification. What a person must do comes first, because a chat cuts a long message. */
+export const formatReport = ({
+  message,
+  instructions,
+  next,
+  summary = [],
+  warnings = [],
+}: WorkflowReport): string[] => [
+  message,
+  ...(next === undefined ? [] : [`next: ${JSON.stringify(next)}`]),
+  ...instructions,
+  ...warnings.map((each) => `Warning: ${each}`),
+  ...summary,
+];

@@ -19,6 +19,8 @@ const StoredPlan = z.object({
   /** Of the node's last recovery record at that time, or 0. */
   turn: z.int(),
   options: RecoveryOptions,
+  /** What the dry run was asked for. Earlier releases have not stored it. */
+  choice: z.record(z.string(), z.unknown()).optional(),
   /** A node's plan, or a network's and those of its nodes. */
   plans: z.tuple([CheckablePlan], RestorePlan),
 });
@@ -26,8 +28,20 @@ export type StoredPlan = z.infer<typeof StoredPlan>;
 
 const getKey = (digest: Sha256): string => `plans/${digest}.json`;
 
-export async function storePlan(ctx: Context, loaded: LoadedPlan, { nodes, turn, options }: RunRecord): Promise<void> {
-  const stored = { format: StoredPlan.shape.format.value, node: nodes[0], turn, options, plans: listPlans(loaded) };
+export async function storePlan(
+  ctx: Context,
+  loaded: LoadedPlan,
+  { nodes, turn, options }: RunRecord,
+  choice: object,
+): Promise<void> {
+  const stored = {
+    format: StoredPlan.shape.format.value,
+    node: nodes[0],
+    turn,
+    options,
+    choice,
+    plans: listPlans(loaded),
+  };
   await (await openWritableVault(ctx.config.vault, ctx)).putOnce(getKey(loaded.digest), toCanonicalBytes(stored));
 }
 

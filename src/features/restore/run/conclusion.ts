@@ -1,0 +1,53 @@
+import { assessOutcome, readRecoveryOutcome } from '../../../core/restore/outcome.ts';
+import { RESUME_STEP, type RunRecord } from '../../../core/restore/run-record.ts';
+import { placeRetentionHold } from '../../../vault/sets/holds.ts';
+import { UNCHECKED_RECOVERY } from '../../../vault/sets/recovery-hold.ts';
+import type { Context } from '../../shared/context.ts';
+import { openWritableVault } from '../../shared/vaults.ts';
+import type { Recovery, Run, RunState, Step } from '../contracts/recovery.ts';
+import { warnOnFailure } from '../records/entries.ts';
+import { describeUnusedCopies } from './replan.ts';
+
+/** The hold ends with the first checked backup. A stored hold needs a date. */
+const HOLD_MS = 10 * 365 * 86_400_000;
+
+/** Once backups resume, unchecked ones could displace the last backup that is known to be good. */
+export function withRecoveryHold(recovery: Recovery, record: RunRecord): Recovery {
+  const { steps, probedSets = [] } = recovery;
+  const addHold = (step: Step): Step => {
+    const { id, action } = step;
+    if (id !== RESUME_STEP || typeof action !== 'function') return step;
+    const holdFirst = async (run: Run) => {
+      if (assessOutcome(steps, record).outcome === 'confirmed') await holdSets(run.ctx, probedSets);
+      await action(run);
+    };
+    return { ...step, action: holdFirst };
+  };
+  return { ...recovery, steps: steps.map(addHold) };
+}
+
+async function holdSets(ctx: Context, sets: NonNullable<Recovery['probedSets']>): Promise<void> {
+  const until = new Date(ctx.clock.now().getTime() + HOLD_MS);
+  for (const { node, seq } of sets)
+    await warnOnFailure(ctx, `${node}/${seq} is not protected from retention`, async () => {
+      const vault = await openWritableVault(ctx.config.vault, ctx);
+      await placeRetentionHold({ node, seq, by: UNCHECKED_RECOVERY, until }, { vault, clock: ctx.clock });
+    });
+}
+
+/** What a person must know or do after a finished run. */
+export async function listClosingItems(recovery: Recovery, run: RunState, record: RunRecord): Promise<string[]> {
+  const { cleanUp = [] } = recovery;
+  const settled = (await recovery.listSettled?.(run)) ?? [];
+  const findings = (await recovery.listFindings?.(run)) ?? [];
+  const { outcome, lost } = readRecoveryOutcome(record);
+  const reason =
+    lost.length > 0 ? ': they have commits that the restored ones lack' : ' until you have made the missing checks';
+  const keep = cleanUp.length === 0 ? [] : [`Keep the old databases${reason}.`];
+  return [
+    ...findings,
+    ...recovery.after.filter((item) => !settled.includes(item)),
+    ...(outcome === 'observed' && lost.length === 0 ? cleanUp : keep),
+    ...describeUnusedCopies(record),
+  ];
+}

@@ -1,0 +1,192 @@
+import { formatIsoSeconds } from '../../../core/names.ts';
+import { listReaderSourcePairs, listRestoredParts } from '../../../core/restore/network-plan.ts';
+import { hasNotedLoss, noteLoss, noteUnchecked } from '../../../core/restore/outcome.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { isPlannedToLogEnd } from '../../../core/restore/points.ts';
+import { listRdsTargets, type RdsTarget } from '../../../core/restore/rds.ts';
+import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
+import { DOWN_STATUSES } from '../../../core/snapshots/rds.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
+import { DatabaseSilent } from '../../shared/database-access.ts';
+import { findInRds } from '../../shared/rds-database.ts';
+import type { Recovering } from '../contracts/kind.ts';
+import type { RunCondition, RunState } from '../contracts/recovery.ts';
+import { findConfiguredContext } from '../shared/configured-context.ts';
+import { getDataStepId } from '../shared/step-ids.ts';
+import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
+import { CHOSEN_NOTE, describeReview, getStopTimeNote, LOGGED_NOTE, PlanSuperseded, POINTS_STEP } from './points.ts';
+import { findNotedMark, getWriteMarkNote, isWrittenSince, noteMark, readWriteMark } from './write-marks.ts';
+
+/*
+ * A restore in RDS takes hours, and the old database stays writable meanwhile. A restore to the end of the log promises
+ * every commit, so the old database is read again before each step that gives it up.
+ */
+
+const ID = 'late-writes';
+const TITLE = 'the old databases have no commit that the restore lacks';
+const REPEATS_NOTE = 'restored again';
+const SWITCHED_NOTE = 'old databases read after the switch';
+
+/** A writer that comes back a third time has a cause that a person must remove. */
+const MAX_REPEATS = 2;
+
+const REMEDY = `To keep those commits, stop every writer, run \`ledgerhold restore run --abandon\` if the recovery has begun, and start again after five minutes, when the log has them. To give them up, add --done ${ID}.`;
+
+interface OldDatabase {
+  readonly part: ConfiguredPart;
+  readonly plan: RestorePlan;
+  readonly target: RdsTarget;
+  /** The point in time of its restore, in milliseconds since 1970. */
+  readonly at: number;
+  /** Its point is before its source's on purpose, and it catches up from there. */
+  readonly isReader: boolean;
+}
+
+interface LateWrite {
+  readonly text: string;
+  /** The wait for the log would cover it. */
+  readonly isRecoverable: boolean;
+}
+
+/** The conditions before the first change, before the data steps and the switch, and before the start. */
+export function listLateWriteConditions(
+  recovering: Recovering,
+): Record<'first' | 'unswitched' | 'switched', RunCondition[]> {
+  const all = listOldDatabases(recovering);
+  const define = (read: RunCondition['read']) =>
+    all.length === 0 ? [] : [{ id: ID, title: TITLE, remedy: REMEDY, read }];
+  const unswitched = define((run) => checkOldDatabases(run, recovering, all));
+  return {
+    // The points of a saved or approved plan never move, so the loss is known before the stop.
+    first: recovering.source.options?.points === undefined ? unswitched : [],
+    unswitched,
+    switched: define((run) => noteWritesDuringSwitch(run, all)).map((each) => ({ ...each, id: `${ID}-noted` })),
+  };
+}
+
+/** Empty unless the plan was made for the end of the logs: an explicit time keeps its point. */
+function listOldDatabases({ source, sets }: Recovering): OldDatabase[] {
+  const ctx = findConfiguredContext(source.ctx);
+  if (ctx === undefined) return [];
+  const plans = sets.map(({ plan }) => plan);
+  if (source.options?.points?.at !== 'latest' && !plans.some(isPlannedToLogEnd)) return [];
+  const configured = listConfiguredDatabasesWithInvariants(ctx);
+  const restored = plans.flatMap((plan) =>
+    listRdsTargets(plan).flatMap(([component, target]) => {
+      const part = configured.find(({ id }) => id === `${plan.node}/${component}`);
+      return part && target.log ? { part, plan, target, at: Date.parse(target.log.to) } : [];
+    }),
+  );
+  const parts = restored.map(({ part }) => part);
+  const readers = listReaderSourcePairs(parts, listInvariants(parts)).map(([reader]) => reader);
+  return restored.map((each) => ({ ...each, isReader: readers.includes(each.part.id) }));
+}
+
+async function checkOldDatabases(
+  run: RunState,
+  recovering: Recovering,
+  all: readonly OldDatabase[],
+): Promise<StepCheck> {
+  const isReviewed = recovering.source.options?.points !== undefined;
+  const live: OldDatabase[] = [];
+  for (const old of all) if (await isStillLive(run, old)) live.push(old);
+  const late: LateWrite[] = [];
+  for (const old of live) late.push(...(await findLateWrites(run, old, isReviewed)));
+  if (late.length === 0) return DONE;
+  const text = late.map((each) => each.text).join('; ');
+  // A dry run must still give the input that continues.
+  if (run.isDryRun === true) return cannotTell(`${text}. ${REMEDY}`);
+  const isRecoverable = live.length === all.length && late.every((each) => each.isRecoverable);
+  const superseded = isRecoverable ? supersedePlan(run, recovering, all, text) : undefined;
+  if (superseded !== undefined) throw superseded;
+  return notDone(text);
+}
+
+/** Whether it runs, and has the name by which the node reaches it. */
+async function isStillLive({ ctx }: RunState, { part, target: { replaces } }: OldDatabase): Promise<boolean> {
+  const { found } = await findInRds(ctx, part);
+  if (found === undefined || [...DOWN_STATUSES, 'renaming'].includes(found.status)) return false;
+  return replaces === undefined || found.resourceId === replaces.resourceId;
+}
+
+/** Leaves out the loss that a person has accepted, and notes it for the result. */
+async function findLateWrites(run: RunState, old: OldDatabase, isReviewed: boolean): Promise<LateWrite[]> {
+  const { notes } = run;
+  const { part, at, target } = old;
+  const isAccepted = run.done?.includes(ID) === true;
+  const mark = await readWriteMark(run, part).catch((error: unknown) => {
+    if (!(error instanceof DatabaseSilent)) throw error;
+    if (isAccepted) return undefined;
+    throw new DatabaseSilent(`${error.message}. To continue without this check, add --done ${ID}`, error.remedy);
+  });
+  const before = findNotedMark(run, part);
+  const after = `after ${formatIsoSeconds(at)}, to which it is restored`;
+  const isCovered = LOGGED_NOTE in notes && CHOSEN_NOTE in notes;
+  // Only a mark from before the point shows every later write.
+  if (mark === undefined || before?.rows === undefined)
+    noteUnchecked(
+      notes,
+      `${ID}-${part.id}`,
+      `Make sure that nothing wrote to the old ${part.id} after its point in time`,
+    );
+
+  if (mark === undefined) {
+    const hasRun = Date.parse(notes[`restarted ${part.node}`] ?? '') > at && !hasNotedLoss(notes, part.id);
+    const text = `${part.node} ran again, so the old ${part.id} may have commits ${after}`;
+    if (hasRun && isAccepted) noteLoss(notes, part.id, text);
+    return hasRun && !isAccepted ? [{ text, isRecoverable: false }] : [];
+  }
+  const eventAt = mark.eventAt ?? 0;
+  const hasLateEvent = eventAt > at && !old.isReader;
+  const isWritten = before !== undefined && isWrittenSince(before, mark);
+  const until = hasLateEvent ? `, with ledger events until ${formatIsoSeconds(eventAt)}` : '';
+  const text = `the old ${part.id} has commits ${after}${until}`;
+  // Whoever skips the wait for the log gives up what it lacks at that time.
+  const isGivenUp = (isReviewed && !isCovered) || hasNotedLoss(notes, part.id);
+  if (!isAccepted && (isWritten || (hasLateEvent && !isGivenUp))) {
+    const isRecoverable = isCovered && (hasLateEvent || target.snapshot.kind === 'instance');
+    return [{ text, isRecoverable }];
+  }
+  if (isWritten || hasLateEvent) noteLoss(notes, part.id, text);
+  noteMark(run, part, mark);
+  return [];
+}
+
+/** Undefined unless all that the plan restores are copies that nobody has been told to use. */
+function supersedePlan(
+  { ctx, notes }: RunState,
+  { source, plan }: Recovering,
+  all: readonly OldDatabase[],
+  why: string,
+): PlanSuperseded | undefined {
+  const choice = source.options?.points;
+  const repeats = Number(notes[REPEATS_NOTE] ?? 0);
+  const areCopies = all.length === listRestoredParts(plan).length && all.every(({ target }) => target.replaces);
+  if (choice === undefined || repeats >= MAX_REPEATS || !areCopies) return undefined;
+  const outdated = all.flatMap(({ part, plan: own }) => [
+    getWriteMarkNote(part),
+    getStopTimeNote(part.node),
+    getDataStepId(own),
+  ]);
+  const cleared = [...outdated, POINTS_STEP, CHOSEN_NOTE, LOGGED_NOTE, 'restoredAt'].map((key) => [key, undefined]);
+  const changes = { ...Object.fromEntries(cleared), [REPEATS_NOTE]: String(repeats + 1) };
+  return new PlanSuperseded(why, describeReview(ctx, plan, choice).request, changes, { discardsCopies: true });
+}
+
+/** Between the last look and the rename, a write can only be reported. A rename restarts the server, which may reset its count. */
+async function noteWritesDuringSwitch(run: RunState, all: readonly OldDatabase[]): Promise<StepCheck> {
+  if (SWITCHED_NOTE in run.notes) return DONE;
+  for (const { part, target, at } of all) {
+    const before = findNotedMark(run, part);
+    const keptAs = target.replaces?.keptAs;
+    if (before === undefined || keptAs === undefined) continue;
+    const { answer: now } = await queryWithFallback(() => readWriteMark(run, part, keptAs), undefined);
+    if (now === undefined || (now.position === before.position && (now.rows ?? 0) <= (before.rows ?? Infinity)))
+      continue;
+    const message = `the old ${part.id}, now ${keptAs}, has commits after ${formatIsoSeconds(at)}, to which it is restored`;
+    noteLoss(run.notes, part.id, message);
+    run.ctx.report({ type: 'warning', message: `${message}. They are lost unless you undo this recovery` });
+  }
+  run.notes[SWITCHED_NOTE] = 'yes';
+  return DONE;
+}

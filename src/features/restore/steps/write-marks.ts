@@ -1,0 +1,58 @@
+import * as z from 'zod';
+import { LedgerholdError } from '../../../core/errors.ts';
+import { tryParseJson } from '../../../core/json.ts';
+import { findNewestEventTime } from '../../../core/restore/survivors.ts';
+import { NoSuchDatabase } from '../../../io/postgres/errors.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
+import { DatabaseUnseen } from '../../shared/database-access.ts';
+import { openRdsDatabase } from '../../shared/database-readers.ts';
+import type { RunState } from '../contracts/recovery.ts';
+import type { ConfiguredPart } from '../survey/parts.ts';
+
+/** Changes with every write to a database in RDS, also by a client that has come and gone between two looks. */
+const WriteMark = z.object({
+  position: z.string(),
+  /** PostgreSQL's count of changed rows. Absent if the probe is of an earlier release. */
+  rows: z.number().optional(),
+  /** Of the newest ledger event, in milliseconds since 1970. */
+  eventAt: z.number().optional(),
+});
+export type WriteMark = z.infer<typeof WriteMark>;
+
+export const getWriteMarkNote = ({ id }: ConfiguredPart): string => `writes ${id}`;
+
+export const findNotedMark = ({ notes }: RunState, part: ConfiguredPart): WriteMark | undefined =>
+  WriteMark.safeParse(tryParseJson(notes[getWriteMarkNote(part)])).data;
+
+export function noteMark({ notes }: RunState, part: ConfiguredPart, mark: WriteMark): void {
+  notes[getWriteMarkNote(part)] = JSON.stringify(mark);
+}
+
+export const isWrittenSince = (before: WriteMark, now: WriteMark): boolean =>
+  now.position !== before.position || (before.rows !== undefined && now.rows !== before.rows);
+
+/**
+ * Undefined if the database was dropped, or this runner has never read it. Rejects with `DatabaseSilent` if it has
+ * stopped answering. `identifier`: default: the config's.
+ */
+export async function readWriteMark(
+  run: RunState,
+  part: ConfiguredPart,
+  identifier?: string,
+): Promise<WriteMark | undefined> {
+  const { readPositions, countChangedRows } = openRdsDatabase(run.ctx, part, { identifier });
+  try {
+    const { read } = getProtocol(part.config.protocol).positions;
+    const found = read(part.role, await readPositions());
+    const reading = found.status === 'known' ? found : undefined;
+    const hasCounted = findNotedMark(run, part)?.rows !== undefined;
+    const rows = hasCounted ? await countChangedRows() : (await queryWithFallback(countChangedRows, undefined)).answer;
+    const position = (reading?.counters ?? []).map(({ value }) => value).toSorted();
+    return { position: position.join(), rows, eventAt: reading && findNewestEventTime(reading) };
+  } catch (error) {
+    const isDropped = error instanceof LedgerholdError && error.cause instanceof NoSuchDatabase;
+    if (isDropped || error instanceof DatabaseUnseen) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,96 @@
+import { describe, expect, test } from '@jest/globals';
+import type { WorkflowReport } from '../../../../src/core/restore/workflow.ts';
+import { RdsParticipant } from '../../../support/restore/disturbed-rds.ts';
+
+const NODE = { node: 'bank' };
+
+/** Follows `next` as a person does, up to the end or to the step `until`. */
+async function follow(world: RdsParticipant, input: object, until?: string): Promise<WorkflowReport | undefined> {
+  let report = await world.stack.execute(input);
+  for (let left = 10; left > 0 && ['CHECKED', 'WAITING'].includes(report?.status ?? ''); left -= 1) {
+    const step = /at the step ([\w-]+)/.exec(report?.message ?? '')?.[1];
+    if (step !== undefined && step === until) break;
+    if (step === 'stop-bank') world.stop();
+    if (step === 'start-bank') world.start();
+    report = await world.stack.execute(report?.next);
+  }
+  return report;
+}
+
+const countRestores = ({ stack }: RdsParticipant) => stack.listCalls('RestoreDBInstanceToPointInTime').length;
+
+describe('a recovery in RDS with a probe', () => {
+  test('a write during the restore is restored too, and the workflow undoes that network’s plan', async () => {
+    await using world = await RdsParticipant.create();
+    world.onStepEnd = (step) => {
+      if (step !== 'compare' || countRestores(world) > 1) return;
+      world.start(false);
+      world.stop();
+    };
+    const report = await follow(world, { lost: ['bank'] });
+    expect(report).toMatchObject({ status: 'RECOVERED', outcome: 'observed', unchecked: [], lost: [] });
+    expect(report?.instructions.join('\n')).toMatch(/Delete it when[^]*-new-\w+ is an outdated copy/);
+    expect([countRestores(world), world.live]).toEqual([2, expect.arrayContaining([...world.old])]);
+
+    const checked = await world.stack.execute({ ...NODE, undo: true });
+    expect(checked).toMatchObject({ status: 'CHECKED', message: expect.stringMatching(/^Undo the recovery of bank/) });
+    expect(world.live).not.toBe(world.old);
+    expect(await follow(world, checked?.next ?? {})).toMatchObject({ status: 'UNDONE', outcome: 'observed' });
+    expect(world.live).toBe(world.old);
+    expect(await world.stack.execute(checked?.next)).toMatchObject({ error: { name: 'RecoveryInputInvalid' } });
+
+    const { notification } = JSON.parse(world.stack.lambda.history.at(-1) ?? '')[1];
+    const { default: mail, https: chat } = JSON.parse(notification.message);
+    expect(JSON.parse(chat)).toMatchObject({ version: '1.0', source: 'custom', content: { description: mail } });
+  });
+
+  test('the workflow abandons a recovery, and the CLI’s undo brings the node and its backups back', async () => {
+    await using world = await RdsParticipant.create();
+    await follow(world, NODE, 'start-bank');
+    expect(await world.stack.execute({ ...NODE, abandon: true })).toMatchObject({
+      status: 'ABANDONED',
+      instructions: [expect.stringContaining('paused'), expect.stringContaining('"undo":true')],
+    });
+    const run = (...args: string[]) => world.stack.json('restore', 'run', '--fenced', ...args);
+    expect(await run('--undo', '--done', 'additions-bank')).toMatchObject({ step: { id: 'start-bank' } });
+    expect(world.live).toBe(world.old);
+    world.start();
+    expect(await run()).toMatchObject({ code: 'UNDONE', recoveryMilliseconds: expect.any(Number) });
+    expect(await world.stack.backUp('bank')).toMatchObject({ set: 'bank/3' });
+  });
+
+  test('an undo is neither offered nor begun if the old instance was deleted', async () => {
+    await using world = await RdsParticipant.create();
+    world.stop();
+    const { instances, subnetGroups } = world.stack.rds.state;
+    subnetGroups.add(instances.get('ledger')?.shape.DBSubnetGroup?.DBSubnetGroupName ?? '');
+    instances.delete('ledger');
+    expect(await follow(world, { ...NODE, set: 'latest' }, 'start-bank')).toMatchObject({
+      status: 'WAITING',
+      message: expect.any(String),
+    });
+    expect((await world.stack.execute({ ...NODE, abandon: true }))?.instructions.join()).not.toContain('undo');
+    expect(await world.stack.execute({ ...NODE, undo: true })).toMatchObject({
+      status: 'FAILED',
+      message: expect.stringContaining('the old ledger was deleted'),
+    });
+  });
+
+  test('a saved plan for the end of the log states its loss before the stop, and in its result', async () => {
+    await using world = await RdsParticipant.create();
+    await world.stack.json('restore', 'plan', '--at', 'latest', '--out', 'plan.json');
+    const run = (...done: string[]) =>
+      world.stack.json('restore', 'run', 'plan.json', '--fenced', '--done', 'additions-bank', ...done);
+    expect(await run()).toMatchObject({
+      error: { name: 'ConditionFailed', message: expect.stringContaining('has commits after') },
+    });
+    world.stop();
+    expect(await run('late-writes')).toMatchObject({ step: { id: 'start-bank' } });
+    world.start();
+    expect(await run()).toMatchObject({
+      code: 'RECOVERED',
+      lost: [expect.stringContaining('has commits after')],
+      after: expect.arrayContaining([expect.stringContaining('Keep the old databases: they have commits')]),
+    });
+  });
+});
