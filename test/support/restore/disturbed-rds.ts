@@ -1,6 +1,6 @@
 import { ProbeUnavailable } from '../../../src/core/probe.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
-import type { runSteps, StepEvent } from '../../../src/features/restore/loop/loop.ts';
+import type { runSteps } from '../../../src/features/restore/loop/loop.ts';
 import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
 import type { WorkflowStack } from './recovery-workflow.ts';
 import { mockSource, replaceExports } from './replace-exports.ts';
@@ -26,6 +26,7 @@ mockSource('aws/probe', {
 });
 const unreachable = () => Promise.reject(new DatabaseUnavailable('no route to the database', 'Use the probe.'));
 mockSource('protocols/database-reader', { createDirectReader: () => new Proxy({}, { get: () => unreachable }) });
+await replaceExports('local/timers', { pause: async () => current.wait() });
 const loop = await import('../../../src/features/restore/loop/loop.ts');
 const runWatchedSteps: typeof runSteps = (recovery, run, journal, options) =>
   loop.runSteps(recovery, run, journal, {
@@ -33,7 +34,7 @@ const runWatchedSteps: typeof runSteps = (recovery, run, journal, options) =>
     staySeconds: 0,
     onStep: (event) => {
       void options.onStep?.(event);
-      return current.see(event);
+      if (event.type === 'ended') current.onStepEnd(event.step.id);
     },
   });
 await replaceExports('features/restore/loop/loop', { runSteps: runWatchedSteps });
@@ -48,6 +49,7 @@ export class RdsParticipant {
   wasSeenProcessing = false;
   /** Called when a step of the recovery has ended. */
   onStepEnd: (step: string) => void = () => {};
+  onWait: () => void = () => {};
   /** By resource id. */
   readonly #databases = new Map<string, Commit[]>();
   /** The database to which the node is connected. */
@@ -110,15 +112,11 @@ export class RdsParticipant {
     this.#connected = undefined;
   }
 
-  /** Each wait takes minutes, in which a probe that has worked before comes back. */
-  see({ type, step }: StepEvent): void {
-    if (type === 'ended') this.onStepEnd(step.id);
-    if (type !== 'waiting') return;
+  /** Each pause of the product takes minutes. */
+  wait(): void {
     this.stack.pass(400);
-    if (step.id !== 'last-commits') this.onWait();
+    this.onWait();
   }
-
-  onWait: () => void = () => {};
 
   openReader(name: string) {
     const answer =

@@ -62,9 +62,8 @@ describe('a recovery in RDS with a probe', () => {
   test('an undo is neither offered nor begun if the old instance was deleted', async () => {
     await using world = await RdsParticipant.create();
     world.stop();
-    const { instances, subnetGroups } = world.stack.rds.state;
-    subnetGroups.add(instances.get('ledger')?.shape.DBSubnetGroup?.DBSubnetGroupName ?? '');
-    instances.delete('ledger');
+    world.stack.rds.state.instances.delete('ledger');
+    world.stack.rds.addInstance('other');
     expect(await follow(world, { ...NODE, set: 'latest' }, 'start-bank')).toMatchObject({
       status: 'WAITING',
       message: expect.any(String),
