@@ -180,6 +180,18 @@ export const DEPLOYABLE: readonly object[] = [
       },
     },
   }),
+  withKeys({
+    aws: { ...aws, secretKeys: [createKeyArn()] },
+    nodes: [
+      {
+        ...canton,
+        at: '02:30',
+        vpc,
+        fargate: { verifyTls: true },
+        components: { participant: { postgres: { url, password: createSecret() } } },
+      },
+    ],
+  }),
   withNodes(canton, {
     ...canton,
     name: 'two',
@@ -268,7 +280,9 @@ export const UNSUPPORTED: Readonly<Record<string, object>> = {
   }),
   ...Object.fromEntries(
     Object.entries({
-      password: createSecret(),
+      password: { command: 'print-token' },
+      sslCert: './client.pem',
+      sslKey: './client.key',
       database: { command: 'printenv DB' },
       sslRootCert: './ca.pem',
       via: 'env',
