@@ -134,7 +134,9 @@ const toCheckedNode = ({
   chain,
   credentials,
   identities,
+  mutedCounterparties,
 }: WatchedNode): CheckedNode => ({
+  mutedCounterparties,
   name: node,
   kind: chain === undefined ? 'sets' : 'chain',
   schedule: {

@@ -1,6 +1,7 @@
 import type { NetworkName } from '../core/names.ts';
 import type { Mode } from '../core/replication/posture.ts';
 import type { RunRequest } from '../core/sets/run.ts';
+import { listMutedCounterparties } from '../protocols/canton/counterparties.ts';
 import { getIntervalSeconds } from './every.ts';
 import type { SetNode } from './nodes.ts';
 import { getComponents, isSetNode, toRunComponent } from './order.ts';
@@ -15,6 +16,7 @@ export interface BackupNode {
   readonly at?: string;
   /** Whether the schedule is on. A person can start a run in any case. */
   readonly enabled: boolean;
+  readonly mutedCounterparties?: string[];
   /** The declared replication mode of each component's RDS database, by component name. */
   readonly replication?: Readonly<Record<string, Mode>>;
   /** ARNs of the secrets from which a restore sets passwords. */
@@ -45,6 +47,7 @@ function toBackupNode(network: NetworkName, node: SetNode): BackupNode {
     enabled: node.enabled,
     ...(masterSecrets.length > 0 && { masterSecrets }),
     ...getReplicationModes(node),
+    ...(listMutedCounterparties(node).length > 0 && { mutedCounterparties: listMutedCounterparties(node) }),
   };
 }
 

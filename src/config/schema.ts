@@ -14,6 +14,7 @@ import { ConsoleConfig } from './console.ts';
 import { Node } from './nodes.ts';
 import { explainAwsUnsupported } from './not-on-aws.ts';
 import { isChainNode } from './order.ts';
+import { Smtp } from './smtp.ts';
 
 const Region = z.string().regex(REGION_NAME, { error: 'write a Region, such as eu-central-1' });
 
@@ -97,14 +98,22 @@ const Notify = z
     }),
     deadMansSwitch: z.strictObject({ url: ServiceUrl, every: Seconds.optional() }),
     repeatEvery: z
-      .strictObject({ command: Repeat, webhook: Repeat, slack: Repeat, teams: Repeat, pagerDuty: Repeat })
+      .strictObject({
+        command: Repeat,
+        webhook: Repeat,
+        slack: Repeat,
+        teams: Repeat,
+        pagerDuty: Repeat,
+        emails: Repeat,
+      })
       .partial()
       .describe('How often a receiver gets an open alarm again. Default: 4 hours, but never for command and webhook'),
     emails: z
       .array(z.email())
       .min(1)
       .max(20)
-      .describe('On AWS: addresses that get every alarm. Each must confirm the subscription'),
+      .describe('Addresses that get every alarm. `serve` needs smtp; on AWS, each must confirm the subscription'),
+    smtp: Smtp,
     pager: ServiceUrl.describe('On AWS: an HTTPS endpoint that SNS calls for urgent alarms'),
   })
   .partial();

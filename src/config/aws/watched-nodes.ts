@@ -13,13 +13,21 @@ export const toEnabledWatchedNodes = (
   nodes
     .filter(({ enabled }) => enabled)
     .map(
-      ({ run: { network, node, protocol, components }, everySeconds, at, replication = {}, masterSecrets = [] }) => ({
+      ({
+        run: { network, node, protocol, components },
+        everySeconds,
+        at,
+        replication = {},
+        masterSecrets = [],
+        mutedCounterparties,
+      }) => ({
         node,
         everySeconds,
         timeZone,
         ...(at !== undefined && { at }),
         components: components.map(({ component }) => component),
         credentials: [...listCaptureSecretArns(captures[node] ?? {}), ...new Set(masterSecrets)],
+        ...(mutedCounterparties && { mutedCounterparties }),
         // The name and not the ARN, because the ARN would tie the stacks of two groups together.
         ...findIdentitiesSecretName(network, node, captures[node] ?? {}),
         ...getDeclaredReplication({ protocol, components, replication }, captures[node] ?? {}),

@@ -74,9 +74,40 @@ export function findIdentitiesAbsence({ components, facts }: ManifestFacts): Abs
   for (const { component } of components) {
     const entries = Object.keys(Reason.shape).map((name) => [name, facts[`${component}.${name}`]]);
     const absence = Reason.safeParse(Object.fromEntries(entries.filter(([, value]) => value !== undefined)));
-    if (absence.success) return absence.data;
+    if (absence.success)
+      return absence.data.why === IN_DUMP ? checkKeysInDump({ components, facts }, absence.data) : absence.data;
   }
   return undefined;
+}
+
+/** The place of the identities with `fromDump`. Stored backups have these words, so they never change. */
+export const IN_DUMP = 'in the participant’s dump, for `ledgerhold splice derive-identities`';
+
+/** The ids of the keys were read in the dump's own snapshot. */
+function checkKeysInDump({ components, facts }: ManifestFacts, absence: Absence): Absence {
+  const toMissing = (why: string, remedy: string): Absence => ({
+    absent: 'missing',
+    why,
+    error: 'KeysNotInDump',
+    remedy,
+  });
+  const { component = '', artifacts = [] } = components.find(({ role }) => role === 'participant') ?? {};
+  if (!artifacts.some(({ key }) => key.split('/').at(-1)?.startsWith(`${component}.dump`)))
+    return toMissing(
+      'the participant is not backed up as a dump',
+      'Replace `fromDump` with `url` and `auth`, or with `keptElsewhere`.',
+    );
+  if (!(`${component}.keyIds` in facts))
+    return toMissing(
+      'the participant’s dump has no private key',
+      'Check that the config names the participant’s own database.',
+    );
+  return `${component}.kmsKeys` in facts
+    ? toMissing(
+        'the keys in the participant’s dump need a KMS',
+        'Protect those KMS keys, and replace `fromDump` with `keptElsewhere: WHERE`.',
+      )
+    : absence;
 }
 
 /** The state of a set's identities in JSON output. Fields are never removed. */
@@ -99,6 +130,7 @@ export const describeAbsentIdentities = ({ absent, why }: Absence): string =>
 
 /** Describes what is lost by restoring a set without identities. */
 export function describeRestoreLossWithoutIdentities({ absent, why, lastIn }: Absence): string {
+  if (why === IN_DUMP) return `a file with the identities; they are ${why}`;
   const cannot = 'onboarding the participant again from its identities, which are not in this backup';
   if (absent === 'kept-elsewhere') return `${cannot}, but kept elsewhere: ${why}`;
   return `${cannot}; ${lastIn === undefined ? 'no earlier backup has them' : `${lastIn} has them`}`;

@@ -34,7 +34,7 @@ export const notificationsCheck: Check = {
       const remedy = 'Name a program that this user may run, by its path if it is not on PATH.';
       findings.push(toFailFinding(`notify.command: there is no program ${program}`, remedy));
     }
-    findings.push(...checkReceivers(notify));
+    findings.push(...checkReceivers(ctx.config));
     const configured = listReceivers(notify).join(', ');
     if (findings.length === 0)
       findings.push(toOkFinding(`configured: ${configured}. Nothing was sent; \`ledgerhold notify test\` does that`));
@@ -42,12 +42,14 @@ export const notificationsCheck: Check = {
   },
 };
 
-const listReceivers = (notify: object): string[] => Object.keys(notify).filter((key) => key !== 'repeatEvery');
+const listReceivers = (notify: object): string[] =>
+  Object.keys(notify).filter((key) => key !== 'repeatEvery' && key !== 'smtp');
+
+const isServedHere = (config: Config): boolean => config.nodes.some((node) => !isBackedUpOnAws(config, node));
 
 /** On AWS, CloudWatch notices a silent watchdog. */
 function recommendDeadMansSwitch(config: Config): CheckFinding[] {
-  const isServedHere = config.nodes.some((node) => !isBackedUpOnAws(config, node));
-  if (!isServedHere || config.notify?.deadMansSwitch !== undefined) return [];
+  if (!isServedHere(config) || config.notify?.deadMansSwitch !== undefined) return [];
   return [
     toWarnFinding(
       'no dead man’s switch is configured, so no alarm is sent if `serve` or this machine stops',
@@ -56,8 +58,27 @@ function recommendDeadMansSwitch(config: Config): CheckFinding[] {
   ];
 }
 
+/** Warns of receivers that get nothing from `serve`. */
+export function checkReceivers(config: Config): CheckFinding<string>[] {
+  const { notify = {} } = config;
+  const { emails, smtp, pager } = notify;
+  const findings = warnOfLoneSwitch(notify);
+  if (emails === undefined && smtp !== undefined)
+    findings.push(toWarnFinding('notify.smtp has nobody to send to', 'List the addresses in `notify.emails`.'));
+  if (emails !== undefined && smtp === undefined && isServedHere(config))
+    findings.push(
+      toWarnFinding(
+        '`serve` sends nothing to notify.emails without a mail server',
+        'Add `notify.smtp: { host, from }`.',
+      ),
+    );
+  if (pager !== undefined && config.aws === undefined)
+    findings.push(toWarnFinding('only a stack on AWS sends to notify.pager', 'Use `notify.pagerDuty` instead.'));
+  return findings;
+}
+
 /** A dead man's switch cannot say what is wrong. */
-export function checkReceivers(notify: NonNullable<Config['notify']>): CheckFinding<string>[] {
+function warnOfLoneSwitch(notify: object): CheckFinding<string>[] {
   if (listReceivers(notify).join() !== 'deadMansSwitch') return [];
   const text =
     'only a dead man’s switch is configured, so every alarm withholds its ping, and no message says what is wrong';

@@ -8,7 +8,7 @@ import { formatAlarmReason, getAlarmForRunError } from '../../vault/checks/node-
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { PROCESS_GONE, readNewestAttempts } from '../backup/node-status.ts';
 import { checkReceivers } from '../checks/notifications.ts';
-import { type LoadedConfig, requireNamedOrOnlyNode } from '../shared/config.ts';
+import { type LoadedConfig, openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { Interrupted } from '../shared/interrupted.ts';
 import { createStateStore } from '../shared/state.ts';
@@ -16,24 +16,15 @@ import { type AlarmBoard, createAlarmBoard, type KnownAlarms } from './alarm-boa
 import { logWarning, type ServeContext } from './context.ts';
 import type { ServedNode } from './node-schedule.ts';
 import type { Channel, Notification } from './notifications/channel.ts';
-import { createReceivers } from './notifications/receivers.ts';
+import { createReceivers, readAddressDigest } from './notifications/receivers.ts';
 import { pingDeadMansSwitch } from './notify.ts';
 import { type OutageState, type OutageWatch, openOutageWatch } from './outages.ts';
 import type { ServePorts } from './scheduler/ports.ts';
 
 /** Creates the alarm board with the config's channels, and with the alarms that earlier processes left raised. */
 export async function openAlarmBoard(ctx: ServeContext, nodes: readonly ServedNode[]): Promise<AlarmBoard> {
-  const warn = (message: string, brief?: string) => ctx.report({ type: 'warning', message, ...(brief && { brief }) });
-  for (const { text, remedy } of checkReceivers(ctx.config.notify ?? {})) logWarning(ctx, `${text}. ${remedy}`);
-  const known = await loadPersistedAlarms(ctx);
-  const alarms = createAlarmBoard({
-    network: ctx.config.network,
-    clock: ctx.clock,
-    channels: createNotificationChannels(ctx),
-    warn,
-    known,
-    tracked: createStateStore(ctx, `notified-${ctx.config.network}.json`),
-  });
+  for (const { text, remedy } of checkReceivers(ctx.config)) logWarning(ctx, `${text}. ${remedy}`);
+  const alarms = await loadAlarmBoard(ctx);
   for (const { alarm, node } of alarms.listRaised()) {
     // No later success would end the alarm of work that has left the config.
     const isCopyGone = alarm === 'SECOND_VAULT_BEHIND' && ctx.config.secondVault === undefined;
@@ -41,6 +32,33 @@ export async function openAlarmBoard(ctx: ServeContext, nodes: readonly ServedNo
   }
   await restoreAlarmsForRecordedFailures(ctx, nodes, alarms);
   return alarms;
+}
+
+async function loadAlarmBoard(ctx: Context): Promise<AlarmBoard> {
+  return createAlarmBoard({
+    network: ctx.config.network,
+    clock: ctx.clock,
+    channels: createNotificationChannels(ctx),
+    warn: (message, brief) => ctx.report({ type: 'warning', message, ...(brief && { brief }) }),
+    known: await loadPersistedAlarms(ctx),
+    tracked: createStateStore(ctx, `notified-${ctx.config.network}.json`),
+  });
+}
+
+/** `serve` cannot start without its signing key, so it pages before it ends. The first start with the key clears that. */
+export async function requireSignerOrPage(ctx: Context): Promise<void> {
+  try {
+    await openSigner(ctx);
+  } catch (error) {
+    // An outage of KMS may be over at the next start.
+    if (!(error instanceof LedgerholdError) || (ctx.config.signing.kms !== undefined && error.kind === 'external'))
+      throw error;
+    const alarms = await loadAlarmBoard(ctx);
+    const what = `\`serve\` cannot start, so no backup is made: ${error.message}`;
+    await alarms.raise('CHECK_FAILED', ctx.config.network, 'signing', { what, error }, ctx.signal);
+    await alarms.flush(ctx.signal);
+    throw error;
+  }
 }
 
 export function watchOutages(ctx: Context, alarms: AlarmBoard, isOnce: boolean): Promise<OutageWatch> {
@@ -65,14 +83,15 @@ async function loadPersistedAlarms(ctx: Context) {
 }
 
 /** A command or a webhook may run automation, so it gets repeats only on request. */
-const DEFAULT_REPEAT_SECONDS = { slack: 4 * 3600, teams: 4 * 3600, pagerDuty: 4 * 3600 };
+const DEFAULT_REPEAT_SECONDS = { slack: 4 * 3600, teams: 4 * 3600, pagerDuty: 4 * 3600, emails: 4 * 3600 };
 
 function createNotificationChannels(ctx: Context): Channel[] {
   const intervals = new Map(Object.entries({ ...DEFAULT_REPEAT_SECONDS, ...ctx.config.notify?.repeatEvery }));
   return createReceivers(ctx).map(([key, receiver]) => {
     const repeatSeconds = intervals.get(key);
     const unsent = createStateStore<readonly Notification[]>(ctx, `untold-${ctx.config.network}-${key}.json`);
-    return { ...receiver, key, unsent, ...(typeof repeatSeconds === 'number' && { repeatSeconds }) };
+    const readAddress = () => readAddressDigest(ctx, key);
+    return { ...receiver, key, unsent, readAddress, ...(typeof repeatSeconds === 'number' && { repeatSeconds }) };
   });
 }
 

@@ -114,8 +114,9 @@ export const canton: Protocol = {
       mediator: 'onboard a new mediator to the synchronizer',
       cantonbft: 'onboard a new orderer to the synchronizer',
       participant:
-        'restore a state of it that fits its sequencer, also from its operator’s own backups, or onboard it again from its identities',
-      sequencer: 'set up a new synchronizer, and move the participants’ contracts to it',
+        'restore a state of it that fits its sequencer, also from its operator’s own backups, or onboard it again from its identities, or keep the participants as they are and move them to a new synchronizer (docs/protocols/canton.md#move-to-a-new-synchronizer)',
+      sequencer:
+        'set up a new synchronizer, and move the participants’ contracts to it (docs/protocols/canton.md#move-to-a-new-synchronizer)',
     },
     after: [
       'Never start the old node again: the network does not reliably refuse a second copy of a running node.',

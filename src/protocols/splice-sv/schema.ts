@@ -1,4 +1,5 @@
 import type * as z from 'zod';
+import { IN_DUMP } from '../../core/sets/absent-identities.ts';
 import { MutedCounterparties } from '../canton/counterparties.ts';
 import { IgnoredDatabases } from '../canton/other-databases.ts';
 import { CantonNode } from '../canton/quiesce.ts';
@@ -11,9 +12,13 @@ const { quiesce } = CantonNode.shape;
 
 export const SvNode = defineSetNodeSchema('splice-sv', {
   participant,
-  identities: identities.describe(
-    'The SV app’s API: `url` ends in /api/sv, such as https://sv.sv.example.com/api/sv. Or where you keep the identities',
-  ),
+  identities: identities
+    .refine(({ keptElsewhere }) => keptElsewhere !== IN_DUMP, {
+      error: 'remove fromDump: a participant’s dump lacks the keys of the other nodes',
+    })
+    .describe(
+      'The SV app’s API: `url` ends in /api/sv, such as https://sv.sv.example.com/api/sv. Or where you keep the identities',
+    ),
   ...IgnoredDatabases.shape,
   ...MutedCounterparties.shape,
   scan,

@@ -2,7 +2,7 @@ import { defineError } from '../../core/errors.ts';
 
 /** Remedy that says how to allow key downloads, with the Helm and Compose setting names of Splice 0.10. */
 const ENABLE_KEY_DOWNLOAD =
-  'Allow the participant to export them. Helm: enableKeyDownload: true in the values of splice-participant. ' +
+  'allow the participant to export them, which Canton advises against in production. Helm: enableKeyDownload: true in the values of splice-participant. ' +
   'Compose: add -f compose-enable-key-download.yaml to the files in start.sh for docker compose.';
 
 const KEPT_ELSEWHERE =
@@ -30,7 +30,7 @@ export const AppNotReady = defineError('AppNotReady', 'external', (where: string
 /** The participant does not allow downloading its private keys. This is the default from Splice 0.10 on. */
 export const KeysNotGivenOut = defineError('KeysNotGivenOut', 'external', (where: string, status: number) => [
   `${where} answered ${status}: this validator does not export its keys, so there is no backup of them`,
-  `${ENABLE_KEY_DOWNLOAD} Or ${KEPT_ELSEWHERE}`,
+  `If a validator’s participant is backed up as a dump, that has the keys: add \`fromDump: true\` to \`identities\` in the config. Otherwise ${ENABLE_KEY_DOWNLOAD} Or ${KEPT_ELSEWHERE}`,
 ]);
 
 export const NotAnAdministrator = defineError('NotAnAdministrator', 'usage', (where: string, status: number) => [

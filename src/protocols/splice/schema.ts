@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { IN_DUMP } from '../../core/sets/absent-identities.ts';
 import { MutedCounterparties } from '../canton/counterparties.ts';
 import { IgnoredDatabases } from '../canton/other-databases.ts';
 import { Login } from '../login.ts';
@@ -14,8 +15,8 @@ const whenObject = {
   when: ({ value }: { readonly value: unknown }) => typeof value === 'object' && value !== null,
 };
 const requiredUnlessKeptElsewhere =
-  (name: 'url' | 'auth') => (identitiesConfig: { readonly keptElsewhere?: unknown }) =>
-    identitiesConfig.keptElsewhere !== undefined || name in identitiesConfig;
+  (name: 'url' | 'auth') => (identitiesConfig: { readonly keptElsewhere?: unknown; readonly fromDump?: unknown }) =>
+    identitiesConfig.keptElsewhere !== undefined || identitiesConfig.fromDump === true || name in identitiesConfig;
 
 const Identities = z
   .strictObject({
@@ -23,6 +24,12 @@ const Identities = z
       'Base of the validator’s API, such as https://wallet.validator.example.com/api/validator; for a super validator …/api/sv',
     ),
     auth: Login.optional(),
+    fromDump: z
+      .boolean()
+      .optional()
+      .describe(
+        'Needs no key download: each backup checks that the participant’s dump has the keys, and records their ids',
+      ),
     keptElsewhere: z
       .string()
       .min(1)
@@ -32,8 +39,14 @@ const Identities = z
   })
   .refine(requiredUnlessKeptElsewhere('url'), { error: 'is missing', path: ['url'], ...whenObject })
   .refine(requiredUnlessKeptElsewhere('auth'), { error: 'is missing', path: ['auth'], ...whenObject })
+  .refine(({ fromDump, keptElsewhere }) => fromDump !== true || keptElsewhere === undefined, {
+    error: 'write either fromDump or keptElsewhere',
+    ...whenObject,
+  })
+  // To a capture, the dump is one more place where the identities are kept.
+  .overwrite(({ fromDump, ...rest }) => (fromDump === true ? { ...rest, keptElsewhere: IN_DUMP } : rest))
   .meta({
-    anyOf: [{ required: ['url', 'auth'] }, { required: ['keptElsewhere'] }],
+    anyOf: [{ required: ['url', 'auth'] }, { required: ['keptElsewhere'] }, { required: ['fromDump'] }],
   }) as unknown as z.ZodType<IdentitiesConfig>;
 
 const participantId = z

@@ -97,6 +97,7 @@ export const DEPLOYABLE: readonly object[] = [
       teams: { url: toUrl('teams') },
       pagerDuty: { routingKey: createSecret() },
       deadMansSwitch: { url: toUrl('switch') },
+      smtp: { host: 'mail.example.com', from: 'backup@example.com' },
       repeatEvery: { webhook: '4 hours' },
     },
     nodes: [
@@ -130,6 +131,7 @@ export const DEPLOYABLE: readonly object[] = [
         participant: `PAR::validator::1220${'ab'.repeat(32)}`,
         scan: toUrl('scan'),
         ignoreDatabases: ['cantonnet'],
+        muteCounterparties: [`quarry::1220${'cd'.repeat(32)}`],
         pruningWindow: '10 days',
         identities: { url: toUrl('validator'), auth: createKeyLogin('validator') },
       },
@@ -147,6 +149,7 @@ export const DEPLOYABLE: readonly object[] = [
     secondVault: { s3: { bucket: 'other-bucket', endpoint: toUrl('s3'), credentials } },
     nodes: [
       { ...splice, identities: { keptElsewhere: 'in the safe' } },
+      { ...splice, name: 'dumped', identities: { fromDump: true } },
       { ...users, auth: { ...createLogin('users'), clientSecret: createSecret() } },
       { ...users, name: 'more-users', auth: createKeyLogin('more-users') },
       {

@@ -9,7 +9,7 @@ export const TEST_INTERVAL = 2 * INTERVAL;
 export const getComponent = (node: string): string => (node === VALIDATOR ? 'participant' : 'sequencer');
 
 /** No scenario contacts these addresses: `ports.ts` fakes them. */
-function buildNode(name: string, { hasSnapshots }: Setup): object {
+export function buildNode(name: string, { hasSnapshots }: Setup): object {
   if (name === CHAIN) {
     const rpc = 'http://chain.invalid';
     const nodes = { monitor: { rpc }, validators: [{ name: 'one', rpc }] };

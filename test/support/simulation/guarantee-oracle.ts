@@ -1,4 +1,4 @@
-import { HOUR, MINUTE, VALIDATOR } from './simulation.ts';
+import { CHAIN, HOUR, MINUTE, VALIDATOR } from './simulation.ts';
 import type { Store } from './store.ts';
 import type { Year } from './year.ts';
 
@@ -7,6 +7,11 @@ const LOSS_LIMIT = 9 * HOUR;
 const MAX_DELAY = 24 * HOUR;
 /** The 15 minutes of a retry, and the 20 that CloudWatch may need. */
 export const ALARM_TIME = 35 * MINUTE;
+
+const MEMBER_LAG = 6 * HOUR;
+const ARCHIVER_LAG = 15 * MINUTE;
+/** One backup may still find the last blocks, and the next one finds none. */
+const HALT_FOUND = 12 * HOUR;
 
 const IN_TIME = 'a loss is reported within the bound';
 const STAYS_OPEN = 'no alarm is resolved while its problem lasts';
@@ -43,8 +48,25 @@ export class GuaranteeOracle {
     const deadline = Math.min(Math.max(overdueAt, this.maintenanceEndsAt), overdueAt + MAX_DELAY - ALARM_TIME);
     if (trueTime > deadline && !this.#isPageOpen) return 'a page';
     const isCopyOverdue = setup.hasSecondVault && trueTime > this.#getOverdueTime(second) && trueTime < overdueAt;
-    const isCopyReported = [...alarms.keys()].some((name) => name.endsWith('SECOND_VAULT_BEHIND'));
-    return isCopyOverdue && !isCopyReported ? 'an alarm about the second vault' : undefined;
+    const { chainHaltedAt = Infinity, archiverHungAt = Infinity } = this.#year;
+    const due = [
+      isCopyOverdue && /SECOND_VAULT_BEHIND$/,
+      trueTime > chainHaltedAt + HALT_FOUND && /CHAIN_HALTED$/,
+      trueTime > archiverHungAt + ARCHIVER_LAG && /ARCHIVE_STALLED$/,
+      ...this.#listLaggingMembers().map(
+        (member) => new RegExp(`^${member} (MEMBER_LAGS|MEMBER_SUSPENDED|BACKFILL_STALLED)$`),
+      ),
+    ];
+    return due.filter((alarm) => alarm !== false).find((alarm) => ![...alarms.keys()].some((name) => alarm.test(name)))
+      ?.source;
+  }
+
+  #listLaggingMembers(): string[] {
+    const year = this.#year;
+    const old = year.listBackups(year.vault, CHAIN).filter(({ trueTime }) => trueTime + MEMBER_LAG < year.trueTime);
+    return [...year.members].flatMap(([name, { store }]) =>
+      old.every((each) => year.hasFiles(store, each)) ? [] : name,
+    );
   }
 
   async expectDueAlarms(): Promise<void> {

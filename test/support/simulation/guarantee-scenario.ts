@@ -3,8 +3,9 @@ import { DatabaseUnavailable, WrongPassword } from '../../../src/io/postgres/err
 import { runCommand } from './commands.ts';
 import { INTERVAL } from './config.ts';
 import { ALARM_TIME, GuaranteeOracle } from './guarantee-oracle.ts';
+import { registerMember } from './operator.ts';
 import { type Failure, toFailure } from './scenario.ts';
-import { DAY, HOUR, MINUTE, VALIDATOR } from './simulation.ts';
+import { CHAIN, DAY, HOUR, MINUTE, VALIDATOR } from './simulation.ts';
 import { Year, type YearKind } from './year.ts';
 import { CATCHES_UP } from './year-events.ts';
 import { installYearPorts } from './year-ports.ts';
@@ -47,6 +48,9 @@ interface Problem {
   readonly losesData?: true;
   readonly precedesFirstBackup?: true;
   readonly hasSecondVault?: true;
+  readonly hasChain?: true;
+  /** The backups go on meanwhile. */
+  readonly sparesBackups?: true;
   readonly needsMachine?: true;
 }
 
@@ -87,6 +91,33 @@ const PROBLEMS: Readonly<Record<string, Problem>> = {
     begin: (year) => Object.assign(year.second, { isReadOnly: true }),
     lasting: ['SECOND_VAULT_BEHIND'],
     hasSecondVault: true,
+    sparesBackups: true,
+    needsMachine: true,
+  },
+  'the archiver hangs': {
+    begin: (year) => Object.assign(year, { archiverHungAt: year.trueTime }),
+    lasting: ['ARCHIVE_STALLED'],
+    sparesBackups: true,
+    needsMachine: true,
+  },
+  'the chain halts': {
+    begin: (year) => Object.assign(year, { chainHaltedAt: year.trueTime }).idle.add(CHAIN),
+    lasting: ['CHAIN_HALTED'],
+    hasChain: true,
+    sparesBackups: true,
+    needsMachine: true,
+  },
+  'a member’s disk is away': {
+    begin: async (year) => {
+      await registerMember(year, 'bank');
+      // The scheduler delivers the history so far.
+      await restart(year);
+      await year.pass(6 * MINUTE);
+      for (const member of year.members.values()) member.isAway = true;
+    },
+    lasting: ['MEMBER_LAGS', 'MEMBER_SUSPENDED', 'BACKFILL_STALLED'],
+    hasChain: true,
+    sparesBackups: true,
     needsMachine: true,
   },
 };
@@ -112,11 +143,13 @@ export async function runLastingProblems(
   const problems = selectProblems(kind, seed);
   const failures: Failure[] = [];
   for (const [index, [name, problem]] of problems.entries()) {
-    const year = new Year([seed * 100 + index, counts, isVerbose], kind, createScheduler, problem.hasSecondVault);
+    const year = new Year([seed * 100 + index, counts, isVerbose], kind, createScheduler, problem);
     const removePorts = installYearPorts(year);
     year.log(`${kind}: ${name}`);
     try {
-      await playProblem(year, problem, index === (seed + 2) % problems.length ? LONG_PROBLEM_DAYS : 2);
+      // The toy chain has too few blocks for five weeks.
+      const isLong = index === (seed + 2) % problems.length && !problem.hasChain;
+      await playProblem(year, problem, isLong ? LONG_PROBLEM_DAYS : 2);
     } catch (error) {
       failures.push(toFailure(seed, year, error));
     } finally {
@@ -137,8 +170,8 @@ async function playProblem(year: Year, problem: Problem, days: number): Promise<
   if (!problem.precedesFirstBackup) await problem.begin(year, oracle);
 
   const names = Object.keys(REPEATED_EVENTS) as RepeatedEvent[];
-  // Maintenance would stop the backups that the second vault is to miss.
-  const randomEvents = problem.hasSecondVault ? names.slice(0, 2) : names.filter(() => year.random.chance(0.35));
+  // Maintenance would stop the backups that are to go on.
+  const randomEvents = problem.sparesBackups ? names.slice(0, 2) : names.filter(() => year.random.chance(0.35));
   // Less than a day apart, so that renewed maintenance has no gap.
   const dailyVisits = Array.from({ length: days - 1 }, (_, day) => 48 + 23 * day);
   for (const hour of [...FIRST_VISITS, ...dailyVisits]) {
@@ -152,8 +185,8 @@ async function playProblem(year: Year, problem: Problem, days: number): Promise<
     if (year.kind === 'a validator on AWS') await finishRunningDumps(year);
     await oracle.expectDueAlarms();
     oracle.assertNothingResolved(problem.lasting ?? []);
-    // Beside a broken second vault, it is the skipped time that makes a backup overdue.
-    if (!problem.losesData && !problem.hasSecondVault) oracle.assertNoEarlyPage();
+    // Beside such a problem, it is the skipped time that makes a backup overdue.
+    if (!problem.losesData && !problem.sparesBackups) oracle.assertNoEarlyPage();
   }
   if (!problem.losesData) await expectAlarmsToEnd(year);
 }
@@ -170,6 +203,8 @@ async function expectAlarmsToEnd(year: Year): Promise<void> {
   year.log('the problem ends');
   Object.assign(year, { databaseError: undefined, isAppEmpty: false, dumpMs: 0 });
   year.second.isReadOnly = false;
+  Object.assign(year, { chainHaltedAt: undefined, archiverHungAt: undefined, blockCount: year.blockCount + 1 });
+  for (const member of year.members.values()) member.isAway = false;
   year.idle.clear();
   await runCommand(year, (ctx) => endMaintenance(ctx, []));
   skipTo(year, Math.ceil(year.trueTime / INTERVAL) * INTERVAL);

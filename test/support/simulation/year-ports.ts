@@ -5,7 +5,10 @@ import { buildEncryptionNote } from '../../../src/core/rotation/node-keys.ts';
 import type { Counter, Reading } from '../../../src/core/sets/positions.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
 import type { LocalCapture } from '../../../src/features/backup/capture/captures.ts';
+import { openConfiguredChain } from '../../../src/features/backup/chain/source.ts';
 import { createComponentCaptureFactory } from '../../../src/features/backup/node-captures.ts';
+import { archivesCheck, findArchiverStall } from '../../../src/features/checks/archives.ts';
+import { CHECKS } from '../../../src/features/checks/registry.ts';
 import { queryLiveInventories } from '../../../src/features/restore/survey/inventories.ts';
 import { readCurrentPosition } from '../../../src/features/restore/survey/parts.ts';
 import { NotificationRefused } from '../../../src/features/serve/alarm-board.ts';
@@ -43,6 +46,11 @@ export function installYearPorts(year: Year): () => void {
       unread: new Map(),
       strangers: new Map(),
     })),
+    replaceFunction(openConfiguredChain, (usual) => async (...args) => ({
+      ...(await usual(...args)),
+      ...(year.chainHaltedAt !== undefined && { genesis: '{"config":{"clique":{"period":5}}}' }),
+    })),
+    installArchiver(year),
     replaceFunction(fetchAppStatus, () => async () => ({ readiness: 'ready' as const })),
     replaceFunction(fetchIdentities, () => async () => {
       if (year.identitiesError !== undefined) throw year.identitiesError;
@@ -83,6 +91,25 @@ export function installYearPorts(year: Year): () => void {
   return () => {
     for (const each of undo) each();
   };
+}
+
+/** Only the judgement of the archiver is real: the rest of its check needs pgBackRest. */
+function installArchiver(year: Year): () => void {
+  const check = CHECKS.find(({ id }) => id === archivesCheck.id) ?? {};
+  const before = { ...check };
+  const run = async () => {
+    const waitSeconds = Math.round((year.trueTime - (year.archiverHungAt ?? year.trueTime)) / 1000);
+    const settings = { major: 15, isOn: true, timeoutSeconds: 60, lastArchived: undefined, recoveryTarget: undefined };
+    const stall = findArchiverStall(
+      VALIDATOR,
+      'main',
+      { ...settings, isFailing: false, waitSeconds },
+      year.machine.now(),
+    );
+    return stall === undefined ? [] : [stall];
+  };
+  Object.assign(check, { run, appliesTo: () => year.archiverHungAt !== undefined });
+  return () => void Object.assign(check, before);
 }
 
 const isEmpty = (year: Year, component: string): boolean => year.isAppEmpty && component === 'validator-app';

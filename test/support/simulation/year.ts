@@ -2,10 +2,10 @@ import type { AlarmLevel } from '../../../src/core/alarms/alarms.ts';
 import type { HealthFinding } from '../../../src/core/findings.ts';
 import { serveOnce, serveUntilAborted } from '../../../src/features/serve/serve.ts';
 import { createSimulatedContext, readStatus } from './commands.ts';
-import { NETWORK, parseSimulatedConfig } from './config.ts';
+import { buildNode, NETWORK, parseSimulatedConfig } from './config.ts';
 import { switchToProcess } from './ports.ts';
 import { Process } from './process.ts';
-import { MINUTE, SEQUENCER, Simulation, toKey, VALIDATOR } from './simulation.ts';
+import { CHAIN, MINUTE, SEQUENCER, Simulation, toKey, VALIDATOR } from './simulation.ts';
 
 export type YearKind =
   | 'a validator under serve'
@@ -48,6 +48,9 @@ export class Year extends Simulation {
   /** The keys of the dumps that hold no data. */
   readonly emptyDumps = new Set<string>();
   receiverRefusesUntil = 0;
+  /** Since when the chain makes no block, although its genesis asks for empty ones, and a log file waits for the archiver. */
+  chainHaltedAt: number | undefined;
+  archiverHungAt: number | undefined;
   readonly packages = ['a1=wallet-1'];
 
   /** The raised alarms by name, and all that were raised since the present event began. */
@@ -61,9 +64,10 @@ export class Year extends Simulation {
     [seed, counts, isVerbose]: readonly [number, Record<string, number>, boolean],
     kind: YearKind,
     createScheduler: (year: Year) => Scheduler,
-    hasSecondVault = false,
+    { hasSecondVault = false, hasChain = false } = {},
   ) {
     const nodes = kind === 'a participant and its sequencer' ? [VALIDATOR, SEQUENCER] : [VALIDATOR];
+    if (hasChain) nodes.push(CHAIN);
     const plain = { hasSecondVault, hasSnapshots: false, hasRestoreTests: false };
     super(seed, counts, isVerbose, { nodes, keepLast: 3, isEncrypted: true, ...plain });
     this.kind = kind;
@@ -96,7 +100,7 @@ export class Year extends Simulation {
     ];
     const auth = { tokenUrl: 'https://auth.invalid/token', clientId: 'backup', clientSecret: { env: 'SECRET' } };
     const splice = { protocol: 'splice', participant: PARTICIPANT_ID, identities: { url: IDENTITIES_URL, auth } };
-    const nodes = this.setup.nodes.map((name) => ({
+    const nodes = this.databaseNodes.map((name) => ({
       name,
       every: '6h',
       ...(this.isSplice ? splice : { protocol: 'canton' }),
@@ -109,7 +113,7 @@ export class Year extends Simulation {
       signing,
       encryption: { recipients: [toKey(1)] },
       retention: { keepLast: this.setup.keepLast },
-      nodes,
+      nodes: [...nodes, ...(this.setup.nodes.includes(CHAIN) ? [buildNode(CHAIN, this.setup)] : [])],
     });
     this.configChangedAt = this.trueTime;
   }

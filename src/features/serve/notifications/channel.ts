@@ -31,6 +31,8 @@ export interface Channel {
   readonly name: string;
   /** Its key under `notify`, which identifies it from one process to the next. Default: the name. */
   readonly key?: string;
+  /** Identifies where it sends to. A new address gets the open alarms again. */
+  readAddress?(): Promise<string>;
   /** How often an open alarm is sent again. Default: never. */
   readonly repeatSeconds?: number;
   /** Rejects with a `LedgerholdError` if sending failed; with `NotificationRefused` if others may still be accepted. */

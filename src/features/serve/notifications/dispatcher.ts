@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
 import * as z from 'zod';
 import { ALARMS, isServeAlarm } from '../../../core/alarms/alarms.ts';
-import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
+import { getErrorMessage, ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { ValueStore } from '../../../local/json-store.ts';
 import { type Channel, type Notification, NotificationFailed, NotificationRefused } from './channel.ts';
@@ -19,8 +19,11 @@ const TrackedAlarm = z.object({
   /** Absent if another process raised the alarm and left no record. */
   raised: StoredNotification.optional(),
   cleared: StoredNotification.optional(),
-  /** By receiver: the last state that it accepted, and when, in epoch milliseconds. */
-  accepted: z.record(z.string(), z.object({ state: z.enum(['raised', 'cleared']), at: z.number() })),
+  /** By receiver: the last state that it accepted, when in epoch milliseconds, and at which address. */
+  accepted: z.record(
+    z.string(),
+    z.object({ state: z.enum(['raised', 'cleared']), at: z.number(), address: z.string().optional() }),
+  ),
   /** By receiver: the failed attempts since then. */
   failures: z.record(z.string(), z.number()),
 });
@@ -64,6 +67,7 @@ const getReceiver = ({ key, name }: Channel): string => key ?? name;
 export function createDispatcher(ports: DispatcherPorts): Dispatcher {
   const { clock, channels, warn, tracked } = ports;
   const alarms = new Map<string, TrackedAlarm>();
+  const addresses = new Map<string, string | undefined>();
   const serially = pLimit(1);
   let isStateLost = false;
   let hasWarned = false;
@@ -78,6 +82,7 @@ export function createDispatcher(ports: DispatcherPorts): Dispatcher {
   };
   const write = () => {
     for (const [key, { cleared, accepted }] of alarms) {
+      for (const [receiver, last] of Object.entries(accepted)) last.address ??= addresses.get(receiver);
       if (cleared && channels.every((each) => accepted[getReceiver(each)]?.state === 'cleared')) alarms.delete(key);
     }
     return serially(() => tracked?.write(alarms.size === 0 ? undefined : Object.fromEntries(alarms)));
@@ -101,6 +106,15 @@ export function createDispatcher(ports: DispatcherPorts): Dispatcher {
     await write();
     await channel.unsent?.write(undefined);
   };
+  const forgetEarlierAddress = async (channel: Channel) => {
+    const receiver = getReceiver(channel);
+    // Sending reports a secret that cannot be read.
+    const address = await channel.readAddress?.().catch(ignoreError(LedgerholdError));
+    if (address === undefined) return;
+    addresses.set(receiver, address);
+    for (const { raised, cleared, accepted } of alarms.values())
+      if (raised && !cleared && (accepted[receiver]?.address ?? address) !== address) delete accepted[receiver];
+  };
   const load = async () => {
     try {
       const stored = TrackedAlarms.parse((await tracked?.read()) ?? {});
@@ -109,7 +123,10 @@ export function createDispatcher(ports: DispatcherPorts): Dispatcher {
       isStateLost = true;
       warn(`the record of sent notifications is unreadable, so open alarms are sent again: ${getErrorMessage(error)}`);
     }
+    for (const channel of channels) await forgetEarlierAddress(channel);
     for (const channel of channels) await importQueue(channel).catch(warnOnce);
+    // Records of earlier releases have no address yet.
+    if (alarms.size > 0 && addresses.size > 0) await save();
   };
   const loaded = load();
   const senders = channels.map((channel) => createSender(channel, alarms, save, ports));

@@ -59,6 +59,12 @@ export function toPagerDutyEvent(message: Message, routingKey: string): object {
   };
 }
 
+/** Plain text. The subject has only names from the config, and nothing that a server or a member has said. */
+export const toEmail = (message: Message): { subject: string; text: string } => ({
+  subject: `Ledgerhold: ${formatTitle(message)}`.replace(/\p{Cc}+/gu, ' '),
+  text: `${listDetails(message).join('\n\n')}\n`,
+});
+
 const formatTitle = ({ alarm, state, node, network, repeat }: Message): string =>
   `${alarm} ${repeat ? 'still ' : ''}${state} for ${node} (${network})`;
 

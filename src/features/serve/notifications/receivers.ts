@@ -1,4 +1,5 @@
 import { readSecret } from '../../../config/secrets.ts';
+import { sha256 } from '../../../io/digest.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
 import { createOriginAllowlist } from '../../../io/http-guard.ts';
 import { pause } from '../../../local/timers.ts';
@@ -7,6 +8,7 @@ import type { Context } from '../../shared/context.ts';
 import { resolveProgramPath } from '../../shared/paths.ts';
 import { createCommandChannel, createWebhookChannel, postJson, type Receiver } from '../notify.ts';
 import { NotificationRefused } from './channel.ts';
+import { createEmailReceiver } from './email.ts';
 import { type Message, toPagerDutyEvent, toSlackMessage, toTeamsMessage } from './formats.ts';
 
 const PAGERDUTY_URL = 'https://events.pagerduty.com/v2/enqueue';
@@ -18,7 +20,7 @@ type ReceiverContext = Pick<Context, 'config' | 'secrets' | 'path' | 'childEnv' 
 
 /** The receivers that this machine sends to, each with its key under `notify`. Reads no secret yet. */
 export function createReceivers(ctx: ReceiverContext, timeoutMs = SERVICE_TIMEOUT_MS): [string, Receiver][] {
-  const { command, webhook, slack, teams, pagerDuty } = ctx.config.notify ?? {};
+  const { command, webhook, slack, teams, pagerDuty, emails, smtp } = ctx.config.notify ?? {};
   const receivers: [string, Receiver][] = [];
   const addService = (key: string, name: string, place: string | Secret, format: (message: Message) => unknown) => {
     const send: Receiver['send'] = async (message, signal) => {
@@ -46,7 +48,28 @@ export function createReceivers(ctx: ReceiverContext, timeoutMs = SERVICE_TIMEOU
       toPagerDutyEvent(message, await readSecret(pagerDuty.routingKey, ctx.secrets)),
     );
   }
+  if (emails !== undefined && smtp !== undefined) {
+    const { password } = smtp;
+    const readPassword = async () => password && readSecret(password, ctx.secrets);
+    receivers.push(['emails', createEmailReceiver(smtp, emails, readPassword)]);
+  }
   return receivers;
+}
+
+/** A digest of where a receiver's notifications go. Asks no other service, so a start does not depend on one. */
+export async function readAddressDigest(ctx: ReceiverContext, key: string): Promise<string> {
+  const { command, webhook, slack, teams, pagerDuty, emails } = ctx.config.notify ?? {};
+  const lists: Readonly<Record<string, readonly (string | Secret | undefined)[] | undefined>> = {
+    command,
+    emails,
+    webhook: [webhook?.url],
+    slack: [slack?.url],
+    teams: [teams?.url],
+    pagerDuty: [pagerDuty?.url, pagerDuty?.routingKey],
+  };
+  const read = async (part: string | Secret | undefined) =>
+    typeof part === 'object' ? (part.secretsManager ?? readSecret(part, ctx.secrets)) : part;
+  return sha256(Buffer.from(JSON.stringify(await Promise.all((lists[key] ?? []).map(read))))).slice(0, 16);
 }
 
 async function readUrl(ctx: ReceiverContext, key: string, place: string | Secret): Promise<string> {

@@ -31,7 +31,7 @@ const SENT_BY_SNS = 'SNS sends it, not this machine: publish a message to the st
 
 const SKIP_REASONS: Readonly<Record<string, string>> = {
   deadMansSwitch: 'a ping would report that backups work',
-  emails: SENT_BY_SNS,
+  emails: `without notify.smtp, only ${SENT_BY_SNS}`,
   pager: SENT_BY_SNS,
 };
 
@@ -42,14 +42,15 @@ export async function sendTestNotifications(ctx: Context, only?: string): Promis
   if (receivers.length === 0) {
     throw new UsageError(
       `${describeConfig(ctx)} has no ${only === undefined ? 'receiver that this machine sends to' : `notify.${only}`}`,
-      'Add slack, teams, pagerDuty, webhook or command under `notify`: see docs/notifications.md.',
+      'Add slack, teams, pagerDuty, webhook, command, or emails with smtp under `notify`: see docs/notifications.md.',
     );
   }
   ctx.report({ type: 'progress', message: `sending to ${receivers.map(([key]) => key).join(', ')}` });
   const tested = await Promise.all(receivers.map(([key, receiver]) => testReceiver(ctx, key, receiver)));
   const skipped = Object.keys(ctx.config.notify ?? {}).flatMap((receiver): ReceiverTest[] => {
     const reason = SKIP_REASONS[receiver];
-    return reason === undefined || !isChosen(receiver) ? [] : [{ receiver, status: 'skipped', reason }];
+    const isTested = receivers.some(([key]) => key === receiver);
+    return reason === undefined || isTested || !isChosen(receiver) ? [] : [{ receiver, status: 'skipped', reason }];
   });
   return [...tested, ...skipped];
 }

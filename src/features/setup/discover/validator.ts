@@ -49,7 +49,7 @@ export async function findIdentities(
       return { url };
     } catch (error) {
       if (!(error instanceof KeysNotGivenOut)) throw error;
-      const message = `${name} does not export its keys, so they are backed up only inside the participant’s database. For a separate copy, allow the download (docs/protocols/splice-identities.md), and remove \`keptElsewhere\` from the config.`;
+      const message = `${name} does not export its keys, so they are backed up only inside the participant’s database. If that is dumped, replace \`keptElsewhere\` in the config with \`fromDump: true\`, and each backup checks them. See docs/protocols/splice-identities.md.`;
       ctx.report({ type: 'warning', message });
       return { ...IN_DATABASE, url };
     }

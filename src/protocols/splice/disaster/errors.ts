@@ -27,7 +27,7 @@ export const IdentitiesUnusable = defineError(
 
 export const NoIdentities = defineError('NoIdentities', 'usage', (node: string, why: string) => [
   `no backup of ${node} has its identities: ${why}`,
-  'Give a file with them: --from FILE, or an earlier backup: --set N. Or extract them from the participant’s database: `ledgerhold splice derive-identities`.',
+  'Extract them from the participant’s dump: `ledgerhold splice derive-identities`. Or give a file with them: --from FILE, or an earlier backup: --set N.',
 ]);
 
 /** `where` names the dump and says why it has no identities. */
