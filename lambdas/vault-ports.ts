@@ -23,7 +23,7 @@ export const buildVaultOptions = ({
   prefix: VAULT_PREFIX,
   account: VAULT_ACCOUNT,
   ...(VAULT_LOCK !== undefined && {
-    lockFor: createObjectLockResolver(LockPolicy.parse(JSON.parse(VAULT_LOCK)), clock),
+    lockFor: createObjectLockResolver(LockPolicy.parse(JSON.parse(VAULT_LOCK)), clock.now),
   }),
 });
 

@@ -8,7 +8,7 @@ import { explainAwsUnsupported, NotOnAws } from '../src/config/not-on-aws.ts';
 import { isChainNode } from '../src/config/order.ts';
 import { getPruningWindows } from '../src/config/restore-policy.ts';
 import type { Config } from '../src/config/schema.ts';
-import type { LockPolicy } from '../src/core/object-lock.ts';
+import { toLockPolicy } from '../src/core/object-lock.ts';
 import { compactPruningWindows } from '../src/core/sets/pruning-windows.ts';
 import { getAlarmListeners } from './alarms/topics.ts';
 import { getAwsTarget } from './aws-target.ts';
@@ -47,7 +47,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   const keep = getSnapshotRetention(config);
   const retention = config.retention ?? (keep === undefined ? {} : { ...keep, onlyWithSnapshots: true as const });
   const listeners = getAlarmListeners(config);
-  const lock = getLockPolicy(config);
+  const lock = config.aws?.objectLock && toLockPolicy(config.aws.objectLock, 'deployed');
   const groups = groupNodesIntoStacks(config);
   const snapshots = groups.some(({ captures }) => hasRdsSnapshotSources(captures));
   const secondVault = getSecondVaultLocation(config);
@@ -124,10 +124,3 @@ export function buildChainProps(config: Config): Omit<ChainBackupProps, 'storage
   const groups = groupNodesIntoStacks(config).length;
   return listChainNodes(config).map((chain, n) => ({ ...shared, chain, group: groups + 1 + n }));
 }
-
-const getLockPolicy = ({ aws }: Config): LockPolicy | undefined =>
-  aws?.objectLock && {
-    mode: aws.objectLock.mode === 'compliance' ? 'COMPLIANCE' : 'GOVERNANCE',
-    recordDays: aws.objectLock.records,
-    artifactDays: aws.objectLock.artifacts,
-  };

@@ -42,6 +42,7 @@ export {
 } from '../src/features/members/policy/json.ts';
 export { WrittenReport as WrittenReportResult } from '../src/features/report/report.ts';
 export { VerifiedReport as VerifiedReportResult } from '../src/features/report/verify-report.ts';
+export { AcceptedLossJson as AcceptedLossResult } from '../src/features/restore/apply/accept-loss.ts';
 export { CatchUpJson as CatchUpResult } from '../src/features/restore/apply/catch-up.ts';
 export { ApplyJson as ApplyResult } from '../src/features/restore/apply/json.ts';
 export { RemoveJson as RemoveResult } from '../src/features/restore/apply/remove.ts';

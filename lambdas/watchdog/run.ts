@@ -13,11 +13,13 @@ import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../src/io/async/memoize.ts';
 import { createInspector, NOT_SEEN_FROM_AWS } from '../../src/vault/checks/inspect.ts';
 import { checkKmsKeys, KEYS_CHECK } from '../../src/vault/checks/keys.ts';
+import { LOSS_CHECK, toLossFindings } from '../../src/vault/checks/loss.ts';
 import { createVaultCheckJobs, VAULT_CHECKS } from '../../src/vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../src/vault/checks/ports.ts';
 import { runCheckJob } from '../../src/vault/checks/run.ts';
 import { addWaits, createWaitPorts, type WaitPorts } from '../../src/vault/checks/waits.ts';
 import { hasAllCopies } from '../../src/vault/copies/usable-copy.ts';
+import { findLosses } from '../../src/vault/losses.ts';
 import { findMissingRdsSnapshots } from '../../src/vault/sets/status.ts';
 import { resolveTrustedKeys, type Trust } from '../../src/vault/trust.ts';
 import type { watchdog } from './contract.ts';
@@ -89,7 +91,8 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
   const assessments = seen.flatMap((assessment) => assessment ?? []);
   const watched = assessments.length;
   const findings = assessments.flatMap((each) => each.findings);
-  const failed = findings.filter(isReportedByCheckFailed);
+  const losses = watched === 0 ? [] : await watchLosses(network, [...checked.values()], readTrust, ports, setup);
+  const failed = [...findings, ...losses].filter(isReportedByCheckFailed);
   const unreadable = nodes.length - watched;
   const unmeasured = measurer.failed.filter((name) => OUTSIDE_VAULT.includes(name));
   // WATCHDOG_SILENT stands for all of them. A 0 would end a raised alarm, which would page again afterwards.
@@ -182,6 +185,25 @@ async function watchNode(
   const areSecretsChecked = !assessment.notChecked.some(({ id }) => id === 'secrets');
   emitFindingCounts(watched, assessment.findings, areSecretsChecked, { gauges, network });
   return assessment;
+}
+
+/** Compares the vault with its bucket's versions. */
+async function watchLosses(
+  network: string,
+  nodes: readonly CheckedNode[],
+  readTrust: () => Promise<Trust>,
+  { vault, clock, journal }: WatchdogPorts,
+  setup: Setup,
+): Promise<Assessment['findings']> {
+  const places = { first: { vault, address: vault.url }, publicKey: 'FILE' };
+  const run = async () => toLossFindings(await findLosses({ vault, readTrust, nodes }), places);
+  const result = await runCheckJob(
+    { check: LOSS_CHECK, subject: network, run },
+    { clock, timeoutSeconds: CHECK_TIMEOUT_SECONDS },
+  );
+  const assessment = toAssessment({ now: clock.now(), results: [result], setup, skipped: [], recovery: [] });
+  logAssessment(journal, assessment);
+  return assessment.findings;
 }
 
 function logAssessment(journal: Journal, { recovery, findings, notChecked }: Assessment): void {

@@ -42,6 +42,8 @@ export interface AlarmsProps {
   readonly storeConfig?: IFunction;
   /** Whether a retention policy has `history`. */
   readonly keepsHistory?: boolean;
+  /** The step that extends locks. */
+  readonly renewLocks?: IFunction;
   /** The retention workflow. */
   readonly retention?: IStateMachine;
   /** The queue of starts that EventBridge could not deliver. */
@@ -183,10 +185,11 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
 function findMetricDimensionValue(
   subjectKind: AwsRule['each'],
   { of }: Exclude<AlarmMetric, { namespace: 'Ledgerhold' }>,
-  { workflow, retain, storeConfig, retention, deadLetters, secondVault, drills }: AlarmsProps,
+  { workflow, retain, storeConfig, renewLocks, retention, deadLetters, secondVault, drills }: AlarmsProps,
 ): string | undefined {
   if (of === 'QueueName') return deadLetters?.queueName;
   if (subjectKind === 'config') return storeConfig?.functionName;
+  if (subjectKind === 'locks') return renewLocks?.functionName;
   if (of === 'FunctionName') return (subjectKind === 'workflow' ? workflow?.failRun : retain)?.functionName;
   if (subjectKind === 'drills') return drills?.stateMachine.stateMachineArn;
   return (subjectKind === 'retention' ? retention : secondVault)?.stateMachineArn;

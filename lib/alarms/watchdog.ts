@@ -101,6 +101,11 @@ export class Watchdog extends StepLambda<typeof watchdog> {
 function allowWatchdogReads(role: Role, storage: Storage): void {
   storage.grantRead(role, DOCUMENTS);
   addRolePermission(role, {
+    because: 'It looks for manifests that were deleted or overwritten, and for the rule that ends their versions.',
+    actions: ['s3:ListBucketVersions', 's3:GetLifecycleConfiguration'],
+    resources: [storage.bucket.bucketArn],
+  });
+  addRolePermission(role, {
     because: 'It checks signatures with the public key from KMS, not with the one in the vault.',
     actions: ['kms:GetPublicKey'],
     resources: [storage.signingKey.keyArn],

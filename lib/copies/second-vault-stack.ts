@@ -15,11 +15,13 @@ import {
   getSnapshotSharingRoleName,
 } from '../../src/core/deployed-names.ts';
 import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
+import { toLockPolicy } from '../../src/core/object-lock.ts';
 import type { RdsLocation } from '../../src/core/restore/other-region.ts';
 import { compactPruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { AlarmTopics } from '../alarms/topics.ts';
 import { NetworkStack } from '../network-stack.ts';
+import { RenewLocks } from '../renew-locks.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
 import { applyRolePath, formatRoleArn } from '../roles.ts';
 import { getSecondVaultLocation, type SecondPlace } from '../second-vault-location.ts';
@@ -140,6 +142,8 @@ export class SecondVaultStack extends NetworkStack {
     const { identitySecret } = secondVault?.drills ?? {};
     if (drills)
       new CopyDrills(this, vault, { ...drills, watch, topics, part, identitySecret, copiesOf: { account, region } });
+    const lock = config.aws?.objectLock && toLockPolicy(config.aws.objectLock, 'deployed');
+    if (lock?.renew === true) new RenewLocks(this, { ...vault, network, lock, topics, part });
     if (secondVault?.retention === undefined) return;
     const pruningWindows = compactPruningWindows(getPruningWindows(config.nodes));
     const hasStates = config.nodes.some((node) => isChainNode(node) && node.restore?.storeState) || undefined;

@@ -21,6 +21,7 @@ import { SecondVault } from '../copies/second-vault.ts';
 import { getStackMachineArn } from '../grants.ts';
 import type { ResourceProps } from '../props.ts';
 import { ReadBack } from '../read-back.ts';
+import { RenewLocks } from '../renew-locks.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { Storage } from '../storage.ts';
 import { BackupSteps } from './backup-steps.ts';
@@ -172,6 +173,9 @@ export class LedgerBackup extends Construct {
     const { readBackBytesPerDay: bytesPerDay = DEFAULT_READ_BACK_BYTES_PER_DAY } = props;
     if (props.storage === undefined)
       new ReadBack(this, 'ReadBack', this.storage, { bytesPerDay, earlierKeys, second: place });
+    const { bucket, bucketKey: key, lock } = this.storage;
+    if (props.storage === undefined && lock.renew === true)
+      new RenewLocks(this, { network, bucket, key, prefix: `${network}/`, lock, topics: this.watch.topics });
     this.alarms = new Alarms(this, 'Alarms', {
       network,
       topics: this.watch.topics,

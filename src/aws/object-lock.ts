@@ -1,15 +1,14 @@
 import { getLockDays, type LockPolicy } from '../core/object-lock.ts';
-import type { Clock } from '../core/ports.ts';
 import type { S3VaultOptions } from './s3/bucket.ts';
 
 const DAY_MS = 86_400_000;
 
 /** Returns a function that computes a new object's Object Lock from the period that the policy sets for its key. */
 export const createObjectLockResolver =
-  (policy: LockPolicy, { now }: Clock): NonNullable<S3VaultOptions['lockFor']> =>
-  (key) => {
+  (policy: LockPolicy, now: () => Date | Promise<Date>): NonNullable<S3VaultOptions['lockFor']> =>
+  async (key) => {
+    // Also for a key without a lock, because a store's clock refuses a bucket without Object Lock.
+    const time = (await now()).getTime();
     const days = getLockDays(key, policy);
-    return days === undefined
-      ? undefined
-      : { mode: policy.mode, retainUntil: new Date(now().getTime() + days * DAY_MS) };
+    return days === undefined ? undefined : { mode: policy.mode, retainUntil: new Date(time + days * DAY_MS) };
   };

@@ -126,6 +126,6 @@ export function createS3ClientAndVaultOptions(address: BucketAddress): S3VaultOp
     bucket,
     ...(prefix === undefined ? {} : { prefix }),
     ...(account === undefined ? {} : { account }),
-    ...(lock === undefined ? {} : { lockFor: createObjectLockResolver(lock, { now: () => new Date() }) }),
+    ...(lock === undefined ? {} : { lockFor: createObjectLockResolver(lock, () => new Date()) }),
   };
 }

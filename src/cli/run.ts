@@ -1,5 +1,6 @@
 import { type Command, CommanderError } from 'commander';
 import type { Clock, ConvertFileTime } from '../core/ports.ts';
+import type { VaultAccess } from '../features/shared/context.ts';
 import { Interrupted, type TerminationSignal } from '../features/shared/interrupted.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, GlobalFlags } from './command.ts';
@@ -50,15 +51,25 @@ export async function runCommandLine(args: readonly string[], given: CliDeps): P
 async function executeCommand(args: readonly string[], deps: CliDeps, signal: AbortSignal): Promise<ExitCode> {
   let flags = peekGlobalFlags(args);
   let result: CommandResult | undefined;
-  const parser = createProgram({ version: deps.version, streams: deps, json: flags.json }, async (parsed, handler) => {
-    flags = parsed;
-    if (parsed.stack !== undefined) {
-      const { fetchStackConfig } = await import('../features/shared/stack-config.ts');
-      flags = { ...parsed, config: await fetchStackConfig(parsed.stack, deps) };
-    }
-    const ask = flags.json ? undefined : deps.createAsk?.(signal);
-    result = await handler({ ...createCliContext(deps, flags, signal), ...(ask && { ask }) });
-  });
+  const parser: Command = createProgram(
+    { version: deps.version, streams: deps, json: flags.json },
+    async (parsed, handler) => {
+      flags = parsed;
+      if (parsed.stack !== undefined) {
+        const { fetchStackConfig } = await import('../features/shared/stack-config.ts');
+        flags = { ...parsed, config: await fetchStackConfig(parsed.stack, deps) };
+      }
+      const ask = flags.json ? undefined : deps.createAsk?.(signal);
+      const cli = createCliContext(deps, flags, signal);
+      try {
+        result = await handler({ ...cli, ...(ask && { ask }) });
+      } catch (error) {
+        await explainMissingBackups(cli, parser, getExitCode(error));
+        throw error;
+      }
+      await explainMissingBackups(cli, parser, result.exit);
+    },
+  );
   try {
     await parser.parseAsync(rewriteHelpCommand(args), { from: 'user' });
   } catch (error) {
@@ -68,6 +79,24 @@ async function executeCommand(args: readonly string[], deps: CliDeps, signal: Ab
   deps.onResult?.(result);
   createScreen(deps, flags).result(result);
   return result.exit;
+}
+
+/** The commands that read backups, and the exit codes with which they may have missed one. */
+const READING_COMMANDS = ['verify', 'restore', 'show', 'list', 'init'];
+const MISSING_EXIT_CODES: readonly ExitCode[] = [1, 2, 3, 5];
+
+/** Each command has its own message about a missing backup, so the search for hidden versions follows all of them. */
+async function explainMissingBackups(cli: CliContext, parser: Command, exit: ExitCode): Promise<void> {
+  const [name = ''] = parser.args;
+  if (!READING_COMMANDS.includes(name) || !(name === 'list' ? exit < 4 : MISSING_EXIT_CODES.includes(exit))) return;
+  const access = findRunningCommand(parser).optsWithGlobals<VaultAccess>();
+  if (name === 'init' && access.vault === undefined) return;
+  await (await import('./hidden-backups.ts')).warnOfHiddenBackups(cli, access);
+}
+
+function findRunningCommand(command: Command): Command {
+  const child = command.commands.find((each) => each.name() === command.args[0]);
+  return child === undefined ? command : findRunningCommand(child);
 }
 
 /** Reads `--json` and `--quiet` before parsing, because they also decide how usage errors are printed. */

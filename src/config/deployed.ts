@@ -45,6 +45,7 @@ export function countDeployedResources(config: Config): Deployed {
     })),
     ...Array.from({ length: chains }, () => CHAIN),
     ...(members ? [{ nodes: [], has: new Set(['members'] as const) }] : []),
+    ...(config.aws?.objectLock?.renew === true ? [LOCKS, ...(hasSecond ? [LOCKS] : [])] : []),
     ...tested.flatMap((drilled) => (drilled > 0 ? [{ nodes: [], drilled, has: new Set(['drills'] as const) }] : [])),
     ...(hasSecond && config.secondVault?.retention ? [{ nodes: [], has: new Set(['RETENTION_FAILED'] as const) }] : []),
   ];
@@ -79,6 +80,7 @@ const summarizeEnabledNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['
       return { components: components.length, hasIdentitiesSecret, secrets, replicated: replication !== undefined };
     });
 
+const LOCKS: MonitoredStack = { nodes: [], has: new Set(['locks'] as const) };
 const PER_WORKFLOW = ['workflow', 'SCHEDULE_UNDELIVERED'] as const;
 const CHAIN: MonitoredStack = {
   nodes: [{ components: 1, hasIdentitiesSecret: false, secrets: false }],

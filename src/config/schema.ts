@@ -9,7 +9,7 @@ import { listOwnFiles } from '../protocols/ethereum/schema.ts';
 import { Retention } from '../protocols/retention.ts';
 import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
 import { LOCATION_SCHEMAS } from '../stores/kinds.ts';
-import { AwsAccount, S3Settings } from '../stores/s3/kind.ts';
+import { AwsAccount, Days, ObjectLockSettings, S3Settings } from '../stores/s3/kind.ts';
 import { ConsoleConfig } from './console.ts';
 import { Node } from './nodes.ts';
 import { explainAwsUnsupported } from './not-on-aws.ts';
@@ -118,10 +118,6 @@ const Notify = z
   })
   .partial();
 
-const Days = Seconds.refine((seconds) => seconds % 86_400 === 0, { error: 'write whole days or weeks' }).transform(
-  (seconds) => seconds / 86_400,
-);
-
 const KeyArn = z.string().regex(KEY_ARN, { error: 'write the full ARN of a KMS key' });
 
 const isDefined = (value: unknown): boolean => value !== undefined;
@@ -194,14 +190,7 @@ const Aws = z.strictObject({
     .record(z.string().min(1).max(128), z.string().max(256))
     .optional()
     .describe('Tags for everything that is deployed'),
-  objectLock: z
-    .strictObject({
-      mode: z.enum(['governance', 'compliance']).default('governance'),
-      records: Days.default(365).describe('Manifests, receipts, keys, tombstones, restore tests, such as 365 days'),
-      artifacts: Days.default(14).describe('Dumps, identities and references, such as 14 days'),
-    })
-    .optional()
-    .describe('How long nobody can remove or change files. With compliance, not even the account’s root user can'),
+  objectLock: ObjectLockSettings,
   drills: z
     .strictObject({
       every: Days,
@@ -263,7 +252,7 @@ const Parts = z.strictObject({
   vault: VaultLocation,
   secondVault: defineExactlyOneSchema(LOCATION_SCHEMAS, {
     retention: Retention.describe(
-      'How many backups a second account or folder keeps. Default: the account all, a folder as `retention`',
+      'Which backups the second vault keeps. Default: a bucket all, a folder as `retention`',
     ),
     drills: CopyDrills.describe('On AWS: the second account tests restores of its copies, in Fargate'),
   })
@@ -348,14 +337,15 @@ export const Config = Parts.superRefine(({ network, aws, vault, secondVault, nod
   const s3 = secondVault?.s3;
   for (const [name, each] of Object.entries({ vault: vault.s3, secondVault: s3 })) {
     const isDeployed = aws !== undefined && (name === 'vault' || each?.endpoint === undefined);
+    if (isDeployed && each?.objectLock !== undefined) {
+      const message = 'with `aws`, the deployed roles lock the files in this bucket: write this as `aws.objectLock`';
+      addIssue({ code: 'custom', path: [name, 's3', 'objectLock'], message });
+    }
     if (!isDeployed || each?.credentials === undefined) continue;
     const message = 'with `aws`, the deployed roles write to this bucket: remove this';
     addIssue({ code: 'custom', path: [name, 's3', 'credentials'], message });
   }
   if (aws === undefined || s3 === undefined || s3.endpoint !== undefined) {
-    const message = 'only a folder, or a bucket that `cdk` deploys, has a retention of its own: remove this';
-    if (secondVault?.folder === undefined && secondVault?.retention !== undefined)
-      addIssue({ code: 'custom', path: ['secondVault', 'retention'], message });
     if (secondVault?.drills !== undefined)
       addIssue({ code: 'custom', path: ['secondVault', 'drills'], message: 'this needs a bucket on AWS: remove it' });
     return;

@@ -87,6 +87,8 @@ export const Recovery = z.object({
   keyConfirmed: Confirmation.optional(),
   /** When that backup's copy in the second vault was read, or what has no such copy. */
   copied: Confirmation.optional(),
+  /** Only in `status`: the earliest Object Lock of that backup's files, as the store reports it. Empty if one has none. */
+  lock: z.object({ mode: z.enum(['governance', 'compliance']).optional(), until: z.string().optional() }).optional(),
 });
 export type Recovery = z.infer<typeof Recovery>;
 

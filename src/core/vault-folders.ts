@@ -70,6 +70,8 @@ const FOLDERS = {
   plans: { kind: 'local', keys: String.raw`[0-9a-f]{64}\.json$` },
   'copy-drills': { kind: 'local' },
   adoptions: { kind: 'local', keys: String.raw`[^/]+/\d{8}\.` },
+  losses: { kind: 'local', keys: NUMBERED },
+  renewals: { kind: 'local', keys: String.raw`\d{13}\.` },
   canary: { kind: 'local', keys: '' },
 } as const satisfies Record<string, VaultFolder>;
 

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { RenewLocks } from '../core/object-lock.ts';
 import type { ConvertFileTime } from '../core/ports.ts';
 import { parseExactTime } from '../core/time/parse-time.ts';
 import type { Vault, VaultJanitor } from '../core/vault.ts';
@@ -37,6 +38,8 @@ export interface Store {
   probe(retest: boolean): Promise<boolean>;
   /** Whether deleted backups stay as versions that never expire. False if that cannot be seen. */
   hasEndlessVersions?(): Promise<boolean>;
+  /** Present if the settings ask for it. */
+  readonly renewLocks?: RenewLocks;
 }
 
 export type StoreOpener<Settings> = (settings: Settings, sources: StoreSources) => Store;

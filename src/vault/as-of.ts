@@ -13,7 +13,7 @@ export const VaultReadOnly = defineError('VaultReadOnly', 'refused', (url: strin
       ]
     : [
         `${url} is read as of ${asOf}, so nothing is written or deleted there`,
-        'Back up into a new vault, with a new signing key.',
+        'Back up into a new vault, with a new signing key: see docs/attack.md.',
       ],
 );
 

@@ -1,11 +1,11 @@
-import type { Vault } from '../core/vault.ts';
+import type { Vault, VaultVersions } from '../core/vault.ts';
 import { parseKeyNumber } from './layout.ts';
 
 /** Where numbers count down: the newest document, its signature, and those that competing writers have left. */
 export const NEWEST_KEYS = 6;
 
 /** Lists the names in a folder, with one listing for each. */
-export async function listFolderNames(vault: Vault, folder: string): Promise<string[]> {
+export async function listFolderNames(vault: Pick<Vault | VaultVersions, 'list'>, folder: string): Promise<string[]> {
   const names: string[] = [];
   for (let after = `${folder}/`; ; ) {
     let name: string | undefined;

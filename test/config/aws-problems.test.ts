@@ -151,10 +151,13 @@ describe('copies in the second vault', () => {
     expect(findPlaceholders('ledgerhold.yaml', text)[0]?.message).toContain('write your own value');
   });
 
-  test('a retention setting is refused for an off-site vault on a non-AWS S3 server', () => {
-    expect(() => withSecond({ endpoint: 'https://s3.example.com' }, keep)).toThrow(
-      'only a folder, or a bucket that `cdk` deploys',
-    );
+  test('an off-site vault on a non-AWS S3 server may have a retention and locks of its own', () => {
+    const own = { endpoint: 'https://s3.example.com', objectLock: { renew: true } };
+    expect(() => withSecond(own, keep)).not.toThrow();
+  });
+
+  test('`s3.objectLock` is refused for a bucket that is deployed', () => {
+    expect(() => withSecond({ ...other, objectLock: {} }, keep)).toThrow('write this as `aws.objectLock`');
   });
 });
 

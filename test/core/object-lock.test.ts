@@ -1,5 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { DEFAULT_LOCK, getLockDays } from '../../src/core/object-lock.ts';
+import {
+  DEFAULT_LOCK,
+  getLockDays,
+  getRenewalIntervalMs,
+  isRenewalDue,
+  toLockPolicy,
+} from '../../src/core/object-lock.ts';
 import {
   FORMAT_KEY,
   getAttemptPrefix,
@@ -42,4 +48,30 @@ describe('the Object Lock period for each kind of file', () => {
     const heartbeat = `${getAttemptPrefix(run.node, run.slot, run.fence)}tasks/participant/00000001.json`;
     expect(getLockDays(heartbeat, DEFAULT_LOCK)).toBeUndefined();
   });
+});
+
+test.each(['configs/a.json', 'holds/a/1.json', 'rollbacks/a/1.json', 'ledgers/splice/a/b', 'lightning/a/1.entry'])(
+  '%s is locked only with `s3.objectLock` or `renew`',
+  (key) => {
+    const settings = { mode: 'governance', records: 365, artifacts: 14 } as const;
+    const policies = [
+      toLockPolicy(settings, 'deployed'),
+      toLockPolicy({ ...settings, renew: true }, 'deployed'),
+      toLockPolicy(settings, 'self-hosted'),
+    ];
+    expect(policies.map((policy) => getLockDays(key, policy))).toEqual([undefined, 365, 365]);
+  },
+);
+
+test.each([1, 14, 365])('a lock of %i days is renewed once in each half period, and never ends', (days) => {
+  const periodMs = days * 86_400_000;
+  // `serve` looks at least every six hours.
+  const stepMs = Math.max(6 * 3_600_000, getRenewalIntervalMs({ ...DEFAULT_LOCK, artifactDays: days }));
+  const object = { key: manifest, modifiedAt: new Date(1000) };
+  const renewals = [1000];
+  for (let now = stepMs; now <= 10 * periodMs + stepMs; now += stepMs)
+    if (isRenewalDue(object, days, new Date(now - stepMs), new Date(now))) renewals.push(now);
+  expect(renewals).toHaveLength(21);
+  for (const [index, time] of renewals.slice(1).entries())
+    expect(time - (renewals[index] ?? 0)).toBeLessThanOrEqual(periodMs / 2 + stepMs);
 });

@@ -17,7 +17,7 @@ export interface S3VaultOptions {
   /** The 12 digits of the account that must own the bucket; sent with every call. */
   readonly account?: string;
   /** The lock for a new object; undefined for none. */
-  readonly lockFor?: (key: string) => ObjectLock | undefined;
+  readonly lockFor?: (key: string) => ObjectLock | undefined | Promise<ObjectLock | undefined>;
   /** Full ARN of the encryption key. S3 would resolve an alias or key id in the writer's account. */
   readonly kmsKey?: string;
   /** Size in bytes of part `index` (from 0) of a large object; S3 wants 5 MiB at least and 10,000 parts at most. */

@@ -6,9 +6,9 @@ import { callS3IgnoringError, getAttemptCount, getHttpStatus, translateS3Error }
 const WRITE_ID_METADATA = 'ledgerhold-write';
 
 /** Parameters for creating an object, with this write's id in its metadata. */
-export function getNewObjectParams(bucket: S3Bucket, key: string, writeId: string) {
+export async function getNewObjectParams(bucket: S3Bucket, key: string, writeId: string) {
   const { lockFor, kmsKey } = bucket;
-  const lock = lockFor?.(key);
+  const lock = await lockFor?.(key);
   const encryption = { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: kmsKey, BucketKeyEnabled: true } as const;
   return {
     ...getObjectParams(bucket, key),

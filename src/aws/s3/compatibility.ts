@@ -67,7 +67,7 @@ async function assertConditionalPutWorks(bucket: S3Bucket, body: Uint8Array): Pr
   } catch (error) {
     const status = getHttpStatus((error as Error).cause);
     if (status !== 501 && status !== 400) throw error;
-    const plain = new PutObjectCommand({ ...getNewObjectParams(bucket, FIRST_TEST_KEY, 'tried'), Body: body });
+    const plain = new PutObjectCommand({ ...(await getNewObjectParams(bucket, FIRST_TEST_KEY, 'tried')), Body: body });
     const works = await succeeds(bucket.client.send(plain));
     throw works
       ? createVaultUnfitError(bucket, `has no conditional writes: it answers ${status} to If-None-Match`, error)
@@ -98,7 +98,7 @@ async function uploadInPartsOnce(bucket: S3Bucket, key: string): Promise<boolean
     const { cause } = error as Error;
     if (!isS3OrNetworkError(cause) || ![400, 405, 501].includes(getHttpStatus(cause) ?? 0)) throw error;
     throw new VaultUnfit(
-      `the server of ${bucket.url} refuses uploads in parts with a CRC-32 of the whole object (${cause.name}): it takes no file above 16 MiB`,
+      `the server of ${bucket.url} refuses uploads in parts with a CRC-32 or CRC-64 of the whole object (${cause.name}): it takes no file above 16 MiB`,
       'Use a server, or a version of it, that has them, or a vault in a folder.',
       { cause },
     );

@@ -94,7 +94,7 @@ export async function beginUpload(
   signal: AbortSignal,
 ): Promise<Upload> {
   const request = {
-    ...getNewObjectParams(bucket, key, writeId),
+    ...(await getNewObjectParams(bucket, key, writeId)),
     ChecksumAlgorithm: 'CRC32',
     ChecksumType: 'FULL_OBJECT',
   } as const;

@@ -18,7 +18,7 @@ export function createS3Vault(options: S3VaultOptions): Vault {
   const bucket = createS3BucketContext(options);
   return {
     url: bucket.url,
-    putOnce: async (key, body) => putObjectOnce(bucket, key, body),
+    putOnce: (key, body) => putObjectOnce(bucket, key, body),
     writeOnce: (key, body, signal) => streamObjectOnce(bucket, key, body, signal),
     get: (key, limit) => readSmallObject((at) => readObject(bucket, at), key, limit),
     read: (key, range) => readObject(bucket, key, range),

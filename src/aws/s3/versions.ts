@@ -9,7 +9,7 @@ import type { KeyHistory, ObjectVersion, StoredLock, VaultVersions } from '../..
 import { isValidKey } from '../../vault/keys.ts';
 import { inspectLifecycle } from '../bucket-state.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
-import { awaitS3AndTranslateErrors, getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
+import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
 import { listObjects, readObject, toStoredObject } from './read.ts';
 
 /** It is separate from `createS3Vault`, so that the Lambdas that need no versions stay small. */
@@ -42,14 +42,16 @@ async function canListVersions(bucket: S3Bucket): Promise<boolean> {
   return (await listObjects(bucket, '', '', 1).next()).done === true;
 }
 
-async function* listHistories(bucket: S3Bucket, prefix: string, startAfter = '', expected?: number) {
+export async function* listHistories(bucket: S3Bucket, prefix: string, startAfter = '', expected?: number) {
   const request = { ...bucket.at, Prefix: getListPrefix(bucket, prefix) };
   let position: object = { MaxKeys: expected, ...(startAfter !== '' && { KeyMarker: bucket.prefix + startAfter }) };
   // The versions of a page's last key may continue on the next page.
   let unfinished: readonly ObjectVersion[] = [];
   for (;;) {
     const sent = bucket.client.send(new ListObjectVersionsCommand({ ...request, ...position }));
-    const page = await awaitS3AndTranslateErrors(bucket, sent);
+    const page = await sent.catch((error: unknown) => {
+      throw translateS3Error(bucket, error, 's3:ListBucketVersions');
+    });
     const versions = [...unfinished, ...toVersions(bucket, page)].filter(({ key }) => key > startAfter);
     const histories = [...Map.groupBy(versions, ({ key }) => key)].map(toHistory);
     histories.sort((a, b) => (a.key < b.key ? -1 : 1));

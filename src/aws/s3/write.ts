@@ -15,7 +15,7 @@ import {
 } from './multipart.ts';
 
 /** Writes an object once, in one request. Resolves to false if the key is taken. `digest`: SHA-256 of `body`. */
-export function putObjectOnce(
+export async function putObjectOnce(
   bucket: S3Bucket,
   key: string,
   body: Uint8Array,
@@ -23,7 +23,7 @@ export function putObjectOnce(
 ): Promise<boolean> {
   const writeId = randomUUID();
   const request = {
-    ...getNewObjectParams(bucket, key, writeId),
+    ...(await getNewObjectParams(bucket, key, writeId)),
     Body: body,
     IfNoneMatch: '*',
     // S3 verifies the same SHA-256 that the manifest records.

@@ -43,7 +43,7 @@ export function formatRecoveredConfig(
   const { asOf, moved, isMemberCopy = false } = recovered;
   const [signingKey, publicKey] = keys;
   const takeOver = `  ${formatCommand(['init', '--take-over'])}`;
-  // `restore run` ends with a backup, which needs a vault that can be written.
+  // After an attack, the backup that is chosen deserves a look first.
   const verb = asOf ? 'plan' : 'run';
   const formatRestore = (subcommand: string) =>
     `  ${formatCommand(['restore', subcommand, ...(nodes.length > 1 ? ['--node', 'NAME'] : [])], { ...(identity && { identity }), ...(asOf && { publicKey: trusted }) })}`;
@@ -79,7 +79,11 @@ export function formatRecoveredConfig(
           'The config has no `retention`, so that its older backups stay. Add one when you no longer need them.',
         ]
       : []),
-    ...(asOf === undefined ? [] : [`It reads only what was stored before ${asOf}, and does not name the stolen key.`]),
+    ...(asOf === undefined
+      ? []
+      : [
+          `It reads only what was stored before ${asOf}, and does not name the stolen key. To back up again, fill a new vault: see docs/attack.md.`,
+        ]),
     ...(omitted.length === 0
       ? []
       : [`Add these from the copy that you have kept, because they can hold secrets: ${omitted.join(', ')}.`]),

@@ -11,6 +11,7 @@ export interface AwsRule {
     | 'retention'
     | 'history'
     | 'config'
+    | 'locks'
     | 'second vault'
     | 'members'
     | 'replicated node'
@@ -209,6 +210,19 @@ export const ALARMS = {
     means: 'a node with `retention.history` has pruned transactions that no good backup has',
     serve: true,
     aws: { ...eventCountRule, metric: createGaugeMetric('HistoryGaps'), each: 'history', periodSeconds: 3600 },
+  },
+  LOCKS_NOT_RENEWED: {
+    level: 'notify',
+    means: 'the locks of kept backups could not be extended; once they end, these backups can be deleted',
+    serve: true,
+    aws: {
+      metric: { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' },
+      ...eventCountRule,
+      // It is tried every hour, and half of each lock's period is left.
+      periodSeconds: 3600,
+      periods: 2,
+      each: 'locks',
+    },
   },
   CONFIG_NOT_STORED: {
     level: 'notify',
@@ -434,7 +448,7 @@ export const ALARMS = {
   },
   VAULT_BEHIND: {
     level: 'page',
-    means: 'the second vault or a member has newer backups than the vault, which has gone back to an older state',
+    means: 'a vault has lost backups: it was emptied or overwritten, or has gone back to an older state',
     serve: true,
   },
   CHECK_FAILED: {

@@ -6,6 +6,7 @@ import type { Reason } from '../../core/sets/manifest.ts';
 import { toSlot } from '../../core/time/schedule.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
+import { listNodeLogs, rememberNewestBackups } from '../shared/known-backups.ts';
 import { backUpChain, type ChainBackupOutcome } from './chain/backup.ts';
 import {
   backUpSetNode,
@@ -38,7 +39,9 @@ export type NodeBackup = { readonly status: SetBackupStatus } & (
 export async function backUpNode(ctx: Context, request: NodeBackupRequest): Promise<NodeBackup> {
   const backup = await runNodeBackup(ctx, request);
   // A deployment's operators may start a backup without permission to sign or write.
-  if (ctx.config.aws === undefined && backup.status !== 'ALREADY_SEALED') await storeConfigOrWarn(ctx);
+  if (ctx.config.aws !== undefined || backup.status === 'ALREADY_SEALED') return backup;
+  await storeConfigOrWarn(ctx);
+  await rememberNewestBackups(ctx, listNodeLogs([requireNamedOrOnlyNode(ctx.config, request.node)]));
   return backup;
 }
 

@@ -14,6 +14,7 @@ import { listErrorCodes } from '../../io/outages.ts';
 import type { ComponentConfig, SetNode } from '../../protocols/node-schema.ts';
 import { getProtocol, getSetLedger } from '../../protocols/registry.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
+import { LOSS_CHECK } from '../../vault/checks/loss.ts';
 import { MAINTENANCE_CHECK } from '../../vault/checks/maintenance.ts';
 import { VAULT_CHECKS } from '../../vault/checks/node-checks.ts';
 import type { CheckJob } from '../../vault/checks/run.ts';
@@ -38,6 +39,7 @@ import { historyCheck } from './history.ts';
 import { encryptionCheck, publicKeyCopyCheck, signingCheck } from './keys.ts';
 import { ledgerChecks } from './ledgers.ts';
 import type { LiveNodes } from './live-nodes.ts';
+import { locksCheck } from './locks.ts';
 import { machineCheck, stateFolderCheck } from './machine.ts';
 import { MEMBERS_CHECK } from './members.ts';
 import { notificationsCheck } from './notifications.ts';
@@ -109,6 +111,7 @@ export const CHECKS: readonly ListedCheck[] = [
   },
   { ...secondStoreCheck, needs: 'probe', appliesTo: ({ secondVault }) => secondVault !== undefined },
   { ...memberCopiesCheck, needs: 'config', alarm: 'VAULT_BEHIND', appliesTo: hasNode(isChainNode) },
+  locksCheck,
   { ...documentsCheck, needs: 'config', forEach: () => true },
   { ...pinsCheck, needs: 'probe', appliesTo: hasNode(isSetNode) },
   { ...signingCheck, needs: 'config' },
@@ -151,6 +154,7 @@ export const ALL_CHECKS: readonly CheckInfo[] = [
   ...CHECKS,
   ...VAULT_CHECKS,
   KEYS_CHECK,
+  LOSS_CHECK,
   MEMBERS_CHECK,
   MAINTENANCE_CHECK,
 ].filter(createFirstOccurrenceFilter(({ id }) => id));

@@ -11,6 +11,7 @@ import { createDeadMansSwitchPorts, openAlarmBoard, requireSignerOrPage, watchOu
 import { logProgress, logWarning, type ServeContext } from './context.ts';
 import { createMembersJob } from './delivery.ts';
 import type { FailureRecorder } from './failures.ts';
+import { createLockRenewal } from './locks.ts';
 import type { ServedNode } from './node-schedule.ts';
 import { readBackServedNode } from './read-back.ts';
 import { createRestoreTests } from './restore-tests.ts';
@@ -53,6 +54,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
     ctx,
     ...(recordFailure && { recordFailure }),
   });
+  const renewDueLocks = createLockRenewal(ctx);
   const ports: ServePorts = {
     steps,
     alarms,
@@ -63,9 +65,13 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
     ...(recordFailure && { recordFailure }),
     onAttemptEnded: (node) => void queued.delete(node),
     deliver: serveMembers,
-    // The test comes first, because it reads the new backup too.
+    // The test comes before the read-back, because it reads the new backup too.
     gatherEvidence: async (node, signal) =>
-      [await tests.run(node, signal), await readBackServedNode(ctx, node, signal, recordFailure)].includes(true),
+      [
+        await renewDueLocks(signal),
+        await tests.run(node, signal),
+        await readBackServedNode(ctx, node, signal, recordFailure),
+      ].includes(true),
     assess: async () => {
       // A new pod starts before it can know that the old one has ended.
       await page(await restartStoppedNodesOrWarn(ctx, clock, warn));

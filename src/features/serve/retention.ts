@@ -113,9 +113,9 @@ export async function expireBackupsInSecondVault(
   signal: AbortSignal,
   { nodes, isFull = false }: { readonly nodes?: readonly string[] | undefined; readonly isFull?: boolean },
 ): Promise<string[]> {
-  // This machine should not have permission to delete from a second bucket. A lifecycle rule does that.
-  if (location.folder === undefined) return [];
   const { config } = ctx;
+  // Without a retention of its own, this machine should not have permission to delete from a second bucket.
+  if (location.folder === undefined && config.secondVault?.retention === undefined) return [];
   const lines = await sweepUnfinishedFiles(ctx, location);
   for (const { name } of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
     if (nodes?.includes(name) === false) continue;

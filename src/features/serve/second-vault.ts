@@ -71,8 +71,9 @@ async function syncSecondVault(
     total.objects += 1;
     total.bytes += size;
   };
-  // This machine should not have permission to delete from a second bucket.
-  const janitor = location.folder === undefined ? undefined : await openJanitor(location, ctx);
+  // Without a retention of its own, this machine should not have permission to delete from a second bucket.
+  const mayDelete = location.folder !== undefined || ctx.config.secondVault?.retention !== undefined;
+  const janitor = mayDelete ? await openJanitor(location, ctx) : undefined;
   const options = { signal, onObject, janitor };
   const copy = (to: Vault, only: readonly string[] | undefined) =>
     copyMissingVaultObjects(ctx.vault, to, { ...options, ...(only ? { nodes: only } : { recheck: 'documents' }) });

@@ -23,6 +23,7 @@ import { readRunWarnings } from '../backup/chain/run-warnings.ts';
 import { runSetBackupLocally, SlotRunning } from '../backup/run-backup.ts';
 import { storeConfigOrWarn } from '../backup/store-config.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
+import { listNodeLogs, rememberNewestBackups } from '../shared/known-backups.ts';
 import { prepareSetNode } from '../shared/nodes.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { findConfigStateFolders } from '../shared/state.ts';
@@ -72,7 +73,9 @@ export async function createSlotSteps(base: ServeContext, tests: RestoreTests): 
           : backUpWholeChain(ctx, chain, slot, signal);
       const run = await backUpInFreeSlot(due, backUp, () => isSealed(name, due)).catch(ignoreError(SlotRunning));
       if (run === undefined) return { outcome: 'running' };
-      if (run.outcome === 'sealed') await oneAtATime(() => storeConfigOrWarn(ctx));
+      if (run.outcome !== 'sealed') return run;
+      await oneAtATime(() => storeConfigOrWarn(ctx));
+      await rememberNewestBackups(ctx, listNodeLogs([requireNamedOrOnlyNode(ctx.config, name)]));
       return run;
     },
     // Files of a chain never expire. Payloads expire like any set.

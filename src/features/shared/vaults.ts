@@ -37,7 +37,7 @@ export async function openStore(location: VaultLocation, sources: VaultSources):
 /** Opens a vault. Makes no calls, so it does not show if the vault can be reached. */
 export async function openVault(location: VaultLocation, sources: VaultSources): Promise<Vault> {
   const { vault } = await openStore(location, sources);
-  const asOf = getBucketSettings(location)?.asOf;
+  const asOf = getAsOf(location);
   if (asOf !== undefined)
     return viewVaultAsOf(vault, asOf, (message) => sources.report?.({ type: 'warning', message }));
   return location.readOnly === true ? viewVaultReadOnly(vault) : vault;
@@ -61,11 +61,15 @@ export async function openJanitor(location: VaultLocation, sources: VaultSources
   return (await openStore(location, sources)).janitor;
 }
 
+export const getAsOf = (location: VaultLocation): string | undefined => getBucketSettings(location)?.asOf;
+
+export const isReadOnly = (location: VaultLocation): boolean =>
+  location.readOnly === true || getAsOf(location) !== undefined;
+
 /** Throws `VaultReadOnly` if the location has `asOf` or `readOnly`. */
 export function assertNotReadOnly(location: VaultLocation): void {
-  const asOf = getBucketSettings(location)?.asOf;
-  if (asOf !== undefined || location.readOnly === true)
-    throw new VaultReadOnly(formatVaultLocation(location, String).replace(/\/?\?.*/, ''), asOf);
+  if (isReadOnly(location))
+    throw new VaultReadOnly(formatVaultLocation(location, String).replace(/\/?\?.*/, ''), getAsOf(location));
 }
 
 /** For a folder without a vault: rejects with `VaultUnavailable` if it was on a disk that is not mounted now. */
@@ -93,7 +97,10 @@ export async function openVaultAt(ctx: AddressContext, address: string): Promise
     if (!each || !credentials || !isSameVault(await openVault(each, loaded), named)) continue;
     const reads = [...findSecretReferences(credentials)].map(({ secret }) => readSecret(secret, loaded.secrets));
     if ((await Promise.allSettled(reads)).every(({ status }) => status === 'fulfilled'))
-      return openVault(withBucketSettings(location, { credentials }), { ...loaded, report });
+      return openVault(withBucketSettings(location, { credentials, objectLock: each.s3?.objectLock }), {
+        ...loaded,
+        report,
+      });
   }
   return named;
 }
@@ -146,7 +153,7 @@ export function parseVaultLocation(text: string, cwd: string): VaultLocation {
   if (name === undefined || settings === undefined)
     throw new UsageError(`"${text}" is not the address of a vault`, `Give ${ADDRESS_FORMS}.`);
   const location = { [name]: settings } as VaultLocation;
-  const asOf = getBucketSettings(location)?.asOf;
+  const asOf = getAsOf(location);
   if (asOf === undefined) return location;
   const time = parseExactTime(asOf);
   if ('utc' in time) return withBucketSettings(location, { asOf: time.utc });

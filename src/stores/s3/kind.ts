@@ -1,9 +1,23 @@
 import * as z from 'zod';
-import { Secret } from '../../protocols/values.ts';
+import { Seconds, Secret } from '../../protocols/values.ts';
 import { formatBucketAddress, parseBucketSettings } from '../address.ts';
 import { AsOf, type VaultKind } from '../kind.ts';
 
 export const AwsAccount = z.string().regex(/^\d{12}$/, { error: 'write the 12 digits of the account' });
+
+export const Days = Seconds.refine((seconds) => seconds % 86_400 === 0, {
+  error: 'write whole days or weeks',
+}).transform((seconds) => seconds / 86_400);
+
+export const ObjectLockSettings = z
+  .strictObject({
+    mode: z.enum(['governance', 'compliance']).default('governance'),
+    records: Days.default(365).describe('Manifests, receipts, keys, tombstones, restore tests, such as 365 days'),
+    artifacts: Days.default(14).describe('Dumps, identities and references, such as 14 days'),
+    renew: z.boolean().optional().describe('Extends each lock at half of its period, while retention keeps the file'),
+  })
+  .optional()
+  .describe('How long nobody can remove or change files. With compliance, not even the account’s root user can');
 
 export const S3Settings = z.strictObject({
   bucket: z
@@ -30,6 +44,7 @@ export const S3Settings = z.strictObject({
     .strictObject({ accessKeyId: Secret, secretAccessKey: Secret })
     .optional()
     .describe('Default: those that the AWS SDK finds'),
+  objectLock: ObjectLockSettings,
   asOf: AsOf,
 });
 export type S3Settings = z.infer<typeof S3Settings>;

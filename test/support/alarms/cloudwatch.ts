@@ -32,6 +32,7 @@ export const OTHER_STACK_SCOPES: readonly string[] = [
   'drilled node',
   'drills',
   'history',
+  'locks',
 ];
 
 /** Extracts an alarm's kind, such as `RPO_EXCEEDED`: the upper-case part of its name. */

@@ -235,6 +235,23 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     }),
     message: /second/,
     alarm: 'VAULT_BEHIND',
+    follows: ['lost-backups'],
+  },
+  'lost-backups': {
+    cause: afterUsers((site, { node }) => site.forget(() => site.backUpNodes(node))),
+    message: /it has lost users\/2/,
+    alarm: 'VAULT_BEHIND',
+  },
+  locks: {
+    cause: async (site) => {
+      const { endpoint, memory } = await moveToBucket(site);
+      const s3 = `bucket: backups, region: eu-central-1, endpoint: '${endpoint}', objectLock: { renew: true }`;
+      await site.configure({ vault: `{ s3: { ${s3} } }` });
+      memory.allows = ({ query }) => !query.has('versions');
+      await site.cli('serve', '--once');
+    },
+    message: /locks were not renewed/,
+    alarm: 'LOCKS_NOT_RENEWED',
   },
   'second-store': {
     cause: afterUsers(async (site) => {
@@ -257,6 +274,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
     message: /bank-b/,
     alarm: 'VAULT_BEHIND',
+    follows: ['lost-backups'],
   },
   'recovery-time': {
     cause: async (site) => {

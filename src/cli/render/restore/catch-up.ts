@@ -1,5 +1,7 @@
 import { formatCount } from '../../../core/format-count.ts';
+import type { AcceptedLossJson } from '../../../features/restore/apply/accept-loss.ts';
 import type { CatchUpResult } from '../../../features/restore/apply/catch-up.ts';
+import type { Json } from '../../../features/shared/json.ts';
 import type { RenderAdvice } from '../advice.ts';
 
 type Result = Omit<CatchUpResult, 'errors'>;
@@ -48,4 +50,12 @@ function formatConclusion({ dryRun, copies }: Pick<Result, 'dryRun' | 'copies'>)
   if (!has('newer')) return 'No copy that could be read is newer than the vault.';
   if (dryRun) return 'A copy is newer. Nothing was changed: stop `serve`, and run this without --dry-run.';
   return 'The vault has caught up. Run `ledgerhold verify --all`, then `ledgerhold backup`.';
+}
+
+export function formatAcceptedLoss({ vault, dryRun, losses }: Json<typeof AcceptedLossJson>): string[] {
+  if (losses.length === 0) return [`This machine knows of no backup that has left ${vault}. Nothing was changed.`];
+  const verdict = dryRun
+    ? 'This loss would be accepted:'
+    : 'The loss is accepted, and its alarm ends at the next check:';
+  return [verdict, ...losses.map((text) => `  ${text}`)];
 }

@@ -1,3 +1,4 @@
+import type { Recovery } from '../../../core/findings.ts';
 import { type DrillRecord, findDecidingStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
 import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { Lease } from '../../../core/sets/manifest.ts';
@@ -60,6 +61,9 @@ export function buildDrillRows(
   ];
 }
 
+const formatLock = ({ until, mode }: NonNullable<Recovery['lock']>): string =>
+  until === undefined ? 'not locked' : `locked until ${until.replace(/\.\d+/, '')} (${mode})`;
+
 const PAUSED = 'backups are paused';
 
 /** A node's one line: `validator-1  restorable: yes, from validator-1/7; 3 h would be lost; restore tested 2 days ago`. */
@@ -74,6 +78,7 @@ export function formatSummary(
     `restorable: ${recovery === undefined ? 'unknown' : formatRecovery(recovery)}${formatOverdueSuffix(status)}`,
     ...(recovery?.restoreTested === undefined ? [] : [recovery.restoreTested.text]),
     ...[recovery?.read, recovery?.copied].flatMap((each) => (each?.isImpossible === true ? each.text : [])),
+    ...(recovery?.lock === undefined ? [] : [`files ${formatLock(recovery.lock)}`]),
     ...(isPaused ? [PAUSED] : next),
     ...(enabled ? [] : ['scheduled backups are off']),
     ...(catchUpUntil === undefined || recovery?.restorable === 'no'
@@ -90,6 +95,7 @@ export const buildRecoveryRows = (
 ): StatusRow[] => [
   ['restorable', recovery && formatRecovery(recovery)],
   ['last tested', recovery && formatConfirmations(recovery)],
+  ['its files', recovery?.lock && formatLock(recovery.lock)],
   ['second copy', recovery?.copied?.text],
   ['next run', isPaused ? PAUSED : recovery && formatNextRun(recovery, now)],
 ];

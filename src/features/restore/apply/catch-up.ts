@@ -20,6 +20,7 @@ import type { Context } from '../../shared/context.ts';
 import { describeError } from '../../shared/describe-error.ts';
 import { ErrorJson } from '../../shared/error-json.ts';
 import type { Json } from '../../shared/json.ts';
+import { listNodeLogs, rememberNewestBackups } from '../../shared/known-backups.ts';
 import { runAsTransfer } from '../../shared/outages.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -78,7 +79,7 @@ async function takeCopies(ctx: Context, request: CatchUpRequest): Promise<CatchU
   if (outcomes.length === 0)
     throw new UsageError(
       `${vault.url} has no copy to catch up from`,
-      'Name a second vault or a member’s copy with --from.',
+      'Name a second vault or a member’s copy with --from. If none is left, add --accept-loss instead.',
     );
   // A later copy may have brought what a damaged one could not.
   for (const [index, { copy, error }] of outcomes.entries()) {
@@ -88,6 +89,9 @@ async function takeCopies(ctx: Context, request: CatchUpRequest): Promise<CatchU
   const trust = await resolveTrustedKeys(vault, job.publicKeys);
   const ownBackups = dryRun ? [] : await carryOverForks({ vault, trust, clock, signal, signer: await openSigner(ctx) });
   if (!dryRun && config.secondVault !== undefined) await moveSecondVaultOffOldBranch(job, vault, outcomes);
+  const filled = outcomes.flatMap(({ result }) => result.logs.map(({ node }) => node));
+  const nodes = listNodeLogs(config.nodes).filter(({ name }) => filled.includes(name));
+  if (!dryRun) await rememberNewestBackups(ctx, nodes, { isCaughtUp: true });
   const errors = outcomes.flatMap(({ error }) => error ?? []);
   return { vault: vault.url, dryRun, copies: outcomes.map(({ result }) => result), ownBackups, errors };
 }

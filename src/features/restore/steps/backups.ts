@@ -9,7 +9,7 @@ import { byHand } from '../../../core/restore/steps.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../shared/context.ts';
-import { openWritableVault } from '../../shared/vaults.ts';
+import { getAsOf, openWritableVault } from '../../shared/vaults.ts';
 import type { KindSteps } from '../contracts/kind.ts';
 import type { RunnablePlan, Step, StepSource } from '../contracts/recovery.ts';
 import { findLedgerholdSystemdUnit } from '../deployment/query-deployment.ts';
@@ -29,7 +29,9 @@ export async function buildBackupSteps(
   nodes: readonly NodeName[],
   beforeBackup?: KindSteps['beforeBackup'],
 ): Promise<{ readonly pause: Step; readonly resume: readonly Step[] }> {
-  const schedule = await describeSchedule(findConfiguredContext(ctx), nodes);
+  const configured = findConfiguredContext(ctx);
+  const schedule = await describeSchedule(configured, nodes);
+  const canBackUp = configured === undefined || getAsOf(configured.config.vault) === undefined;
   return {
     pause: {
       id: PAUSE_STEP,
@@ -48,7 +50,7 @@ export async function buildBackupSteps(
         action: (run) => resumeBackups(run.ctx, plan, nodes),
       },
       // Nodes start after what they read from, and must be backed up before it.
-      ...nodes.toReversed().map(
+      ...(canBackUp ? nodes.toReversed() : []).map(
         (node): Step => ({
           id: `backup-${node}`,
           title: `Back up ${node}`,
@@ -77,6 +79,10 @@ export async function pauseBackups(ctx: Context, plan: RunnablePlan, nodes: read
 }
 
 async function resumeBackups(ctx: Context, plan: RunnablePlan, nodes: readonly NodeName[]): Promise<void> {
+  if (getAsOf(ctx.config.vault) !== undefined) {
+    const message = 'there are no backups until the config has a new vault, without `asOf`: see docs/attack.md';
+    return ctx.report({ type: 'warning', message });
+  }
   const vault = await openWritableVault(ctx.config.vault, ctx);
   for (const node of nodes) {
     const { unfinished } = await buildBackupGuardFromRestoreLog(vault, node);

@@ -8,6 +8,7 @@ import { isMemberDisabled } from '../../members/disabled.ts';
 import type { Context } from '../../shared/context.ts';
 import { type ChainStatus, readChainStatus } from './chain-status.ts';
 import { createCachedExternalStateReader } from './external-state.ts';
+import { addLocks } from './locks.ts';
 import { type NodeStatus, readNodeStatuses } from './node-status.ts';
 
 export interface NetworkStatus {
@@ -41,7 +42,7 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
     const vault = await ctx.openVault();
     const now = ctx.clock.now();
     const reads = createVaultReads(vault, now);
-    const assessment = await assess(reads);
+    const assessment = await addLocks(ctx, await assess(reads));
     const nodes = await readNodeStatuses(ctx, assessment, reads, readExternalState);
     const chains = await Promise.all(
       config.nodes.filter(isChainNode).map((node) => readChainStatus(ctx, node, assessment, reads)),

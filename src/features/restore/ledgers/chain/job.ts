@@ -13,6 +13,7 @@ import { readOwnNode } from '../../../backup/chain/own-node.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
+import { isReadOnly } from '../../../shared/vaults.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
 import type { StepSource } from '../../contracts/recovery.ts';
 import { resolveDeployment } from '../../deployment/open.ts';
@@ -110,7 +111,7 @@ export function findOwnNode(
     others: nodes.filter((node) => node !== own),
     control,
     hasFiles: listOwnFiles(config).length > 0,
-    isReadOnly: loaded.config.vault.readOnly === true,
+    isReadOnly: isReadOnly(loaded.config.vault),
   };
 }
 

@@ -1,0 +1,78 @@
+import { Duration, Stack } from 'aws-cdk-lib';
+import type { Role } from 'aws-cdk-lib/aws-iam';
+import { Construct } from 'constructs';
+import { renewLocks } from '../lambdas/renew-locks/contract.ts';
+import type { NetworkName } from '../src/core/names.ts';
+import type { LockPolicy } from '../src/core/object-lock.ts';
+import { buildViaServicePattern } from '../src/core/partitions.ts';
+import { Alarms } from './alarms/alarms.ts';
+import type { AlarmTopics } from './alarms/topics.ts';
+import type { OwnVault } from './copies/own-vault.ts';
+import { addRolePermission } from './grants.ts';
+import { scheduleHourlyCall } from './schedule-starts.ts';
+import { StepLambda } from './step-lambda.ts';
+
+export interface RenewLocksProps extends OwnVault {
+  readonly network: NetworkName;
+  readonly lock: LockPolicy;
+  readonly topics: AlarmTopics;
+  /** Name segments that distinguish the second vault's alarm. */
+  readonly part?: readonly string[];
+}
+
+/** Extends the locks of what a vault of this stack's account still keeps, and notifies if that fails. */
+export class RenewLocks extends Construct {
+  constructor(scope: Construct, props: RenewLocksProps) {
+    super(scope, 'RenewLocks');
+    const { network, bucket, prefix, lock, topics, part = [] } = props;
+    const { lambda } = new StepLambda(this, 'Renew', {
+      step: renewLocks,
+      timeout: Duration.minutes(15),
+      // One full CPU signs about 300 requests a second, which is 250,000 files in one call.
+      memoryMiB: 1769,
+      environment: {
+        VAULT_BUCKET: bucket.bucketName,
+        VAULT_PREFIX: prefix,
+        VAULT_ACCOUNT: Stack.of(this).account,
+        VAULT_LOCK: JSON.stringify(lock),
+      },
+      grant: (role) => allowRenewals(role, props),
+    });
+    scheduleHourlyCall(this, 'lambda:InvokeFunction', lambda.functionArn, {
+      description: `Ledgerhold: renews the locks of ${network}`,
+      because: 'The schedule starts the renewal of locks.',
+    });
+    new Alarms(this, 'Alarms', { network, topics, nodes: [], renewLocks: lambda, part });
+  }
+}
+
+function allowRenewals(role: Role, { bucket, key, prefix, lock }: RenewLocksProps): void {
+  const objects = bucket.arnForObjects(`${prefix}*`);
+  addRolePermission(role, {
+    because: 'It lists the versions in the vault, and reads a lock that it could not extend. It cannot read files.',
+    actions: ['s3:ListBucket', 's3:ListBucketVersions', 's3:GetObjectRetention'],
+    resources: [bucket.bucketArn, objects],
+  });
+  addRolePermission(role, {
+    because: 'It extends locks, by at most the configured period. It cannot remove or shorten a lock.',
+    actions: ['s3:PutObjectRetention'],
+    resources: [objects],
+    conditions: {
+      NumericLessThanEquals: {
+        // One more day, in case S3 rounds up.
+        's3:object-lock-remaining-retention-days': Math.max(lock.recordDays, lock.artifactDays) + 1,
+      },
+    },
+  });
+  addRolePermission(role, {
+    because: 'It notes when it has renewed the locks.',
+    actions: ['s3:PutObject'],
+    resources: [bucket.arnForObjects(`${prefix}renewals/*`)],
+  });
+  addRolePermission(role, {
+    because: 'S3 encrypts that note with the bucket’s key, with the rights of the caller.',
+    actions: ['kms:GenerateDataKey'],
+    resources: [key.keyArn],
+    conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('s3', Stack.of(role).region) } },
+  });
+}

@@ -1,0 +1,135 @@
+import {
+  GetObjectLockConfigurationCommand,
+  type GetObjectLockConfigurationCommandOutput,
+  PutObjectRetentionCommand,
+} from '@aws-sdk/client-s3';
+import { ignoreError } from '../../core/errors.ts';
+import { formatCount } from '../../core/format-count.ts';
+import { getLockDays, isRenewalDue, type LockPolicy, type RenewLocks } from '../../core/object-lock.ts';
+import { type KeyHistory, type ObjectVersion, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { createObjectLockResolver } from '../object-lock.ts';
+import { createS3BucketContext, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
+import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
+import { listHistories, readLock } from './versions.ts';
+
+/** A monotonic clock may stand still while the machine sleeps. */
+const STORE_CLOCK_MAX_AGE_MS = 600_000;
+
+/**
+ * Creates a clock that follows the bucket's server, because nobody can shorten a lock that was dated by a wrong clock.
+ * The same request shows whether the bucket has Object Lock: if not, the clock rejects with `VaultUnfit`.
+ */
+export function createLockClock(options: S3VaultOptions, endpoint: string | undefined): () => Promise<Date> {
+  const bucket = createS3BucketContext(options);
+  let offset: Promise<number> | undefined;
+  let askedAt = 0;
+  return async () => {
+    if (offset === undefined || performance.now() - askedAt > STORE_CLOCK_MAX_AGE_MS) {
+      askedAt = performance.now();
+      offset = readTimeOfLockingBucket(bucket, endpoint).then((time) => time - performance.now());
+      offset.catch(() => (offset = undefined));
+    }
+    return new Date((await offset) + performance.now());
+  };
+}
+
+async function readTimeOfLockingBucket(bucket: S3Bucket, endpoint: string | undefined): Promise<number> {
+  const command = new GetObjectLockConfigurationCommand(bucket.at);
+  let date: string | undefined;
+  command.middlewareStack.add(
+    (next) => async (args) => {
+      const result = await next(args);
+      ({ date } = (result.response as { headers: Record<string, string | undefined> }).headers);
+      return result;
+    },
+    // Runs before an error's response is thrown.
+    { step: 'deserialize', priority: 'low' },
+  );
+  const hasLocks = await bucket.client.send(command).then(
+    (answer: GetObjectLockConfigurationCommandOutput) =>
+      answer.ObjectLockConfiguration?.ObjectLockEnabled === 'Enabled',
+    (error: unknown) => {
+      if (hasErrorName(error, 'ObjectLockConfigurationNotFoundError') || getHttpStatus(error) === 501) return false;
+      // If the setting may not be read, the server itself refuses a lock that it cannot keep.
+      if (hasErrorName(error, 'AccessDenied')) return true;
+      throw translateS3Error(bucket, error);
+    },
+  );
+  if (!hasLocks) {
+    const at = `--bucket ${bucket.bucket}${endpoint === undefined ? '' : ` --endpoint-url ${endpoint}`}`;
+    throw new VaultUnfit(
+      `the bucket of ${bucket.url} has no Object Lock, but its \`objectLock\` in the config needs it`,
+      `Run \`aws s3api put-bucket-versioning ${at} --versioning-configuration Status=Enabled\`, then \`aws s3api put-object-lock-configuration ${at} --object-lock-configuration ObjectLockEnabled=Enabled\`. Some servers allow it only for a new bucket: \`aws s3api create-bucket ${at} --object-lock-enabled-for-bucket\`.`,
+    );
+  }
+  const time = Date.parse(date ?? '');
+  if (!Number.isNaN(time)) return time;
+  throw new VaultUnfit(
+    `the server of ${bucket.url} does not say its time, from which a lock is counted`,
+    'Let the server, or the proxy before it, send the header Date.',
+  );
+}
+
+/** Renewals run beside backups, and leave them most of the connections. */
+const RENEWAL_CONCURRENCY = 16;
+const BATCH_SIZE = 500;
+const CLOCK_ERROR_MS = 60_000;
+
+/** One request for each lock that is due, and a second one only if the store refuses it. */
+export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, now: () => Promise<Date>): RenewLocks {
+  const bucket = createS3BucketContext(options);
+  const lockFor = createObjectLockResolver(policy, now);
+  const extend = async ({ key, id }: ObjectVersion): Promise<boolean> => {
+    const lock = await lockFor(key);
+    if (lock === undefined) return false;
+    const Retention = { Mode: lock.mode, RetainUntilDate: lock.retainUntil };
+    try {
+      const request = { ...getObjectParams(bucket, key), VersionId: id, Retention };
+      await bucket.client.send(new PutObjectRetentionCommand(request));
+      return true;
+    } catch (error) {
+      if (hasErrorName(error, 'NoSuchKey', 'NoSuchVersion')) return false;
+      // A store refuses to shorten a lock.
+      const stored = await readLock(bucket, key, id).catch(ignoreError(VaultUnavailable));
+      if (typeof stored === 'object' && stored.until.getTime() >= lock.retainUntil.getTime() - CLOCK_ERROR_MS)
+        return false;
+      throw translateS3Error(bucket, error, 's3:PutObjectRetention, s3:GetObjectRetention');
+    }
+  };
+  return async ({ last, signal }) => {
+    const at = await now();
+    const failures: VaultUnavailable[] = [];
+    let renewed = 0;
+    const renew = async (version: ObjectVersion) => {
+      signal?.throwIfAborted();
+      try {
+        if (await extend(version)) renewed += 1;
+      } catch (error) {
+        if (!(error instanceof VaultUnavailable)) throw error;
+        failures.push(error);
+      }
+    };
+    const due: ObjectVersion[] = [];
+    for await (const history of listHistories(bucket, '')) {
+      signal?.throwIfAborted();
+      const version = findKeptVersion(history);
+      const days = getLockDays(history.key, policy);
+      if (version !== undefined && days !== undefined && isRenewalDue(version, days, last, at)) due.push(version);
+      if (due.length === BATCH_SIZE) await mapConcurrent(due.splice(0), renew, RENEWAL_CONCURRENCY);
+      // One file must not hold up the others, but a store that refuses all is not asked for each.
+      if (failures.length >= BATCH_SIZE) break;
+    }
+    await mapConcurrent(due, renew, RENEWAL_CONCURRENCY);
+    const [cause] = failures;
+    if (cause === undefined) return { at, renewed };
+    const message = `the locks of ${formatCount(failures.length, 'file')} were not extended: ${cause.message}`;
+    throw new VaultUnavailable(message, cause.remedy, { cause });
+  };
+}
+
+/** The version that was written under the free key, and not what has overwritten it. Undefined if the key was deleted. */
+function findKeptVersion({ versions }: KeyHistory): ObjectVersion | undefined {
+  const marker = versions.findIndex(({ isDeleteMarker }) => isDeleteMarker);
+  return (marker < 0 ? versions : versions.slice(0, marker)).at(-1);
+}

@@ -1,0 +1,16 @@
+import { ignoreError, LedgerholdError } from '../core/errors.ts';
+import type { VaultAccess } from '../features/shared/context.ts';
+import type { CliContext } from './command.ts';
+import { loadVaultContext } from './context.ts';
+
+/** Warns if the command's bucket has versions of backups that were deleted or overwritten. */
+export async function warnOfHiddenBackups(cli: CliContext, access: VaultAccess): Promise<void> {
+  const explain = async () => {
+    const ctx = await loadVaultContext({ ...cli, warn: () => {} }, access);
+    if ((await ctx.openVault()).versions === undefined) return undefined;
+    return (await import('../features/shared/losses.ts')).explainMissingBackups(ctx);
+  };
+  // The command has reported a wrong config or address itself.
+  const text = await explain().catch(ignoreError(LedgerholdError));
+  if (text !== undefined) cli.warn(cli.renderAdvice(text));
+}

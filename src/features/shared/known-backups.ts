@@ -1,0 +1,59 @@
+import type { AnyNode } from '../../config/nodes.ts';
+import { isChainNode } from '../../config/order.ts';
+import { getChainCompanionNode } from '../../config/payloads.ts';
+import { ignoreError, ignoreViolation, LedgerholdError } from '../../core/errors.ts';
+import { getVaultId, type Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { HISTORY } from '../../vault/chain/history.ts';
+import type { NodeLog } from '../../vault/hidden-backups.ts';
+import { findLosses, type KnownBackup } from '../../vault/losses.ts';
+import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
+import type { LoadedConfig } from './config.ts';
+import type { Context } from './context.ts';
+import { createStateStore } from './state.ts';
+
+/** A node's newest backup by `getVaultId`, so that a new address is no loss. */
+const openStore = (ctx: LoadedConfig, node: string) =>
+  createStateStore<Readonly<Record<string, KnownBackup>>>(ctx, `newest-${node}.json`);
+
+/** The state folder may be another user's, or a crash may have cut the file. */
+const readStore = (ctx: LoadedConfig, node: string) =>
+  openStore(ctx, node)
+    .read()
+    .catch(() => undefined);
+
+/** The logs of manifests that these nodes write. */
+export const listNodeLogs = (nodes: readonly AnyNode[]): NodeLog[] =>
+  nodes
+    .flatMap((node) => [node, getChainCompanionNode(node) ?? []].flat())
+    .map((node) => ({ name: node.name, kind: isChainNode(node) ? 'chain' : 'sets' }));
+
+/** The newest backups that this machine has stored in the vault. */
+export async function readKnownBackups(ctx: LoadedConfig, vault: Vault, nodes: readonly NodeLog[]) {
+  const stored = await mapConcurrent(nodes, ({ name }) => readStore(ctx, name));
+  return stored.flatMap((byVault) => byVault?.[getVaultId(vault)] ?? []);
+}
+
+/**
+ * Notes the nodes' newest backups in the state folder. A backup that the vault has lost stays noted, so that a new one
+ * does not end the alarm, unless the vault `isCaughtUp`. A failure leaves the earlier note.
+ */
+export async function rememberNewestBackups(
+  ctx: Context,
+  nodes: readonly NodeLog[],
+  { isCaughtUp = false } = {},
+): Promise<void> {
+  const vault = await ctx.openVault();
+  const readTrust = async () => resolveTrustedKeys(vault, await ctx.readTrustedKeys());
+  const remember = async ({ name, kind }: NodeLog) => {
+    const known = isCaughtUp ? [] : await readKnownBackups(ctx, vault, [{ name, kind }]);
+    if ((await findLosses({ vault, readTrust, known, nodes: [] })).known.length > 0) return;
+    const reading = kind === 'chain' ? readHeadManifest(vault, HISTORY, name) : readHeadManifest(vault, SETS, name);
+    const head = await reading.catch(ignoreViolation);
+    if (head === undefined) return;
+    const newest = { name, kind, seq: head.value.seq, sha256: head.sha256 };
+    await openStore(ctx, name).write({ ...(await readStore(ctx, name)), [getVaultId(vault)]: newest });
+  };
+  await mapConcurrent(nodes, (node) => remember(node).catch(ignoreError(LedgerholdError)));
+}

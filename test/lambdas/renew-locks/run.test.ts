@@ -1,0 +1,37 @@
+import { expect, test } from '@jest/globals';
+import { run } from '../../../lambdas/renew-locks/run.ts';
+import { DEFAULT_LOCK, type LockPolicy, type RenewLocks } from '../../../src/core/object-lock.ts';
+import { isVaultKey } from '../../../src/vault/uncited.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+
+const at = (hour: number) => new Date(Date.UTC(2026, 10, 1, hour));
+
+test('locks are renewed daily since the last complete renewal, and all of them after a change of the policy', async () => {
+  const vault = new MemoryVault();
+  const calls: [number, Date | undefined][] = [];
+  const call = (
+    hour: number,
+    { policy = DEFAULT_LOCK, fails = false }: { policy?: LockPolicy; fails?: boolean } = {},
+  ) => {
+    const renew: RenewLocks = async ({ last }) => {
+      calls.push([hour, last]);
+      if (fails) throw new Error('refused');
+      return { at: at(hour), renewed: 1 };
+    };
+    return run({}, { vault, policy, renew, clock: { now: () => at(hour) } });
+  };
+  // A marker from the future does not count.
+  await call(1000);
+  await call(0);
+  await call(23);
+  await expect(call(24, { fails: true })).rejects.toThrow('refused');
+  await call(25);
+  await call(26, { policy: { ...DEFAULT_LOCK, artifactDays: 30 } });
+  expect(calls.slice(1)).toEqual([
+    [0, undefined],
+    [24, at(0)],
+    [25, at(0)],
+    [26, undefined],
+  ]);
+  expect([...vault.objects.keys()].every(isVaultKey)).toBe(true);
+});

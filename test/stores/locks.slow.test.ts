@@ -1,0 +1,139 @@
+import { randomBytes } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DeleteObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
+import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { createS3BucketContext } from '../../src/aws/s3/bucket.ts';
+import { readLock } from '../../src/aws/s3/versions.ts';
+import type { LockSettings } from '../../src/core/object-lock.ts';
+import type { StoredLock } from '../../src/core/vault.ts';
+import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
+import type { S3Settings } from '../../src/stores/s3/kind.ts';
+import { openStore } from '../../src/stores/s3/open.ts';
+import { viewVaultAsOf } from '../../src/vault/as-of.ts';
+import { listKeys } from '../../src/vault/listing.ts';
+import { openFakeSite } from '../support/checks/site.ts';
+import { type LockingServer, startLockingServer } from '../support/emulators/locked-bucket.ts';
+import { isInstalled } from '../support/emulators/stores.ts';
+
+const DAY_MS = 86_400_000;
+const DUMP = 'sets/bank/runs/2026-11-01T00:00:00Z/1/participant.dump';
+const BODY = Buffer.from('a backup');
+
+(isInstalled('MinIO') ? describe : describe.skip)('Object Lock on MinIO', () => {
+  let server: LockingServer;
+  beforeAll(async () => {
+    server = await startLockingServer();
+  });
+  afterAll(() => server.stop());
+  afterEach(() => void jest.useRealTimers());
+
+  const open = (bucket: S3Settings, lock?: Partial<LockSettings>) =>
+    openStore(
+      { ...bucket, ...(lock && { objectLock: { mode: 'compliance', records: 30, artifacts: 2, ...lock } }) },
+      { path: String, readSecret: async ({ file = '' }) => (await readFile(file, 'utf8')).trim() },
+    );
+  const toDays = (lock: StoredLock | 'none' | undefined) =>
+    typeof lock === 'object' ? Math.ceil((lock.until.getTime() - Date.now()) / DAY_MS) : lock;
+  const readDays = async (bucket: S3Settings, key: string, id?: string) =>
+    toDays(await readLock(createS3BucketContext({ client: server.client, bucket: bucket.bucket }), key, id));
+
+  test('a bucket without Object Lock is refused before the first write, with the command that enables it', async () => {
+    const { vault, probe } = open(await server.createBucket('plain', false), {});
+    const refusal = {
+      name: 'VaultUnfit',
+      remedy: expect.stringContaining('put-object-lock-configuration --bucket plain'),
+    };
+    await expect(probe(false)).rejects.toMatchObject(refusal);
+    await expect(vault.putOnce('leases/bank/a/00000001.json', BODY)).rejects.toMatchObject(refusal);
+    expect(await listKeys(vault, '')).toEqual([]);
+  });
+
+  test('no lock is longer than configured, although this machine’s clock is years ahead', async () => {
+    const bucket = await server.createBucket('clock');
+    const keys = [DUMP, 'configs/a.json', 'holds/bank/00000001.json', 'leases/bank/a/00000001.json'];
+    const doNotFake = [
+      'hrtime',
+      'nextTick',
+      'performance',
+      'queueMicrotask',
+      'setImmediate',
+      'clearImmediate',
+      'setInterval',
+      'clearInterval',
+      'setTimeout',
+      'clearTimeout',
+    ] as const;
+    jest.useFakeTimers({ now: Date.now() + 5 * 365 * DAY_MS, doNotFake: [...doNotFake] });
+    const { vault, renewLocks } = open(bucket, { renew: true });
+    await vault.writeOnce(DUMP, Readable.from([randomBytes(17 * 2 ** 20)]));
+    for (const key of keys.slice(1)) await vault.putOnce(key, BODY);
+    await renewLocks?.({ last: undefined });
+    jest.useRealTimers();
+    expect(await mapConcurrent(keys, (key) => readDays(bucket, key))).toEqual([2, 30, 30, 'none']);
+  });
+
+  test('a renewal extends the kept version of each file, and leaves longer locks and deleted files alone', async () => {
+    const bucket = await server.createBucket('renewed');
+    const { vault, janitor } = open(bucket, {});
+    for (const key of [DUMP, `${DUMP}.expired`, `${DUMP}.overwritten`]) await vault.putOnce(key, BODY);
+    await open(bucket).vault.putOnce(`${DUMP}.unlocked`, BODY);
+    await open(bucket, { artifacts: 9 }).vault.putOnce(`${DUMP}.longer`, BODY);
+    await janitor.remove(`${DUMP}.expired`);
+    await server.client.send(new PutObjectCommand({ Bucket: 'renewed', Key: `${DUMP}.overwritten`, Body: 'pay us' }));
+
+    const { renewLocks } = open(bucket, { artifacts: 5, renew: true });
+    const first = await renewLocks?.({ last: undefined });
+    expect([first?.renewed, (await renewLocks?.({ last: first?.at }))?.renewed]).toEqual([3, 0]);
+    const locks: Record<string, unknown> = {};
+    for await (const { key, versions } of vault.versions?.list('') ?? []) {
+      const files = versions.filter(({ isDeleteMarker }) => !isDeleteMarker);
+      locks[key.slice(DUMP.length)] = await mapConcurrent(files, ({ id }) => readDays(bucket, key, id));
+    }
+    expect(locks).toEqual({ '': [5], '.expired': [2], '.longer': [9], '.overwritten': ['none', 5], '.unlocked': [5] });
+    await expect(
+      open(bucket, { mode: 'governance', artifacts: 7, renew: true }).renewLocks?.({ last: undefined }),
+    ).rejects.toThrow('the locks of 3 files were not extended');
+  });
+
+  test('versions are read across the pages of a listing', async () => {
+    const { vault } = open(await server.createBucket('pages'));
+    const keys = ['a.json', 'a/1', 'a/2', 'a0', 'b'];
+    for (const key of keys) await vault.putOnce(key, BODY);
+    await sleep(5);
+    const asOf = new Date().toISOString();
+    for (const Key of keys) {
+      await server.client.send(new PutObjectCommand({ Bucket: 'pages', Key, Body: 'pay us' }));
+      await server.client.send(new DeleteObjectCommand({ Bucket: 'pages', Key }));
+    }
+    for (const size of [1, 2, 4]) {
+      const histories = await Array.fromAsync(vault.versions?.list('', 'a.json', size) ?? []);
+      expect(histories.map(({ key, versions }) => [key, versions.length])).toEqual(
+        keys.slice(1).map((key) => [key, 3]),
+      );
+    }
+    const view = viewVaultAsOf(vault, asOf);
+    expect(await listKeys(view, '')).toEqual(keys);
+    expect(Buffer.concat(await Array.fromAsync(view.read('b', { start: 2, end: 5 }))).toString()).toBe('back');
+  });
+
+  test('a second bucket drops backups only by a retention of its own', async () => {
+    await using site = await openFakeSite();
+    const { node } = await site.backUpUsers();
+    const s3 = await server.createBucket('second');
+    const countDumps = async () =>
+      (await listKeys(open(s3).vault, 'sets/users/runs/')).filter((key) => !key.includes('/receipts/')).length;
+    const serveNextSlot = async () => {
+      site.shiftClock(4 * 3_600_000);
+      await site.run('serve', '--once');
+    };
+    await site.configure({ nodes: `[${node}]`, retention: '{ keepLast: 1 }', secondVault: JSON.stringify({ s3 }) });
+    for (let n = 0; n < 4; n += 1) await serveNextSlot();
+    const all = await countDumps();
+    await site.configure({ secondVault: JSON.stringify({ s3, retention: { keepLast: 2 } }) });
+    await serveNextSlot();
+    expect([all >= 4, await countDumps()]).toEqual([true, 2]);
+    await site.run('status', '--check');
+  });
+});
