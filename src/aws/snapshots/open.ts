@@ -12,6 +12,7 @@ import type { RdsSourceFacts } from './describe.ts';
 import { fetchRestoreNeeds } from './groups.ts';
 import { readSnapshotInventory } from './inventory.ts';
 import { createRestoreWindowReader } from './logs.ts';
+import { fetchAccountQuotas } from './quotas.ts';
 import { createSnapshotRestorer } from './restores.ts';
 import { type OnSnapshotProgress, type ServerOrder, takeRdsSnapshots } from './servers.ts';
 import { type RdsSource, requireUsableSource } from './source.ts';
@@ -23,6 +24,9 @@ export const openSnapshotRestorer = (region?: string): SnapshotCopies =>
 /** Fetches a database's point-in-time restore window, with the SDK's default credentials and, if needed, Region. */
 export const fetchRdsRestoreWindow: ReadLogWindow = (source) =>
   createRestoreWindowReader(createRdsClient(source.region))(source);
+
+/** Rejects with `SnapshotsUnavailable`. */
+export const fetchRdsQuotas = (region: string) => fetchAccountQuotas(createRdsClient(region));
 
 /** Loads the large EC2 client only if a security group is not in use. */
 export const openRestoreNeeds = fetchRestoreNeeds.bind(undefined, async (region, id) =>

@@ -11,7 +11,7 @@ export async function fetchSnapshotQuotas(client: RDSClient): Promise<SnapshotQu
 export const fetchHighestSnapshotQuotaPercent = async (client: RDSClient): Promise<number> =>
   getHighestQuotaPercent(await fetchSnapshotQuotas(client));
 
-async function fetchAccountQuotas(client: RDSClient): Promise<readonly AccountQuota[]> {
+export async function fetchAccountQuotas(client: RDSClient): Promise<readonly AccountQuota[]> {
   try {
     return (await client.send(new DescribeAccountAttributesCommand({}))).AccountQuotas ?? [];
   } catch (cause) {

@@ -102,6 +102,9 @@ export const snapshotCalls: Handlers = {
       AccountQuotas: [
         buildQuota('ManualSnapshots', state.snapshots.size),
         buildQuota('ManualClusterSnapshots', state.clusterSnapshots.size),
+        ...(state.instanceQuota === undefined
+          ? []
+          : [{ AccountQuotaName: 'DBInstances', Used: state.instances.size, Max: state.instanceQuota }]),
       ],
     };
   },

@@ -29,6 +29,8 @@ export interface RdsState {
   readonly clusterSnapshots: Map<string, ClusterSnapshot>;
   /** Maximum number of manual snapshots, counted separately for instances and clusters. */
   quota: number;
+  /** Default: RDS does not tell. */
+  instanceQuota?: number;
   /** Those that exist although no instance names them. */
   readonly subnetGroups: Set<string>;
   /** By name: the instance to which each RDS Proxy leads. */

@@ -73,6 +73,20 @@ test('a key of another account that the role may not use is refused before the s
   expect(stack.listCalls('RestoreDBInstanceFromDBSnapshot')).toEqual([]);
 });
 
+test('a cluster whose instances exceed the account’s quota is refused before the stop', async () => {
+  await using stack = await startStack({ isCluster: true });
+  stack.rds.state.instanceQuota = 3;
+  expect(await stack.run('--set', '1')).toMatchObject({
+    error: {
+      name: 'ConditionFailed',
+      message: expect.stringContaining('2 of 3 DBInstances are used, and the recovery needs 2 more'),
+    },
+  });
+  expect(stack.listCalls('RestoreDBClusterFromSnapshot')).toEqual([]);
+  stack.rds.state.instanceQuota = 4;
+  expect(await stack.run('--set', '1')).toMatchObject(RECOVERED);
+});
+
 describeWithPostgres('a node behind an RDS Proxy', () => {
   test('idle connections do not hold up the recovery, a writing one does, and the proxy must leave the old instance', async () => {
     const demo = await startPostgresDemoNetwork();

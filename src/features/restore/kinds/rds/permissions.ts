@@ -6,6 +6,7 @@ import { DONE } from '../../../../core/restore/steps.ts';
 import type { SnapshotKind } from '../../../../core/snapshots/snapshots.ts';
 import { type Inspection, PERMISSIONS_CHECK, type RunState } from '../../contracts/recovery.ts';
 import { ConditionFailed } from '../../shared/run-errors.ts';
+import { assertWithinQuotas } from './quotas.ts';
 
 /** `line` names what could not be checked. */
 export const toPartialInspection = (line: string, ...checks: Inspection['checks']): Inspection => ({
@@ -17,12 +18,13 @@ export const toPartialInspection = (line: string, ...checks: Inspection['checks'
 const toUnchecked = (why: string): Inspection =>
   toPartialInspection(`Permissions: not checked, so a missing one would show only after the node has stopped (${why})`);
 
-/** RDS has no dry run, so this asks IAM's policy simulator. Rejects with `ConditionFailed` if it denies a call. */
+/** RDS has no dry run, so this asks IAM's policy simulator. Rejects with `ConditionFailed` if it denies a call, or if a quota or a key would. */
 export async function inspectPermissions({ ctx, done }: RunState, plans: readonly RestorePlan[]): Promise<Inspection> {
   const region = ctx.config.aws?.region;
   if (region === undefined) return toUnchecked('the config has no `aws.region`');
   if (done?.includes(PERMISSIONS_CHECK) === true) return toUnchecked('you have confirmed them');
   const targets = new Set(plans.flatMap(listRdsTargets).map(([, target]) => target));
+  await assertWithinQuotas(region, targets);
   await assertForeignKeysGranted(targets);
   const { simulatePermissions } = await import('../../../../aws/permissions.ts');
   const result = await simulatePermissions(region, [...targets].flatMap(listPermissions));
