@@ -49,10 +49,14 @@ export function computeCopyBudgets(config: Config): SnapshotBudget[] {
     Math.max(0, LIMITS[kind] - (sharesQuota ? countMaxSnapshots(nodes, keep, kind) : 0));
   const own = config.secondVault?.retention;
   const tooYoung = Math.ceil(MIN_COPY_AGE_SECONDS / Math.min(...nodes.map(({ everySeconds }) => everySeconds)));
-  // A node's own policy does not apply in the second account.
+  // A node's own policy does not apply in the second account, and `history` keeps no snapshots.
   const copied = nodes.map((node) => ({ ...node, keep: undefined }));
-  return computeSnapshotBudgets(copied, own && { ...own, keepLast: Math.max(own.keepLast ?? 0, tooYoung) }, {
-    instance: getLimit('instance'),
-    cluster: getLimit('cluster'),
-  });
+  return computeSnapshotBudgets(
+    copied,
+    own && { ...own, history: undefined, keepLast: Math.max(own.keepLast ?? 0, tooYoung) },
+    {
+      instance: getLimit('instance'),
+      cluster: getLimit('cluster'),
+    },
+  );
 }

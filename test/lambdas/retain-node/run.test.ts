@@ -73,3 +73,10 @@ test('retention deletes backups signed with an old key only if that key is liste
   expect(await expired({})).toEqual([]);
   expect(await expired({ earlierKeys: [await before.signer.fingerprint()] })).toEqual(['toy-1/1', 'toy-1/2']);
 });
+
+test('the retention Lambda applies a node’s own policy instead of the network’s', async () => {
+  const { ports } = await fixture(1, 2, 3);
+  const own = [{ nodes: ['other', 'toy-1'], keep: { within: 86_400 } }];
+  const policy = { keep: { keepLast: 1, onlyWithSnapshots: true as const }, own, timeZone: 'UTC' };
+  expect(await run({ node }, { ...ports, policy })).toMatchObject({ expired: ['toy-1/1'] });
+});

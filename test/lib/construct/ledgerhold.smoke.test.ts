@@ -288,6 +288,7 @@ describe('with resources that the app defines', () => {
   backup.grantRead(createRole('Reader'));
   backup.grantRestore(createRole('OnCall'));
   backup.grantMaintenance(createRole('Pipeline'));
+  backup.grantHold(createRole('Legal'));
   backup.metricDataLoss('validator-1').createAlarm(stack, 'Loss', { threshold: 3600, evaluationPeriods: 1 });
   const template = Template.fromStack(stack);
   const text = JSON.stringify(flattenIntrinsics(template.toJSON()));
@@ -369,12 +370,15 @@ describe('with resources that the app defines', () => {
     expect(listActions(listPolicy(/^OnCall/)).filter((action) => /Delete/.test(action))).toEqual([]);
   });
 
-  test('the role of `grantMaintenance` writes only its signed records, and decrypts no backup', () => {
-    const writes = listPolicy(/^Pipeline/).filter((each) => listActions([each]).includes('s3:PutObject'));
+  test.each([
+    ['grantMaintenance', /^Pipeline/, ['format.json', 'keys/*.pem', 'maintenance/*']],
+    ['grantHold', /^Legal/, ['holds/*', 'keys/*.pem', 'ledgers/all/holds/*']],
+  ])('the role of `%s` writes only its signed records, and decrypts no backup', (_, role, written) => {
+    const writes = listPolicy(role).filter((each) => listActions([each]).includes('s3:PutObject'));
     const keys = writes.flatMap(({ Resource }) => [Resource].flat().map((arn) => String(arn).split('/acme/')[1]));
-    expect(keys.toSorted()).toEqual(['format.json', 'keys/*.pem', 'maintenance/*']);
-    expect(listActions(listPolicy(/^Pipeline/))).toContain('kms:Sign');
-    expect(listDecryptableKeys(/^Pipeline/)).toEqual(['<OwnKey>']);
+    expect(keys.toSorted()).toEqual(written);
+    expect(listActions(listPolicy(role))).toContain('kms:Sign');
+    expect(listDecryptableKeys(role)).toEqual(['<OwnKey>']);
   });
 
   test('a node’s data loss metric is the time since the oldest of its databases’ latest backups', () => {

@@ -745,6 +745,13 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     alarm: 'HISTORY_GAP',
     gauge: ['HistoryGaps', 0],
   },
+  pins: {
+    cause: afterUsers(async (site) => {
+      await site.configure({ retention: '{ keepLast: 2 }' });
+      await site.run('backup', '--slot', 'before-upgrade', '--reason', 'pre-upgrade');
+    }),
+    message: /users\/2 is pinned .* each year/,
+  },
   'replaced-blocks': {
     cause: async (site) => (await backUpChain(site)).grow(5),
     message: /were replaced/,

@@ -1,0 +1,49 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from '@jest/globals';
+import { App, Duration, Stack } from 'aws-cdk-lib';
+import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
+import { DatabaseCluster } from 'aws-cdk-lib/aws-rds';
+import { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
+import { RetainPolicy } from '../../../lambdas/retain-node/contract.ts';
+import { Ledgerhold } from '../../../lib/cdk.ts';
+import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { RELEASE_RECEIVED } from '../../../src/core/sets/hold.ts';
+
+const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-retention-'));
+afterAll(() => rmSync(outdir, { recursive: true }));
+
+function readPolicy(template: Template): unknown {
+  const having = { Properties: { Environment: { Variables: { RETENTION: Match.anyValue() } } } };
+  const [lambda] = Object.values(template.findResources('AWS::Lambda::Function', having));
+  return JSON.parse(lambda?.['Properties'].Environment.Variables.RETENTION);
+}
+
+test('every policy of the construct reaches its Lambda, and one beyond the quota is reported', () => {
+  const env = { account: '111111111111', region: 'eu-central-1' };
+  const stack = new Stack(new App({ outdir, context: { [UNBUNDLED]: true } }), 'Mine', { env });
+  const participant = DatabaseCluster.fromDatabaseClusterAttributes(stack, 'Db', { clusterIdentifier: 'db' });
+  const { secondVaultStack = stack } = new Ledgerhold(stack, 'Backup', {
+    network: 'acme',
+    retention: { within: Duration.days(2) },
+    secondVault: { bucket: 'acme-second', account: '222222222222', region: 'eu-west-1', retention: { yearly: 7 } },
+    nodes: [{ name: 'one', protocol: 'canton', components: { participant }, retention: { monthly: 120 } }],
+  });
+  expect(RetainPolicy.parse(readPolicy(Template.fromStack(stack)))).toMatchObject({
+    keep: { within: 172_800 },
+    own: [{ nodes: ['one'], keep: { monthly: 120 } }],
+  });
+  Annotations.fromStack(stack).hasWarning(
+    '*',
+    Match.stringLikeRegexp('from day 30\\d\\d on .* need 121 .* quota is 100'),
+  );
+
+  const second = Template.fromStack(secondVaultStack);
+  expect(CopyRetention.parse(readPolicy(second)).keep).toEqual({ yearly: 7 });
+  second.hasResourceProperties('AWS::Logs::MetricFilter', { FilterPattern: `"${RELEASE_RECEIVED}"` });
+  second.hasResourceProperties('AWS::CloudWatch::Alarm', {
+    AlarmName: Match.stringLikeRegexp('HOLD_RELEASED$'),
+    AlarmActions: [Match.anyValue()],
+  });
+});
