@@ -1,4 +1,4 @@
-import { CfnResource, Reference, Stack, Tokenization } from 'aws-cdk-lib';
+import { Reference, Resource, Stack, Tokenization } from 'aws-cdk-lib';
 import { type IRole, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
@@ -60,10 +60,12 @@ export function formatAnyKeyArn(scope: Construct): string {
   return `arn:${partition}:kms:${region}:*:key/*`;
 }
 
-/** Whether the app defines the resource with this ARN, and so knows its key. */
+const isInResource = ({ node: { scope } }: Construct): boolean => scope !== undefined && Resource.isResource(scope);
+
+/** Whether the app defines the resource with this ARN in a construct that knows its key. */
 export function isDefinedInApp(arn: string): boolean {
   const token = Tokenization.reverse(arn, { failConcat: false });
-  return token !== undefined && Reference.isReference(token) && CfnResource.isCfnResource(token.target);
+  return token !== undefined && Reference.isReference(token) && isInResource(token.target);
 }
 
 export const listRdsArns = (scope: Construct, kinds: readonly string[], name: string): string[] =>

@@ -276,7 +276,8 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
   // A config file without `aws.objectLock` has the default. The day more is for a clock that is ahead.
   const lockDays = Math.max(storage.lock.recordDays, storage.lock.artifactDays, DEFAULT_LOCK.recordDays) + 1;
   const boundedLock = { NumericLessThanEqualsIfExists: { 's3:object-lock-remaining-retention-days': lockDays } };
-  const secretKeys = listSecretArns(context).every(isDefinedInApp)
+  const areKeysKnown = (context.secretArns ?? []).length === 0 && listSecretArns(context).every(isDefinedInApp);
+  const secretKeys = areKeysKnown
     ? [...new Set([...logins].flatMap(({ encryptionKey }) => encryptionKey?.keyArn ?? []))]
     : [formatAnyKeyArn(storage)];
   return {

@@ -137,7 +137,7 @@ describe('a run where there is a second vault', () => {
 
   test('with off-site copies, the backup Lambdas are set up to refuse RDS’s unshareable default KMS key', () => {
     expect(environments(ours)).toEqual(['yes', 'yes']);
-    const keys = { Resource: 'arn:aws:kms:eu-central-1:111111111111:key/*' };
+    const keys = { Resource: 'arn:aws:kms:eu-central-1:*:key/*' };
     expect(looking(ours)).toMatchObject([keys, keys]);
   });
 
