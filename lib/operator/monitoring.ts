@@ -6,6 +6,9 @@ import { formatArn } from '../grants.ts';
 import type { Storage } from '../storage.ts';
 import type { Permission } from './restore-grants.ts';
 
+/** More could outgrow a policy. The first has the logs of the watchdog and of the recovery workflow. */
+const MAX_LOG_PATTERNS = 10;
+
 /** The dashboard and the logs to which alarms and failed recoveries refer. `parts`: our constructs, in any stack. */
 export function listMonitoringPermissions(storage: Storage, parts: readonly IConstruct[]): Permission[] {
   if (parts.length === 0) return [];
@@ -17,7 +20,7 @@ export function listMonitoringPermissions(storage: Storage, parts: readonly ICon
     [['cloudwatch:DescribeAlarms'], [formatArn(storage, 'cloudwatch', `alarm:${getNamePrefix(storage.network)}*`)]],
     // These have no narrower resource.
     [['cloudwatch:GetMetricData', 'logs:DescribeLogGroups'], ['*']],
-    [reading.map((action) => `logs:${action}`), parts.flatMap(listLogPatterns)],
+    [reading.map((action) => `logs:${action}`), parts.flatMap(listLogPatterns).slice(0, MAX_LOG_PATTERNS)],
   ];
 }
 
