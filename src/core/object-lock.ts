@@ -35,9 +35,6 @@ export const toLockPolicy = (settings: LockSettings, place: 'deployed' | 'self-h
   ...(settings.renew === true && { renew: true }),
 });
 
-/** Its own process writes these entries, with an address that has no lock settings. */
-const REPLICA_FOLDER = 'lightning/';
-
 /**
  * Returns the Object Lock period for a key. Undefined for objects that verification does not need, such as leases and
  * heartbeats, which are numerous and short-lived.
@@ -50,7 +47,7 @@ export function getLockDays(key: string, policy: LockPolicy): number | undefined
   if (policy.renew === true && /^sets\/[^/]+\/pieces\//.test(key)) return artifactDays;
   const folder = findFolder(key);
   if (key === 'format.json' || folder?.isLocked === true) return recordDays;
-  const isRecord = ['node log', 'member log', 'files'].includes(folder?.kind ?? '') || key.startsWith(REPLICA_FOLDER);
+  const isRecord = ['node log', 'member log', 'files'].includes(folder?.kind ?? '') || key.startsWith('lightning/');
   return policy.coversRecovery === true && isRecord ? recordDays : undefined;
 }
 
@@ -75,7 +72,8 @@ export function isRenewalDue(
   now: Date,
 ): boolean {
   if (last === undefined || last > now) return true;
-  if (key.startsWith(REPLICA_FOLDER) && modifiedAt.getTime() > last.getTime() - DAY_MS) return true;
+  // A Lightning replica, and a person's command for a deployment, write without a lock. AWS dates in whole seconds.
+  if (!/^(sets|chain)\//.test(key) && modifiedAt.getTime() >= last.getTime() - 1000) return true;
   const countHalves = (time: Date) =>
     Math.max(0, Math.floor((time.getTime() - modifiedAt.getTime()) / ((days * DAY_MS) / 2)));
   return countHalves(now) > countHalves(last);

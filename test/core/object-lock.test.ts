@@ -75,3 +75,8 @@ test.each([1, 14, 365])('a lock of %i days is renewed once in each half period, 
   for (const [index, time] of renewals.slice(1).entries())
     expect(time - (renewals[index] ?? 0)).toBeLessThanOrEqual(periodMs / 2 + stepMs);
 });
+
+test('a record that may have been written without a lock gets one at the next renewal', () => {
+  const isDue = (key: string) => isRenewalDue({ key, modifiedAt: new Date(5000) }, 365, new Date(0), new Date(9000));
+  expect(['holds/a/00000001.json', 'lightning/a/00000001.entry', manifest].map(isDue)).toEqual([true, true, false]);
+});

@@ -15,9 +15,9 @@ import { listObjects, readObject, toStoredObject } from './read.ts';
 /** It is separate from `createS3Vault`, so that the Lambdas that need no versions stay small. */
 export function createS3Versions(options: S3VaultOptions): VaultVersions {
   const bucket = createS3BucketContext(options);
-  let isListable = false;
+  let isListable: boolean | undefined;
   return {
-    canList: async () => (isListable ||= await canListVersions(bucket)),
+    canList: async () => (isListable ??= await canListVersions(bucket)) === true,
     list: (...args) => listHistories(bucket, ...args),
     // The current version is read without its id, which would need s3:GetObjectVersion.
     read: ({ key, id, etag, isCurrent }, range) => readObject(bucket, key, range, isCurrent ? { etag } : { id }),
@@ -29,12 +29,14 @@ export function createS3Versions(options: S3VaultOptions): VaultVersions {
 /** A server that denies or lacks the request answers with one of these. */
 const REFUSALS: readonly (number | undefined)[] = [400, 403, 404, 405, 501];
 
-async function canListVersions(bucket: S3Bucket): Promise<boolean> {
+/** Undefined if it is denied, which may change. */
+async function canListVersions(bucket: S3Bucket): Promise<boolean | undefined> {
   const request = new ListObjectVersionsCommand({ ...bucket.at, Prefix: bucket.prefix, MaxKeys: 1 });
   try {
     const { Versions = [], DeleteMarkers = [] } = await bucket.client.send(request);
     if (Versions.length + DeleteMarkers.length > 0) return true;
   } catch (error) {
+    if (getHttpStatus(error) === 403 || hasErrorName(error, 'ExpiredToken', 'NoSuchBucket')) return undefined;
     if (REFUSALS.includes(getHttpStatus(error))) return false;
     throw translateS3Error(bucket, error);
   }

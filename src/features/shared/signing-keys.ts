@@ -7,7 +7,7 @@ import { listBackupSigners } from '../../vault/signers.ts';
 import { endorseKey, isFingerprint, listKeyFingerprints, resolveTrustedKeys } from '../../vault/trust.ts';
 import { type LoadedConfig, openSigner } from './config.ts';
 import { UsageError } from './usage-error.ts';
-import { openVault } from './vaults.ts';
+import { getAsOf, openVault } from './vaults.ts';
 
 /**
  * The public keys of this config, as PEM or fingerprint: the current one and the earlier ones. If the private key is lost,
@@ -79,6 +79,8 @@ export interface KeyProblem {
 
 /** Compares the config's keys with those in the vault. Undefined: no problem. */
 export async function findSigningKeyMismatch(ctx: LoadedConfig, vault: Vault): Promise<KeyProblem | undefined> {
+  // The earlier key is left out on purpose: it may be stolen.
+  if (getAsOf(ctx.config.vault) !== undefined) return undefined;
   const stored = await listKeyFingerprints(vault);
   if (stored.length === 0) return undefined;
   const signer = await openSigner(ctx);

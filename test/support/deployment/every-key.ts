@@ -73,7 +73,7 @@ export const DEPLOYABLE: readonly object[] = [
       ...aws,
       regionInNames: true,
       tags: { team: 'custody-team' },
-      objectLock: { mode: 'compliance', records: '400 days', artifacts: '20 days' },
+      objectLock: { mode: 'compliance', records: '400 days', artifacts: '20 days', renew: true },
     },
     encryption: { recipients: [(await generateAgeIdentity()).recipient] },
     signing: { keyFile: './signing-key.pem', earlier: [randomBytes(32).toString('hex')] },
