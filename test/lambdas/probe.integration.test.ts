@@ -21,7 +21,9 @@ import type { Facts } from '../../src/core/sets/facts.ts';
 import type { Run } from '../../src/core/sets/run.ts';
 import { parseStepInput } from '../../src/core/step.ts';
 import { sha256 } from '../../src/io/digest.ts';
+import { parseConnection } from '../../src/io/postgres/connection.ts';
 import { DatabaseNotReadable, NoSuchDatabase } from '../../src/io/postgres/errors.ts';
+import { openSession } from '../../src/io/postgres/sessions/session.ts';
 import { createDirectReader } from '../../src/protocols/database-reader.ts';
 import { AppStatus } from '../../src/protocols/splice/app-status.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
@@ -37,6 +39,7 @@ import { holdStatus } from '../fakes/snapshots/state.ts';
 import { createLoopbackCertificate } from '../support/certificate.ts';
 import { serve } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
+import { pollUntilDefined } from '../support/processes.ts';
 import {
   buildAppFacts,
   buildLedgerFacts,
@@ -107,6 +110,16 @@ describeWithPostgres('the database probe', () => {
       expect(await probed[method]()).toEqual(await direct[method]());
     expect(await probed.readWaitProgress('later-timestamp')).toHaveProperty('common_sequenced_events');
     expect((await probed.listClients())[0]).toMatchObject({ text: expect.stringMatching(/^canton /), mayWrite: true });
+  });
+
+  test('the count of changed rows shows a client that has written and left', async () => {
+    const before = await open('ledger').countChangedRows();
+    {
+      await using session = await openSession(parseConnection({ url: server.url('postgres') }), { environment: {} });
+      await session.run('CREATE TABLE written AS SELECT 1');
+    }
+    const findLater = async () => ((await open('ledger').countChangedRows()) > before ? true : undefined);
+    expect(await pollUntilDefined(findLater, 'the statistics')).toBe(true);
   });
 
   test('the probe names the users of a participant, and those of the wallets', async () => {

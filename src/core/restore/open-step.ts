@@ -43,11 +43,14 @@ export function listRecordedSteps({ steps, notes }: Pick<RunRecord, 'steps' | 'n
   }));
 }
 
-/** The arguments after `ledgerhold` that continue an open recovery. `--done` is only for a step that no check can tell. */
+/**
+ * The arguments after `ledgerhold` that continue an open recovery, also without a terminal: its fence was confirmed when
+ * it began. `--done` is only for a step that no check can tell.
+ */
 export function listContinuingArgs(node: string, by: string, { state, notes }: RunRecord): string[] {
   const done = state === 'running' ? undefined : notes['open step done'];
   const workflow = isExecutionArn(by) ? ['--workflow'] : [];
-  return ['restore', 'run', '--node', node, ...workflow, ...(done === undefined ? [] : ['--done', done])];
+  return ['restore', 'run', '--node', node, ...workflow, ...(done === undefined ? [] : ['--done', done]), '--fenced'];
 }
 
 /** Says where an open recovery is, and how it goes on. */

@@ -106,7 +106,8 @@ export function addPointInTimeStates(
   newerBackups: readonly string[] = [],
 ): Part[] {
   return parts.map((part) => {
-    const first = Math.min(...parts.flatMap(({ id, node }) => (node === part.node ? (points.get(id)?.at ?? []) : [])));
+    const times = parts.flatMap(({ id, node }) => (node === part.node ? (points.get(id)?.at ?? []) : []));
+    const first = Math.min(...times);
     const stays = part.states
       .filter(({ choice }) => choice.kind === 'stay')
       .map((state) => ({ ...state, isBehindPoints: staying.has(part.id) }));
@@ -120,18 +121,27 @@ export function addPointInTimeStates(
     const point = points.get(part.id);
     const after = point !== undefined && newerBackups.includes(part.id) ? point.at : Number.POSITIVE_INFINITY;
     const { newer = [], older = [] } = Object.groupBy(allowed, ({ at }) => (at > after ? 'newer' : 'older'));
-    return { ...part, states: [...stays, ...newer, ...toPointInTimeStates(point, sets, first), ...older] };
+    return {
+      ...part,
+      states: [...stays, ...newer, ...toPointInTimeStates(point, sets, first, Math.max(...times)), ...older],
+    };
   });
 }
 
-function toPointInTimeStates(point: Point | undefined, setStates: readonly State[], earliestPointMs: number): State[] {
+function toPointInTimeStates(
+  point: Point | undefined,
+  setStates: readonly State[],
+  earliestPointMs: number,
+  latestPointMs: number,
+): State[] {
   if (point === undefined) return [];
   const { at, server } = point;
   if (server !== undefined) return [{ choice: { kind: 'time', at: formatIsoSeconds(at) }, at }];
   const findBase = (time: number) =>
     setStates.find((state) => state.against === undefined && (state.until ?? state.at) <= time);
   // One set for the whole node gives one plan, but a lagging reader must not cost its source the log.
-  const base = findBase(earliestPointMs) ?? findBase(at);
+  // Just after the first backup, only its margin puts a reader before that.
+  const base = findBase(earliestPointMs) ?? findBase(at) ?? findBase(latestPointMs);
   const set = base?.choice.kind === 'set' ? base.choice.set : '';
   const against = set === '' ? 'no good backup is older, and the restore needs its settings' : undefined;
   return [{ choice: { kind: 'time', at: formatIsoSeconds(at), set }, at, ...(against !== undefined && { against }) }];

@@ -44,6 +44,19 @@ describe('choosing points in time to restore to', () => {
     expect(part?.states.map(({ against }) => against !== undefined)).toEqual([false, true, false]);
   });
 
+  test('a reader whose margin is before the first backup takes its settings from that backup', () => {
+    const states: State[] = [{ choice: { kind: 'set', set: 'node/1' }, at: 100_000 }];
+    const parts = ['app', 'participant'].map((role) => ({ id: role, node: 'node', role, states }));
+    const listObjections = (at: number) => {
+      const points = new Map([
+        ['app', { source: 'app', at: at - 60_000 }],
+        ['participant', { source: 'participant', at }],
+      ]);
+      return addPointInTimeStates(parts, points, undefined).flatMap((part) => part.states[0]?.against ?? []);
+    };
+    expect([listObjections(110_000).length, listObjections(90_000).length]).toEqual([0, 2]);
+  });
+
   test('a restore plan never leaves a node with newer data than the node it gets its events from', () => {
     const random = createSeededRandom(17);
     const roles = ['app', 'participant', 'mediator', 'sequencer'];

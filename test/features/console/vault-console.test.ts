@@ -306,7 +306,7 @@ describe('an open recovery', () => {
         state: 'waiting',
         isVerified: true,
         needsConfirmation: true,
-        command: 'ledgerhold restore run --node validator-1 --done keys --vault vault',
+        command: 'ledgerhold restore run --node validator-1 --done keys --fenced --vault vault',
         steps: [
           { title: 'Stop the node', outcome: 'confirmed', isOpen: false },
           { title: 'Restore the data', outcome: 'ran' },

@@ -63,6 +63,20 @@ for (const grantee of [
 backup.grantRead(new ManagedPolicy(stack, 'Readers'));
 const template = Template.fromStack(stack);
 
+test('every end of a recovery is published for mail and chat, also that of a stopped execution', () => {
+  const definitions = Object.values(template.findResources('AWS::StepFunctions::StateMachine')).map((each) =>
+    JSON.stringify(each),
+  );
+  expect(definitions.filter((each) => /MessageStructure\\":\\"json/.test(each))).toEqual([
+    expect.stringContaining('WaitsForPerson'),
+    expect.stringContaining('client-markdown'),
+  ]);
+  template.hasResourceProperties('AWS::Events::Rule', {
+    EventPattern: { detail: { status: ['ABORTED', 'TIMED_OUT'] } },
+  });
+  expect(Object.keys(template.findOutputs('*'))).toContainEqual(expect.stringMatching(/Recovery.*Arn/));
+});
+
 /** The constructs of the stack that have this warning. */
 const listWarned = (text: string): string[] => [
   ...new Set(

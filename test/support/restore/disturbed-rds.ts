@@ -1,3 +1,4 @@
+import { jest } from '@jest/globals';
 import { ProbeUnavailable } from '../../../src/core/probe.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
 import type { runSteps } from '../../../src/features/restore/loop/loop.ts';
@@ -67,6 +68,8 @@ export class RdsParticipant {
     const positions = `positions: { url: { secretsManager: '${SECRET}' }, databaseName: participant }`;
     await stack.editConfig('protocol: canton,', `protocol: canton, ${probe},`);
     await stack.editConfig('rds: ledger,', `rds: ledger, ${positions},`);
+    // The CLI measures its time limits with the monotonic clock.
+    jest.spyOn(performance, 'now').mockImplementation(() => Date.now());
     current = new RdsParticipant(stack);
     current.start();
     return current;
@@ -156,6 +159,7 @@ export class RdsParticipant {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
+    jest.spyOn(performance, 'now').mockRestore();
     return this.stack[Symbol.asyncDispose]();
   }
 }

@@ -32,8 +32,9 @@ export async function applyRestore(base: VaultContext, request: ApplyRequest): P
       throw error;
     });
     // A plan that had nothing to load is not recorded.
-    if (result.status === 'restored' && recording.hasChecked())
-      recording.add(result.plan.node, { kind: 'restore', seq: result.plan.seq });
+    if (result.status !== 'restored' || !recording.hasChecked()) return result;
+    if (request.onProven === undefined) recording.add(result.plan.node, { kind: 'restore', seq: result.plan.seq });
+    else request.onProven();
     return result;
   });
 }

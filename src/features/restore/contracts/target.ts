@@ -25,6 +25,8 @@ export interface ApplyRequest {
   readonly classes?: readonly string[] | undefined;
   /** Only used for a chain's plan. */
   readonly chain?: ChainRequest;
+  /** Called instead of recording that the backup has come back whole. A run records that when it has finished. */
+  readonly onProven?: (() => void) | undefined;
   /** Called before dumps are restored, with their components. */
   readonly openProgress?: (components: readonly string[]) => Promise<RestoreProgress>;
 }

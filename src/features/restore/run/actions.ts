@@ -19,6 +19,7 @@ import { StepFailed } from '../shared/run-errors.ts';
 import { assertSameDatabase } from '../shared/server-address.ts';
 import { assertNoChangesSincePlan } from '../survey/changes.ts';
 import { takeClosingBackup } from './closing-backup.ts';
+import { noteProven } from './conclusion.ts';
 
 export interface ActionOptions
   extends Pick<ApplyRequest, 'identity' | 'jobs' | 'classes' | 'openProgress' | 'maySetAside'> {
@@ -44,7 +45,8 @@ export function createRun(ctx: Context, options: ActionOptions, fenced: FenceCon
       for (const kind of RESTORE_KINDS) await kind.replaceStorage?.(job, false);
     },
     apply: async (plan, planFile, chain) => {
-      const result = await applyRestore(ctx, { ...request, plan, planFile, ...(chain && { chain }) });
+      const onProven = 'set' in plan ? () => noteProven(notes, plan) : undefined;
+      const result = await applyRestore(ctx, { ...request, plan, planFile, onProven, ...(chain && { chain }) });
       for (const kind of RESTORE_KINDS) kind.reportResult?.(result, { ctx, identity, notes });
       return result;
     },

@@ -1,8 +1,11 @@
 import { assessOutcome, readRecoveryOutcome } from '../../../core/restore/outcome.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { RESUME_STEP, type RunRecord } from '../../../core/restore/run-record.ts';
 import { placeRetentionHold } from '../../../vault/sets/holds.ts';
 import { UNCHECKED_RECOVERY } from '../../../vault/sets/recovery-hold.ts';
 import type { Context } from '../../shared/context.ts';
+import { tryRecordResults } from '../../shared/evidence.ts';
+import { warnIfNotRecorded } from '../../shared/recording.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import type { Recovery, Run, RunState, Step } from '../contracts/recovery.ts';
 import { warnOnFailure } from '../records/entries.ts';
@@ -33,6 +36,23 @@ async function holdSets(ctx: Context, sets: NonNullable<Recovery['probedSets']>)
       const vault = await openWritableVault(ctx.config.vault, ctx);
       await placeRetentionHold({ node, seq, by: UNCHECKED_RECOVERY, until }, { vault, clock: ctx.clock });
     });
+}
+
+const getProvenNote = ({ set }: Pick<RestorePlan, 'set'>): string => `proven ${set}`;
+
+export function noteProven(notes: RunRecord['notes'], plan: Pick<RestorePlan, 'set'>): void {
+  notes[getProvenNote(plan)] = 'yes';
+}
+
+/** Only a finished recovery counts as a restore test of its backups. */
+export async function recordProvenSets(
+  ctx: Context,
+  plans: readonly RestorePlan[],
+  { notes }: RunRecord,
+): Promise<void> {
+  if (ctx.access.record === false || ctx.access.vault !== undefined || ctx.config.vault.readOnly === true) return;
+  for (const { node, seq } of plans.filter((plan) => getProvenNote(plan) in notes))
+    warnIfNotRecorded(ctx, await tryRecordResults(ctx, 'restore run', new Map([[node, [{ kind: 'restore', seq }]]])));
 }
 
 /** What a person must know or do after a finished run. */

@@ -37,7 +37,7 @@ import { toChangeNotes } from '../survey/noted-changes.ts';
 import type { ActionOptions } from './actions.ts';
 import { createRun } from './actions.ts';
 import { choosePlan, describeChoice, findOpenRun, type PlanRequest } from './choose-plan.ts';
-import { listClosingItems, withRecoveryHold } from './conclusion.ts';
+import { listClosingItems, recordProvenSets, withRecoveryHold } from './conclusion.ts';
 import { checkWithoutChange } from './dry-run.ts';
 import type { LoadedPlan } from './plans.ts';
 import { loadPlan, openVaultOfPlan, packPlan, toUndoDigest } from './plans.ts';
@@ -265,9 +265,10 @@ async function advanceRun({ ctx, request, loaded, node, recovery, journal, isCon
   }
 }
 
-async function finishRun({ recovery, journal }: OpenedRun, run: Run): Promise<Omit<RunResult, 'applied'>> {
+async function finishRun({ ctx, loaded, recovery, journal }: OpenedRun, run: Run): Promise<Omit<RunResult, 'applied'>> {
   const { record } = journal;
   await journal.save(concludeRun(recovery.steps, record));
+  await recordProvenSets(ctx, loaded.nodePlans, record);
   const after = await listClosingItems(recovery, run, record);
   return { status: 'RECOVERED', recovery: { ...recovery, after }, record };
 }

@@ -67,7 +67,7 @@ function createCliRunner({ stack }: RdsParticipant, at?: string): Runner {
   const asked = at === undefined ? [] : ['--at', at];
   let offered: string[] = [];
   const run = async (...args: string[]): Promise<Told> => {
-    const result = await stack.json('restore', 'run', '--fenced', '--timeout', '1 second', ...args);
+    const result = await stack.json('restore', 'run', '--fenced', ...args);
     const { code, step, after, lost, error, recoveryMilliseconds } = result as Record<string, unknown>;
     const { id, state, probeFailure } = (step ?? {}) as { id?: string; state?: string; probeFailure?: object };
     offered = id !== undefined && state === 'unknown' && probeFailure === undefined ? ['--done', id] : [];
@@ -201,6 +201,12 @@ describe.each(Object.entries(RUNNERS))('a disturbed recovery in RDS through %s',
     expect(listFaults(world, last)).toEqual([]);
     expect(last).toMatchObject({ isRecovered: true, text: expect.stringContaining('Keep the old databases') });
     const { readActiveHolds } = await import('../../../../src/vault/sets/holds.ts');
-    expect([...(await readActiveHolds(world.stack.vault, 'bank', world.stack.now())).keys()]).toEqual([1]);
+    const { stack } = world;
+    const listHeld = async () => [...(await readActiveHolds(stack.vault, 'bank', stack.now())).keys()];
+    expect(await listHeld()).toEqual([1]);
+    await stack.backUp('bank', { notes: { 'probe.failure': 'it timed out' } });
+    expect(await listHeld()).toEqual([1]);
+    await stack.backUp('bank', { notes: { identity: 'PAR::bank' } });
+    expect(await listHeld()).toEqual([]);
   });
 });

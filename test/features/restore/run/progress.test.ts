@@ -29,5 +29,5 @@ test('a recovery records its open step, renews that while it acts, and names --d
   await jest.advanceTimersByTimeAsync(3_600_000);
   expect(saved).toEqual(['data (1 of 2: Restore)', 'data (1 of 2: Restore)', 'fence (2 of 2: Stop it)']);
   record.state = 'stopped';
-  expect(describe().remedy).toContain('`ledgerhold restore run --node bank --done fence`');
+  expect(describe().remedy).toContain('`ledgerhold restore run --node bank --done fence --fenced`');
 });
