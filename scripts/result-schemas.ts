@@ -4,6 +4,7 @@ export { ConsoleStoppedJson as ConsoleStoppedResult } from '../src/cli/commands/
 export { RetainedPropJson as RetainedPropResult } from '../src/cli/commands/init-stack.ts';
 export { AnnouncedMaintenanceJson as AnnouncedMaintenanceResult } from '../src/cli/commands/maintenance.ts';
 export { DemoJson as DemoResult } from '../src/cli/demo/json.ts';
+export { LedgerHistoryJson as LedgerHistoryResult } from '../src/core/history/json.ts';
 export {
   ChainScheduleJson as ChainScheduleResult,
   ChainSchedulesJson as ChainSchedulesResult,
@@ -80,7 +81,6 @@ export {
 export { RunbookJson as RunbookResult } from '../src/features/shared/runbook.ts';
 export { HistoryJson as HistoryResult } from '../src/features/status/history/json.ts';
 export { KaleidoHistoryJson as KaleidoHistoryResult } from '../src/features/status/history/kaleido-json.ts';
-export { LedgerHistoryJson as LedgerHistoryResult } from '../src/features/status/history/ledger.ts';
 export {
   StatusJson as StatusResult,
   VaultStatusJson as VaultStatusResult,

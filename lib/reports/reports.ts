@@ -10,6 +10,7 @@ import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget, getAwsTarget } from '../aws-target.ts';
 import { allowReadingSecondVault, REPORT_READER } from '../copies/readers.ts';
 import { createSchedulesLast } from '../first-deployment.ts';
+import { addRolePermission } from '../roles.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
 import { StepLambda } from '../step-lambda.ts';
@@ -52,6 +53,11 @@ export class Reports extends Construct {
       grant: (role) => {
         storage.grant(role, { read: [...DOCUMENTS, 'reports/*'], writeOnce: ['reports/*'] });
         storage.grantSigning(role, 'It signs reports, and verifies the vault with the public key from KMS.');
+        addRolePermission(role, {
+          because: 'It asks until when the files of backups are locked.',
+          actions: ['s3:GetObjectRetention'],
+          resources: policy.locks ? [storage.bucket.arnForObjects(`${storage.network}/*`)] : [],
+        });
         if (second !== undefined) allowReadingSecondVault(role, second, REPORT_READER);
       },
     });

@@ -1,7 +1,9 @@
 import type { ReportPolicy } from '../core/report/report.ts';
 import { getInitialChainSettings, getIntervalSeconds } from './every.ts';
+import { getObjectives } from './objectives.ts';
 import { isChainNode } from './order.ts';
 import { listChainCompanionNodes } from './payloads.ts';
+import { getPruningWindows } from './restore-policy.ts';
 import type { Config } from './schema.ts';
 
 export const getReportPolicy = (config: Config): ReportPolicy => ({
@@ -9,14 +11,34 @@ export const getReportPolicy = (config: Config): ReportPolicy => ({
   timeZone: config.timeZone,
   nodes: [...config.nodes, ...listChainCompanionNodes(config)].map((node) => {
     const chain = isChainNode(node) ? node : node.chain;
+    const retention = isChainNode(node) ? undefined : (node.retention ?? config.retention);
+    const objectives = config.nodes.includes(node) ? getObjectives(config, node) : undefined;
     return {
       node: node.name,
       enabled: node.enabled,
       everySeconds: getIntervalSeconds(node),
       ...(chain && { chain: { node: chain.name, ...getInitialChainSettings(chain) } }),
+      ...(retention && { retention }),
+      ...(objectives && { objectives }),
     };
   }),
   hasSecondVault: config.secondVault !== undefined,
   ...(config.aws?.drills && { restoreTestDays: config.aws.drills.every }),
   disabledMembers: (config.members ?? []).flatMap(({ id, enabled }) => (enabled ? [] : [id])),
+  ...(hasLongRetention(config) && { assessesRetention: true, pruningWindows: getPruningWindows(config.nodes) }),
+  ...getLocks(config),
 });
+
+/** Whether the config has a key for retention that release 0.6.0 lacks, as it lacks the control. */
+function hasLongRetention({ retention = {}, nodes }: Config): boolean {
+  const { within, monthly, yearly, history } = retention;
+  const hasOwn = nodes.some((node) => !isChainNode(node) && node.retention !== undefined);
+  return hasOwn || (within ?? monthly ?? yearly ?? history) !== undefined;
+}
+
+/** `aws.objectLock` counts only with `renew`, for the same reason. */
+function getLocks({ vault, aws }: Config): Pick<ReportPolicy, 'locks'> {
+  const settings = aws?.objectLock?.renew === true ? aws.objectLock : vault.s3?.objectLock;
+  if (settings === undefined) return {};
+  return { locks: { days: Math.min(settings.records, settings.artifacts), renew: settings.renew === true } };
+}

@@ -6,6 +6,7 @@ import { KEY_ARN, REGION_NAME } from '../core/partitions.ts';
 import { RegionNameMap } from '../core/restore/other-region.ts';
 import { RolePath } from '../core/role-path.ts';
 import { listOwnFiles } from '../protocols/ethereum/schema.ts';
+import { Objectives } from '../protocols/objectives.ts';
 import { Retention } from '../protocols/retention.ts';
 import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
 import { LOCATION_SCHEMAS } from '../stores/kinds.ts';
@@ -271,6 +272,9 @@ const Parts = z.strictObject({
     .refine((all) => new Set(all.map(({ id }) => id)).size === all.length, { error: 'two members have the same id' })
     .optional(),
   retention: Retention.optional().describe('Which backups to keep of each node: those that any rule keeps'),
+  objectives: Objectives.optional().describe(
+    'Your own targets, which the report and `doctor` check. They change no alarm',
+  ),
   readBack: z
     .strictObject({ perDay: Bytes.describe('The most that is read back of each node a day. Default: 100 GB') })
     .optional(),

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { NodeName } from '../core/names.ts';
 import { SPREAD_SECONDS } from '../core/sets/run.ts';
 import { TimeOfDay } from '../core/time/schedule.ts';
+import { Objectives } from './objectives.ts';
 import { BytesPerSecond, DatabasePassword, PostgresUrl, Seconds } from './values.ts';
 import { Volume } from './volumes.ts';
 
@@ -98,6 +99,7 @@ export const common = {
   pruningWindow: Seconds.optional().describe(
     'How much history the node keeps when it prunes, such as 7 days. Retention leaves no gap between backups that is longer than this, or than a participant’s pruning schedule keeps',
   ),
+  objectives: Objectives.optional().describe('This node’s targets. Each replaces that of the network'),
   vpc: VpcPlacement.optional().describe('On AWS: the private network from which this node is backed up'),
   rateLimit: BytesPerSecond.optional().describe('Highest speed for reading a dump, such as 50 MB/s'),
 };

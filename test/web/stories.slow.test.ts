@@ -153,7 +153,6 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
       .getByText(/did not finish|Not captured/)
       .waitFor();
     expect(await findAccessibilityViolations(page)).toEqual([]);
-    await page.getByRole('button', { name: 'Why is each kept?' }).click();
     await page.getByText(/the newest backup that is in order/).waitFor();
     await page.getByRole('link', { name: 'validator-1/2' }).click();
     await panel('Positions').getByText('participant, ledger-end').waitFor();

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { PACKAGE_ROOT } from '../../features/shared/package-root.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
+import { runHistory } from '../commands/chain/history.ts';
 import { runDrillCommand } from '../commands/restore/drill.ts';
 import { runBackupCommand } from '../commands/sets/backup.ts';
 import { runBackupPlanCommand } from '../commands/sets/plan.ts';
@@ -71,6 +72,10 @@ async function runDemoParts(setup: DemoSetup, addRow: AddRow): Promise<object> {
   const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], all: true };
   const verify = await show('verify: every byte, only with the public key', 0, () => runVerify(cli, verifyFlags, []));
   addRow(summary.formatVerifyRow());
+  const ranges = await show('history: what the validator has pruned is in its backups', 0, () =>
+    runHistory(cli, { node: VALIDATOR_NODE }),
+  );
+  addRow(summary.formatRangesRow(ranges));
   const showDamage = async (
     label: string,
     title: string,

@@ -22,10 +22,13 @@ export async function runPastDays(setup: DemoSetup): Promise<{ days: number; bac
     );
     totals.backups += 1;
   };
+  const offsets: bigint[] = [];
   const runValidatorDay = async (day: number) => {
     if ((day - 1) % DAYS_BETWEEN_BACKUPS[network.engine.kind] !== 0) return;
     await network.load.waitForOffset(network.load.ingested + 2n);
+    offsets.push(network.load.ingested);
     await backUp(VALIDATOR_NODE);
+    await pruneParticipant(network, offsets.at(-2) ?? offsets[0] ?? 0n);
   };
   const runChainDay = async (day: number) => {
     if (chain === undefined) return;
@@ -44,5 +47,15 @@ export async function runPastDays(setup: DemoSetup): Promise<{ days: number; bac
   await network.load.waitForOffset(network.load.ingested + 2n);
   return totals;
 }
+
+/** Deletes the updates up to an offset, and records that as Canton does. */
+const pruneParticipant = ({ engine, load }: DemoSetup['network'], offset: bigint) =>
+  load.runWhilePaused(() =>
+    engine.databases.participant.query(
+      `WITH pruned AS (DELETE FROM lapi_update_meta WHERE event_offset <= $1)
+       UPDATE lapi_parameters SET participant_pruned_up_to_inclusive = $1`,
+      [String(offset)],
+    ),
+  );
 
 const runQuietStep: RunDemoStep = async (title, exit, command) => assertExitCode(title, exit, await command());

@@ -57,6 +57,8 @@ export interface DemoSetup {
   stop(): Promise<void>;
 }
 
+const RETENTION_LINE = 'retention: { daily: 14, history: 7 years }\n';
+
 export const HISTORY_DAYS = 7;
 const DAY_MS = 86_400_000;
 
@@ -81,7 +83,7 @@ export async function startDemo(cli: CliContext, withoutPostgres: boolean): Prom
   };
   try {
     chain = await startChainIfAnvilInstalled(cli, join(folder, GENESIS_FILE));
-    await writeFile(join(cli.cwd, DEMO_FILES.config), renderDemoConfig(network, recipient, chain));
+    await writeFile(join(cli.cwd, DEMO_FILES.config), renderDemoConfig(network, recipient, chain) + RETENTION_LINE);
   } catch (error) {
     await stop();
     throw error;

@@ -1,5 +1,6 @@
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
+import type { LedgerHistory } from '../../core/history/json.ts';
 import { formatMilliseconds } from '../../features/shared/format.ts';
 import type { CommandResult } from '../command.ts';
 import type { PasteFormat } from './pasted-command.ts';
@@ -18,6 +19,13 @@ export function formatBackupRow({ data }: CommandResult): string {
 }
 
 export const formatVerifyRow = (): string => formatRow('verify', 'every byte verified, with only the public key');
+
+export function formatRangesRow({ data }: CommandResult): string {
+  const { status, components } = data as LedgerHistory;
+  const { after, to } = components[0]?.stretches[0]?.backups.at(-1) ?? {};
+  const held = status === 'connected' ? `backups have 1 to ${to}, no gap` : 'the backups have a gap';
+  return formatRow('pruning', `offsets up to ${after} are pruned; ${held}`);
+}
 
 export const formatDamageRow = (label: string, { found }: DemoDamage): string =>
   formatRow(label, `found by verify: ${formatCount(listViolations(found).length, 'violation')}`);

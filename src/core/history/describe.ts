@@ -1,4 +1,6 @@
+import { formatCount } from '../format-count.ts';
 import { formatIsoMicroseconds } from '../sets/positions.ts';
+import type { ComponentHistory, LedgerHistory } from './json.ts';
 import type { HistoryUnit, Span } from './range.ts';
 import type { BoundaryCause } from './stretches.ts';
 
@@ -24,3 +26,19 @@ export const BOUNDARY_WORDS: Readonly<Record<BoundaryCause, string>> = {
   database: 'a replacement of the database',
   synchronizer: 'a change of synchronizer',
 };
+
+const toBigInt = (position: string | null): bigint | undefined => (position === null ? undefined : BigInt(position));
+
+/** Like `formatSpan`, for a range in JSON. */
+export const formatRange = (range: Record<keyof Span, string | null>, { unit }: ComponentHistory): string =>
+  formatSpan({ after: toBigInt(range.after), to: toBigInt(range.to) }, unit);
+
+export function describeHistoryStatus({ node, status, components }: LedgerHistory): string {
+  const gaps = components.flatMap(({ stretches }) => stretches.flatMap((stretch) => stretch.gaps));
+  if (status === 'unknown') return `It is not known whether the backups of ${node} have its whole history.`;
+  if (status === 'gaps')
+    return `The history of ${node} has ${formatCount(gaps.filter(({ counts }) => counts).length, 'gap')}.`;
+  if (gaps.length === 0) return `The backups of ${node} have its whole history.`;
+  const isAtStart = gaps.every(({ cause }) => cause === 'start');
+  return `The history of ${node} has no gap ${isAtStart ? 'since its oldest backup' : 'in the part that must be kept'}.`;
+}

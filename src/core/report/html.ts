@@ -1,6 +1,14 @@
 import { escapeInvisible } from '../printable.ts';
 import { createTimeFormatter, type FormatTime } from './period.ts';
-import { type Basis, type Control, type ControlResult, RESULT_LABELS, type Report, type Row } from './report.ts';
+import {
+  type Basis,
+  type Control,
+  type ControlResult,
+  OPTIONAL_CONTROLS,
+  RESULT_LABELS,
+  type Report,
+  type Row,
+} from './report.ts';
 import { REPORT_STYLE } from './style.ts';
 
 /** Text that is HTML already. */
@@ -104,7 +112,11 @@ const formatSummary = (controls: readonly Control[]): Markup => markup`<table>
 <tbody>${controls.map(
   ({ id, title, result, summary }, index) =>
     markup`<tr><th scope="row"><a href="#${id}">${index + 1}. ${title}</a></th><td>${formatResult(result)}</td><td>${summary}</td></tr>\n`,
-)}</tbody>
+)}${Object.entries(OPTIONAL_CONTROLS)
+  .filter(([id]) => !controls.some((control) => control.id === id))
+  .map(
+    ([, title]) => markup`<tr class="soft"><th scope="row">${title}</th><td>not configured</td><td></td></tr>\n`,
+  )}</tbody>
 </table>`;
 
 const formatScope = (

@@ -1,6 +1,17 @@
 import * as z from 'zod';
 import { ChainSettings } from '../chain/settings.ts';
 import { Instant, NetworkName, Sha256 } from '../names.ts';
+import { PruningWindows } from '../sets/pruning-windows.ts';
+import { RetentionPolicy } from '../sets/retention-policy.ts';
+
+/** A company's own targets for a node, in seconds. */
+export const NodeObjectives = z.strictObject({
+  dataLoss: z.number().optional(),
+  recoveryTime: z.number().optional(),
+  /** A transaction log or a replica may have what the node's backups lack. */
+  isContinuous: z.literal(true).optional(),
+});
+export type NodeObjectives = z.infer<typeof NodeObjectives>;
 
 /** What the config promises. A vault alone does not say it. */
 export const ReportPolicy = z.strictObject({
@@ -13,11 +24,17 @@ export const ReportPolicy = z.strictObject({
       everySeconds: z.number(),
       /** The chain whose settings schedule this node, and their values before the first change. */
       chain: z.strictObject({ node: z.string(), ...ChainSettings.shape }).optional(),
+      retention: RetentionPolicy.optional(),
+      objectives: NodeObjectives.optional(),
     }),
   ),
   hasSecondVault: z.boolean(),
   restoreTestDays: z.int().optional(),
   disabledMembers: z.array(z.string()),
+  assessesRetention: z.literal(true).optional(),
+  pruningWindows: PruningWindows.optional(),
+  /** `days`: the shorter of the lock periods. */
+  locks: z.strictObject({ days: z.int(), renew: z.boolean() }).optional(),
 });
 export type ReportPolicy = z.infer<typeof ReportPolicy>;
 
@@ -48,8 +65,30 @@ export const Row = z.strictObject({
 });
 export type Row = z.infer<typeof Row>;
 
+/**
+ * The titles of the controls that a report has only if the config asks for them. Release 0.6.0 rejects a report with
+ * any of these, and accepts no config that asks for them.
+ */
+export const OPTIONAL_CONTROLS = {
+  objectives: 'The company’s objectives are met',
+  retention: 'Backups are kept as long as required',
+  history: 'The ledger’s history is complete',
+  locks: 'Backups are locked against deletion',
+} as const;
+
 export const Control = z.strictObject({
-  id: z.enum(['integrity', 'rpo', 'encryption', 'second-copy', 'restore-tests', 'members']),
+  id: z.enum([
+    'integrity',
+    'rpo',
+    'encryption',
+    'second-copy',
+    'restore-tests',
+    'members',
+    'objectives',
+    'retention',
+    'history',
+    'locks',
+  ]),
   title: z.string(),
   /** What must be true for `met`. */
   criterion: z.string(),

@@ -43,6 +43,7 @@ import { locksCheck } from './locks.ts';
 import { machineCheck, stateFolderCheck } from './machine.ts';
 import { MEMBERS_CHECK } from './members.ts';
 import { notificationsCheck } from './notifications.ts';
+import { objectivesCheck } from './objectives.ts';
 import { oldNodesCheck } from './old-nodes.ts';
 import { pinsCheck } from './pins.ts';
 import { positionsCheck } from './positions.ts';
@@ -138,6 +139,11 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...drillsCheck, needs: 'config', appliesTo: ({ aws }) => aws?.drills !== undefined },
   { ...recoveryTimeCheck, needs: 'config', forEach: isChainNode },
   { ...historyCheck, needs: 'probe', appliesTo: hasNode((node) => listHistoryComponents(node).length > 0) },
+  {
+    ...objectivesCheck,
+    needs: 'probe',
+    appliesTo: (config) => [config, ...config.nodes].some(({ objectives }) => objectives !== undefined),
+  },
   { ...oldNodesCheck, needs: 'config', forEach: () => true },
   ...ledgerChecks,
   { ...replicasCheck, needs: 'node', alarm: 'REPLICA_FAILING', forEach: hasLightningReplica },

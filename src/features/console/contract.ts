@@ -3,6 +3,7 @@ import { BlockRef, EndEvidence } from '../../core/chain/chain.ts';
 import { Backlog, Replaced } from '../../core/chain/observations.ts';
 import { ChainSettings } from '../../core/chain/settings.ts';
 import { Assessment, Confirmation } from '../../core/findings.ts';
+import { LedgerHistoryJson } from '../../core/history/json.ts';
 import { DestinationRequest, StatusView } from '../../core/members/api.ts';
 import { DeliveryTotals } from '../../core/members/delivery.ts';
 import { Member, MemberId } from '../../core/members/members.ts';
@@ -168,6 +169,7 @@ const BackupSummary = z.object({
   bytes: z.number(),
   /** Why retention has removed the backup's files. Null if it is kept. */
   expiredBecause: z.array(z.string()).nullable(),
+  expiredAt: z.string().nullable(),
   lacksIdentities: z.boolean(),
   signature: Signature,
   read: Confirmation,
@@ -182,10 +184,19 @@ const Backups = z.object({
   command: z.string(),
 });
 
+const Retention = z.object({
+  /** What the next run of retention would do with each backup, and why. Without a policy, only with those on hold. */
+  decisions: z.record(z.string(), z.object({ seq: z.int(), keep: z.boolean(), reasons: z.array(z.string()) })),
+  /** Why retention cannot decide. */
+  refused: z.string().nullable(),
+});
+
 const Backup = z.object({
   ...BackupSummary.shape,
   ...Manifest.pick({ protocol: true, signer: true, facts: true }).shape,
   manifest: z.string(),
+  /** Null unless the store says that the backup is locked. */
+  lock: z.object({ mode: z.string(), until: z.string() }).nullable(),
   captures: z.array(Capture),
   positions: Manifest.shape.verdict,
   commands: z.object({ show: z.string(), verify: z.string(), restore: z.string() }),
@@ -319,6 +330,8 @@ const Download = z.object({ name: z.string(), text: z.string() });
 
 const None = z.object({});
 const OfNode = z.object({ node: NodeName });
+/** For views that are too costly to poll. The page asks again when `newest` changes. */
+const AtBackup = OfNode.extend({ newest: z.coerce.number().optional() });
 const Seq = z.coerce.number().int().min(1).max(MAX_SEQ);
 const Period = z.object({ from: z.iso.date(), to: z.iso.date() }).partial();
 
@@ -332,11 +345,9 @@ export const VIEWS = {
   days: { query: None, data: Days },
   backups: { query: OfNode.extend({ from: Seq.optional() }), data: Backups },
   backup: { query: OfNode.extend({ seq: Seq }), data: Backup },
-  retention: {
-    query: OfNode,
-    /** By backup: what the next run of retention would do, and why. */
-    data: z.object({ decisions: z.record(z.string(), z.object({ keep: z.boolean(), reasons: z.array(z.string()) })) }),
-  },
+  retention: { query: AtBackup, data: Retention },
+  /** Null unless the node prunes its history, or keeps it by `retention.history`. */
+  ranges: { query: AtBackup, data: z.object({ history: LedgerHistoryJson.nullable(), command: z.string() }) },
   chain: { query: OfNode.extend({ backups: Seq.max(MAX_CHAIN_BACKUPS).optional() }), data: Chain },
   history: { query: OfNode.extend({ format: z.enum(['json', 'kaleido']) }), data: Download },
   failures: { query: OfNode, data: z.array(FailedRun) },

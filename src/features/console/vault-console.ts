@@ -18,7 +18,7 @@ import {
   type SourceTools,
 } from './service.ts';
 import type { VaultReader } from './vault-reader.ts';
-import { readBackup, readBackups, readRetention } from './views/backups.ts';
+import { readBackup, readBackups, readRanges, readRetention } from './views/backups.ts';
 import { readChain, readHistoryDownload } from './views/chain.ts';
 import { createDaysReader } from './views/days.ts';
 import { readFailures } from './views/failures.ts';
@@ -124,6 +124,7 @@ function createVaultSource(
       backups: withReader(readBackups),
       backup: withReader(readBackup),
       retention: withReader(readRetention),
+      ranges: withReader(readRanges),
       chain: withReader(readChain),
       history: withReader(readHistoryDownload),
       failures: withReader(readFailures),

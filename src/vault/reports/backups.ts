@@ -1,6 +1,6 @@
 import type * as z from 'zod';
 import { ChainManifest } from '../../core/chain/chain.ts';
-import { formatSetId } from '../../core/names.ts';
+import { formatSetId, parseSetSeq } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { RecoveryPoint } from '../../core/report/loss.ts';
 import type { FormatTime, Period } from '../../core/report/period.ts';
@@ -63,6 +63,26 @@ export interface ReportFacts {
   readonly verified: VerifyReport;
   readonly nodes: readonly ReportedNode[];
 }
+
+export const findPolicyNode = ({ policy }: ReportFacts, { node }: ReportedNode) =>
+  policy?.nodes.find((each) => each.node === node);
+
+export interface StoredSetState {
+  readonly id: string;
+  readonly seq: number;
+  readonly slot: string | undefined;
+  readonly sealedAt: string;
+  readonly isExpired: boolean;
+  readonly isDamaged: boolean;
+}
+
+/** All backups of a node whose manifests can be read, also those outside the period. Oldest first. */
+export const listStoredSets = ({ verified }: ReportFacts, { node }: ReportedNode): StoredSetState[] =>
+  verified.sets.flatMap(({ set: id, slot, sealedAt, expired, status }) =>
+    sealedAt !== undefined && id.startsWith(`${node}/`)
+      ? { id, seq: parseSetSeq(id), slot, sealedAt, isExpired: expired, isDamaged: status === 'violated' }
+      : [],
+  );
 
 export const getBasis = (backups: readonly ReportedBackup[]): Basis =>
   backups.every(({ status }) => status === 'proven') ? 'verified' : 'unknown';

@@ -1,17 +1,29 @@
 import { ForeignVault } from '../../core/deletion-gate.ts';
 import { toInstant } from '../../core/names.ts';
 import { createTimeFormatter, type Period } from '../../core/report/period.ts';
-import { pickWorstResult, type Report, type ReportPolicy, truncateText } from '../../core/report/report.ts';
+import {
+  buildControl,
+  type Control,
+  pickWorstResult,
+  type Report,
+  type ReportPolicy,
+  truncateText,
+} from '../../core/report/report.ts';
 import type { Vault } from '../../core/vault.ts';
 import { resolveTrustedKeys, toFingerprint } from '../trust.ts';
 import { type VerifyReport, verifyVault } from '../verify/verify.ts';
 import { type ReportedNode, type ReportFacts, readNodeBackups } from './backups.ts';
 import { assessEncryption } from './encryption.ts';
+import { assessLedgerHistory } from './history.ts';
+import { listHoldRows } from './holds.ts';
 import { assessIntegrity } from './integrity.ts';
+import { assessLocks } from './locks.ts';
 import { assessMembers } from './members.ts';
 import { assessRestoreTests } from './restore-tests.ts';
+import { assessRetention } from './retention.ts';
 import { assessRpo } from './rpo.ts';
 import { assessSecondCopy } from './second-copy.ts';
+import { assessTargets } from './targets.ts';
 
 export interface ReportOptions
   extends Pick<ReportFacts, 'vault' | 'publicKeys' | 'lookupProtocol' | 'signal' | 'policy' | 'period'> {
@@ -21,6 +33,8 @@ export interface ReportOptions
   readonly now: Date;
   readonly createdBy: string;
 }
+
+const PRESENT_CONTROLS: readonly Control['id'][] = ['integrity', 'retention', 'history', 'locks'];
 
 /** Verifies the vault without reading backed-up data, and assesses the period. Rejects if the vault is unreachable. */
 export async function buildVaultReport(options: ReportOptions): Promise<Report> {
@@ -35,21 +49,29 @@ export async function buildVaultReport(options: ReportOptions): Promise<Report> 
   const trust = await resolveTrustedKeys(vault, publicKeys);
   const formatTime = createTimeFormatter(timeZone);
   const facts: ReportFacts = { ...options, period, now: now.getTime(), trust, formatTime, verified, nodes };
+  const integrity = await assessIntegrity(facts);
+  const retention = await assessRetention(facts);
+  const holds = await listHoldRows(facts);
+  const withHolds = (control: Control) => buildControl(control, [...control.rows, ...holds]);
   const assessed = [
-    await assessIntegrity(facts),
+    retention === undefined ? withHolds(integrity) : integrity,
     await assessRpo(facts),
     await assessEncryption(facts),
     await assessSecondCopy(facts, options.second),
     await assessRestoreTests(facts),
     await assessMembers(facts),
-  ];
+    await assessTargets(facts),
+    retention && withHolds(retention),
+    await assessLedgerHistory(facts),
+    await assessLocks(facts),
+  ].filter((control) => control !== undefined);
   const controls = assessed.map((control) =>
     control.result === 'not-applicable' && verified.trails.length === 0
       ? { ...control, result: 'unknown' as const, summary: 'the vault has no readable backup' }
       : control,
   );
-  // An intact vault alone says nothing about the period.
-  const isAssessed = controls.some(({ id, result }) => id !== 'integrity' && result === 'met');
+  // The vault's present state alone says nothing about the period.
+  const isAssessed = controls.some(({ id, result }) => !PRESENT_CONTROLS.includes(id) && result === 'met');
   const worst = pickWorstResult(controls);
   return {
     format: 'ledgerhold/report/1',

@@ -83,7 +83,7 @@ function judgeRpo(facts: ReportFacts, node: ReportedNode, objectives: readonly O
   };
 }
 
-function describeGap({ from, to, kind, after }: LossGap<ReportedBackup>, { formatTime }: ReportFacts): string {
+export function describeGap({ from, to, kind, after }: LossGap<ReportedBackup>, { formatTime }: ReportFacts): string {
   const what = {
     exceeded: `exceeded${after === undefined ? '' : `, after ${after.id}`}`,
     off: 'backups were off; not counted',

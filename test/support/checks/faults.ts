@@ -730,6 +730,10 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
     message: /bank prunes its history/,
   },
+  objectives: {
+    cause: afterUsers((site) => site.configure({ objectives: '{ dataLoss: 1 hour }' })),
+    message: /users is backed up every 4 h, which cannot ensure a data loss of at most 1 h/,
+  },
   'history-gap': {
     cause: async (site, { server }) => {
       const { bank } = await createCantonDatabases(site, server);

@@ -1,10 +1,11 @@
 import { type Command, Option } from 'commander';
+import { type LedgerHistory, LedgerHistoryJson } from '../../../core/history/json.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { readChainHistory } from '../../../features/status/history/history.ts';
 import { HistoryJson, toHistoryJson } from '../../../features/status/history/json.ts';
 import { KaleidoHistoryJson, toKaleidoHistoryJson } from '../../../features/status/history/kaleido-json.ts';
-import { type LedgerHistory, LedgerHistoryJson, readLedgerHistory } from '../../../features/status/history/ledger.ts';
+import { readLedgerHistory } from '../../../features/status/history/ledger.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
@@ -29,7 +30,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .action(act<Options>(runHistory));
 }
 
-async function runHistory(cli: CliContext, options: Options): Promise<CommandResult> {
+export async function runHistory(cli: CliContext, options: Options): Promise<CommandResult> {
   const { node, offset, format } = options;
   const ctx = await loadVaultContext(cli, options);
   const ofLedger = node === undefined ? undefined : await readLedgerHistory(ctx, { node, offset });

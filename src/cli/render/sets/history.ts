@@ -1,37 +1,19 @@
-import { formatCount } from '../../../core/format-count.ts';
-import { BOUNDARY_WORDS, formatHistoryPosition, formatSpan } from '../../../core/history/describe.ts';
+import {
+  BOUNDARY_WORDS,
+  describeHistoryStatus,
+  formatHistoryPosition,
+  formatRange,
+} from '../../../core/history/describe.ts';
+import type { ComponentHistory, LedgerHistory, StretchHistory } from '../../../core/history/json.ts';
 import { formatPeriod } from '../../../core/sets/retention-policy.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import type { LedgerHistory } from '../../../features/status/history/ledger.ts';
 import type { RenderAdvice } from '../advice.ts';
-
-type Component = LedgerHistory['components'][number];
-type Stretch = Component['stretches'][number];
-
-const toBigInt = (position: string | null): bigint | undefined => (position === null ? undefined : BigInt(position));
-
-const formatRange = ({ after, to }: Pick<Stretch['gaps'][number], 'after' | 'to'>, { unit }: Component): string =>
-  formatSpan({ after: toBigInt(after), to: toBigInt(to) }, unit);
-
-const listGaps = ({ components }: LedgerHistory) =>
-  components.flatMap(({ stretches }) => stretches.flatMap(({ gaps }) => gaps));
-
-export function formatHistoryVerdict(history: LedgerHistory): string {
-  const { node, status } = history;
-  const gaps = listGaps(history);
-  if (status === 'unknown') return `It is not known whether the backups of ${node} have its whole history.`;
-  if (status === 'gaps')
-    return `The history of ${node} has ${formatCount(gaps.filter(({ counts }) => counts).length, 'gap')}.`;
-  if (gaps.length === 0) return `The backups of ${node} have its whole history.`;
-  const isAtStart = history.components.every(({ stretches }) => stretches.flatMap((each) => each.gaps).length <= 1);
-  return `The history of ${node} has no gap ${isAtStart || history.period === null ? 'since its oldest backup' : 'in the period that is kept'}.`;
-}
 
 export function formatLedgerHistory(history: LedgerHistory, render: RenderAdvice): string[] {
   const { period, notAssessed, isVerified, components } = history;
   const kept = period === 'forever' ? 'for ever' : `for ${formatPeriod(period ?? 0)}`;
   return [
-    formatHistoryVerdict(history),
+    describeHistoryStatus(history),
     ...components.flatMap((component) => [
       component.component,
       ...formatTable(component.stretches.flatMap((stretch) => listStretchRows(stretch, component))),
@@ -45,7 +27,7 @@ export function formatLedgerHistory(history: LedgerHistory, render: RenderAdvice
   ];
 }
 
-function listStretchRows({ boundary, ranges, gaps }: Stretch, component: Component): string[][] {
+function listStretchRows({ boundary, ranges, gaps }: StretchHistory, component: ComponentHistory): string[][] {
   const rows = [
     ...ranges.map(({ first, last, ...range }) => ({
       after: range.after,
@@ -57,7 +39,7 @@ function listStretchRows({ boundary, ranges, gaps }: Stretch, component: Compone
   return [...(boundary === null ? [] : [['  then', BOUNDARY_WORDS[boundary]]]), ...rows.map(({ cells }) => cells)];
 }
 
-function describePrunable({ unit, prunable, prunableOnceRead: unread }: Component): string {
+function describePrunable({ unit, prunable, prunableOnceRead: unread }: ComponentHistory): string {
   const format = (position: string) =>
     `up to ${unit === 'offset' ? 'offset ' : ''}${formatHistoryPosition(BigInt(position), unit)}`;
   const later = unread && `${format(unread.upTo)} once \`ledgerhold verify ${unread.backup}\` has read that backup`;

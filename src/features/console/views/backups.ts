@@ -1,32 +1,31 @@
-import { isChainNode } from '../../../config/order.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
+import { hasPruned } from '../../../core/history/range.ts';
 import { listData } from '../../../core/kinds/kinds.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { listFaults } from '../../../core/restore/faults.ts';
 import { getIdentitiesState } from '../../../core/sets/absent-identities.ts';
 import { getComponentBytes, getSetBytes } from '../../../core/sets/chunks.ts';
 import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
+import { keepsAll } from '../../../core/sets/retention-policy.ts';
 import { NoSuchKey, type Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readIfIntact } from '../../../vault/documents.ts';
 import { getManifestKey } from '../../../vault/layout.ts';
+import { readBackupLock } from '../../../vault/locks.ts';
 import { NoSuchSet, readManifest, readTombstone, type StoredManifest } from '../../../vault/manifests.ts';
 import { type Catalogue, openCatalogue } from '../../../vault/sets/catalogue.ts';
-import { RetentionRefused } from '../../../vault/sets/retain.ts';
-import { getNodeRetention } from '../../backup/snapshot-budget.ts';
-import { UsageError } from '../../shared/usage-error.ts';
+import { readHoldStatements } from '../../../vault/sets/hold-statements.ts';
+import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import { listUserHolds } from '../../../vault/sets/user-holds.ts';
+import { findRetentionPolicy } from '../../backup/snapshot-budget.ts';
+import { findHistoryPeriod } from '../../shared/history.ts';
+import { readLedgerHistory } from '../../status/history/ledger.ts';
 import { previewRetention } from '../../status/plan/node-plan.ts';
 import { createPhysicalBackupVerifier } from '../../verify/physical-backups.ts';
 import type { CaptureJson, ViewData, ViewQuery } from '../contract.ts';
 import { describeRead, readNodeEvidence } from '../evidence.ts';
 import { toProblem } from '../service.ts';
-import {
-  checkSignature,
-  countDown,
-  formatVaultCommand,
-  listConfiguredNodes,
-  type VaultReader,
-} from '../vault-reader.ts';
+import { checkSignature, countDown, formatVaultCommand, type VaultReader } from '../vault-reader.ts';
 
 const PAGE_SIZE = 25;
 
@@ -59,8 +58,12 @@ export async function readBackup(reader: VaultReader, { node, seq }: ViewQuery<'
   const manifest = await readManifest(reader.vault, node, seq);
   if (manifest === undefined) throw new NoSuchSet(id);
   const { protocol, signer, facts, verdict, components } = manifest.value;
+  const summary = await summarizeBackup(reader, node, seq, manifest, openNodeCatalogue(reader, node));
+  const isKept = summary.expiredAt === null;
+  const lock = isKept ? await readBackupLock(reader.vault, manifest.value, reader.ctx.clock.now()) : undefined;
   return {
-    ...(await summarizeBackup(reader, node, seq, manifest, openNodeCatalogue(reader, node))),
+    ...summary,
+    lock: typeof lock === 'object' ? { mode: lock.mode, until: lock.until.toISOString() } : null,
     protocol,
     signer,
     facts,
@@ -77,19 +80,35 @@ export async function readBackup(reader: VaultReader, { node, seq }: ViewQuery<'
   };
 }
 
-/** Says why each backup is kept. Verifies the manifests of all of them, so the page asks only on demand. */
+/** Says why each backup is kept. With a policy, that verifies the manifests of all kept backups. */
 export async function readRetention(
-  { configured, vault }: VaultReader,
+  { ctx, configured, vault, trust }: VaultReader,
   { node }: ViewQuery<'retention'>,
 ): Promise<ViewData<'retention'>> {
-  const config = listConfiguredNodes(configured).find(({ name }) => name === node);
-  if (configured === undefined || config === undefined || isChainNode(config))
-    throw new UsageError(`no retention is configured for ${node}`, 'Start the console with the node’s config.');
-  const plan = await previewRetention(configured, vault, node, getNodeRetention(configured.config, config));
-  if ('refused' in plan) throw new RetentionRefused(plan.refused, 'Run `ledgerhold verify --all`.');
-  return {
-    decisions: Object.fromEntries(plan.sets.map(({ set, keep, reasons }) => [set.stored.id, { keep, reasons }])),
-  };
+  const policy = configured === undefined ? {} : findRetentionPolicy(configured.config, node);
+  if (configured === undefined || keepsAll(policy)) {
+    const statements = await readHoldStatements(vault, node, trust);
+    const backups = [...new Map(statements.map((each) => [each.slot, each])).values()];
+    const holds = Map.groupBy(listUserHolds({ statements, plain: [] }, backups, ctx.clock.now()), ({ seq }) => seq);
+    const decisions = [...holds].map(([seq, own]) => [
+      formatSetId(node, seq),
+      { seq, keep: true, reasons: own.map(({ text }) => text) },
+    ]);
+    return { decisions: Object.fromEntries(decisions), refused: null };
+  }
+  const plan = await previewRetention(configured, vault, node, policy);
+  if ('refused' in plan) return { decisions: {}, refused: plan.refused };
+  const decisions = plan.sets.map(({ set, keep, reasons }) => [set.stored.id, { seq: set.seq, keep, reasons }]);
+  return { decisions: Object.fromEntries(decisions), refused: null };
+}
+
+/** Reads the manifests of all kept backups, so only for a node whose history can have gaps. */
+export async function readRanges(reader: VaultReader, { node }: ViewQuery<'ranges'>): Promise<ViewData<'ranges'>> {
+  const { ctx, vault } = reader;
+  const newest = await findNewestManifest(vault, node);
+  const isShown = newest !== undefined && (hasPruned(newest) || findHistoryPeriod(ctx, node) !== undefined);
+  const history = isShown ? await readLedgerHistory(ctx, { node }) : undefined;
+  return { history: history ?? null, command: formatVaultCommand(reader, 'history', '--node', node) };
 }
 
 const openNodeCatalogue = (reader: VaultReader, node: string): Catalogue =>
@@ -124,6 +143,7 @@ async function summarizeBackup(
     verdict: verdict.status,
     bytes: getSetBytes(manifest.value),
     expiredBecause: tombstone?.value.reasons ?? null,
+    expiredAt: tombstone?.value.expiredAt ?? null,
     lacksIdentities: getIdentitiesState(manifest.value)?.state === 'missing',
     signature,
     read: describeRead(reader, facts.evidence, { seq }, listFaults(facts), listData(manifest.value)),

@@ -5,7 +5,7 @@ import { Empty, Fact, Facts, Loaded, Notice, Page, Panel } from '../components/l
 import { CaptureTimeline } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
 import { Badge, BasisLabel, Note, Sentence, Text, When } from '../components/text.tsx';
-import { formatDuration, formatPosition } from '../format.ts';
+import { formatDuration, formatPosition, formatTime } from '../format.ts';
 import { linkTo } from '../route.ts';
 import { useView } from '../store.ts';
 import { CheckCell, Consistency, RetentionCell } from './backups.tsx';
@@ -15,6 +15,7 @@ type Comparison = Backup['positions']['comparisons'][number];
 
 export function BackupView({ node, seq }: { node: string; seq: string }) {
   const view = useView('backup', { node, seq });
+  const retention = useView('retention', { node }, { isPolled: false });
   const id = `${node}/${seq}`;
   const isKept = view.value?.data.expiredBecause === null;
   return (
@@ -40,8 +41,14 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
                 </Fact>
                 <Fact label="Size">{formatBytes(backup.bytes)}</Fact>
                 <Fact label="Retention">
-                  <RetentionCell backup={backup} />
+                  <RetentionCell backup={backup} decision={retention.value?.data.decisions[id]} />
                 </Fact>
+                {backup.lock !== null && (
+                  <Fact label="Locked until">
+                    {formatTime(backup.lock.until)}
+                    <Note>{backup.lock.mode} mode</Note>
+                  </Fact>
+                )}
               </Facts>
             </Panel>
             <Panel title="Captures" basis={<BasisLabel kind="recorded" />} command={backup.commands.show}>

@@ -1,19 +1,19 @@
 import { useState } from 'preact/hooks';
 import { formatBytes } from '../../../core/format-bytes.ts';
+import { formatCount } from '../../../core/format-count.ts';
 import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
-import type { NodeActivityJson, ProblemJson, ViewData } from '../../../features/console/contract.ts';
-import { fetchView, toProblem } from '../api.ts';
+import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { FailedRuns } from '../components/failures.tsx';
-import { Icon } from '../components/icon.tsx';
-import { Empty, Loaded, NodePage, Panel, ProblemNotice } from '../components/layout.tsx';
+import { Empty, Loaded, NodePage, Panel } from '../components/layout.tsx';
 import { SubjectProblems } from '../components/problems.tsx';
 import { RunPanel } from '../components/run.tsx';
 import { type Column, Table } from '../components/table.tsx';
-import { Badge, Confirmed, capitalize, Note, SIGNATURE_FAULTS, Text, When } from '../components/text.tsx';
+import { Ago, Badge, Confirmed, capitalize, Note, SIGNATURE_FAULTS, Text, When } from '../components/text.tsx';
 import { formatNumber } from '../format.ts';
 import { linkTo } from '../route.ts';
 import { useView } from '../store.ts';
+import { HistoryPanel } from './history.tsx';
 
 type Row = ViewData<'backups'>['backups'][number];
 export type BackupSummary = Exclude<Row, { readonly problem: unknown }>;
@@ -31,6 +31,7 @@ export const BackupsView = ({ nodes }: { nodes: readonly NodeActivityJson[] }) =
         <SubjectProblems subjects={[node.name]} />
         <RunPanel node={node} />
         <FailedRuns node={node} />
+        <HistoryPanel node={node} />
         <BackupList key={node.name} node={node} />
       </>
     )}
@@ -44,17 +45,10 @@ export const BackUpButton = ({ node }: { node: NodeActivityJson }) =>
 
 function BackupList({ node }: { node: NodeActivityJson }) {
   const [from, setFrom] = useState<number | undefined>(undefined);
-  const [retention, setRetention] = useState<{ decisions?: Decisions; problem?: ProblemJson; isBusy?: true }>({});
   const view = useView('backups', { node: node.name, from });
-  const explain = async () => {
-    setRetention({ isBusy: true });
-    setRetention(
-      await fetchView('retention', { node: node.name }).then(
-        ({ data }) => data,
-        (error: unknown) => ({ problem: toProblem(error) }),
-      ),
-    );
-  };
+  const retention = useView('retention', { node: node.name, newest: node.newest }, { isPolled: false });
+  const { decisions = {}, refused = null } = retention.value?.data ?? {};
+  const unexplained = refused ?? retention.problem?.message;
   const pageButton = (label: string, target: number | null) => (
     <button
       type="button"
@@ -68,28 +62,19 @@ function BackupList({ node }: { node: NodeActivityJson }) {
     <Loaded view={view}>
       {({ backups, newer, older, command }) => (
         <>
-          {retention.problem !== undefined && <ProblemNotice problem={retention.problem} />}
           <Panel
             title={`Backups of ${node.name}`}
             command={command}
             tools={
-              <>
-                {node.isConfigured && backups.length > 0 && (
-                  <button type="button" onClick={() => void explain()}>
-                    {retention.isBusy && <Icon name="active" />}
-                    Why is each kept?
-                  </button>
-                )}
-                {(newer ?? older) !== null && (
-                  <>
-                    <Note>
-                      {formatNumber(backups[0]?.seq ?? 0)} to {formatNumber(backups.at(-1)?.seq ?? 0)}
-                    </Note>
-                    {pageButton('Newer', newer)}
-                    {pageButton('Older', older)}
-                  </>
-                )}
-              </>
+              (newer ?? older) !== null && (
+                <>
+                  <Note>
+                    {formatNumber(backups[0]?.seq ?? 0)} to {formatNumber(backups.at(-1)?.seq ?? 0)}
+                  </Note>
+                  {pageButton('Newer', newer)}
+                  {pageButton('Older', older)}
+                </>
+              )
             }
           >
             {backups.length === 0 ? (
@@ -97,12 +82,37 @@ function BackupList({ node }: { node: NodeActivityJson }) {
                 <Text text={`Take the first with \`ledgerhold backup --node ${node.name}\`.`} />
               </Empty>
             ) : (
-              <Table rows={backups} getKey={({ id }) => id} columns={listColumns(node.name, retention.decisions)} />
+              <Table rows={backups} getKey={({ id }) => id} columns={listColumns(node.name, decisions)} />
+            )}
+            {unexplained !== undefined && (
+              <p class="padded muted">
+                <Text text={`It is not known why each backup is kept: ${unexplained}`} />
+              </p>
             )}
           </Panel>
+          <OlderKept node={node.name} decisions={decisions} below={backups.at(-1)?.seq ?? 0} />
         </>
       )}
     </Loaded>
+  );
+}
+
+/** Years of expired backups may lie between two kept ones, so paging does not find them. */
+function OlderKept({ node, decisions, below }: { node: string; decisions: Decisions; below: number }) {
+  const rows = Object.values(decisions).filter(({ seq, keep }) => keep && seq < below);
+  if (rows.length === 0) return null;
+  return (
+    <details class="panel">
+      <summary>{formatCount(rows.length, 'older backup is', 'older backups are')} kept</summary>
+      <Table
+        rows={rows.toSorted((a, b) => b.seq - a.seq)}
+        getKey={({ seq }) => seq}
+        columns={[
+          { title: 'Backup', cell: ({ seq }) => <a href={linkTo('backups', node, seq)}>{`${node}/${seq}`}</a> },
+          { title: 'Kept because', kind: 'wide', cell: ({ reasons }) => <Reasons reasons={reasons} /> },
+        ]}
+      />
+    </details>
   );
 }
 
@@ -111,7 +121,7 @@ const ifReadable =
   (row) =>
     'problem' in row ? '–' : cell(row);
 
-const listColumns = (node: string, decisions: Decisions | undefined): Column<Row>[] => [
+const listColumns = (node: string, decisions: Decisions): Column<Row>[] => [
   {
     title: 'Backup',
     cell: (row) => (
@@ -145,7 +155,7 @@ const listColumns = (node: string, decisions: Decisions | undefined): Column<Row
   },
   {
     title: 'Retention',
-    cell: ifReadable((backup) => <RetentionCell backup={backup} decision={decisions?.[backup.id]} />),
+    cell: ifReadable((backup) => <RetentionCell backup={backup} decision={decisions[backup.id]} />),
   },
   { title: 'Size', kind: 'number', cell: ifReadable(({ bytes }) => formatBytes(bytes)) },
 ];
@@ -178,16 +188,30 @@ export function RetentionCell({
   backup: BackupSummary;
   decision?: Decisions[string] | undefined;
 }) {
-  const { expiredBecause } = backup;
-  const kept = decision?.keep === false ? 'expires next' : 'kept';
+  const { expiredBecause, expiredAt } = backup;
+  const { keep = true, reasons = [] } = decision ?? {};
+  const kept = reasons.some(isHold) ? 'On hold' : reasons.some((each) => each.startsWith('pinned')) ? 'Pinned' : 'Kept';
   return (
     <>
-      <span class={expiredBecause === null ? undefined : 'muted'}>
-        {capitalize(expiredBecause === null ? kept : 'expired')}
-      </span>
-      <Note>
-        <Text text={(expiredBecause ?? decision?.reasons ?? []).join('; ')} />
-      </Note>
+      {expiredAt === null ? (
+        <span>{keep ? kept : 'Expires at the next retention'}</span>
+      ) : (
+        <span class="muted">
+          Expired <Ago at={expiredAt} />
+        </span>
+      )}
+      <Reasons reasons={expiredBecause ?? reasons} />
     </>
   );
 }
+
+const isHold = (reason: string): boolean => reason.startsWith('on hold');
+
+/** A hold's reason is a user's text, in which nothing is a command. */
+const Reasons = ({ reasons }: { reasons: readonly string[] }) => (
+  <>
+    {reasons.map((reason) => (
+      <Note key={reason}>{isHold(reason) ? reason : <Text text={reason} />}</Note>
+    ))}
+  </>
+);

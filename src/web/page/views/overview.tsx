@@ -202,6 +202,7 @@ function Evidence({ recovery }: Pick<RecoveryProps, 'recovery'>) {
 function Loss({ recovery, checkedAt }: RecoveryProps) {
   if (recovery?.lossSeconds === undefined)
     return recovery?.restorable === 'no' ? <strong>Everything</strong> : <BasisLabel kind="unknown" />;
+  if (recovery.isLossUnknown) return <BasisLabel kind="unknown" />;
   const { maxLossSeconds } = recovery;
   const seconds = recovery.lossSeconds + Math.max(0, (now.value - Date.parse(checkedAt)) / 1000);
   return (

@@ -108,9 +108,8 @@ const ControlPanel = ({ control: { title, criterion, result, rows } }: { control
                 <>
                   <Sentence text={text} />
                   {details.map((detail) => (
-                    <Note key={detail}>
-                      <Text text={detail} />
-                    </Note>
+                    // A detail may quote a user, as for a hold, so nothing in it is shown as a command.
+                    <Note key={detail}>{detail}</Note>
                   ))}
                 </>
               ),

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
-import { LedgerHistoryJson } from '../../../../src/features/status/history/ledger.ts';
+import { LedgerHistoryJson } from '../../../../src/core/history/json.ts';
 import { createFolderJanitor } from '../../../../src/local/folder-vault.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { createPruningNode, DAY_MS } from '../../../support/history/node.ts';

@@ -1,0 +1,146 @@
+import { expect, test } from '@jest/globals';
+import { parseConfig } from '../../../src/config/parse.ts';
+import { getReportPolicy } from '../../../src/config/report-policy.ts';
+import { formatReportHtml } from '../../../src/core/report/html.ts';
+import type { Control, Report, ReportPolicy } from '../../../src/core/report/report.ts';
+import type { VaultVersions } from '../../../src/core/vault.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { forwardVault } from '../../../src/vault/forward.ts';
+import { requireSetBySelector } from '../../../src/vault/manifests.ts';
+import { expireSet } from '../../../src/vault/sets/expire.ts';
+import { placeUserHold, releaseBackup } from '../../../src/vault/sets/user-holds.ts';
+import { createPruningNode, DAY_MS } from '../../support/history/node.ts';
+import {
+  createReportFixture,
+  HOUR,
+  POLICY,
+  type ReportFixture,
+  SET_NODE,
+  START,
+} from '../../support/reports/fixture.ts';
+
+const findControl = ({ controls }: Report, id: Control['id']) => controls.find((control) => control.id === id);
+
+const withNode = (more: Partial<ReportPolicy['nodes'][number]>, rest: Partial<ReportPolicy> = {}) => ({
+  policy: { ...POLICY, nodes: [{ ...SET_NODE, ...more }], ...rest },
+});
+
+async function createDay(hours = [0, 4, 8, 12, 16, 20]) {
+  const fixture = await createReportFixture();
+  await fixture.backUp(hours);
+  return fixture;
+}
+
+const getPorts = ({ vault, keys, registry }: ReportFixture) => ({ vault, signer: keys.signer, clock: registry.clock });
+
+const getPolicy = (more: string, vault = '{ folder: ./vault }', own = '') =>
+  getReportPolicy(
+    parseConfig(
+      'ledgerhold.yaml',
+      `network: acme\nvault: ${vault}\nencryption: none\nsigning: { keyFile: ./key.pem }\n${more}
+nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: { url: 'postgres://u@127.0.0.1:1/p' } } }${own} }]`,
+    ),
+  );
+
+test('a config of release 0.6.0 adds no control to the JSON, and the page says that they are not configured', async () => {
+  const { nodes, ...policy } = getPolicy('retention: { keepLast: 2, daily: 7, weekly: 4 }');
+  const retention = nodes[0]?.retention;
+  const report = await (await createDay()).report(withNode({ retention }, { ...policy, network: POLICY.network }));
+  expect(report.controls.map(({ id }) => id).join()).toBe('integrity,rpo,encryption,second-copy,restore-tests,members');
+  expect(formatReportHtml(report).match(/not configured/g)).toHaveLength(4);
+});
+
+test('each new key of the config asks for its control', () => {
+  expect(getPolicy('retention: { monthly: 12 }').assessesRetention).toBe(true);
+  expect(getPolicy('', undefined, ', retention: { daily: 1 }').assessesRetention).toBe(true);
+  const locked = getPolicy('', '{ s3: { bucket: vault, objectLock: { artifacts: 7 days } } }');
+  expect(locked.locks).toEqual({ days: 7, renew: false });
+  const { nodes } = getPolicy(
+    'objectives: { dataLoss: 6h, recoveryTime: 2h }',
+    undefined,
+    ', objectives: { dataLoss: 5h }',
+  );
+  expect(nodes[0]?.objectives).toEqual({ dataLoss: 5 * 3600, recoveryTime: 2 * 3600 });
+});
+
+test.each([
+  [{ dataLoss: 9 * 3600 }, 'met'],
+  [{ dataLoss: 7 * 3600 }, 'not-met'],
+  [{ dataLoss: 7 * 3600, isContinuous: true }, 'unknown'],
+  [{ recoveryTime: 300 }, 'met'],
+  [{ recoveryTime: 250 }, 'not-met'],
+] as const)('with a gap of 8 hours and tests of 200 and 280 s, objectives of %j are %s', async (objectives, result) => {
+  const fixture = await createDay([0, 4, 12, 16, 20]);
+  await fixture.testRestore(21, { rtoMilliseconds: 280_000 });
+  await fixture.testRestore(22);
+  expect(findControl(await fixture.report(withNode({ objectives })), 'objectives')?.result).toBe(result);
+});
+
+test('a recovery time that no test has measured is unknown', async () => {
+  const report = await (await createDay()).report(withNode({ objectives: { recoveryTime: 60 } }));
+  expect(findControl(report, 'objectives')?.result).toBe('unknown');
+});
+
+test('retention is not met if a backup that the policy keeps has expired since the period began', async () => {
+  const fixture = await createDay();
+  const judge = async (keepLast: number, from = START) => {
+    const options = withNode({ retention: { keepLast } }, { assessesRetention: true });
+    const report = await fixture.report({ ...options, period: { from, to: START + 24 * HOUR } });
+    return findControl(report, 'retention')?.rows[0];
+  };
+  const stored = await requireSetBySelector(fixture.vault, 'toy-1/2');
+  await expireSet({ stored, snapshots: new Map() }, ['a mistake'], { ...getPorts(fixture), janitor: fixture.vault });
+  expect(await judge(4)).toMatchObject({ result: 'met', figures: { kept: 5 } });
+  expect(await judge(5)).toMatchObject({
+    result: 'not-met',
+    details: [expect.stringMatching(/^toy-1\/2, one of the last 5/)],
+  });
+  expect(await judge(5, START + 21 * HOUR)).toMatchObject({ result: 'met', figures: { expiredEarlier: 1 } });
+});
+
+test('holds and releases are listed, also without a control for retention, and their reasons stay text', async () => {
+  const fixture = await createDay();
+  const read = async (id: string) => (await requireSetBySelector(fixture.vault, id)).manifest.value;
+  const fields = { reason: '<b>case 7</b>', by: 'ann' };
+  await placeUserHold(getPorts(fixture), await read('toy-1/1'), fields);
+  const id = await placeUserHold(getPorts(fixture), await read('toy-1/2'), fields);
+  fixture.setHour(21);
+  await releaseBackup(getPorts(fixture), await read('toy-1/2'), { reason: 'closed', by: 'bob' }, [id]);
+  const report = await fixture.report();
+  const rows = findControl(report, 'integrity')?.rows.filter(({ text }) => text.includes('on hold'));
+  expect(rows?.toSorted((a, b) => a.text.localeCompare(b.text))).toMatchObject([
+    { result: 'met', text: 'toy-1/1 is on hold.', details: [expect.stringContaining('held by ann: <b>case 7</b>')] },
+    { result: 'not-applicable', details: [expect.stringContaining('released by bob: closed'), expect.any(String)] },
+  ]);
+  expect(formatReportHtml(report)).not.toContain('<b>case');
+  const withRetention = await fixture.report(withNode({}, { assessesRetention: true }));
+  expect(findControl(withRetention, 'retention')?.rows).toHaveLength(3);
+});
+
+test.each([
+  [10, 'met'],
+  [15, 'not-met'],
+  ['unknown', 'unknown'],
+] as const)('after a backup up to offset 10, the history of one with the bound %s is %s', async (bound, result) => {
+  const fixture = await createReportFixture();
+  const node = createPruningNode(fixture.vault, fixture.vault, fixture.keys, START);
+  await node.backUp({ bound: 2, end: 10 });
+  node.time.ms += DAY_MS / 2;
+  await node.backUp({ bound, end: 20 });
+  const options = withNode({ node: 'bank', retention: { daily: 1, history: 'forever' } });
+  const report = await fixture.report({ ...options, lookupProtocol: getProtocol });
+  expect(findControl(report, 'history')?.result).toBe(result);
+});
+
+test.each([
+  ['all are locked', () => ({ mode: 'compliance', until: new Date(START + 99 * HOUR) }), 'met'],
+  ['a lock has ended', () => ({ mode: 'compliance', until: new Date(START) }), 'not-met'],
+  ['the store does not say', () => undefined, 'unknown'],
+  ['no file has one', () => 'none', 'not-met'],
+])('the control for locks asks the store: if %s', async (_, readLock, result) => {
+  const fixture = await createDay();
+  const versions = { readLock: async () => readLock() } as unknown as VaultVersions;
+  const options = withNode({}, { locks: { days: 14, renew: true } });
+  const report = await fixture.report({ ...options, vault: { ...forwardVault(fixture.vault), versions } });
+  expect(findControl(report, 'locks')?.result).toBe(result);
+});
