@@ -10,7 +10,7 @@ import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget, getAwsTarget } from '../aws-target.ts';
 import { allowReadingSecondVault, REPORT_READER } from '../copies/readers.ts';
 import { createSchedulesLast } from '../first-deployment.ts';
-import { addRolePermission } from '../roles.ts';
+import { addRolePermission } from '../grants.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
 import { StepLambda } from '../step-lambda.ts';

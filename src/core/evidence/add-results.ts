@@ -1,11 +1,10 @@
 import { isInRepository } from '../kinds/kinds.ts';
 import type { Instant } from '../names.ts';
 import { DAY_SECONDS } from '../time/schedule.ts';
-import { getBytesReadToday } from './due.ts';
+import { getBytesReadToday, MAX_READ_RANGES } from './due.ts';
 import { type Evidence, NO_EVIDENCE, type ReadRange, type Result } from './record.ts';
 
 /** These limits keep a record small, however long the history is. */
-const MAX_RANGES = 256;
 const MAX_DAMAGE_PER_BACKUP = 20;
 const MAX_DAMAGE = 2000;
 const MAX_TESTS = 16;
@@ -155,6 +154,6 @@ function compactRanges(ranges: readonly ReadRange[], now: Instant): ReadRange[] 
     else joined.push(range);
   }
   const oldestFirst = joined.slice(0, -1).toSorted((a, b) => a.at.localeCompare(b.at));
-  const forgotten = new Set(oldestFirst.slice(0, Math.max(0, joined.length - MAX_RANGES)));
+  const forgotten = new Set(oldestFirst.slice(0, Math.max(0, joined.length - MAX_READ_RANGES)));
   return joined.filter((range) => !forgotten.has(range));
 }

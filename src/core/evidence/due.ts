@@ -15,9 +15,16 @@ export const READ_AGAIN_DAYS = {
 /** Days since 1970, in UTC. All that is due on a day is due from its start, so that later passes find nothing to do. */
 const toDayNumber = (time: Date): number => Math.floor(time.getTime() / 1000 / DAY_SECONDS);
 
+/** A record has no more ranges of reads in one vault. It forgets the oldest reads, so that it stays small. */
+export const MAX_READ_RANGES = 256;
+
 /** Whether a backup, or any of these blocks, was never read or should be read again. */
 export function isReadDue(evidence: Evidence, extent: Extent, vault: VaultRole, now: Date): boolean {
   const at = getReadAt(evidence, extent, vault);
+  const ranges = evidence.read[vault];
+  const mayBeForgotten = 'seq' in extent && ranges.length >= MAX_READ_RANGES && extent.seq < (ranges.at(-1)?.to ?? 0);
+  // With years of backups some read is always forgotten, and every pass would read those backups again.
+  if (at === undefined && mayBeForgotten) return getBytesReadToday(evidence, now) === 0;
   return at === undefined || toDayNumber(now) - toDayNumber(at) >= READ_AGAIN_DAYS['seq' in extent ? 'sets' : 'chain'];
 }
 

@@ -40,7 +40,7 @@ async function judgeLoss(
   facts: ReportFacts,
   node: ReportedNode,
   limitSeconds: number,
-  { isContinuous = false }: NodeObjectives,
+  { isContinuous }: NodeObjectives,
 ): Promise<RowParts> {
   const { period } = facts;
   const usable = [node.before ?? [], node.inPeriod].flat().filter(({ status }) => status !== 'violated');
@@ -55,7 +55,7 @@ async function judgeLoss(
   if (usable.length === 0)
     return { result: 'not-met', basis: 'recorded', text: `There is no intact backup. ${objective}` };
   const isExceeded = gaps.some(({ kind }) => kind === 'exceeded');
-  const isUnknown = isExceeded ? isContinuous : gaps.some(({ kind }) => kind === 'unknown');
+  const isUnknown = isExceeded ? isContinuous === true : gaps.some(({ kind }) => kind === 'unknown');
   const unseen = isExceeded && isContinuous ? ' Its transaction log or replica is not assessed.' : '';
   return {
     result: isUnknown ? 'unknown' : isExceeded ? 'not-met' : 'met',
