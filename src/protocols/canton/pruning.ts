@@ -17,8 +17,7 @@ const SEQUENCER_TABLES = ['seq_block_height', 'sequencer_watermarks', 'sequencer
 
 /** What `buildPruningNotes` needs besides the queries for positions. */
 export const PRUNING_QUERIES: readonly FactQuery[] = [
-  // Pruning only the internal stores removes no transactions.
-  { table: SCHEDULE, columns: ['retention'], where: { prune_internally_only: ['f'] } },
+  { table: SCHEDULE, columns: ['retention', 'prune_internally_only'] },
   { table: OPERATION, columns: [STARTED_COLUMN] },
 ];
 
@@ -31,8 +30,10 @@ export async function queryPruningNotes(query: QueryFacts): Promise<Record<strin
 /** Notes which part of its history a participant or sequencer has, and how many seconds of it a participant keeps. */
 export function buildPruningNotes(facts: Facts): Record<string, string> {
   const [row] = facts[SCHEDULE]?.flatMap((answer) => (answer.status === 'rows' ? answer.rows : [])) ?? [];
-  const seconds = row?.['retention'];
-  return { ...(typeof seconds === 'string' && { [PRUNING_FACT]: seconds }), ...buildRangeNotes(facts) };
+  // Pruning only the internal stores removes no transactions.
+  const isInternal = ['t', 'true'].includes(row?.['prune_internally_only'] ?? '');
+  const seconds = isInternal ? undefined : row?.['retention'];
+  return { ...(typeof seconds === 'string' && { [PRUNING_FACT]: seconds }), ...buildRangeNotes(facts, isInternal) };
 }
 
 /** Whether a node has pruned its history, or has a schedule for that. */
@@ -41,15 +42,15 @@ export function isPruning(facts: Facts): boolean {
   return PRUNING_FACT in notes || /^\d/.test(notes[RANGE_NOTE.bound] ?? '');
 }
 
-function buildRangeNotes(facts: Facts): Record<string, string> {
+function buildRangeNotes(facts: Facts, prunesInternally: boolean): Record<string, string> {
   const readColumn = (key: string, column: string) =>
     requireTableRows(facts, key).map((row) => BigInt(requireInteger(row, key, column)));
   if (hasRows(facts, PARAMETERS)) {
     const [end] = readUnlessPositionUnclear(() => readColumn(PARAMETERS, 'ledger_end')) ?? [];
-    // The ledger API's bound moves only after the participant has begun to delete.
+    // The ledger API's bound moves only after the participant has begun to delete. Internal pruning is an operation too.
     return toRangeNotes(end === undefined ? undefined : { value: String(end) }, () => [
       ...readColumn(PRUNED_OFFSET, PRUNED_COLUMN),
-      ...(hasTable(facts, OPERATION) ? readColumn(OPERATION, STARTED_COLUMN) : []),
+      ...(hasTable(facts, OPERATION) && !prunesInternally ? readColumn(OPERATION, STARTED_COLUMN) : []),
     ]);
   }
   const [position] = readUnlessPositionUnclear(() => readSequencerPosition(facts)) ?? [];

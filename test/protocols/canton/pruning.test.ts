@@ -19,6 +19,15 @@ test.each<[string, Facts, string]>([
   ['has pruned', { ...pruned('40'), ...started('40') }, '40'],
   ['is pruning', { ...pruned('40'), ...started('70') }, '70'],
   ['has begun its first pruning', { ...pruned(null), ...started('9') }, '9'],
+  [
+    'prunes only its internal stores',
+    {
+      ...pruned(null),
+      ...started('9'),
+      par_pruning_schedules: buildRows({ retention: '60', prune_internally_only: 't' }),
+    },
+    'never',
+  ],
   ['has a bound that cannot be read', { [BOUND]: UNREADABLE }, 'unknown'],
   ['has an operation that cannot be read', { ...pruned('40'), par_pruning_operation: UNREADABLE }, 'unknown'],
 ])('the range of a participant that %s', (_, more, prunedUpTo) => {
