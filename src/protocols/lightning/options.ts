@@ -51,7 +51,7 @@ export async function listNeededPlugins(
   const builtIn = dirname(running.find((path) => path.endsWith('/topology')) ?? '');
   const given = options.filter(({ source }) => source !== 'default');
   const named = given.map(({ name, value, plugin }) => (/^(important-)?plugin$/.test(name) ? value : plugin));
-  const folders = given.flatMap(({ name, value }) => (name === 'plugin-dir' && value) || []);
+  const folders = options.flatMap(({ name, value }) => (name === 'plugin-dir' && value) || []);
   const isLoadedAtStart = (path: string) =>
     named.includes(path) ||
     [...folders, join(dirname(folder), 'plugins')].some((each) => path.startsWith(join(resolve(folder, each), '/')));

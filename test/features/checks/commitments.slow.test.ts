@@ -30,8 +30,9 @@ describeWithPostgres('a participant’s ACS commitments', () => {
     const now = Date.now() * 1000;
     await execute(`${SCHEMA.participant}; INSERT INTO common_sequenced_events VALUES (1, ${now});
       UPDATE lapi_ledger_end_synchronizer_index SET record_time = ${now}; UPDATE lapi_parameters SET ledger_end = 10;
-      CREATE SCHEMA own; CREATE TABLE own.${TABLE} (synchronizer_idx int, from_exclusive bigint, to_inclusive bigint,
-        counter_participant varchar, matching_state smallint);
+      CREATE SCHEMA own; ALTER TABLE ${TABLE} SET SCHEMA own;
+      CREATE TABLE own.par_computed_acs_commitments AS SELECT 1 AS synchronizer_idx, 0 AS from_exclusive,
+        ${2 * now} AS to_inclusive, unnest(ARRAY['${toId('quarry')}', '${toId('mill')}']) AS counter_participant;
       CREATE VIEW ${TABLE} AS SELECT * FROM own.${TABLE}`);
   });
   afterAll(() => server.stop());
@@ -71,6 +72,8 @@ describeWithPostgres('a participant’s ACS commitments', () => {
       ['harbor', 4, 3],
       ['harbor', 3, 2],
       ['mill', 1, 3],
+      // The participant has no commitment of its own for this period.
+      ['skipped', 5, 3],
     ] as const)
       await addPeriod(name, hoursAgo, state);
     expect(await json('backup')).toMatchObject({ code: 'SEALED' });

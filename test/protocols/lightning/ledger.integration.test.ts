@@ -8,6 +8,8 @@ import { readSettings, writeSettings } from '../../../src/features/lightning/plu
 import { Spool } from '../../../src/features/lightning/plugin/spool.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { listNeededPlugins } from '../../../src/protocols/lightning/options.ts';
+import { createLightningRpc } from '../../../src/protocols/lightning/rpc.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { startLightningRpc } from '../../support/lightning-rpc.ts';
@@ -173,6 +175,15 @@ describe('a Core Lightning node', () => {
     });
     expect(stdout.replace(/\s+/g, ' ')).toContain('with a synchronous standby');
     expect(stdout).not.toContain('lightning setup');
+  });
+
+  test('a Lightning backup names the plugins from a `plugin-dir` and from the default folder', async () => {
+    const own = ['/opt/plugins/a.py', '/home/ln/plugins/b/b.py'];
+    const plugins = [...own, '/usr/libexec/topology', '/tmp/started-by-hand'].map((name) => ({ name }));
+    await using running = await startLightningRpc({ plugin: { result: { plugins } } });
+    const options = [{ name: 'plugin-dir', value: '/opt/plugins', source: 'cmdline' }];
+    const rpc = createLightningRpc(running, new AbortController().signal);
+    expect(await listNeededPlugins(rpc, options, '/home/ln/bitcoin')).toEqual(own);
   });
 
   test('an unencrypted Lightning backup names the replica without its key, and is not followed to a replaced one', async () => {

@@ -607,8 +607,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     cause: async (site, { server }) => {
       const { bank } = await createCantonDatabases(site, server);
       await site.setNodes(bank.toNode());
-      await bank.query(`CREATE TABLE par_outstanding_acs_commitments AS SELECT 1 AS synchronizer_idx, 0 AS from_exclusive,
-        1000000 AS to_inclusive, 'quarry::1220'::text AS counter_participant, 3 AS matching_state`);
+      await bank.query(`INSERT INTO par_outstanding_acs_commitments VALUES (1, 0, 1000000, 'quarry::1220', 3)`);
       await site.run('backup');
     },
     message: /differ from those of quarry::1220 since 1970/,

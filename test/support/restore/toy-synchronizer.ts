@@ -17,6 +17,8 @@ export const SCHEMA: Readonly<Record<ToyRole, string>> = {
   participant: `
     ${buildMemberSchema('PAR')}
     CREATE TABLE ledger (id bigint PRIMARY KEY, ts bigint NOT NULL);
+    CREATE TABLE par_outstanding_acs_commitments (synchronizer_idx int, from_exclusive bigint, to_inclusive bigint,
+      counter_participant varchar, matching_state smallint);
     CREATE TABLE lapi_parameters (ledger_end bigint, participant_id text);
     INSERT INTO lapi_parameters VALUES (1, 'par::1220${'ab'.repeat(32)}');
     CREATE TABLE lapi_ledger_end_synchronizer_index (synchronizer_id int, record_time bigint);
