@@ -30,6 +30,7 @@ export async function run(
     node,
     timeZone: policy.timeZone,
     keep: own ?? (onlyWithSnapshots === true && nodeSnapshots.length === 0 ? {} : keep),
+    isOwnPolicy: own !== undefined,
     now: clock.now(),
     publicKeys,
     snapshots: nodeSnapshots,

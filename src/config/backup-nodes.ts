@@ -41,6 +41,7 @@ function toBackupNode(network: NetworkName, node: SetNode): BackupNode {
       components,
       pollSeconds: POLL_SECONDS,
       maxSpreadSeconds: node.maxSpread,
+      ...(node.retention && { hasOwnRetention: true }),
     },
     everySeconds: getIntervalSeconds(node),
     ...(node.at !== undefined && { at: node.at }),

@@ -253,7 +253,7 @@ const Parts = z.strictObject({
   vault: VaultLocation,
   secondVault: defineExactlyOneSchema(LOCATION_SCHEMAS, {
     retention: Retention.describe(
-      'Which backups the second vault keeps. Default: a bucket all, a folder as `retention`',
+      'Which backups the second vault keeps, also of nodes with their own `retention`. Default: a bucket all, a folder as `retention`',
     ),
     drills: CopyDrills.describe('On AWS: the second account tests restores of its copies, in Fargate'),
   })

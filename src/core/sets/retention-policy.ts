@@ -31,6 +31,9 @@ export type RetentionPolicy = Readonly<z.infer<typeof RetentionPolicy>>;
 
 export const RULES = RetentionPolicy.keyof().options;
 
+/** In the manifests of a node with a policy of its own, so that the network's never takes its place unnoticed. */
+export const OWN_RETENTION_FACT = 'ownRetention';
+
 export const keepsAll = (policy: RetentionPolicy): boolean => RULES.every((rule) => policy[rule] === undefined);
 
 /** Names the day and week of a time in the config's time zone, such as `2026-11-21` and `2026-W47`. */

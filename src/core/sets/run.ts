@@ -42,6 +42,8 @@ export const Run = z.strictObject({
   at: TimeOfDay.optional(),
   /** Set for a backup that the scheduler takes between two scheduled ones. */
   extra: ExtraCause.optional(),
+  /** Set if the node has a `retention` of its own. */
+  hasOwnRetention: z.literal(true).optional(),
 });
 export type Run = z.infer<typeof Run>;
 

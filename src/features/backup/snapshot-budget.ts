@@ -27,11 +27,15 @@ export function getNodeRetention(config: Config, node: SetNode): RetentionPolicy
   return (listSnapshotSources(node).length > 0 ? getSnapshotRetention(config) : config.retention) ?? {};
 }
 
+const findSetNode = (config: Config, name: string): SetNode | undefined =>
+  [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)].find((each) => each.name === name);
+
+export const hasOwnRetention = (config: Config, name: string): boolean =>
+  findSetNode(config, name)?.retention !== undefined;
+
 /** Like `getNodeRetention`, by name. A node that has left the config has the network's. */
 export function findRetentionPolicy(config: Config, name: string): RetentionPolicy {
-  const node = [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)].find(
-    (each) => each.name === name,
-  );
+  const node = findSetNode(config, name);
   return node === undefined ? (config.retention ?? {}) : getNodeRetention(config, node);
 }
 

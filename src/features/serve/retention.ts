@@ -25,7 +25,7 @@ import {
 } from '../../vault/sets/retain.ts';
 import { toRetentionFailure, toRetentionResults } from '../../vault/sets/retention-results.ts';
 import { listEndedDamage } from '../../vault/sets/stored.ts';
-import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
+import { findRetentionPolicy, hasOwnRetention } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
 import { openPhysicalBackupJanitor } from '../shared/janitors.ts';
@@ -119,7 +119,10 @@ export async function expireBackupsInSecondVault(
   const lines = await sweepUnfinishedFiles(ctx, location);
   for (const { name } of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
     if (nodes?.includes(name) === false) continue;
-    const keep = config.secondVault?.retention ?? (isFull ? { keepLast: 1 } : findRetentionPolicy(config, name));
+    const usual = findRetentionPolicy(config, name);
+    // New backups replace recent ones soon, but never those of past months and years.
+    const least = { keepLast: 1, monthly: usual.monthly, yearly: usual.yearly, history: usual.history };
+    const keep = config.secondVault?.retention ?? (isFull ? least : usual);
     const { apply } = await prepareRetention(ctx, { vault: second, firstVault: ctx.vault, location }, name, keep);
     lines.push(...describeRetention(await apply(signal)));
   }
@@ -169,6 +172,7 @@ async function prepareRetention(
     network,
     node,
     keep,
+    isOwnPolicy: hasOwnRetention(ctx.config, node),
     timeZone,
     publicKeys,
     now: clock.now(),

@@ -140,6 +140,7 @@ export function buildBackupRunInput(
     // The self-hosted runner needs no pause between polls, because each poll does its own waiting.
     pollSeconds: 0,
     maxSpreadSeconds: node.maxSpread,
+    ...(node.retention && { hasOwnRetention: true }),
     schedule: getConfiguredSchedule(config, node),
   });
 }

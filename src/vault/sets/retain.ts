@@ -20,7 +20,7 @@ import { listIdentities } from '../../core/sets/node-identities.ts';
 import { findPruningWindowHours, type PruningWindows } from '../../core/sets/pruning-windows.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { decideRetention, findTimeForHolds, type KeptSet, type RetainableSet } from '../../core/sets/retention.ts';
-import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
+import { OWN_RETENTION_FACT, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import {
   listWithRetained,
@@ -79,6 +79,8 @@ export interface RetentionRequest {
   readonly network: string;
   readonly node: string;
   readonly keep: RetentionPolicy;
+  /** False if `keep` is the network's policy. */
+  readonly isOwnPolicy?: boolean;
   /** By set number: what reading every byte has shown. If given, damaged sets expire too, as far as the gate allows. */
   readonly inspected?: ReadonlyMap<number, InspectedFiles>;
   /** What pgBackRest has just verified. If given, its earlier good results do not count. */
@@ -308,7 +310,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
   const guards = {
     inUse,
     faulty,
-    added: held,
+    added: [...held, ...(role === 'first' ? listSetsWithoutTheirPolicy(request, manifests) : [])],
     maxGapHours: getMaxGapHours(request, intact.at(-1)?.stored.manifest.value),
   };
   const history = await planHistory(
@@ -363,6 +365,15 @@ async function decideSets(request: RetentionRequest, { all, sizes, archived, sto
     damaged: damaged.filter(({ set }) => decided.some((each) => each.set === set && each.keep)),
     hasFailedBefore: evidence.failures.some(({ task }) => task === 'retention'),
   };
+}
+
+/** A node that was removed or renamed has lost its own policy, which may have kept years. Only a new backup shows that it was meant. */
+function listSetsWithoutTheirPolicy({ isOwnPolicy }: RetentionRequest, manifests: readonly Manifest[]) {
+  const newest = manifests.toSorted((a, b) => a.seq - b.seq).at(-1);
+  if (isOwnPolicy !== false || newest?.facts[OWN_RETENTION_FACT] === undefined) return [];
+  return manifests.map(
+    ({ seq }) => [seq, 'the node’s own `retention` has left the config since its last backup'] as const,
+  );
 }
 
 const HELD_ANYWAY = { notChecked: 'a replaced source puts all earlier backups on hold' };

@@ -20,6 +20,7 @@ import {
   getProbeFailures,
   PROBE_NOTE,
 } from '../../core/sets/probed.ts';
+import { OWN_RETENTION_FACT } from '../../core/sets/retention-policy.ts';
 import { formatPositionDrop, Rollback } from '../../core/sets/rollback.ts';
 import type { Run } from '../../core/sets/run.ts';
 import { sortIntoWaves } from '../../core/sets/waves.ts';
@@ -93,7 +94,11 @@ export async function sealManifest(
     components: run.components.map((each) => toManifestComponent(each, receipts)),
     verdict,
     ...(run.schedule && { schedule: run.schedule }),
-    facts: { ...collectFacts(receipts), ...(run.extra && { [EXTRA_FACT]: run.extra }) },
+    facts: {
+      ...collectFacts(receipts),
+      ...(run.extra && { [EXTRA_FACT]: run.extra }),
+      ...(run.hasOwnRetention && { [OWN_RETENTION_FACT]: 'true' }),
+    },
     signer: await storeSignerPublicKey(ports.vault, ports.signer),
   };
   const from = [...receipts.values()].map(({ start }) => start.value.source.at);

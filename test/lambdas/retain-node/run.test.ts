@@ -80,3 +80,11 @@ test('the retention Lambda applies a node’s own policy instead of the network�
   const policy = { keep: { keepLast: 1, onlyWithSnapshots: true as const }, own, timeZone: 'UTC' };
   expect(await run({ node }, { ...ports, policy })).toMatchObject({ expired: ['toy-1/1'] });
 });
+
+test('the network’s policy deletes nothing of a node that had its own, until its next backup', async () => {
+  const { vault, retain } = await fixture(1, 2);
+  await runToyBackup({ vault, keys, now: () => day(3) }, 'own', { hasOwnRetention: true });
+  expect(await retain(1)).toMatchObject({ expired: [] });
+  await runToyBackup({ vault, keys, now: () => day(4) }, 'after');
+  expect(await retain(1)).toMatchObject({ expired: ['toy-1/1', 'toy-1/2', 'toy-1/3'] });
+});

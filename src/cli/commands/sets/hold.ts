@@ -19,7 +19,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .argument('<backup>', 'such as validator-1/41')
     .option('--reason <text>', 'why; the report shows it')
     .addOption(new Option('--until <time>', 'when the hold ends; default: at its release').conflicts('release'))
-    .option('--release', 'end the backup’s holds and its pin, after showing what will then expire')
+    .option('--release', 'end the backup’s holds and its pin, and show what will then expire; a terminal asks first')
     .option('--dry-run', 'only show what would happen')
     .action(
       act<Options>((cli, { release, ...options }, [backup = '']) =>

@@ -66,5 +66,6 @@ function buildAwsWorkflowRunInput({ network }: Config, node: SetNode, { slot, re
     reason,
     pollSeconds: POLL_SECONDS,
     maxSpreadSeconds: node.maxSpread,
+    ...(node.retention && { hasOwnRetention: true }),
   };
 }

@@ -15,7 +15,7 @@ import { planRetention, type RetentionPlan, RetentionRefused } from '../../../va
 import type { Dumper } from '../../backup/capture/database-capture.ts';
 import { describePinGrowth } from '../../backup/pin-growth.ts';
 import { findSlowDumps } from '../../backup/slow-dumps.ts';
-import { getNodeRetention } from '../../backup/snapshot-budget.ts';
+import { getNodeRetention, hasOwnRetention } from '../../backup/snapshot-budget.ts';
 import { describeRdsSnapshotCall, listSnapshotSources } from '../../backup/snapshot-sources.ts';
 import { listBackupWarnings } from '../../backup/warnings.ts';
 import { findPgBackRestConfig } from '../../restore/kinds/pgbackrest/plan/servers.ts';
@@ -108,6 +108,7 @@ export async function previewRetention(
       publicKeys,
       now,
       released,
+      isOwnPolicy: hasOwnRetention(ctx.config, node),
       maxGapHours: getMaxRestorableAgeHours,
       pruningWindows: getPruningWindows(ctx.config.nodes),
       ...(snapshots && { snapshots }),
