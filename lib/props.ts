@@ -485,6 +485,11 @@ export interface NodeProps extends CommonNodeProps {
    * @default - none: backups do not detect an emptied database, a changed identity or a stalled node
    */
   readonly probe?: ProbeProps;
+  /**
+   * For a node in RDS: also stores encrypted dumps in the locked vault, as the node `NAME-archive`.
+   * @default - only snapshots, which cannot be locked
+   */
+  readonly archive?: ArchiveProps;
 }
 
 /** Where a node's database probe runs. The databases and `connectsTo` are opened to it. */
@@ -502,6 +507,37 @@ export interface ProbeProps {
   /**
    * The security groups of the probe.
    * @default - those of the node, or else one new group for each VPC
+   */
+  readonly securityGroups?: readonly ISecurityGroup[];
+}
+
+/** The dumps of a node in RDS. Fargate tasks take them with the secrets of its databases. */
+export interface ArchiveProps {
+  /** The time between two archives, such as 3 days. It must be shorter than `pruningWindow`. */
+  readonly every: Duration;
+  /**
+   * Which archives are kept.
+   * @default - all
+   */
+  readonly retention?: RetentionProps;
+  /**
+   * The time of day in `timeZone` at which an archive is taken, such as `02:30`.
+   * @default - midnight
+   */
+  readonly at?: string;
+  /**
+   * The network from which the databases can be reached.
+   * @default - that of the probe or the node, or else that of its databases
+   */
+  readonly vpc?: IVpc;
+  /**
+   * Subnets with a NAT gateway, or with the VPC endpoints that dump tasks need.
+   * @default - those of the probe or the node, or else the private subnets
+   */
+  readonly vpcSubnets?: SubnetSelection;
+  /**
+   * The security groups of the dump tasks.
+   * @default - those of the probe or the node, or else one new group for each VPC
    */
   readonly securityGroups?: readonly ISecurityGroup[];
 }

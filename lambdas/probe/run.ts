@@ -17,12 +17,12 @@ import { buildOldName } from '../../src/core/restore/rds-names.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { sha256 } from '../../src/io/digest.ts';
 import type { LoginTarget } from '../../src/io/postgres/connection.ts';
+import { buildDatabaseUrl } from '../../src/io/postgres/rds-url.ts';
 import { createDirectReader } from '../../src/protocols/database-reader.ts';
 import type { Calls } from '../../src/protocols/fetched.ts';
 import { fetchAppStatus } from '../../src/protocols/splice/app-status.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import type { probe } from './contract.ts';
-import { buildDatabaseUrl } from './login.ts';
 
 export interface ProbePorts extends Pick<Calls, 'http'> {
   readonly deployed: ProbedNode;

@@ -1,5 +1,6 @@
 import { Annotations, Aspects } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { planDrillTasks } from '../../src/config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
 import { groupNodesIntoStacks } from '../../src/config/node-groups.ts';
 import { isChainNode } from '../../src/config/order.ts';
@@ -42,9 +43,7 @@ export function listRequiredParts(config: Config): RequiredPart[] {
       : []),
     ...(config.aws?.reports === undefined ? [] : [describe('reports', 'no reports', 'Reports', 'reportsOf')]),
     ...(getDrilledNodes(config).length > 0 ? [describe('drills', 'no drills', 'Drills', 'drillsOf')] : []),
-    ...(config.aws?.drills?.fargate
-      ? [describe('drill-tasks', 'no tests in Fargate', 'DrillTasks', 'drillTasksOf')]
-      : []),
+    ...(planDrillTasks(config) ? [describe('drill-tasks', 'no tests in Fargate', 'DrillTasks', 'drillTasksOf')] : []),
   ];
 }
 

@@ -5,7 +5,7 @@ import type { Config } from '../../src/config/schema.ts';
 import { getBesideSecondVaultAlias, getNewVaultAlias } from '../../src/core/deployed-names.ts';
 import { KEY_ARN } from '../../src/core/partitions.ts';
 import { isInAccountAndRegion } from '../../src/core/restore/other-region.ts';
-import type { LedgerholdProps } from '../props.ts';
+import type { ArchiveProps, LedgerholdProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
 import type { Storage } from '../storage.ts';
@@ -51,10 +51,12 @@ export function applyAdoptedVault(scope: Construct, props: LedgerholdProps): Led
   };
 }
 
+const keepAllArchives = ({ retention: _, ...archive }: ArchiveProps): ArchiveProps => archive;
+
 function withoutRetention(node: AnyNodeProps): AnyNodeProps {
   if (isChain(node)) return node;
-  const { retention: _, settings, ...others } = node;
-  return { ...others, ...(settings && { settings: { ...settings, retention: undefined } }) };
+  const { retention: _, archive, settings, ...others } = node;
+  return { ...others, ...(archive && { archive: keepAllArchives(archive) }), ...(settings && { settings: { ...settings, retention: undefined } }) };
 }
 
 /**

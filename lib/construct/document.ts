@@ -41,14 +41,14 @@ export interface ConfigDocument {
 /** `placeNode` gives a node's network and stack group. Throws `PropsInvalid`. */
 export function toConfigDocument(
   written: LedgerholdProps,
-  placeNode: (node: AnyNodeProps) => Pick<SetNode, 'vpc' | 'probe' | 'stackGroup'>,
+  placeNode: (node: AnyNodeProps) => Pick<SetNode, 'vpc' | 'probe' | 'stackGroup'> & { readonly archive?: Settings },
 ): ConfigDocument {
   const props = sortFields(written) as LedgerholdProps;
   const { network, timeZone, retention, members, recipients, secondVault, testRestoreEvery, settings } = props;
   const { earlierKeys: earlier, retained, notify, otherRegion, rolePath } = props;
   const found = { secrets: new Set<ISecret>(), logins: new Set<ISecret>(), databases: new Set<Database>() };
   const used = props.nodes.flatMap((node) => (isChain(node) ? [] : Object.values(node.components ?? {})));
-  const toComponent = (given: Database | ComponentProps, { name, vpc, probe }: NodeProps) => {
+  const toComponent = (given: Database | ComponentProps, { name, vpc, probe, archive }: NodeProps) => {
     const { database, positions, ...rest } = toComponentProps(given);
     if (database instanceof SecretTargetAttachment) {
       const remedy = 'Give the database itself, or a secret whose text is a `postgres://` address.';
@@ -61,7 +61,7 @@ export function toConfigDocument(
     found.databases.add(database);
     // A secret names one database, so it cannot stand for two components.
     const isAlone = used.filter((each) => toComponentProps(each).database === database).length === 1;
-    const login = toPositions(database, positions, (vpc ?? probe) !== undefined && isAlone);
+    const login = toPositions(database, positions, (vpc ?? probe ?? archive) !== undefined && isAlone);
     if (isSecret(login?.['url'])) found.logins.add(login['url']);
     const master = findOwnSecret(database);
     const masterSecret = master?.secretFullArn;
@@ -75,7 +75,7 @@ export function toConfigDocument(
     const { name, protocol, enabled = true, at } = node;
     const deployment = toDeploymentConfig(node);
     const own = isChain(node) ? toChainKeys(node) : toNodeKeys(node, (each) => toComponent(each, node));
-    return merge({ name, protocol, enabled, at, deployment, ...placeNode(node), ...own }, node.settings);
+    return merge(merge({ name, protocol, enabled, at, deployment, ...placeNode(node) }, own), node.settings);
   });
   const document = {
     network,
@@ -153,7 +153,7 @@ const toChainKeys = ({
 });
 
 function toNodeKeys(
-  { every, pruningWindow, retention, identities, components }: NodeProps,
+  { every, pruningWindow, retention, archive, identities, components }: NodeProps,
   toComponent: (given: Database | ComponentProps) => object,
 ): Settings {
   const entries = Object.entries(components ?? {}).map(([name, each]) => [name, toComponent(each)] as const);
@@ -164,6 +164,7 @@ function toNodeKeys(
     every,
     pruningWindow,
     retention: toRetention(retention),
+    archive: archive && { every: archive.every, at: archive.at, retention: toRetention(archive.retention) },
     identities: isLogin ? toLogin(identities) : identities,
     components: components && Object.fromEntries(entries),
     fargate: entries.some(([, each]) => 'postgres' in each) ? {} : undefined,

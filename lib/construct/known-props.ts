@@ -48,7 +48,17 @@ export function assertKnownProps(props: LedgerholdProps): void {
         pruningWindow: 0,
         retention: 0,
         probe: 0,
+        archive: 0,
       });
+      if (node.archive)
+        assertKeys(`${at}archive.`, node.archive, {
+          every: 0,
+          at: 0,
+          retention: 0,
+          vpc: 0,
+          vpcSubnets: 0,
+          securityGroups: 0,
+        });
       assertKeys(`${at}probe.`, node.probe ?? {}, { vpc: 0, vpcSubnets: 0, securityGroups: 0 });
     }
   }
@@ -61,7 +71,8 @@ function assertKeys<T extends object>(at: string, given: T, known: Record<keyof 
       throw new PropsInvalid(`\`${at}${name}\` is not a prop`, formatSuggestion(name, Object.keys(known)));
     if (
       value === null ||
-      (['settings', 'secondVault', 'retained', 'components', 'probe'].includes(name) && !isPlainObject(value))
+      (['settings', 'secondVault', 'retained', 'components', 'probe', 'archive'].includes(name) &&
+        !isPlainObject(value))
     )
       throw new PropsInvalid(`\`${at}${name}\` has the wrong type`, 'Give what its type says, or leave it out.');
   }

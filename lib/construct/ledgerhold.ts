@@ -7,6 +7,7 @@ import type { IBucket } from 'aws-cdk-lib/aws-s3';
 import type { ITopic } from 'aws-cdk-lib/aws-sns';
 import { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
+import { findArchive, findArchiveSource } from '../../src/config/archives.ts';
 import { getBackupNodes } from '../../src/config/backup-nodes.ts';
 import { getCaptureSources } from '../../src/config/capture-sources.ts';
 import { groupNodesIntoStacks } from '../../src/config/node-groups.ts';
@@ -107,10 +108,13 @@ export class Ledgerhold extends Construct implements IConnectable {
       const vpc = networks.place(node);
       const other = isChain(node) ? undefined : stacks.get(node.name);
       const probe = isChain(node) ? undefined : networks.placeProbe(node);
+      const ofArchive = isChain(node) ? undefined : networks.placeArchive(node);
+      const group = other && { stackGroup: other.node.addr.slice(0, 40) };
       return {
         ...(vpc && { vpc }),
         ...(probe && { probe }),
-        ...(other && { stackGroup: other.node.addr.slice(0, 40) }),
+        ...group,
+        ...(ofArchive && { archive: { vpc: { ...ofArchive, ...group } } }),
       };
     });
     const { bucket, encryptionKey, signingKey, alarmTopic, pagerTopic } = props;
@@ -141,7 +145,7 @@ export class Ledgerhold extends Construct implements IConnectable {
       place: ({ kind, id, node }) =>
         node === undefined
           ? [(kind === 'Drills' && tests) || this, id]
-          : [stacks.get(node) ?? this, getStackName(network, kind)],
+          : [stacks.get(findArchiveSource(parsed.config, node)?.name ?? node) ?? this, getStackName(network, kind)],
       restoreTokens: parsed.restoreTokens,
       own: props,
       grants,
@@ -290,9 +294,13 @@ function warnIfNobodyIsNotified(second: Stack, { notify: { emails = [], pager } 
 /** The CLI finds a node's state machine by its group, and real values may be shorter than their stand-ins. */
 function pinGroups(document: Settings, config: Config): Settings {
   const groups = groupNodesIntoStacks(config);
+  const pin = (name: string) => {
+    const index = groups.findIndex(({ captures }) => Object.hasOwn(captures, name));
+    return index > 0 ? { stackGroup: `group-${index + 1}` } : {};
+  };
   const nodes = (document['nodes'] as readonly { readonly name: string }[]).map((node) => {
-    const index = groups.findIndex(({ captures }) => Object.hasOwn(captures, node.name));
-    return index > 0 ? { ...node, stackGroup: `group-${index + 1}` } : node;
+    const archive = findArchive(config, node.name);
+    return merge(node, { ...pin(node.name), ...(archive && { archive: { vpc: pin(archive.name) } }) });
   });
   return { ...document, nodes };
 }

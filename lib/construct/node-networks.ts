@@ -12,6 +12,7 @@ import {
   type SubnetSelection,
 } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
+import { toArchiveName } from '../../src/config/archives.ts';
 import { isDrilledInFargate } from '../../src/config/aws/drill-tasks.ts';
 import type { SetNode, VpcPlacement } from '../../src/config/nodes.ts';
 import { isChainNode } from '../../src/config/order.ts';
@@ -32,6 +33,21 @@ type Placement = {
 /** Only a database that the app defines knows its VPC. */
 const findVpc = (database: Database): IVpc | undefined => ('vpc' in database ? (database.vpc as IVpc) : undefined);
 
+function getPlacementBesideDatabases(node: NodeProps, own: Placement): Placement {
+  const databases = Object.values(node.components ?? {})
+    .map((each) => toComponentProps(each).database)
+    .filter(isDatabase);
+  const vpc = own.vpc ?? node.vpc ?? databases.map(findVpc).find((each) => each !== undefined);
+  const inherited: Placement = vpc === node.vpc ? node : {};
+  return {
+    vpc,
+    vpcSubnets: own.vpcSubnets ?? inherited.vpcSubnets,
+    securityGroups: own.securityGroups ?? inherited.securityGroups,
+    // A cluster that was imported without its port cannot be opened here.
+    connectsTo: [...databases.filter(({ connections }) => connections.defaultPort), ...(inherited.connectsTo ?? [])],
+  };
+}
+
 /** The security groups from which nodes are called: the given ones, or one for each VPC. */
 export class NodeNetworks extends Construct {
   readonly connections: Connections = new Connections();
@@ -48,22 +64,19 @@ export class NodeNetworks extends Construct {
 
   /** Opens the node's databases to its probe. Returns undefined if it has none. Throws `PropsInvalid`. */
   placeProbe(node: NodeProps): SetNode['probe'] {
-    const { name, probe, components = {} } = node;
+    const { name, probe } = node;
     if (probe === undefined) return undefined;
-    const databases = Object.values(components)
-      .map((each) => toComponentProps(each).database)
-      .filter(isDatabase);
-    const vpc = probe.vpc ?? node.vpc ?? databases.map(findVpc).find((each) => each !== undefined);
-    const inherited: Placement = vpc === node.vpc ? node : {};
-    const placement = {
-      vpc,
-      vpcSubnets: probe.vpcSubnets ?? inherited.vpcSubnets,
-      securityGroups: probe.securityGroups ?? inherited.securityGroups,
-      // A cluster that was imported without its port cannot be opened here.
-      connectsTo: [...databases.filter(({ connections }) => connections.defaultPort), ...(inherited.connectsTo ?? [])],
-    };
+    const placement = getPlacementBesideDatabases(node, probe);
     const { subnets, securityGroups } = this.#place(`the probe of ${name}`, placement, `Ledgerhold probes ${name}`);
     return { subnets, securityGroups };
+  }
+
+  /** The same for the dump tasks of its archive. */
+  placeArchive(node: NodeProps): VpcPlacement | undefined {
+    const { name, probe, archive } = node;
+    if (archive === undefined) return undefined;
+    const placement = getPlacementBesideDatabases(node, { ...(archive.vpc === undefined && probe), ...archive });
+    return this.#place(toArchiveName(name), placement, `Ledgerhold archives ${name}`);
   }
 
   #place(name: string, { vpc, vpcSubnets, securityGroups, connectsTo }: Placement, ruleText: string): VpcPlacement {

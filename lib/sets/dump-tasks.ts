@@ -10,6 +10,7 @@ import { addRolePermission, formatArn } from '../grants.ts';
 import { allowIamLogin } from '../iam-login.ts';
 import type { Storage } from '../storage.ts';
 import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../tasks.ts';
+import { allowRdsLogins } from './rds-logins.ts';
 
 export interface DumpTasksProps {
   readonly storage: Storage;
@@ -138,6 +139,10 @@ function grantDumpTaskPermissions(role: Role, storage: Storage, node: string, so
     actions: ['secretsmanager:GetSecretValue'],
     resources: [...new Set(dumps.flatMap(({ database }) => listSecretArns(database)))],
   });
+  allowRdsLogins(
+    role,
+    dumps.flatMap(({ database }) => database.rds ?? []),
+  );
   allowIamLogin(
     role,
     dumps.flatMap(({ database: { url = '', password = {} } }) => ('rdsIam' in password ? [url] : [])),

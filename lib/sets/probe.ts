@@ -1,16 +1,15 @@
-import { Duration, Stack } from 'aws-cdk-lib';
+import { Duration } from 'aws-cdk-lib';
 import type { CfnFunction } from 'aws-cdk-lib/aws-lambda';
 import type { Construct } from 'constructs';
 import { probe } from '../../lambdas/probe/contract.ts';
 import type { ProbeDeployment } from '../../src/config/aws/probes.ts';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { getProbeName } from '../../src/core/probe.ts';
 import { sha256 } from '../../src/io/digest.ts';
 import { requireApiRoutes } from '../api-routes.ts';
-import { addRolePermission, formatAnyKeyArn, formatArn, isDefinedInApp, listRdsArns } from '../grants.ts';
-import { allowIamLogin } from '../iam-login.ts';
+import { formatArn } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
+import { allowRdsLogins } from './rds-logins.ts';
 
 /** Lambda's Node.js runtimes keep Amazon's certificate authorities here, including those of RDS. */
 const RDS_CA_FILE = '/var/runtime/ca-cert.pem';
@@ -29,37 +28,7 @@ export class DatabaseProbe extends StepLambda<typeof probe> {
       // Lambda derives the VPC from the subnets.
       vpc: { id: 'unused', ...placement },
       environment: { PROBED_NODE: JSON.stringify(probed), RDS_CA_FILE },
-      grant: (role) => {
-        allowIamLogin(
-          role,
-          databases.flatMap(({ login, rdsIam }) => (rdsIam ? [login] : [])),
-        );
-        const logins = databases.flatMap(({ login, passwordSecret }) => [login, passwordSecret ?? []].flat());
-        const secrets = [...new Set(logins.filter((each) => !each.startsWith('postgres')))];
-        const imported = secrets.filter((each) => !isDefinedInApp(each));
-        addRolePermission(role, {
-          because: 'It logs in to the node’s databases.',
-          actions: ['secretsmanager:GetSecretValue'],
-          resources: secrets,
-        });
-        addRolePermission(role, {
-          because:
-            'Secrets Manager decrypts a secret with the permissions of the caller. An ARN does not name its key.',
-          actions: ['kms:Decrypt'],
-          resources: imported.length === 0 ? [] : [formatAnyKeyArn(role)],
-          conditions: {
-            StringLike: {
-              'kms:ViaService': buildViaServicePattern('secretsmanager', Stack.of(role).region),
-              'kms:EncryptionContext:SecretARN': imported,
-            },
-          },
-        });
-        addRolePermission(role, {
-          because: 'It looks up a database’s endpoint and tags. Restored and replaced databases are named at run time.',
-          actions: ['rds:DescribeDBInstances', 'rds:DescribeDBClusters'],
-          resources: listRdsArns(role, ['db', 'cluster'], '*'),
-        });
-      },
+      grant: (role) => allowRdsLogins(role, databases),
     });
     this.deployment = deployment;
     (this.lambda.node.defaultChild as CfnFunction).functionName = getProbeName(network, node, sha256);

@@ -64,6 +64,8 @@ export async function prepareCdkApp(
     TMPDIR: home,
     NODE_OPTIONS: `--import=${PRELOAD} ${env['NODE_OPTIONS'] ?? ''}`,
     CDK_DISABLE_CLI_TELEMETRY: '1',
+    // No image is built: the emulator runs a task's program from its asset.
+    CDK_DOCKER: 'true',
     // Validating the templates takes most of a synthesis. The gate's `cdk synth` does it.
     CDK_VALIDATION: 'false',
   };

@@ -24,7 +24,7 @@ A restored instance has the tags and groups that were asked for and the key of i
 RDS copies a snapshot, by its ARN also from another account or Region, and knows of no automated backups.
 A stack can add a rule to a security group, and refer to the address range of a VPC.
 
-With EMULATOR_POSTGRES, `rds_instances.py` puts a PostgreSQL server behind each RDS instance.
+With EMULATOR_POSTGRES, `rds_instances.py` puts a PostgreSQL server behind each RDS instance, and `ecs_tasks.py` runs Fargate tasks.
 
 It also adds each call that IAM denies to `denials.log` in its folder.
 """
@@ -434,6 +434,7 @@ iam_evaluator.enforce = enforce_and_record
 
 if "EMULATOR_POSTGRES" in os.environ:
     import rds_instances  # noqa: F401
+    import ecs_tasks  # noqa: F401
 
 if __name__ == "__main__":
     from ministack.app import main

@@ -1,10 +1,26 @@
 // Loaded into the emulator's Lambdas, and into the programs that use it. It routes a connection to an RDS endpoint to
 // that instance's server on loopback, if the security groups of this process allow it. `rds_network.py` writes the routes.
+import { ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 
 const { EMULATOR_ROUTES, EMULATOR_SECURITY_GROUPS = '' } = process.env;
 const isMemberOf = (groups) => EMULATOR_SECURITY_GROUPS.split(',').some((own) => groups.includes(own));
+
+const readRoute = (host) => JSON.parse(readFileSync(EMULATOR_ROUTES, 'utf8'))[host];
+const isOpen = (route, port) => route?.port === Number(port) && isMemberOf(route.ingress) && isMemberOf(route.egress);
+
+// PostgreSQL's tools get the loopback address in their connection string, and still verify the endpoint's name.
+const { spawn } = ChildProcess.prototype;
+ChildProcess.prototype.spawn = function (options) {
+  const redirect = (_, host, port) => {
+    const route = readRoute(host);
+    // Nothing listens on port 1, and no name is looked up.
+    return `host='${host}' hostaddr='127.0.0.1' port='${isOpen(route, port) ? route.loopbackPort : 1}'`;
+  };
+  const args = options.args.map((arg) => arg.replace(/host='([^']+\.rds\.invalid)' port='(\d+)'/, redirect));
+  return spawn.call(this, { ...options, args });
+};
 
 const { connect } = Socket.prototype;
 Socket.prototype.connect = function (...args) {
@@ -13,10 +29,9 @@ Socket.prototype.connect = function (...args) {
   const { port, host } = typeof given[0] === 'object' ? given[0] : { port: given[0], host: given[1] };
   if (typeof host !== 'string' || !host.endsWith('.rds.invalid')) return connect.apply(this, args);
 
-  const route = JSON.parse(readFileSync(EMULATOR_ROUTES, 'utf8'))[host];
+  const route = readRoute(host);
   const listeners = given.filter((each) => typeof each === 'function');
-  if (route?.port === Number(port) && isMemberOf(route.ingress) && isMemberOf(route.egress))
-    return connect.call(this, route.loopbackPort, '127.0.0.1', ...listeners);
+  if (isOpen(route, port)) return connect.call(this, route.loopbackPort, '127.0.0.1', ...listeners);
 
   // A VPC drops the packets. This fails in the same way, without the wait.
   const code = route === undefined ? 'ENOTFOUND' : 'ETIMEDOUT';

@@ -1,7 +1,10 @@
+import type { ComponentName } from '../core/names.ts';
 import { splitPostgresHosts } from '../core/normalize-url.ts';
 import { DumpSource } from '../core/sets/dump-task.ts';
 import type { CaptureSource, CaptureSources } from '../core/snapshots/capture-sources.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
+import { findArchiveSource } from './archives.ts';
+import { toProbedDatabase } from './aws/probes.ts';
 import type { ComponentConfig, PostgresConfig, SetNode } from './nodes.ts';
 import { isSetNode } from './order.ts';
 import type { Config } from './schema.ts';
@@ -20,8 +23,9 @@ export interface FargateNode {
 }
 
 /** The sources that the steps on AWS need, by node and component. Never has a secret. */
-export function getCaptureSources({ nodes }: Config): CaptureSources {
-  return Object.fromEntries(nodes.filter(isSetNode).map((node) => [node.name, getNodeCaptureSources(node)]));
+export function getCaptureSources(config: Config): CaptureSources {
+  const nodes = config.nodes.filter(isSetNode);
+  return Object.fromEntries(nodes.map((node) => [node.name, getNodeCaptureSources(config, node)]));
 }
 
 /** The nodes with dump tasks, and where these run. */
@@ -35,10 +39,11 @@ export function getFargateNodes({ nodes }: Config): Readonly<Record<string, Farg
   );
 }
 
-function getNodeCaptureSources(node: SetNode): CaptureSources[string] {
+function getNodeCaptureSources(config: Config, node: SetNode): CaptureSources[string] {
+  const archived = node.archiveOf === undefined ? undefined : findArchiveSource(config, node.name);
   const databases = Object.entries(node.components).map(([name, component]) => [
     name,
-    toDatabaseSource(component, node),
+    archived === undefined ? toDatabaseSource(component, node) : toArchiveSource(name, archived, node),
   ]);
   const fetched = listNonDatabaseComponents(node);
   return Object.fromEntries([...fetched.map(({ component, onAws }) => [component, onAws]), ...databases]);
@@ -50,7 +55,16 @@ function toDatabaseSource({ postgres, rds, rdsCluster }: ComponentConfig, node: 
   if (postgres === undefined) throw new TypeError('a component has no source');
   const at = typeof postgres.url === 'string' ? stripUsername(postgres.url) : 'an address that is a secret';
   const address = node.fargate === undefined ? undefined : getLoginIfUsableByDumpTask(postgres);
-  if (address === undefined) return { elsewhere: { kind: 'postgres', at } };
+  return address === undefined ? { elsewhere: { kind: 'postgres', at } } : toDumpSource(at, address, node);
+}
+
+function toArchiveSource(component: string, { name, components }: SetNode, archive: SetNode): CaptureSource {
+  const rds = toProbedDatabase(component, components[component as ComponentName] ?? {});
+  if (rds === undefined) throw new TypeError('an archive has no credentials');
+  return toDumpSource(`the RDS ${rds.kind} ${rds.id}`, { rds: { ...rds, node: name } }, archive);
+}
+
+function toDumpSource(at: string, address: DumpSource, node: SetNode): CaptureSource {
   const participant = getSetLedger(node.protocol).getIdentity?.(node);
   const bytesPerSecond = node.rateLimit;
   const verifyTls = node.fargate?.verifyTls;

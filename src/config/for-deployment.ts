@@ -57,7 +57,9 @@ const findNonCronIntervalProblems = ({ nodes }: Config, sourceMap: SourceMap): C
       return [];
     } catch (error) {
       if (!(error instanceof NotACron)) throw error;
-      return [createProblem(['nodes', index, 'every'], `${error.message}. ${error.remedy}`, sourceMap)];
+      const path =
+        node.archiveOf === undefined ? [index] : [nodes.findIndex(({ name }) => name === node.archiveOf), 'archive'];
+      return [createProblem(['nodes', ...path, 'every'], `${error.message}. ${error.remedy}`, sourceMap)];
     }
   });
 

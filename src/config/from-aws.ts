@@ -10,7 +10,8 @@ import type { Config } from './schema.ts';
  */
 export function runsOnAws({ aws }: Config, node: AnyNode): boolean {
   if (aws === undefined || isChainNode(node)) return false;
-  if (Object.values(node.components).some(({ postgres }) => postgres !== undefined)) return false;
+  const isDumped = Object.values(node.components).some(({ postgres }) => postgres !== undefined);
+  if (isDumped && node.archiveOf === undefined) return false;
   return listNonDatabaseComponents(node).every(({ onAws }) => !('elsewhere' in onAws));
 }
 

@@ -2,10 +2,12 @@ import type * as z from 'zod';
 import { LedgerholdError } from '../core/errors.ts';
 import { formatCount } from '../core/format-count.ts';
 import { isObject } from '../core/json.ts';
+import { addArchiveNodes } from './archives.ts';
+import { findArchiveProblems } from './aws/archive-problems.ts';
 import { describeSizeLimitIssue } from './bounds.ts';
 import { findHistoryProblems } from './history.ts';
 import { findNodeListProblems } from './order.ts';
-import { MAX_PROBLEMS, MISSING, toProblems } from './problems.ts';
+import { createProblem, MAX_PROBLEMS, MISSING, toProblems } from './problems.ts';
 import { Config } from './schema.ts';
 import { type ConfigProblem, parseWithSourceMap, type SourceMap } from './source-map.ts';
 
@@ -58,13 +60,16 @@ export function parseConfig(file: string, text: string, { defaults, validate }: 
       toProblems(parsed.error, sourceMap).map(onAws ? addCdkOutputsHintIfMissing : (each) => each),
     );
   }
+  const ofArchives = Array.from(findArchiveProblems(parsed.data), ([path, why]) => createProblem(path, why, sourceMap));
+  if (ofArchives.length > 0) throw new ConfigInvalid(file, ofArchives);
+  const config = addArchiveNodes(parsed.data);
   const problems = [
     ...findNodeListProblems(parsed.data, sourceMap),
     ...findHistoryProblems(parsed.data, sourceMap),
-    ...(validate?.(parsed.data, sourceMap) ?? []),
+    ...(validate?.(config, sourceMap) ?? []),
   ];
   if (problems.length > 0) throw new ConfigInvalid(file, problems);
-  return parsed.data;
+  return config;
 }
 
 /** `cdk deploy` creates the vault and its keys, so the message for these missing sections points to its outputs. */

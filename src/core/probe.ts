@@ -84,7 +84,7 @@ export type DatabaseQuestion = z.infer<typeof DatabaseQuestion>;
 
 export const AppQuestion = z.strictObject({ node: NodeName, question: z.literal('app') });
 
-const ProbedDatabase = z.object({
+export const ProbedDatabase = z.object({
   component: z.string(),
   kind: SnapshotKind,
   id: z.string(),

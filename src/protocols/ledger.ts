@@ -39,6 +39,8 @@ export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   getIdentity?(node: Node): string | undefined;
   /** Components that are not databases. */
   fetched?(node: Node): readonly Fetched[];
+  /** The node without the download of its identities, which are kept at `place`. */
+  omitIdentities?(node: Node, place: string): Node;
   /** The service that writes to the node's databases. If given, a run stops it until each database has a snapshot. */
   writers?(node: Node): StoppableService | undefined;
   /** The service through which users reach the node. If given, a restore into the running node stops it. */

@@ -7,6 +7,7 @@ import { Deployment } from './deployment-schema.ts';
 import type { EthereumNode } from './ethereum/schema.ts';
 import { common, Postgres, ProbePlacement } from './node-fields.ts';
 import { Retention } from './retention.ts';
+import { Seconds } from './values.ts';
 
 const source = {
   postgres: Postgres,
@@ -91,6 +92,15 @@ const Fargate = z.strictObject({
     ),
 });
 
+/** RDS snapshots cannot be locked, count against a quota, and need their engine version. Dumps have none of these limits. */
+const Archive = z.strictObject({
+  every: Seconds.describe('Time between two archives, such as 3 days'),
+  at: common.at,
+  retention: Retention.optional().describe('Which archives are kept. It may have `history`. Default: all'),
+  vpc: common.vpc.describe('The private network of the dump tasks. Default: the node’s'),
+  fargate: Fargate.prefault({}).describe('The size of the dump tasks. They always verify the server’s certificate'),
+});
+
 const tasks = {
   fargate: Fargate.optional().describe('Dumps the databases in Fargate tasks of this size, in vpc'),
 };
@@ -123,6 +133,9 @@ export const defineSetNodeSchema = <Name extends string, More extends z.ZodRawSh
       probe: ProbePlacement.optional().describe(
         'On AWS: a Lambda that reads the node’s RDS databases for backups, `doctor` and recoveries. It logs in with `positions`',
       ),
+      archive: Archive.optional().describe(
+        'For a node in RDS: also stores encrypted dumps in the vault, as the node NAME-archive. They log in with `positions`',
+      ),
       ...tasks,
     })
     .refine(hasVpcIfNeeded, VPC_MISSING);
@@ -132,5 +145,7 @@ export type SetNode = Omit<z.infer<typeof AnySetNode>, 'protocol'> & {
   readonly protocol: string;
   /** The chain node that this node is derived from. Its blocks are backed up first, and only it is in the config. */
   readonly chain?: EthereumNode;
+  /** The node in RDS from whose `archive` this node is derived. Both stand for the same databases. */
+  readonly archiveOf?: string;
 };
 const AnySetNode = defineSetNodeSchema('', {});

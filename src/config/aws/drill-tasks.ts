@@ -1,6 +1,7 @@
-import type { DrillTaskSize } from '../../core/drills/task.ts';
+import { DrillTaskSize } from '../../core/drills/task.ts';
 import type { NodeName } from '../../core/names.ts';
 import { pickStorageArgs } from '../../protocols/ethereum/restore/storage.ts';
+import { isArchive } from '../archives.ts';
 import { getCaptureSources } from '../capture-sources.ts';
 import type { VpcPlacement } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
@@ -53,10 +54,14 @@ function listTaskNodes(config: Config): TaskNode[] {
   });
 }
 
-/** In the first account, Lambdas test the nodes that have snapshots. */
+/** In the first account, Lambdas test the nodes that have snapshots. Archives are tested in Fargate unasked. */
 export function planDrillTasks(config: Config): DrillTaskPlan | undefined {
-  const { every: everyDays = 0, fargate: size } = config.aws?.drills ?? {};
-  return size && { everyDays, size, nodes: listTaskNodes(config).filter(({ hasSnapshots }) => hasSnapshots !== true) };
+  if (config.aws?.drills === undefined) return undefined;
+  const { every: everyDays, fargate: size } = config.aws.drills;
+  const nodes = listTaskNodes(config).filter(({ hasSnapshots }) => hasSnapshots !== true);
+  if (size !== undefined) return { everyDays, size, nodes };
+  const archives = nodes.filter(({ node }) => config.nodes.some((each) => each.name === node && isArchive(each)));
+  return archives.length === 0 ? undefined : { everyDays, size: DrillTaskSize.parse({}), nodes: archives };
 }
 
 /** The second account has none of the nodes' networks. */

@@ -1,4 +1,5 @@
 import type { NodeName } from '../../core/names.ts';
+import { omitArchives } from '../archives.ts';
 import { getCaptureSources } from '../capture-sources.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
@@ -19,12 +20,14 @@ export function getDrilledNodes(config: Config): DrilledNode[] {
   // A task restores what a Lambda would only open.
   const open = aws.drills.open === true && aws.drills.fargate === undefined;
   const captured = getCaptureSources(config);
-  return nodes.filter(isSetNode).flatMap(({ name: node, enabled, components }) => {
-    const sources = Object.values(components);
-    const clusters = sources.some(({ rdsCluster }) => rdsCluster !== undefined);
-    const restores = clusters || sources.some(({ rds }) => rds !== undefined);
-    // A drill on AWS cannot open sets that are captured outside AWS, because they use another encryption key.
-    const opens = open && !Object.values(captured[node] ?? {}).some((source) => 'elsewhere' in source);
-    return enabled && (restores || opens) ? [{ node, restores, clusters }] : [];
-  });
+  return omitArchives(nodes)
+    .filter(isSetNode)
+    .flatMap(({ name: node, enabled, components }) => {
+      const sources = Object.values(components);
+      const clusters = sources.some(({ rdsCluster }) => rdsCluster !== undefined);
+      const restores = clusters || sources.some(({ rds }) => rds !== undefined);
+      // A drill on AWS cannot open sets that are captured outside AWS, because they use another encryption key.
+      const opens = open && !Object.values(captured[node] ?? {}).some((source) => 'elsewhere' in source);
+      return enabled && (restores || opens) ? [{ node, restores, clusters }] : [];
+    });
 }

@@ -37,8 +37,8 @@ export function planProbe(network: string, node: SetNode): ProbeDeployment | und
   };
 }
 
-/** Undefined unless a Lambda can read the credentials. */
-function toProbedDatabase(
+/** Undefined unless a Lambda or a task can read the credentials. */
+export function toProbedDatabase(
   component: string,
   { rds, rdsCluster = '', positions }: ComponentConfig,
 ): ProbedDatabase | undefined {
@@ -60,8 +60,8 @@ function toProbedDatabase(
   };
 }
 
-const NO_CREDENTIALS =
-  'the probe needs credentials in Secrets Manager: set `positions: { url: { secretsManager: ARN }, databaseName }` (in the construct, `positions: { secret, databaseName }`), or an address with `password: { rdsIam: true }`';
+export const describeMissingCredentials = (reader: 'probe' | 'archive'): string =>
+  `the ${reader} needs credentials in Secrets Manager: set \`positions: { url: { secretsManager: ARN }, databaseName }\` (in the construct, \`positions: { secret, databaseName }\`), or an address with \`password: { rdsIam: true }\``;
 
 /** The names of the probe's variables, and the path of its certificates. */
 const OTHER_ENVIRONMENT_BYTES = 100;
@@ -76,7 +76,8 @@ export function* findProbeProblems({
     const components = listRdsComponents(node);
     if (components.length === 0) yield [['nodes', index, 'probe'], 'the node has no database in RDS: remove this'];
     for (const [name, component] of components)
-      if (toProbedDatabase(name, component) === undefined) yield [['nodes', index, 'components', name], NO_CREDENTIALS];
+      if (toProbedDatabase(name, component) === undefined)
+        yield [['nodes', index, 'components', name], describeMissingCredentials('probe')];
     const variable = JSON.stringify(planProbe(network, node)?.probed);
     if (JSON.stringify(variable).length + OTHER_ENVIRONMENT_BYTES > ENVIRONMENT_LIMIT)
       yield [['nodes', index, 'probe'], 'these databases exceed the 4 KB of a Lambda’s environment: split the node'];

@@ -34,6 +34,8 @@ export interface NodeLoad {
   readonly drillDays?: number | undefined;
   /** The same for the second account. */
   readonly copyDrillDays?: number | undefined;
+  /** For an archive: the number and size of the Fargate tasks of one run. */
+  readonly dumpTasks?: Readonly<Record<'count' | 'cpu' | 'memory', number>> | undefined;
 }
 
 /** Counts of a network's AWS resources that are billed even when nothing runs. */
@@ -102,6 +104,7 @@ export function estimateMonthlyCost({ backup, chain }: Definitions, load: Load, 
     ...(load.s3 ? estimateStorageCosts(load, prices) : []),
     ...(chain === undefined ? [] : estimateChainCosts(chain, load.chains ?? [], load, prices)),
     ...estimateReadBackCosts(load, prices),
+    ...estimateArchiveTaskCosts(load, prices),
     ...estimateDrillTaskCosts(load, prices),
   ];
   const orchestration = sum(
@@ -178,6 +181,19 @@ function estimateDrillCosts(nodes: readonly NodeLoad[], prices: Prices): CostLin
   const storage = (gibibytes * prices.rdsStoragePerGibibyteMonth * hours * 3600) / MONTH_SECONDS;
   const how = `${formatRounded(databases)} databases restored for ${hours} hours, as db.r6g.large`;
   return [createCostLine('Drills', how, databases * hours * prices.rdsInstancePerHour + storage)];
+}
+
+/** Each task is assumed to take an hour. The dumps themselves are part of the vault's storage. */
+function estimateArchiveTaskCosts({ nodes }: Load, prices: Prices): CostLine[] {
+  const archives = nodes.flatMap(({ dumpTasks, everySeconds }) =>
+    dumpTasks === undefined ? [] : { ...dumpTasks, hours: (dumpTasks.count * 30 * 86_400) / everySeconds },
+  );
+  const dollars = sum(
+    archives,
+    ({ hours, cpu, memory }) => (hours * (cpu * prices.fargatePerCpuHour + memory * prices.fargatePerGibibyteHour)) / 1024,
+  );
+  const how = `${formatRounded(sum(archives, ({ hours }) => hours))} dumps × 1 hour`;
+  return archives.length === 0 ? [] : [createCostLine('Archive tasks in Fargate', how, dollars)];
 }
 
 /** A task also starts on each of the 30 days for 2 minutes, to see whether a test is due. That is one more hour. */

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
 import { Instant } from '../names.ts';
+import { ProbedDatabase } from '../probe.ts';
 import { Captured, captureFields, defineCaptureFailure } from './receipts.ts';
 
 /** The environment variable that passes the `DumpOrder` to the task, as JSON. */
@@ -27,14 +28,16 @@ export const DumpSource = z
     url: z.string().min(1).optional(),
     /** Or the ARN of a secret with the address. */
     urlSecretArn: z.string().startsWith('arn:').optional(),
+    /** Or a database of the node in RDS that the dump is an archive of. */
+    rds: ProbedDatabase.extend({ node: z.string() }).optional(),
     password: z.union([SecretByArn, z.strictObject({ rdsIam: z.literal(true) })]).optional(),
     verifyTls: VerifyTls.optional(),
     /** The participant id registered for the node. A database that belongs to another participant is refused. */
     participant: z.string().min(1).optional(),
     bytesPerSecond: z.int().min(1).optional(),
   })
-  .refine(({ url, urlSecretArn }) => (url === undefined) !== (urlSecretArn === undefined), {
-    error: 'give exactly one of url, urlSecretArn',
+  .refine(({ url, urlSecretArn, rds }) => [url, urlSecretArn, rds].filter((each) => each !== undefined).length === 1, {
+    error: 'give exactly one of url, urlSecretArn, rds',
   });
 export type DumpSource = z.infer<typeof DumpSource>;
 

@@ -1,3 +1,4 @@
+import { omitArchives } from '../../config/archives.ts';
 import { getDeploymentIfChainRunsOnAws, runsOnAws } from '../../config/from-aws.ts';
 import { listHistoryComponents } from '../../config/history.ts';
 import type { AnyNode } from '../../config/nodes.ts';
@@ -212,9 +213,11 @@ export function createConfigCheckJobs(
       }
     },
   });
-  return CHECKS.filter((check) => check.appliesTo?.(ctx.config) ?? true).flatMap((check) =>
-    check.forEach === undefined
-      ? createJob(check, ctx.config.network, checked)
-      : checked.filter(check.forEach).map((node) => createJob(check, node.name, [node])),
-  );
+  return CHECKS.filter((check) => check.appliesTo?.(ctx.config) ?? true).flatMap((check) => {
+    // The databases and the deployment of an archive are checked with its node in RDS.
+    const nodes = check.needs === 'config' ? checked : omitArchives(checked);
+    return check.forEach === undefined
+      ? createJob(check, ctx.config.network, nodes)
+      : nodes.filter(check.forEach).map((node) => createJob(check, node.name, [node]));
+  });
 }

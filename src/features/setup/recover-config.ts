@@ -278,7 +278,11 @@ async function draftFromExample(
 }
 
 const withoutRetention = (node: object): object =>
-  Object.fromEntries(Object.entries(node).filter(([key]) => key !== 'retention'));
+  Object.fromEntries(
+    Object.entries(node)
+      .filter(([key]) => key !== 'retention')
+      .map(([key, value]) => [key, key === 'archive' ? withoutRetention(value) : value]),
+  );
 
 /** The variables and files that the config names, and that this machine lacks. */
 function listMissingInputs(config: Draft, env: BaseContext['childEnv'], path: (file: string) => string): string[] {

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { omitArchives } from '../../config/archives.ts';
 import { ConfigMissing } from '../../config/missing.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { parseConfig } from '../../config/parse.ts';
@@ -71,7 +72,7 @@ export async function loadConfig(
 export function requireNamedOrOnlyNode({ nodes }: Config, name: string | undefined): AnyNode {
   const all = [...nodes, ...listChainCompanionNodes({ nodes })];
   const names = all.map((node) => node.name);
-  const [first, second] = nodes;
+  const [first, second] = omitArchives(nodes);
   if (name === undefined && first !== undefined && second === undefined) return first;
   const node = all.find((each) => each.name === name);
   if (node !== undefined) return node;

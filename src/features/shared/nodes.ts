@@ -52,7 +52,9 @@ export async function prepareSetNode(
     );
   }
   const known = getProtocol(node.protocol);
-  const databases = await resolveDatabases(ctx, node, names);
+  // Only dump tasks and restores connect to the databases of an archive.
+  const databases =
+    node.archiveOf === undefined ? await resolveDatabases(ctx, node, names) : new Map<string, PostgresSource>();
   const path = ['nodes', ctx.config.nodes.indexOf(node.chain ?? node)];
   const identities = new Map([...databases].map(([component, source]) => [component, getSourceIdentity(source)]));
   const components = getComponents(node, path, (component) => identities.get(component));

@@ -5,7 +5,7 @@ import { getIdentitiesApiUnlessKeptElsewhere } from '../splice/captures.ts';
 import { readinessCheck, scanCheck } from '../splice/checks.ts';
 import { spliceLedger } from '../splice/ledger.ts';
 import { listUnavailableFacts } from '../splice/scan.ts';
-import type { SpliceNode } from '../splice/schema.ts';
+import { omitIdentities, type SpliceNode } from '../splice/schema.ts';
 import { createSvIdentitiesComponent } from './captures.ts';
 import { listCometbftComponents } from './cometbft.ts';
 import { fetchSvIdentities } from './identities.ts';
@@ -40,6 +40,7 @@ export const spliceSvLedger: SetLedger<SvNode> = {
   node: SvNode,
   example: 'splice-sv',
   getIdentity: ({ participant }) => participant,
+  omitIdentities,
   fetched: (node) => [createSvIdentitiesComponent(node), ...listCometbftComponents(node)],
   writers: (node) => createQuiesceStopStartControls({ ...node, protocol: 'canton' }),
   explainWhyUnsupportedOnAws: ({ cometbft, quiesce }) => {

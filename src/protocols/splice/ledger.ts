@@ -5,7 +5,7 @@ import { createIdentitiesComponent } from './captures.ts';
 import { identitiesCheck, readinessCheck, scanCheck } from './checks.ts';
 import { spliceCommands } from './disaster/commands.ts';
 import { describeSynchronizerChange, fetchScanFacts, listUnavailableFacts } from './scan.ts';
-import { SpliceNode } from './schema.ts';
+import { omitIdentities, SpliceNode } from './schema.ts';
 import { splice } from './splice.ts';
 
 export const spliceLedger: SetLedger<SpliceNode> = {
@@ -15,6 +15,7 @@ export const spliceLedger: SetLedger<SpliceNode> = {
   node: SpliceNode,
   example: 'splice-validator',
   getIdentity: ({ participant }) => participant,
+  omitIdentities,
   fetched: (node) => [createIdentitiesComponent(node)],
   warnings: ({ identities }) => {
     const warning = identities.keptElsewhere === undefined ? getUnsafeAuthWarning(identities.auth) : undefined;

@@ -61,3 +61,9 @@ export const SpliceNode = defineSetNodeSchema('splice', {
   scan: ServiceUrl.optional(),
 });
 export type SpliceNode = z.infer<typeof SpliceNode>;
+
+/** Keeps the app's address, which is still asked for its readiness. */
+export const omitIdentities = <Node extends Pick<SpliceNode, 'identities'>>(node: Node, place: string): Node => ({
+  ...node,
+  identities: { keptElsewhere: node.identities.keptElsewhere ?? place, url: node.identities.url },
+});

@@ -2,6 +2,7 @@ import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Recovery } from '../../core/findings.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
+import { findArchivedNode } from '../../core/sets/archive.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
@@ -107,7 +108,10 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
   const readSources = async (reader: CheckedNode, invariants: readonly Invariant[]) => {
     const others = nodes.filter((node) => node !== reader && node.kind === 'sets');
     const found = await mapConcurrent(others, (node) => findSourceSet(node.name, getSets(node), invariants), 1);
-    return found.flatMap((source) => source ?? []);
+    // An archive is the same ledger node as the one in RDS, only older.
+    return found.flatMap((source) =>
+      source && findArchivedNode(source.newest.status.manifest ?? { facts: {} }) === undefined ? source : [],
+    );
   };
   const readBackups = memoize(async (node: CheckedNode): Promise<NodeBackups> => {
     const backups = await (node.kind === 'chain'

@@ -33,12 +33,14 @@ export class ExampleApp {
   /**
    * Deploys the example, and starts the node.
    * @param props Further props of the construct, as code. Without them, the example is unedited.
+   * @param nodeProps The same for its node.
    */
-  static async deploy(ministack: Ministack, props = ''): Promise<ExampleApp> {
+  static async deploy(ministack: Ministack, props = '', nodeProps = ''): Promise<ExampleApp> {
     const example = new ExampleApp(ministack);
     example.source = await readFile(EXAMPLE_FILE, 'utf8');
     await example.bootstrap(ministack);
     if (props !== '') example.edit("network: 'acme',", `$& ${props},`);
+    if (nodeProps !== '') example.edit("name: 'canton-1',", `$& ${nodeProps},`);
     await example.deploy();
     example.node = await createToyCanton((component, database) => example.connect(component, database));
     await example.node.start();

@@ -39,7 +39,7 @@ export async function fillSecondVault({ connection }: Site, vaults: Record<'vaul
   }
 }
 
-export async function deleteDatabasesAndSnapshots({ connection }: Site): Promise<void> {
+export async function deleteDatabasesAndSnapshots({ connection }: Pick<Site, 'connection'>): Promise<void> {
   const rds = new RDSClient(connection);
   for (const { DBInstanceIdentifier } of (await rds.send(new DescribeDBInstancesCommand())).DBInstances ?? [])
     await rds.send(new DeleteDBInstanceCommand({ DBInstanceIdentifier, SkipFinalSnapshot: true }));

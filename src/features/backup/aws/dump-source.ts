@@ -4,29 +4,43 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { readSecretValue } from '../../../aws/read-secret.ts';
+import { openSnapshotRestorer } from '../../../aws/snapshots/open.ts';
+import type { ProbedDatabase } from '../../../core/probe.ts';
 import type { DumpSource } from '../../../core/sets/dump-task.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { DatabaseUnavailable } from '../../../io/postgres/errors.ts';
+import { buildDatabaseUrl } from '../../../io/postgres/rds-url.ts';
 import type { Environment } from '../../shared/context.ts';
-import { resolveLogin } from '../../shared/database-login.ts';
+import { type LoginPorts, resolveLogin } from '../../shared/database-login.ts';
 
-/** The database of a dump task. Rejects with `SecretUnavailable`. */
-export async function resolveDumpSource(
-  { url = '', urlSecretArn, password, verifyTls }: DumpSource,
-  env: Environment,
-): Promise<PostgresSource> {
-  const source = await resolveLogin(
-    { url: urlSecretArn === undefined ? url : { secretsManager: urlSecretArn }, password },
-    {
-      secrets: { env, readFile: (path) => readFile(path, 'utf8'), secretsManager: readSecretValue },
-      getCommandContext: () => ({ cwd: tmpdir(), env }),
-    },
-  );
+/** The database of a dump task. Rejects with `SecretUnavailable`, and for an archive with `DatabaseUnavailable`. */
+export async function resolveDumpSource(dump: DumpSource, env: Environment): Promise<PostgresSource> {
+  const { url = '', urlSecretArn, rds, password, verifyTls } = dump;
+  const ports: LoginPorts = {
+    secrets: { env, readFile: (path) => readFile(path, 'utf8'), secretsManager: readSecretValue },
+    getCommandContext: () => ({ cwd: tmpdir(), env }),
+  };
+  const login =
+    rds === undefined
+      ? { url: urlSecretArn === undefined ? url : { secretsManager: urlSecretArn }, password }
+      : { url: await locateInRds(rds), password: rds.rdsIam && { rdsIam: rds.rdsIam } };
+  const source = await resolveLogin(login, ports);
   if (verifyTls === undefined) return source;
   const sslRootCert = join(tmpdir(), `root-${randomUUID()}.pem`);
   const trusted =
     verifyTls === true ? await readKnownAuthorities(env) : await readSecretValue(verifyTls.secretsManager);
   await writeFile(sslRootCert, trusted);
   return { ...source, sslRootCert };
+}
+
+/** RDS gives the host, because a recovery replaces the database, and a secret that RDS manages names none. */
+async function locateInRds(database: ProbedDatabase): Promise<string> {
+  const found = await openSnapshotRestorer().find({ beside: database.id, snapshot: database });
+  if (found?.endpoint !== undefined) return buildDatabaseUrl(database, found.endpoint, readSecretValue);
+  throw new DatabaseUnavailable(
+    `RDS has no endpoint for the ${database.kind} ${database.id}: it is ${found?.status ?? 'not listed'}`,
+    'Check its name and status in RDS. If it is lost, recover the node.',
+  );
 }
 
 /** Those of RDS, which the image has, and the public ones. */

@@ -5,6 +5,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { LockPolicy } from '../../../core/object-lock.ts';
 import type { Clock, Encryption } from '../../../core/ports.ts';
 import { assertBackupAllowed, deriveBackupRestrictions } from '../../../core/restore/backup-guard.ts';
+import { ARCHIVE_NOTE } from '../../../core/sets/archive.ts';
 import { DumpOrder, DumpOrderUnusable, ORDER_VARIABLE } from '../../../core/sets/dump-task.ts';
 import { LEASE_SECONDS, StaleFence } from '../../../core/sets/slot.ts';
 import { type Vault, VaultUnavailable } from '../../../core/vault.ts';
@@ -92,6 +93,8 @@ async function dumpDatabaseIfAllowed(task: DumpTask, { signal, progress }: Captu
   const database = { source: resolved, protocol: getProtocol(protocol), registered: participant, bytesPerSecond };
   const order = { ...task.order, prefix: getAttemptPrefix(node, slot, fence) };
   const captured = await captureDatabase(database, order, task, { signal, progress });
+  // The node in RDS reports its commitments itself, and more often.
+  if (source.rds !== undefined) return { ...captured, notes: { ...captured.notes, [ARCHIVE_NOTE]: source.rds.node } };
   const { readCommitments } = createDirectReader(database.source, database.protocol, task.env);
   const note = await readCommitmentsNote(order, readCommitments, task.vault, task.clock.now());
   return { ...captured, notes: { ...captured.notes, ...note } };

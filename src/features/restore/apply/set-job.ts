@@ -6,13 +6,13 @@ import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
-import { prepareSetNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
 import type { SetJob } from '../contracts/set-job.ts';
 import type { ApplyRequest } from '../contracts/target.ts';
 import type { ApplyOptions } from '../kinds/dump/load/restore.ts';
 import { blockBackupsForNetworkRestore } from '../records/markers.ts';
+import { prepareRestoredNode } from '../shared/archive.ts';
 import { createFenceStatement } from '../shared/fence-statement.ts';
 import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
 import { describeChangesSincePlan } from '../survey/changes.ts';
@@ -24,7 +24,7 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
     throw new UsageError(`the plan is for network ${plan.network}, the config for ${ctx.config.network}`, remedy);
   }
   // The node is stopped and cannot be asked for its databases' names, so they come from the plan.
-  const prepared = await prepareSetNode(
+  const prepared = await prepareRestoredNode(
     ctx,
     requireNamedOrOnlyNode(ctx.config, plan.node),
     getDatabaseNamesByComponent(plan),

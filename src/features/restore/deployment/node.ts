@@ -15,8 +15,9 @@ import { readManifest } from '../../../vault/manifests.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/database-readers.ts';
-import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
 import type { PlannedSet, StepSource } from '../contracts/recovery.ts';
+import { prepareRestoredNode } from '../shared/archive.ts';
 import { findConfiguredContext } from '../shared/configured-context.ts';
 import { PlanOutdated } from '../shared/errors.ts';
 import { prepareNodeWithNewestSetFallback } from '../survey/parts.ts';
@@ -68,7 +69,7 @@ export async function resolveRecoveredNode(
   }
   const names = new Map(node.sets.flatMap(({ plan }) => [...getDatabaseNamesByComponent(plan)]));
   const prepared = Object.keys(config.components).every((each) => names.has(each))
-    ? await prepareSetNode(ctx, config, names)
+    ? await prepareRestoredNode(ctx, config, names)
     : await prepareNodeWithNewestSetFallback(ctx, config, source.vault);
   const control = buildNodeControl(deployment, await readComposeEnvironment(ctx, prepared, deployment));
   return { ...node, protocol: prepared.protocol, config, prepared, deployment, control };

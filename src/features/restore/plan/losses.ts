@@ -28,7 +28,7 @@ export function describeNewerBackups(passedOver: readonly PassedOver[]): string[
 export async function describeSurvivors(planning: Planning, plan: RestorePlan): Promise<string[]> {
   const { ctx, configured, node, usesLogs } = planning;
   if (configured === undefined || node === undefined || usesLogs) return [];
-  const all = listConfiguredDatabasesWithInvariants(configured);
+  const all = listConfiguredDatabasesWithInvariants(configured, [plan.node]);
   const targets = new Map(listPlacedComponents(plan).map((each) => [`${plan.node}/${each.component}`, each.target]));
   const parts = all.filter(({ id }) => targets.has(id));
   // What a restore cannot undo, such as a volume, takes its whole server back.

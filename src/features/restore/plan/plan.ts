@@ -6,6 +6,7 @@ import type { ChainPlanResult } from '../ledgers/chain/plan.ts';
 import { OWN_RESTORES } from '../ledgers/ledgers.ts';
 import { findConfiguredContext } from '../shared/configured-context.ts';
 import { applyDefaultNode, assertSetBelongsToNode } from '../survey/choose-set.ts';
+import { suggestArchives } from './archive-advice.ts';
 import { planWalRestoreIfArchived } from './network/logged-servers.ts';
 import { planNetworkRestore } from './network/plan.ts';
 import type { NetworkPlanResult } from './network/plan-folder.ts';
@@ -31,8 +32,14 @@ async function choosePlanner(ctx: VaultContext, originalRequest: RestorePlanRequ
   const servers =
     request.at === undefined ? undefined : configured && (await planWalRestoreIfArchived(configured, request));
   if (servers !== undefined) return servers;
-  if (request.lost === undefined) return planNodeRestore(ctx, request);
-  return configured === undefined ? planLostNodesWithoutConfig(ctx, request) : planNetworkRestore(configured, request);
+  try {
+    if (request.lost === undefined) return await planNodeRestore(ctx, request);
+    return await (configured === undefined
+      ? planLostNodesWithoutConfig(ctx, request)
+      : planNetworkRestore(configured, request));
+  } catch (error) {
+    throw suggestArchives(configured, request, error);
+  }
 }
 
 /** A ledger's own plan always has the steps for a lost network, so its single lost node is the node to restore. */

@@ -1,3 +1,4 @@
+import { findArchive, findArchiveSource } from '../../../config/archives.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { NetworkName, toInstant } from '../../../core/names.ts';
 import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
@@ -11,18 +12,45 @@ export interface GuardContext {
   readonly vault: Vault;
 }
 
+type OwnEntry = Pick<RestoreEntry, 'node' | 'act' | 'plan' | 'planned' | 'sources' | 'set' | 'manifest' | 'databases'> &
+  Partial<Pick<RestoreEntry, 'at'>>;
+
 /** Signs and stores an entry of this user, such as one that decides which runs of a node are refused. */
-export async function appendSignedBackupGuardEntry(
-  { ctx, vault }: GuardContext,
-  entry: Pick<RestoreEntry, 'node' | 'act' | 'plan' | 'planned' | 'sources' | 'set' | 'manifest' | 'databases'> &
-    Partial<Pick<RestoreEntry, 'at'>>,
-): Promise<void> {
+export async function appendSignedBackupGuardEntry({ ctx, vault }: GuardContext, entry: OwnEntry): Promise<void> {
+  await copyEntryBetweenNodeAndArchive({ ctx, vault }, entry);
+  await appendOwnEntry({ ctx, vault }, entry);
+}
+
+async function appendOwnEntry({ ctx, vault }: GuardContext, entry: OwnEntry): Promise<void> {
   await appendRestoreEntry(vault, await openSigner(ctx), {
     at: toInstant(ctx.clock.now()),
     ...entry,
     network: NetworkName.parse(ctx.config.network),
     user: ctx.actor,
     by: ctx.actor,
+  });
+}
+
+const SHARED_ACTS: readonly RestoreEntry['act'][] = ['begun', 'ended', 'restored', 'undone'];
+
+/**
+ * A node in RDS and its archive have the same databases. So a recovery of either pauses the backups of both, and explains
+ * why both have gone back. Call it first: the node's own entry decides whether a step is repeated.
+ */
+export async function copyEntryBetweenNodeAndArchive(
+  context: GuardContext,
+  { node, act, plan, planned, databases }: OwnEntry,
+): Promise<void> {
+  const other = findArchive(context.ctx.config, node) ?? findArchiveSource(context.ctx.config, node);
+  if (other === undefined || !SHARED_ACTS.includes(act)) return;
+  // The backup and the replaced databases belong to the restored node's log alone.
+  const restored = databases?.map((each) => ({ ...each, keptAs: null }));
+  await appendOwnEntry(context, {
+    node: other.name,
+    act,
+    plan,
+    ...(planned && { planned }),
+    ...(restored && { databases: restored }),
   });
 }
 

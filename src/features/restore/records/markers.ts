@@ -68,7 +68,9 @@ export async function unblockBackupsIfRestoreComplete(
     if (open.length > 0 && (await countPartsRestoredByPlan(vault, plan)) < goingBack.length) return;
     // Include unchanged parts that were compared: an earlier plan, which this one supersedes, may have restored them.
     const moved = new Set(goingBack.map(formatPartId));
-    const compared = listAffectedDatabases(listConfiguredDatabasesWithInvariants(ctx), moved).map(({ id }) => id);
+    const compared = listAffectedDatabases(listConfiguredDatabasesWithInvariants(ctx, moved), moved).map(
+      ({ id }) => id,
+    );
     const nodes = plan.parts.filter((part) => goesBack(part) || compared.includes(formatPartId(part)));
     await recordRestoreEndedForNodes({ ctx, vault }, nodes, (at) => Date.parse(at) <= Date.parse(plan.createdAt));
   });

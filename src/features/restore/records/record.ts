@@ -13,7 +13,7 @@ import { openSigner } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import type { Promoted } from '../failover/check.ts';
-import { appendSignedBackupGuardEntry, warnOnFailure } from './entries.ts';
+import { appendSignedBackupGuardEntry, copyEntryBetweenNodeAndArchive, warnOnFailure } from './entries.ts';
 
 const UNRECORDED = 'the vault has no record of this';
 
@@ -21,18 +21,20 @@ const UNRECORDED = 'the vault has no record of this';
  * Records in the vault that a plan was applied or undone, unless that is recorded already. Only warns if this fails:
  * the databases have changed by then.
  */
-export async function tryRecordRestore(
-  ctx: Context,
-  vault: Vault,
-  plan: RestorePlan,
-  { by = ctx.actor, ...done }: Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined },
-): Promise<void> {
+export async function tryRecordRestore(ctx: Context, vault: Vault, plan: RestorePlan, done: Act): Promise<void> {
   await warnOnFailure(ctx, UNRECORDED, async () => {
     const newest = await findNewestRestoreOfDatabases(vault, plan.node, done.databases);
-    if (newest?.act === done.act && newest.plan === computePlanDigest(plan)) return;
-    const at = toInstant(ctx.clock.now());
-    await appendRestoreEntryForPlan(vault, await openSigner(ctx), plan, { ...done, at, user: ctx.actor, by });
+    if (newest?.act !== done.act || newest.plan !== computePlanDigest(plan)) await recordRestore(ctx, vault, plan, done);
   });
+}
+
+type Act = Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined };
+
+/** Records that a plan was applied or undone. */
+export async function recordRestore(ctx: Context, vault: Vault, plan: RestorePlan, { by = ctx.actor, ...done }: Act): Promise<void> {
+  const at = toInstant(ctx.clock.now());
+  await copyEntryBetweenNodeAndArchive({ ctx, vault }, { ...done, node: plan.node, plan: computePlanDigest(plan) });
+  await appendRestoreEntryForPlan(vault, await openSigner(ctx), plan, { ...done, at, user: ctx.actor, by });
 }
 
 /** The newest entry about one of these databases. Another plan may have restored the node's other ones since. */

@@ -7,6 +7,7 @@ import { openVault } from '../../shared/vaults.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';
 import { mapPartIdsToWalArchiveServers } from '../kinds/points.ts';
+import { suggestArchives } from '../plan/archive-advice.ts';
 import { chooseRoute } from '../plan/log-route.ts';
 import { getDefaultPlanFolder, NETWORK_PLAN_FILE } from '../plan/network/plan-folder.ts';
 import type { RestorePlanResult } from '../plan/plan.ts';
@@ -29,6 +30,7 @@ export async function planBestRoute(ctx: Context, choice: RestorePlanRequest): P
       `${getDefaultPlanFolder(ctx, ctx.clock.now())}-${randomUUID().slice(0, 4)}${isFolder ? '' : '.json'}`;
     return requirePlanFile(
       ctx,
+      request,
       await planRestore(request.at === undefined ? ctx : withLogs, { ...request, out, readsOnce }),
     );
   };
@@ -60,15 +62,16 @@ function listChosenParts(ctx: Context, { lost, node, set }: RestorePlanRequest):
 
 export const RepairNeeded = defineError('RepairNeeded', 'refused');
 
-function requirePlanFile(ctx: Context, result: RestorePlanResult): string {
+function requirePlanFile(ctx: Context, request: RestorePlanRequest, result: RestorePlanResult): string {
   if (result.kind === 'node' || result.kind === 'chain') return result.file;
   if (result.kind === 'nodes') throw new TypeError('a plan without a config');
   if (result.folder !== null) return join(result.folder, NETWORK_PLAN_FILE);
   const repairs = result.plan.parts.flatMap((part) =>
     part.choice.kind === 'repair' ? `${formatPartId(part)}: ${part.choice.how}` : [],
   );
-  throw new RepairNeeded(
+  const error = new RepairNeeded(
     `no backups of ${ctx.config.network} fit together`,
     `What you can do instead: ${repairs.join('; ')}. To restore the others anyway, add --with-repairs.`,
   );
+  throw suggestArchives(ctx, request, error);
 }

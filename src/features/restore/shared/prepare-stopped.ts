@@ -6,7 +6,8 @@ import { readDocument } from '../../../vault/documents.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import { DeploymentSilent } from '../../shared/effective-database.ts';
-import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+import { prepareRestoredNode } from './archive.ts';
 
 /**
  * Like `prepareSetNode`, for a node that may be stopped. If the deployment does not answer (`silent`), the databases are those
@@ -19,7 +20,7 @@ export async function prepareNodeWithCapturedNameFallback(
   set: StoredManifest | undefined,
 ): Promise<{ readonly node: PreparedNode; readonly silent?: DeploymentSilent }> {
   try {
-    return { node: await prepareSetNode(ctx, node) };
+    return { node: await prepareRestoredNode(ctx, node) };
   } catch (silent) {
     if (!(silent instanceof DeploymentSilent) || set === undefined) throw silent;
     const names = new Map<string, string>();
@@ -28,6 +29,6 @@ export async function prepareNodeWithCapturedNameFallback(
       const database = parseDatabaseNameFromAddress(receipt?.value.source.at ?? '');
       if (database !== undefined) names.set(component, database);
     }
-    return { node: await prepareSetNode(ctx, node, names), silent };
+    return { node: await prepareRestoredNode(ctx, node, names), silent };
   }
 }

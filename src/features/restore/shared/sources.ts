@@ -7,7 +7,8 @@ import {
 } from '../../../io/postgres/connection.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../../shared/config.ts';
 import { resolveLogin } from '../../shared/database-login.ts';
-import { type PreparedNode, prepareSetNode, toLoginPorts } from '../../shared/nodes.ts';
+import { type PreparedNode, toLoginPorts } from '../../shared/nodes.ts';
+import { prepareRestoredNode } from './archive.ts';
 
 /** The databases of a node, with the superuser if the config names one. */
 export async function resolveSourcesWithSuperuserLogin(
@@ -38,5 +39,5 @@ export async function resolvePlanSources(
   plan: RestorePlan,
 ): Promise<ReadonlyMap<string, PostgresSource>> {
   const node = requireNamedOrOnlyNode(ctx.config, plan.node);
-  return resolveSourcesWithSuperuserLogin(ctx, await prepareSetNode(ctx, node, getDatabaseNamesByComponent(plan)));
+  return resolveSourcesWithSuperuserLogin(ctx, await prepareRestoredNode(ctx, node, getDatabaseNamesByComponent(plan)));
 }

@@ -61,7 +61,7 @@ async function checkNodeRestore(
       `Give the ${plan.partOf} that was made with it.`,
     );
   }
-  const restored = listConfiguredDatabasesWithInvariants(ctx).filter(
+  const restored = listConfiguredDatabasesWithInvariants(ctx, [plan.node]).filter(
     ({ node, component }) => node === plan.node && plan.components.some((each) => each.component === component),
   );
   if (restored.length === 0 || plan.network !== ctx.config.network) {

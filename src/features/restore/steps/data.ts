@@ -9,12 +9,12 @@ import { withDatabaseServer } from '../../../io/postgres/servers/database-server
 import { queryWithFallback } from '../../backup/in-progress.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
-import { prepareSetNode } from '../../shared/nodes.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
 import type { PlannedSet, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { readLastAct } from '../records/record.ts';
 import { assertApproved } from '../shared/approval.ts';
+import { prepareRestoredNode } from '../shared/archive.ts';
 import type { ApplyCommands } from '../shared/commands.ts';
 import { formatApplyCommands } from '../shared/commands.ts';
 import { START_AGAIN } from '../shared/conditions.ts';
@@ -133,7 +133,7 @@ async function isApplied(ctx: Context, plan: RestorePlan, hasRun: boolean): Prom
   }
   const names = getDatabaseNamesByComponent(plan);
   if (names.size === 0) return true;
-  const { databases } = await prepareSetNode(ctx, requireNamedOrOnlyNode(ctx.config, plan.node), names);
+  const { databases } = await prepareRestoredNode(ctx, requireNamedOrOnlyNode(ctx.config, plan.node), names);
   for (const part of plan.components.filter(({ component }) => names.has(component))) {
     const source = databases.get(part.component);
     if (source === undefined) return false;

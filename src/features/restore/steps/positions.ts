@@ -153,7 +153,10 @@ async function checkFit(run: RunState, plan: CheckablePlan, nodes: readonly Reco
   if ('moves' in plan) return judgeFit(await comparePositionsAfterFailover(run.ctx, plan));
 
   const restores = nodes.flatMap(({ sets }) => sets.map((set) => omitManualComponents(set.plan)));
-  const configured = listConfiguredDatabasesWithInvariants(run.ctx).map(({ id }) => id);
+  const configured = listConfiguredDatabasesWithInvariants(
+    run.ctx,
+    nodes.map(({ name }) => name),
+  ).map(({ id }) => id);
   const parts =
     'parts' in plan ? plan.parts : listRestoredParts(plan).filter((part) => configured.includes(formatPartId(part)));
   const { forks, open } = await compareNetworkPositions(run.ctx, { parts, waits: [] }, restores);
@@ -172,7 +175,12 @@ async function listForksOfLaterRestores(
   nodes: readonly RecoveredNode[],
 ): Promise<string[]> {
   const vault = await ctx.openVault();
-  const others = new Set(listConfiguredDatabasesWithInvariants(ctx).map(({ node }) => node));
+  const others = new Set(
+    listConfiguredDatabasesWithInvariants(
+      ctx,
+      nodes.map(({ name }) => name),
+    ).map(({ node }) => node),
+  );
   for (const { name } of nodes) others.delete(name);
   const entries = (await mapConcurrent([...others], (node) => readRestoreLog(vault, node))).flat();
   if (!entries.some(({ act, at }) => act === 'restored' && Date.parse(at) > Date.parse(plan.createdAt))) return [];

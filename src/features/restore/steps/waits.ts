@@ -6,7 +6,7 @@ import { queryWaitProgress, type WaitState } from '../survey/waits.ts';
 
 /** How far a restored node is from rejecting duplicate commands again. `since`: a time after its stop. */
 export async function readWaits({ ctx, notes }: RunState, node: RecoveredNode, since: number): Promise<WaitState[]> {
-  const parts = listConfiguredDatabasesWithInvariants(ctx).filter((part) => part.node === node.name);
+  const parts = listConfiguredDatabasesWithInvariants(ctx, [node.name]).filter((part) => part.node === node.name);
   const toleranceSeconds = 'tolerance' in notes ? Number(notes['tolerance']) : undefined;
   const planned = { waits: listPostRollbackWaits(parts), toleranceSeconds };
   const waits: WaitState[] = [];

@@ -1,3 +1,4 @@
+import { omitArchives } from '../../../config/archives.ts';
 import { isSetNode } from '../../../config/order.ts';
 import { parseSetSeq } from '../../../core/names.ts';
 import { getIfChecked, listFaults } from '../../../core/restore/faults.ts';
@@ -166,7 +167,7 @@ export async function applyDefaultNode<Request extends NodeChoice>(
   // A vault that the caller has named may be of another config.
   const nodes = isForRun || ctx.access.vault === undefined ? (ctx.findConfig()?.config.nodes ?? []) : [];
   const needsLog = request.at !== undefined;
-  const candidates = nodes.filter(
+  const candidates = omitArchives(nodes).filter(
     (node) => !needsLog || (isSetNode(node) && getProtocol(node.protocol).laws.length > 0),
   );
   const configured = candidates.length === 1 ? candidates[0]?.name : undefined;

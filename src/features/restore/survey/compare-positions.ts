@@ -19,8 +19,9 @@ import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
 import type { Context } from '../../shared/context.ts';
 import { DatabaseSilent, DatabaseUnseen } from '../../shared/database-access.ts';
 import { openDatabase } from '../../shared/database-readers.ts';
-import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
 import { findInRds } from '../../shared/rds-database.ts';
+import { prepareRestoredNode } from '../shared/archive.ts';
 import { listCompletedRestores, readUnmarkedRestoreTime } from '../shared/marks.ts';
 import {
   type ConfiguredPart,
@@ -64,7 +65,7 @@ export async function compareNetworkPositions(
 ): Promise<NetworkComparison> {
   const planned = plan.parts.map((part) => ({ ...part, id: `${part.node}/${part.component}` }));
   const moved = new Set(planned.filter(goesBack).map(({ id }) => id));
-  const configured = listConfiguredDatabasesWithInvariants(ctx);
+  const configured = listConfiguredDatabasesWithInvariants(ctx, moved);
   const invariants = listInvariants(configured);
   const nodes = new Map<string, PreparedNode>(plan.prepared && [[plan.prepared.node.name, plan.prepared]]);
   const inspected: InspectedPart[] = [];
@@ -77,7 +78,7 @@ export async function compareNetworkPositions(
     });
     // A stopped node cannot report its database names, so take them from the plan.
     const names = restore === undefined ? undefined : getDatabaseNamesByComponent(restore);
-    const prepared = nodes.get(part.node) ?? (await prepareSetNode(ctx, part.config, names));
+    const prepared = nodes.get(part.node) ?? (await prepareRestoredNode(ctx, part.config, names));
     nodes.set(part.node, prepared);
     try {
       inspected.push(await inspectRestoredPart(ctx, part, { plan, choice, restore, prepared }));

@@ -50,7 +50,7 @@ export async function findConflictsWithUnrestoredDatabases(
   verify: Pick<VerifySetOptions, 'vault' | 'publicKeys'>,
   compared: ReadonlySet<string> = new Set(),
 ): Promise<NodeConflict[]> {
-  const configured = listConfiguredDatabasesWithInvariants(ctx);
+  const configured = listConfiguredDatabasesWithInvariants(ctx, planned.keys());
   const invariants = listInvariants(configured);
   const moved = new Set(configured.flatMap(({ id }) => (planned.has(id) ? [id] : [])));
   if (listAffectedDatabases(configured, moved).every(({ id }) => moved.has(id) || compared.has(id))) return [];

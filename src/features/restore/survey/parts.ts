@@ -1,3 +1,4 @@
+import { selectLedgerNodes } from '../../../config/archives.ts';
 import { type AnyNode, type SetNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
@@ -26,9 +27,12 @@ export interface ConfiguredPart extends PartRef {
   readonly config: SetNode;
 }
 
-/** The databases of all nodes whose ledger compares positions. */
-export const listConfiguredDatabasesWithInvariants = ({ config }: LoadedConfig): ConfiguredPart[] =>
-  config.nodes.flatMap((node) => {
+/** The databases of all nodes whose ledger compares positions. An archive counts only if `restored` names it or a part of it. */
+export const listConfiguredDatabasesWithInvariants = (
+  { config }: LoadedConfig,
+  restored?: Iterable<string>,
+): ConfiguredPart[] =>
+  selectLedgerNodes(config, restored).flatMap((node) => {
     if (isChainNode(node) || getProtocol(node.protocol).laws.length === 0) return [];
     return Object.entries(node.components).map(([component, { role = component, reads }]) => ({
       id: `${node.name}/${component}`,

@@ -157,6 +157,7 @@ async function estimateNodeCostInputs(
     snapshotGibibytes: snapshots.map(({ size }) => size),
     auroraGibibytes: snapshots.filter(({ isAurora }) => isAurora).map(({ size }) => size),
     ...countSets(config, { keep, everySeconds, maxGapHours }, days),
+    dumpTasks: node.archiveOf === undefined ? undefined : node.fargate && { ...node.fargate, count: dumped },
     copyDrillDays: config.secondVault?.drills?.every,
     drillDays: getDrilledNodes(config).some((each) => each.node === node.name) ? config.aws?.drills?.every : undefined,
   });

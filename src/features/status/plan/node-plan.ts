@@ -136,6 +136,8 @@ function describeCaptureCalls({ node, databases }: PreparedNode, dumper: Dumper)
   const stopsWriters = getSetLedger(node.protocol).writers?.(node) !== undefined;
   const moment = stopsWriters ? ', from a snapshot while its writers are stopped' : '';
   for (const [component, source] of databases) calls.set(component, `${dumper.describe(source)}${moment}`);
+  for (const component of node.archiveOf === undefined ? [] : Object.keys(node.components))
+    calls.set(component, `pg_dump of ${node.archiveOf}/${component} in Fargate`);
   for (const [component, volume] of getDatabaseVolumes(node)) {
     calls.set(component, `${describeSnapshotCall(volume)}${stopsWriters ? ', while its writers are stopped' : ''}`);
   }

@@ -1,10 +1,9 @@
-import { toInstant } from '../../../../core/names.ts';
+import { recordRestore } from '../../records/record.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
-import { appendRestoreEntryForPlan, computePlanDigest } from '../../../../vault/restores.ts';
+import { computePlanDigest } from '../../../../vault/restores.ts';
 import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import { openSigner } from '../../../shared/config.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import type { RdsUndone } from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/set-job.ts';
@@ -30,10 +29,8 @@ export async function undoRdsRestore(job: SetJob): Promise<RdsUndone> {
   const databases = listDumpComponents(plan).length > 0 ? await undoDatabaseRestores(plan, options) : [];
   if (applied.act === 'restored') {
     await swapRdsNames(ctx, await openRdsClientInPlanRegion(plan), plan, true);
-    await appendRestoreEntryForPlan(vault, await openSigner(ctx), plan, {
+    await recordRestore(ctx, vault, plan, {
       act: 'undone',
-      at: toInstant(ctx.clock.now()),
-      user: ctx.actor,
       by: fencedBy,
       databases: [
         ...copies.map(({ component, identifier, old }) => ({ component, database: old, keptAs: identifier })),

@@ -40,7 +40,7 @@ export async function surveyNetwork(
   request: RestorePlanRequest,
   options: SurveyOptions,
 ): Promise<NetworkSurvey> {
-  const configured = listConfiguredDatabasesWithInvariants(ctx);
+  const configured = listConfiguredDatabasesWithInvariants(ctx, request.lost);
   const lost = resolvePartIds(configured, request.lost ?? []);
   const invariants = listInvariants(configured);
   const servers = request.at === undefined ? new Map<string, string>() : mapPartIdsToWalArchiveServers(configured);

@@ -11,6 +11,7 @@ import {
 import { listAffectedPartsReadersFirst, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { Candidate } from '../../../../core/restore/objections.ts';
 import { listComponentRestores, listPassedConsistencyCheckTimes } from '../../../../core/restore/restore-log.ts';
+import { findArchivedNode } from '../../../../core/sets/archive.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import { getReadingIfKnown, type Invariant } from '../../../../core/sets/positions.ts';
 import { type Vault, VaultUnavailable } from '../../../../core/vault.ts';
@@ -36,6 +37,8 @@ import {
 export interface VaultPart extends PartWithoutSetStates {
   readonly component: ComponentName;
   readonly network: string;
+  /** The node in RDS, if this is a database of its archive. */
+  readonly archiveOf: string | undefined;
   /** The invariants of its protocol. */
   readonly laws: readonly Invariant[];
 }
@@ -61,7 +64,7 @@ async function readDatabasesFromNewestValidManifest(vault: Vault, node: string):
   return [];
 }
 
-function listCrossNodeDatabaseParts(node: string, { network, protocol, components }: Manifest): VaultPart[] {
+function listCrossNodeDatabaseParts(node: string, { network, protocol, components, facts }: Manifest): VaultPart[] {
   const { laws, roles, restore } = getProtocol(protocol);
   if (laws.every(({ withinNode }) => withinNode === true)) return [];
   return components
@@ -73,6 +76,7 @@ function listCrossNodeDatabaseParts(node: string, { network, protocol, component
       role,
       reads: reads && `${node}/${reads}`,
       network,
+      archiveOf: findArchivedNode({ facts }),
       states: [],
       policy: restore,
       isOwnLimit: false,
@@ -108,11 +112,17 @@ export async function readSetsOfAffectedNodes(
   const lostParts = await readDatabasesFromNewestManifests(vault, names);
   if (lostParts.length === 0) return undefined;
   const configured =
-    ctx !== undefined && ctx.config.network === lostParts[0]?.network ? listConfiguredDatabasesWithInvariants(ctx) : [];
+    ctx !== undefined && ctx.config.network === lostParts[0]?.network
+      ? listConfiguredDatabasesWithInvariants(ctx, names)
+      : [];
   const isNodeOnlyInVault = (node: string) => !names.includes(node) && !configured.some((part) => part.node === node);
-  const outside = await readDatabasesFromNewestManifests(
+  const inVault = await readDatabasesFromNewestManifests(
     vault,
     (await listVaultSubfolderNames(vault)).filter(isNodeOnlyInVault),
+  );
+  // An archive and its node are one party.
+  const outside = inVault.filter(
+    ({ node, archiveOf }) => archiveOf === undefined && !lostParts.some((part) => part.archiveOf === node),
   );
   const all = [...lostParts, ...(await omitRenamedDatabases(vault, outside, [...lostParts, ...configured]))];
   const laws = listVaultInvariants(all);

@@ -22,7 +22,7 @@ export function readMembersOutsidePlan(
     };
     return { id: `${plan.node}/${component}`, node: plan.node, role, backTo };
   });
-  const staying = (ctx === undefined ? [] : listConfiguredDatabasesWithInvariants(ctx)).filter(
+  const staying = (ctx === undefined ? [] : listConfiguredDatabasesWithInvariants(ctx, [plan.node])).filter(
     ({ id }) => !restored.some((part) => part.id === id),
   );
   return readOutsideMembers(vault, [...restored, ...staying], proof.protocol?.laws ?? []);

@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../src/core/json.ts';
-import { type ProbedDatabase, ProbeUnavailable } from '../../src/core/probe.ts';
-import type { RdsEndpoint } from '../../src/core/restore/rds.ts';
-import { parseConnection } from '../../src/io/postgres/connection.ts';
-import { findDatabaseName, isJsonSecret } from '../../src/io/postgres/database-name.ts';
+import { tryParseJson } from '../../core/json.ts';
+import { type ProbedDatabase, ProbeUnavailable } from '../../core/probe.ts';
+import type { RdsEndpoint } from '../../core/restore/rds.ts';
+import { parseConnection } from './connection.ts';
+import { findDatabaseName, isJsonSecret } from './database-name.ts';
 
 const RdsSecret = z.object({ username: z.string(), password: z.string() });
 

@@ -1,0 +1,39 @@
+import { Stack } from 'aws-cdk-lib';
+import type { Role } from 'aws-cdk-lib/aws-iam';
+import { buildViaServicePattern } from '../../src/core/partitions.ts';
+import type { ProbedDatabase } from '../../src/core/probe.ts';
+import { addRolePermission, formatAnyKeyArn, isDefinedInApp, listRdsArns } from '../grants.ts';
+import { allowIamLogin } from '../iam-login.ts';
+
+/** Lets a probe, or the dump task of an archive, find these databases and log in to them. */
+export function allowRdsLogins(role: Role, databases: readonly ProbedDatabase[]): void {
+  if (databases.length === 0) return;
+  allowIamLogin(
+    role,
+    databases.flatMap(({ login, rdsIam }) => (rdsIam ? [login] : [])),
+  );
+  const logins = databases.flatMap(({ login, passwordSecret }) => [login, passwordSecret ?? []].flat());
+  const secrets = [...new Set(logins.filter((each) => !each.startsWith('postgres')))];
+  const imported = secrets.filter((each) => !isDefinedInApp(each));
+  addRolePermission(role, {
+    because: 'It logs in to the node’s databases.',
+    actions: ['secretsmanager:GetSecretValue'],
+    resources: secrets,
+  });
+  addRolePermission(role, {
+    because: 'Secrets Manager decrypts a secret with the permissions of the caller. An ARN does not name its key.',
+    actions: ['kms:Decrypt'],
+    resources: imported.length === 0 ? [] : [formatAnyKeyArn(role)],
+    conditions: {
+      StringLike: {
+        'kms:ViaService': buildViaServicePattern('secretsmanager', Stack.of(role).region),
+        'kms:EncryptionContext:SecretARN': imported,
+      },
+    },
+  });
+  addRolePermission(role, {
+    because: 'It looks up a database’s endpoint and tags. Restored and replaced databases are named at run time.',
+    actions: ['rds:DescribeDBInstances', 'rds:DescribeDBClusters'],
+    resources: listRdsArns(role, ['db', 'cluster'], '*'),
+  });
+}
