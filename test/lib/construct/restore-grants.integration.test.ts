@@ -291,18 +291,18 @@ describe('the recovery workflow', () => {
   const listTypes = (of: Template): [string, string][] =>
     Object.entries<{ Type: string }>(of.toJSON()['Resources']).map(([id, { Type }]) => [id, Type]);
 
-  test('is opt-in, and adds nine resources, of which none costs money while idle', () => {
+  test('is opt-in, and adds only resources of which none costs money while idle', () => {
     const before = new Map(listTypes(synthesize(false).template));
     const added = listTypes(template).filter(([id]) => !before.has(id));
     expect(added.map(([, type]) => type.replace('AWS::', '')).toSorted()).toEqual([
+      'Events::Rule',
+      'Events::Rule',
       'IAM::ManagedPolicy',
-      'IAM::Policy',
-      'IAM::Policy',
-      'IAM::Role',
-      'IAM::Role',
+      ...Array.from({ length: 4 }, () => 'IAM::Policy'),
+      ...Array.from({ length: 4 }, () => 'IAM::Role'),
       'Lambda::Function',
-      'Logs::LogGroup',
-      'Logs::LogGroup',
+      ...Array.from({ length: 3 }, () => 'Logs::LogGroup'),
+      'StepFunctions::StateMachine',
       'StepFunctions::StateMachine',
     ]);
     expect(backup.stateMachines.map(({ node }) => node.scope?.node.id)).toContain('Recovery');
@@ -316,7 +316,7 @@ describe('the recovery workflow', () => {
         listStatements(template, type, new RegExp(id))
           .filter((each) => listActions([each]).includes('states:StartExecution'))
           .flatMap(({ Resource }) => Resource)
-          .some((pattern) => /^<.*Recovery/.test(String(pattern)) || matchesGlob(arn, String(pattern))),
+          .some((pattern) => /^<.*Recovery(?!.*Aborted)/.test(String(pattern)) || matchesGlob(arn, String(pattern))),
     );
     expect(starters.map(([id]) => id)).toEqual([expect.stringMatching(/^OnCall/)]);
   });
