@@ -39,7 +39,11 @@ describe('the commands that read a vault', () => {
         { set: 'toy-1/2', reason: 'pre-upgrade' },
       ],
     });
-    expect((await cli('sets')).stdout).toBe((await cli('sets', '--vault', `file://${cwd}/vault`)).stdout);
+    // Only the config's policy says why a backup is kept.
+    const reasons = /"keptFor":\[[^\]]*\],/g;
+    const { stdout } = await cli('sets');
+    expect(stdout).toMatch(reasons);
+    expect(stdout.replaceAll(reasons, '')).toBe((await cli('sets', '--vault', `file://${cwd}/vault`)).stdout);
   });
 
   test.each(['latest', '2', 'toy-1/2', '2026-11-02T08:00:00Z'])('`show` finds a backup by %s', async (name) => {

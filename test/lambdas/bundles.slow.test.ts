@@ -104,6 +104,8 @@ const LARGEST: Readonly<Record<string, number>> = {
   'drill-open': 750_000,
   // It reads the stored config, for the names of the databases.
   'drill-check': 625_000,
+  // It has the catalogue, holds and the cover of a history.
+  'retain-node': 625_000,
   // It has the checks of the vault, with the comparison of nodes, maintenance and recoveries, and a client for EC2.
   watchdog: 750_000,
   // It has the whole verifier and the page, and starts once a day at most.

@@ -152,7 +152,7 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'splice place-snapshot': [['Write the stored state to a file', `splice place-snapshot ${IDENTITY}`]],
   'splice remove-snapshot': [['Remove a stored state', 'splice remove-snapshot --at 2026-11-21T08:00:00Z']],
   hold: [
-    ['Keep a backup until it is released', 'hold validator-1/41 --reason "case 2027-014"'],
+    ['Keep a backup until it is released', 'hold validator-1/41 --reason case-2027-014'],
     ['Show what a release would let expire', 'hold --release validator-1/41 --dry-run'],
   ],
   prune: [
