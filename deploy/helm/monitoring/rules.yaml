@@ -102,6 +102,26 @@ groups:
           summary: RETENTION_FAILED for {{ $labels.subject }} ({{ $labels.network }})
           description: old backups could not be removed; the vault grows until they are
           runbook: docs/runbooks/retention-failed.md
+      - alert: LedgerholdHistoryGap
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="HISTORY_GAP"}) == 1
+        labels:
+          severity: warning
+          level: notify
+          alarm: HISTORY_GAP
+        annotations:
+          summary: HISTORY_GAP for {{ $labels.subject }} ({{ $labels.network }})
+          description: a node with `retention.history` has pruned transactions that no good backup has
+          runbook: docs/runbooks/history-gap.md
+      - alert: LedgerholdLocksNotRenewed
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="LOCKS_NOT_RENEWED"}) == 1
+        labels:
+          severity: warning
+          level: notify
+          alarm: LOCKS_NOT_RENEWED
+        annotations:
+          summary: LOCKS_NOT_RENEWED for {{ $labels.subject }} ({{ $labels.network }})
+          description: the locks of kept backups could not be extended; once they end, these backups can be deleted
+          runbook: docs/runbooks/locks-not-renewed.md
       - alert: LedgerholdSecondVaultBehind
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SECOND_VAULT_BEHIND"}) == 1
         labels:
@@ -122,6 +142,36 @@ groups:
           summary: CONSENSUS_STALLED for {{ $labels.subject }} ({{ $labels.network }})
           description: a node of a chain stands still or differs, so no new block is agreed on and none is exported
           runbook: docs/runbooks/consensus-stalled.md
+      - alert: LedgerholdChainHalted
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CHAIN_HALTED"}) == 1
+        labels:
+          severity: warning
+          level: notify
+          alarm: CHAIN_HALTED
+        annotations:
+          summary: CHAIN_HALTED for {{ $labels.subject }} ({{ $labels.network }})
+          description: "a chain that also makes empty blocks has made none: it has halted, or the configured nodes are cut off"
+          runbook: docs/runbooks/chain-halted.md
+      - alert: LedgerholdArchiveStalled
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="ARCHIVE_STALLED"}) == 1
+        labels:
+          severity: warning
+          level: notify
+          alarm: ARCHIVE_STALLED
+        annotations:
+          summary: ARCHIVE_STALLED for {{ $labels.subject }} ({{ $labels.network }})
+          description: a log file of PostgreSQL has waited 15 minutes for `archive_command`; a point-in-time recovery ends before it
+          runbook: docs/runbooks/archive-stalled.md
+      - alert: LedgerholdCounterpartyDisagrees
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="COUNTERPARTY_DISAGREES"}) == 1
+        labels:
+          severity: warning
+          level: notify
+          alarm: COUNTERPARTY_DISAGREES
+        annotations:
+          summary: COUNTERPARTY_DISAGREES for {{ $labels.subject }} ({{ $labels.network }})
+          description: "for two hours, a participant and a counterparty have disagreed on their shared contracts: one of them has forked"
+          runbook: docs/runbooks/counterparty-disagrees.md
       - alert: LedgerholdBlocksReplaced
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="BLOCKS_REPLACED"}) == 1
         labels:
@@ -230,7 +280,7 @@ groups:
           alarm: VAULT_BEHIND
         annotations:
           summary: VAULT_BEHIND for {{ $labels.subject }} ({{ $labels.network }})
-          description: the second vault or a member has newer backups than the vault, which has gone back to an older state
+          description: "a vault has lost backups: it was emptied or overwritten, or has gone back to an older state"
           runbook: docs/runbooks/vault-behind.md
       - alert: LedgerholdCheckFailed
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CHECK_FAILED"}) == 1

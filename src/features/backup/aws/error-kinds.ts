@@ -34,8 +34,8 @@ export const ERROR_NAMES_BY_KIND = {
     NodeNotStarted NotADump PositionUnread ReadBackTooLarge RestoreUntested SetNotProven SignerUnknown TestStopped
     TestUnfinished TimesNotShown UnknownFormat UnknownStatus UnsupportedDump ValidatorsUnknown WindowTooLarge`,
   refused: `
-    ActionNotAllowed AddressRefused AnotherChain ApprovalMissing BootVolume ChainNotSealed ChannelsLost
-    ClaimNotReplaced ClockOff ClocksApart ConditionFailed ContractBroken CopyOnOldBranch DatabaseExists
+    ActionNotAllowed AddressRefused AnotherChain ApprovalMissing ArchiveTargetMissing BootVolume ChainNotSealed
+    ChannelsLost ClaimNotReplaced ClockOff ClocksApart ConditionFailed ContractBroken CopyOnOldBranch DatabaseExists
     DatabaseNameTaken DatadirBusy DatadirNotEmpty DefinitionRefused DeploymentUnusable DrillRunning DumpTaskRivalled
     FenceMissing FolderInUse ForeignSubscription FreshIdentity HistoryExists IdentityChanged IdentityUnread
     InstanceNameTaken KeyTaken KeysOfOtherNode MemberActRefused MemberApiRefused MemberRefused NeedUnusable
