@@ -461,7 +461,7 @@ export interface NodeProps extends CommonNodeProps {
    */
   readonly identities?: IdentitiesProps | IdentitiesElsewhereProps;
   /**
-   * The time between two backups: a divisor of an hour, whole hours up to a day, or a week.
+   * The time between two backups: a divisor of an hour, whole hours up to a day, or whole days.
    * @default - the ledger's, 4 hours for Splice
    */
   readonly every?: Duration;

@@ -30,7 +30,7 @@ export async function run(
   return { run, outcome: 'sealed', fence, set: formatSetId(node, seq) };
 }
 
-/** On a day on which the clocks change, EventBridge starts some runs an hour beside their time. */
+/** EventBridge starts a schedule of several days daily, and some runs an hour beside their time when clocks change. */
 function isDue({ slot, schedule, at }: Run): boolean {
   if (schedule === undefined || at === undefined) return true;
   return toSlot(createSchedule(schedule.everySeconds, schedule.timeZone, at).last(new Date(slot))) === slot;

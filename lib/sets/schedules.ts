@@ -11,7 +11,7 @@ import {
 import { Queue, QueueEncryption } from 'aws-cdk-lib/aws-sqs';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { toCron } from '../../src/core/time/cron.ts';
+import { getCheckedTimeOfDay, toCron } from '../../src/core/time/cron.ts';
 import { toRecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { addRolePermission, formatArn } from '../grants.ts';
@@ -57,7 +57,10 @@ export class Schedules extends Construct {
             slot: ContextAttribute.scheduledTime,
             reason: 'schedule',
             // A chain's schedule only polls, and its run takes no such field.
-            ...('components' in run && { schedule: toRecordedSchedule({ enabled, everySeconds, timeZone }), at }),
+            ...('components' in run && {
+              schedule: toRecordedSchedule({ enabled, everySeconds, timeZone }),
+              at: getCheckedTimeOfDay(everySeconds, at),
+            }),
           }),
           // The slot is this exact time, so a flexible window would only make the run late.
           timeWindow: TimeWindow.off(),

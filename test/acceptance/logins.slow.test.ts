@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { generate } from 'selfsigned';
-import { type CliFixture, startCliFixture } from '../support/cli/fixture.ts';
+import { type CliFixture, runJson, startCliFixture } from '../support/cli/fixture.ts';
 import { handOverToManagedRole, queryOnce } from '../support/postgres/managed.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 
@@ -22,17 +22,24 @@ describeWithPostgres('a node whose database has no superuser and no fixed passwo
   const configure = (login: string, hosts = `127.0.0.1:${fixture.network.server.port}`) =>
     fixture.config(
       'ledgerhold.yaml',
-      fixture.yaml.replace(/url: \{ env: (\w+_DB_URL) \}/g, (_, name: string) => {
-        return `url: 'postgres://ledger@${hosts}${new URL(fixture.env[name] ?? '').pathname}', ${login}`;
-      }),
+      `${fixture.yaml}    deployment: { commands: { stop: 'true', start: 'true' } }\n`.replace(
+        /url: \{ env: (\w+_DB_URL) \}/g,
+        (_, name: string) => {
+          return `url: 'postgres://ledger@${hosts}${new URL(fixture.env[name] ?? '').pathname}', ${login}`;
+        },
+      ),
     );
   const expectToComeBack = async () => {
     const recover = ['restore', 'run', ...IDENTITY, '--fenced', '--done', 'additions-validator-1'];
     for (const command of [['backup'], ['restore', 'test', ...IDENTITY]])
       expect((await fixture.run(command)).json).toEqual(expect.objectContaining({ ok: true }));
     await query('CREATE TABLE public.later ()', fixture.network.participantUrl);
-    const { json } = await fixture.run(recover);
-    expect(json.error).toBeUndefined();
+    let started: Promise<void> | undefined;
+    const onStderr = (text: string) =>
+      void (/→ .*Start validator-1/.test(text) && (started ??= fixture.network.resume()));
+    const options = { cwd: fixture.folder, env: { ...process.env, ...fixture.env }, onStderr };
+    expect((await runJson(recover, options)).json).toMatchObject({ code: 'RECOVERED' });
+    await started;
     expect(await query("SELECT to_regclass('public.later') AS later", fixture.network.participantUrl)).toEqual([
       { later: null },
     ]);

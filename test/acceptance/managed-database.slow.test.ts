@@ -41,6 +41,25 @@ describeWithPostgres('a node on a managed server', () => {
     expect(await fixture.run(['restore', 'check'])).toMatchObject({ status: 2 });
   });
 
+  test('after a provider’s recovery to an earlier time, the next backup raises NODE_WENT_BACK until it is accepted', async () => {
+    const { network, env } = fixture;
+    await network.halt();
+    const databases = { VALIDATOR_DB_URL: network.appUrl, PARTICIPANT_DB_URL: network.participantUrl };
+    for (const url of Object.values(databases))
+      await administer(`CREATE DATABASE "${getName(url)}_clone" TEMPLATE "${getName(url)}"`);
+    await queryOnce(network.participantUrl, 'UPDATE participant.lapi_parameters SET ledger_end = ledger_end + 100');
+    expect(await fixture.run(['backup', '--slot', 'before'])).toMatchObject({ status: 0 });
+    for (const [name, url] of Object.entries(databases)) env[name] = `${url}_clone`;
+    expect((await fixture.run(CHECK)).json).toMatchObject({ code: 'FITS' });
+    await fixture.run(['backup', '--slot', 'after']);
+    expect((await fixture.run(['status'])).stdout).toContain('NODE_WENT_BACK');
+    expect(await fixture.run(['accept-rollback', '--node', 'validator-1'])).toMatchObject({ status: 0 });
+    expect((await fixture.run(['status'])).stdout).not.toContain('NODE_WENT_BACK');
+
+    await administer(`DROP DATABASE "${getName(network.participantUrl)}_clone"`);
+    expect((await fixture.run(['status'])).stdout).toContain('the database of validator-1/participant does not exist');
+  });
+
   test('doctor advises what this server has, and takes no other validator’s database for an app', async () => {
     const { network, yaml } = fixture;
     await network.halt();

@@ -54,8 +54,7 @@ describe('a schedule as a cron expression', () => {
     ['7 minutes', 7 * 60],
     ['30 seconds', 30],
     ['25 hours', 25 * HOUR],
-    ['2 days', 2 * DAY],
-    ['2 weeks', 14 * DAY],
+    ['36 hours', 36 * HOUR],
   ])('a backup interval of %s is refused because cron cannot express it', (_, everySeconds) => {
     expect(() => toCron(everySeconds)).toThrow(expect.objectContaining({ name: 'NotACron' }));
   });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { createCalendar } from '../../src/core/time/calendar.ts';
-import { findLastCronStart, toCron } from '../../src/core/time/cron.ts';
+import { findLastCronStart, getCheckedTimeOfDay, toCron } from '../../src/core/time/cron.ts';
 import { createSchedule, DAY_SECONDS, type Schedule, TimeOfDay } from '../../src/core/time/schedule.ts';
 
 function listDueTimes(schedule: Schedule, from: string, to: string): Date[] {
@@ -45,10 +45,19 @@ test('a skipped time comes an hour later, and a repeated one counts the first ti
 test.each([
   [DAY_SECONDS, { minute: '30', hour: '2', weekDay: '?' }],
   [7 * DAY_SECONDS, { minute: '30', hour: '2', weekDay: 'MON' }],
+  [3 * DAY_SECONDS, { minute: '30', hour: '2', day: '*' }],
   [5 * 3600, { minute: '30', hour: '2,7,12,17,22' }],
   [20 * 60, { minute: '10,30,50', hour: '*' }],
 ])('EventBridge counts %d seconds from `at`', (everySeconds, cron) => {
   expect(toCron(everySeconds, '02:30')).toMatchObject(cron);
+});
+
+test('without `at`, a schedule of several days counts from midnight, and the others are not checked', () => {
+  expect([1, 3, 7].map((days) => getCheckedTimeOfDay(days * DAY_SECONDS, undefined))).toEqual([
+    undefined,
+    '00:00',
+    undefined,
+  ]);
 });
 
 test.each(['24:00', '02:60', '2', '02:30:00', '2:30 pm', 150])('%s is not a time of day', (text) => {

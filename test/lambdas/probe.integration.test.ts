@@ -185,6 +185,11 @@ describeWithPostgres('the database probe', () => {
     });
   });
 
+  test('a password secret may be the JSON of RDS, whose user then counts', async () => {
+    const login = { login: 'postgres://other@127.0.0.1:1/postgres', passwordSecret: 'arn:password' };
+    expect(await readOffset('ledger', createPorts({}, login))).toBe('7');
+  });
+
   test('with `rdsIam`, the probe logs in with a token for the endpoint that RDS names', async () => {
     const signToken = jest.fn<ProbePorts['signToken']>(async () => server.password);
     const login = { login: 'postgres://postgres@unknown.invalid/postgres', rdsIam: true } as const;

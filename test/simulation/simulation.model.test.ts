@@ -53,6 +53,27 @@ test.each<YearKind>(['a validator under serve', 'a validator under cron', 'a val
   TIMEOUT_MS,
 );
 
+/** The gate plays the days around each change of the clocks, and the long run the whole year. */
+const DAILY = [
+  { timeZone: 'Europe/Zurich', at: '02:30', changes: ['2028-03-24', '2028-10-27'] },
+  { timeZone: 'America/Santiago', at: '00:30', changes: ['2028-09-01'] },
+  { timeZone: 'America/Santiago', at: '23:30', changes: ['2028-03-31'] },
+].flatMap(({ changes, ...schedule }) =>
+  (['a validator under serve', 'a validator on AWS'] as const).flatMap((kind) =>
+    (IS_LONG_RUN ? ['2028-01-01'] : changes).map((from) => ({ ...schedule, kind, from, days: IS_LONG_RUN ? 366 : 3 })),
+  ),
+);
+
+test.each(DAILY)(
+  '$kind has one backup a day at $at in $timeZone from $from on, and no alarm',
+  async (daily) => {
+    const { scenarios, failures } = await simulator.run([1], { daily, isVerbose: isSingleSeed });
+    expect(failures.map(formatFailure).join('\n\n')).toBe('');
+    expect(scenarios).toBe(1);
+  },
+  TIMEOUT_MS,
+);
+
 /** The oracles that may be the first to catch each bug, and a seed to try first. An outdated seed only costs time. */
 const CAUGHT_BY: Record<BugName, [oracle: RegExp, seed: number, year?: YearKind]> = {
   'a date in the future counts as fresh': [/loses at most|is not green/, 23],

@@ -16,12 +16,21 @@ export interface Cron {
 
 const WEEK_SECONDS = 7 * DAY_SECONDS;
 
+/** Cron cannot count days, so EventBridge starts such a schedule daily. */
+const isSeveralDays = (everySeconds: number): boolean =>
+  everySeconds > DAY_SECONDS && everySeconds % DAY_SECONDS === 0 && everySeconds !== WEEK_SECONDS;
+
+/** The `at` by which `claim-slot` drops the starts that are not due. Undefined if every start of EventBridge counts. */
+export const getCheckedTimeOfDay = (everySeconds: number, at: string | undefined): string | undefined =>
+  at ?? (isSeveralDays(everySeconds) ? '00:00' : undefined);
+
 /**
  * Converts a `createSchedule` interval to cron. On days of 24 hours, both give the same times. When clocks change, they
  * differ for up to a day: cron follows the wall clock, a `Schedule` the elapsed time. Throws `NotACron`.
  */
 export function toCron(everySeconds: number, at = '00:00'): Cron {
   if (everySeconds === WEEK_SECONDS) return { ...toCron(DAY_SECONDS, at), day: '?', weekDay: 'MON' };
+  if (isSeveralDays(everySeconds)) return toCron(DAY_SECONDS, at);
   if (everySeconds > DAY_SECONDS) throw createNotACronError(everySeconds);
   const times = listDailyDueTimes(everySeconds)
     .map((time) => (time + getSecondOfDay(at)) % DAY_SECONDS)
@@ -43,7 +52,8 @@ export function toCron(everySeconds: number, at = '00:00'): Cron {
  * starts, and `start-missing-backups` adds those that it lacks.
  */
 export function findLastCronStart(everySeconds: number, timeZone: string, now: Date, at?: string): Date {
-  if (at !== undefined) return createSchedule(everySeconds, timeZone, at).last(now);
+  const checked = getCheckedTimeOfDay(everySeconds, at);
+  if (checked !== undefined) return createSchedule(everySeconds, timeZone, checked).last(now);
   toCron(everySeconds);
   const days = createCalendar(timeZone);
   const weekly = everySeconds === WEEK_SECONDS;
@@ -60,6 +70,6 @@ export function findLastCronStart(everySeconds: number, timeZone: string, now: D
 function createNotACronError(everySeconds: number) {
   return new NotACron(
     `a run every ${everySeconds} seconds cannot be written as one schedule of EventBridge`,
-    'Write minutes that divide an hour, whole hours up to 24, 1 day or 1 week. Or run this node with `ledgerhold serve`.',
+    'Write minutes that divide an hour, whole hours up to 24, or whole days. Or run this node with `ledgerhold serve`.',
   );
 }

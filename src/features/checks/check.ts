@@ -46,6 +46,7 @@ export interface CheckContext extends Context {
   readonly nodes: readonly PreparedNode[];
   readonly chains: readonly EthereumNode[];
   readonly readLivePositions: () => Promise<ReadonlyMap<string, LivePosition>>;
+  readonly listMissingDatabases: () => Promise<ReadonlySet<string>>;
   /** Whether a check may also write, as when it times a commit. */
   readonly isProbing: boolean;
   /** Copies of the public key that are kept elsewhere, if given. */

@@ -5,6 +5,7 @@ import { createCache } from '../../io/async/cache.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
+import { NoSuchDatabase } from '../../io/postgres/errors.ts';
 import { ignoreNodeError } from '../../protocols/answers.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
@@ -29,6 +30,8 @@ export interface LiveNodes {
   readonly prepare: (node: SetNode) => Promise<PreparedNode>;
   /** The positions of the databases that answer, by `<node>/<component>`. */
   readonly readPositions: () => Promise<ReadonlyMap<string, LivePosition>>;
+  /** The ids of the databases whose server answers that they do not exist. */
+  readonly listMissingDatabases: () => Promise<ReadonlySet<string>>;
   /** The ACS commitments of the participants that answer, by component. */
   readonly readCommitments: (node: SetNode) => Promise<ReadonlyMap<string, Commitments>>;
   /** Where the parts of a node are that no backup holds. Empty if nothing answers. */
@@ -45,7 +48,8 @@ export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
   const briefly = { ...REUSE, maxAgeMs: REUSE.failureMs };
   return {
     prepare,
-    readPositions: () => cache.read('positions', briefly, read),
+    readPositions: async () => (await cache.read('positions', briefly, read)).positions,
+    listMissingDatabases: async () => (await cache.read('positions', briefly, read)).missing,
     readCommitments: (node) =>
       cache.read(`commitments ${node.name}`, REUSE_COMMITMENTS, () =>
         readLiveCommitments(ctx, node, prepare, timeoutSeconds),
@@ -98,13 +102,17 @@ async function readLivePositions(ctx: Context, prepare: LiveNodes['prepare'], ti
   );
   const databases = resolved.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
   const positions = new Map<string, LivePosition>();
+  const missing = new Set<string>();
   const readServer = (ofServer: typeof databases, signal: AbortSignal) =>
     mapConcurrent(
       ofServer,
       async ({ part, prepared, database }) => {
         signal.throwIfAborted();
         const at = ctx.clock.now();
-        const reading = await readCurrentPosition(part, prepared, database.readPositions).catch(() => undefined);
+        const reading = await readCurrentPosition(part, prepared, database.readPositions).catch((error: unknown) => {
+          if (error instanceof NoSuchDatabase) missing.add(part.id);
+          return undefined;
+        });
         // A late answer may be newer than that of its source.
         if (reading !== undefined && !signal.aborted) positions.set(part.id, { reading, at });
       },
@@ -119,7 +127,7 @@ async function readLivePositions(ctx: Context, prepare: LiveNodes['prepare'], ti
     );
   }
   ctx.signal.throwIfAborted();
-  return positions;
+  return { positions, missing };
 }
 
 /** A running network advances between the reads, so a reader that is read last would seem to be ahead. */

@@ -1,4 +1,10 @@
-import { type CheckFinding, toFailFinding, toOkFinding, toUnreadDatabaseFinding } from '../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  toFailFinding,
+  toOkFinding,
+  toUnreadDatabaseFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import { buildReaderSourceLinks, type Part } from '../../core/restore/fit.ts';
 import type { ComponentReading } from '../../core/sets/positions.ts';
 import { describeReadersBehindPruning, evaluateInvariants, getReadingIfKnown } from '../../core/sets/positions.ts';
@@ -19,6 +25,7 @@ export const positionsCheck: Check = {
   otherAlarm: 'ORDER_VIOLATED',
   run: async (ctx) => {
     const live = await ctx.readLivePositions();
+    const missing = await ctx.listMissingDatabases();
     const configured = listConfiguredDatabasesWithInvariants(ctx);
     const withinNodes = ctx.nodes.flatMap(({ node, protocol, components, databases }) => {
       const readings = components.flatMap(({ component, role }) => {
@@ -31,7 +38,9 @@ export const positionsCheck: Check = {
           : [...openLiveDatabases(ctx, { node, databases }).keys()].filter((name) => !live.has(`${node.name}/${name}`));
       return [
         ...checkPositionInvariants({ name: node.name, protocol }, readings),
-        ...unread.map((name) => toUnreadFinding(`${node.name}/${name}`)),
+        ...unread
+          .map((name) => `${node.name}/${name}`)
+          .map((id) => (missing.has(id) ? toMissingFinding(id, node.name) : toUnreadFinding(id))),
       ].map((finding) => ({ ...finding, subject: node.name }));
     });
     return [...withinNodes, ...checkAcrossNodes(configured, live, ctx.setNodes)];
@@ -41,6 +50,15 @@ export const positionsCheck: Check = {
 /** `doctor` has the cause from its check of the databases, so this adds no exit code. */
 const toUnreadFinding = (id: string): CheckFinding =>
   toUnreadDatabaseFinding(`${id} is not compared with its backup: its ledger offset could not be read`);
+
+/** No alarm, because a restore renames databases. The next backup fails, and raises one. */
+const toMissingFinding = (id: string, node: string): CheckFinding => ({
+  ...toWarnFinding(
+    `the database of ${id} does not exist`,
+    `If it is lost, run \`ledgerhold restore run --node ${node}\`. Otherwise correct its address in the config.`,
+  ),
+  followsDatabaseError: true,
+});
 
 const FORK_REMEDY =
   'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +

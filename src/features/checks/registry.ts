@@ -177,7 +177,7 @@ const isBackedUpByStack = (config: Config, node: AnyNode): boolean =>
 
 /** Creates the jobs of `CHECKS` for the given nodes. Without `live`, those that need a running node must not be run. */
 export function createConfigCheckJobs(
-  ctx: Omit<CheckContext, 'nodes' | 'setNodes' | 'chains' | 'readLivePositions'>,
+  ctx: Omit<CheckContext, 'nodes' | 'setNodes' | 'chains' | 'readLivePositions' | 'listMissingDatabases'>,
   checked: readonly AnyNode[],
   live: LiveNodes | undefined,
 ): CheckJob[] {
@@ -200,6 +200,7 @@ export function createConfigCheckJobs(
           ...ctx,
           signal,
           readLivePositions,
+          listMissingDatabases: live?.listMissingDatabases ?? (async () => new Set()),
           setNodes,
           nodes,
           chains: ofJob.filter(isChainNode),

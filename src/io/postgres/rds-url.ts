@@ -18,11 +18,15 @@ export async function buildDatabaseUrl(
 ): Promise<string> {
   const text = login.startsWith('arn:') ? await readSecret(login) : login;
   const credentials = parseCredentials(text, login);
-  const password = passwordSecret === undefined ? credentials.password : await readSecret(passwordSecret);
+  const own = passwordSecret === undefined ? undefined : await readSecret(passwordSecret);
+  const { username, password } = RdsSecret.safeParse(tryParseJson(own ?? '')).data ?? {
+    ...credentials,
+    password: own ?? credentials.password,
+  };
   const database = findDatabaseName({ url: text, databaseName });
   if (database === undefined)
     throw new ProbeUnavailable(`the secret ${login} names no database`, 'Set `positions.databaseName`, and deploy.');
-  const userInfo = [credentials.username, password].map(encodeURIComponent).join(':');
+  const userInfo = [username, password].map(encodeURIComponent).join(':');
   return `postgres://${userInfo}@${host}:${port}/${encodeURIComponent(database)}`;
 }
 

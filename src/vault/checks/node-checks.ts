@@ -105,7 +105,13 @@ export const restorableCheck: VaultCheck = {
     const unfit = fitting === undefined ? rejections.find(({ cause }) => cause === 'not-fitting') : undefined;
     return [
       isOverdue
-        ? toProblem(Number.isFinite(limit) ? `${text}; the limit is ${formatSeconds(limit)}` : text)
+        ? toProblem(
+            [
+              text,
+              ...(Number.isFinite(limit) ? [`the limit is ${formatSeconds(limit)}`] : []),
+              ...listStandstills(newest),
+            ].join('; '),
+          )
         : toOkFinding(text),
       ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(name, rejection.text)] : []),
       ...(rejection?.cause === 'archived' ? [toWarnFinding(rejection.text, remedy)] : []),

@@ -252,6 +252,7 @@ test.each([
   ['America/Santiago', '00:30', '2027-09-03', 24],
   ['America/Santiago', '23:30', '2027-04-02', 24],
   ['Europe/Zurich', '01:30', '2027-03-26', 8],
+  ['Europe/Zurich', '02:30', '2027-03-26', 72],
 ])('in %s at %s, the days after %s have exactly the backups of `serve`', async (timeZone, time, day, hours) => {
   const everySeconds = hours * 3600;
   const { world, vault, ports, fireSchedule } = deploy('00:00');

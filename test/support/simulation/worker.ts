@@ -4,6 +4,7 @@ import { EVENTS } from './events.ts';
 import { runLastingProblems } from './guarantee-scenario.ts';
 import { installPorts } from './ports.ts';
 import { type Failure, runScenario } from './scenario.ts';
+import { type DailyBackups, runDailyBackups } from './time-of-day-scenario.ts';
 import type { YearKind } from './year.ts';
 import { runYear } from './year-scenario.ts';
 
@@ -14,6 +15,8 @@ export interface Job {
   readonly year?: YearKind;
   /** Plays problems that last for days or weeks instead. */
   readonly lasting?: YearKind;
+  /** Plays days without a fault instead. */
+  readonly daily?: DailyBackups;
   /** Adds the product's own progress messages to each scenario's log. */
   readonly isVerbose?: boolean;
 }
@@ -25,7 +28,7 @@ export interface Outcome {
   readonly counts: Record<string, number>;
 }
 
-async function runJob({ seeds, bug, year, lasting, isVerbose = false }: Job): Promise<Outcome> {
+async function runJob({ seeds, bug, year, lasting, daily, isVerbose = false }: Job): Promise<Outcome> {
   const outcome: Outcome = { scenarios: 0, failures: [], counts: {} };
   // Starts at 0, so that the counts show an event that never happens.
   for (const name of Object.keys(EVENTS)) outcome.counts[`event: ${name}`] = 0;
@@ -35,7 +38,10 @@ async function runJob({ seeds, bug, year, lasting, isVerbose = false }: Job): Pr
   for (const seed of seeds) {
     const scenario = [seed, outcome.counts, isVerbose] as const;
     if (lasting !== undefined) outcome.failures.push(...(await runLastingProblems(lasting, ...scenario)));
-    else {
+    else if (daily !== undefined) {
+      const failure = await runDailyBackups(daily, ...scenario);
+      if (failure !== undefined) outcome.failures.push(failure);
+    } else {
       const failure = await (year === undefined ? runScenario(...scenario) : runYear(year, ...scenario));
       if (failure !== undefined) outcome.failures.push(failure);
     }

@@ -1,6 +1,7 @@
 import { ScheduledNode } from '../../../lambdas/start-missing-backups/contract.ts';
 import { run as startMissingBackups } from '../../../lambdas/start-missing-backups/run.ts';
 import { run as runWatchdog } from '../../../lambdas/watchdog/run.ts';
+import { getIntervalSeconds } from '../../../src/config/every.ts';
 import { ALARMS, awsAlarms, getCloudWatchAlarmRule, RPO_FACTOR } from '../../../src/core/alarms/alarms.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { ignoreError, LedgerholdError } from '../../../src/core/errors.ts';
@@ -8,17 +9,23 @@ import type { HealthFinding } from '../../../src/core/findings.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { Journal } from '../../../src/core/ports.ts';
 import { Run } from '../../../src/core/sets/run.ts';
-import { toSlot } from '../../../src/core/time/schedule.ts';
+import { createCalendar } from '../../../src/core/time/calendar.ts';
+import { getSecondOfDay, toSlot } from '../../../src/core/time/schedule.ts';
 import { createLocalCaptures } from '../../../src/features/backup/capture/captures.ts';
 import { createComponentCaptureFactory } from '../../../src/features/backup/node-captures.ts';
 import { readWorkflowDefinition } from '../../../src/features/backup/run-backup.ts';
 import { createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
-import { openEncryption, openSigner, requireNamedOrOnlyNode } from '../../../src/features/shared/config.ts';
+import {
+  type LoadedConfig,
+  openEncryption,
+  openSigner,
+  requireNamedOrOnlyNode,
+} from '../../../src/features/shared/config.ts';
 import { buildBackupRunInput, prepareSetNode } from '../../../src/features/shared/nodes.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { createSimulatedContext } from './commands.ts';
 import { INTERVAL, NETWORK } from './config.ts';
-import { MINUTE, VALIDATOR } from './simulation.ts';
+import { HOUR, MINUTE, VALIDATOR } from './simulation.ts';
 import { IDENTITIES_URL, type Scheduler, type Year } from './year.ts';
 
 /** A stack: its schedules call the real steps and the real watchdog, and its alarms follow their rules. */
@@ -40,10 +47,14 @@ export function createStack(year: Year): Scheduler {
       deployed = await deploy(year);
       if (!isNew) return;
       const { machine } = year;
+      const schedule = getSchedule(year);
+      const tickMs = schedule.at === undefined ? INTERVAL : HOUR / 2;
+      const isCronStart = (now: Date) =>
+        schedule.at === undefined || isDailyCronStart(schedule.at, schedule.timeZone, now);
       machine.startInterval(
-        call(() => deployed?.backUp()),
-        INTERVAL,
-        INTERVAL - (year.trueTime % INTERVAL),
+        call(() => (isCronStart(new Date(year.trueTime)) ? deployed?.backUp() : undefined)),
+        tickMs,
+        tickMs - (year.trueTime % tickMs),
       );
       machine.startInterval(call(watch), 5 * MINUTE, year.random.below(MINUTE));
       machine.startInterval(
@@ -57,6 +68,18 @@ export function createStack(year: Year): Scheduler {
   };
 }
 
+function getSchedule(year: Year) {
+  const { config } = year.config as LoadedConfig;
+  const node = requireNamedOrOnlyNode(config, VALIDATOR);
+  return { everySeconds: getIntervalSeconds(node), timeZone: config.timeZone, at: node.at };
+}
+
+/** EventBridge leaves out a time that the clocks skip, and takes the first of a repeated one. */
+function isDailyCronStart(at: string, timeZone: string, now: Date): boolean {
+  const calendar = createCalendar(timeZone);
+  return calendar.findInstant(calendar.getDayNumber(now), getSecondOfDay(at))?.getTime() === now.getTime();
+}
+
 async function deploy(year: Year) {
   const ctx = createSimulatedContext(year, year.machine, new AbortController().signal);
   const { clock, signal } = ctx;
@@ -64,7 +87,11 @@ async function deploy(year: Year) {
   const [vault, signer, encryption] = await Promise.all([ctx.openVault(), openSigner(ctx), openEncryption(ctx)]);
   const readKeys = async () => [await signer.publicKeyPem()];
   const common = { vault, clock, isHolderGone: () => false, lookupProtocol: getProtocol, readKeys };
-  const getScheduledRun = () => buildBackupRunInput(ctx, prepared, toSlot(clock.now()), 'schedule');
+  const schedule = getSchedule(year);
+  const getScheduledRun = () => ({
+    ...buildBackupRunInput(ctx, prepared, toSlot(clock.now()), 'schedule'),
+    ...(schedule.at !== undefined && { at: schedule.at }),
+  });
   const execute = async (run: Run) => {
     const factory = createComponentCaptureFactory(ctx, prepared, { vault, encryption, clock, env: {} });
     const ports = { ...common, signer, captures: createLocalCaptures(factory, () => {}) };
@@ -77,7 +104,6 @@ async function deploy(year: Year) {
   const captures = { ...Object.fromEntries(dumps), identities: { identities: { url: IDENTITIES_URL } } };
   const scheduled = { run: ScheduledNode.shape.run.parse(request), captures };
   const components = request.components.map(({ component }) => component);
-  const schedule = { everySeconds: INTERVAL / 1000, timeZone: 'UTC' };
   const watched = WatchedNode.parse({ node: VALIDATOR, components, credentials: [], identities: 'id', ...schedule });
   const unused = () => Promise.reject(new Error('this stack has no RDS'));
   return {
@@ -131,7 +157,7 @@ function createAlarmEvaluator(year: Year) {
       const { metric, threshold, breaches: side, periods } = getCloudWatchAlarmRule(alarm);
       const value = 'name' in metric ? gauges.get(metric.name) : undefined;
       if (value === undefined || threshold === 'drills') continue;
-      const limit = threshold === 'rpo' ? (INTERVAL / 1000) * RPO_FACTOR : threshold;
+      const limit = threshold === 'rpo' ? getSchedule(year).everySeconds * RPO_FACTOR : threshold;
       const count = (side === 'above' ? value > limit : value < limit) ? (breaches.get(alarm) ?? 0) + 1 : 0;
       breaches.set(alarm, count);
       const what = problems.map(({ message }) => message).join(' | ');

@@ -1,9 +1,8 @@
 import type { AnyNode } from '../../../config/nodes.ts';
-import { ignoreError } from '../../../core/errors.ts';
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
-import { openLiveDatabases } from '../../shared/database-readers.ts';
+import { openDatabase } from '../../shared/database-readers.ts';
 import { DeploymentSilent } from '../../shared/effective-database.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -37,7 +36,7 @@ export async function checkNodeWithoutPlan(
     throw new UsageError(`${node.name} has no databases with positions to compare`, 'Give the plan of its recovery.');
   const prepared = await prepareStoppedNode(ctx, node);
   // A node must run to catch up.
-  const inUse = wait ? [] : await describeDatabasesInUse(ctx, prepared);
+  const { inUse = [], unasked = [] } = wait ? {} : await findDatabasesInUse(ctx, prepared);
   const plan = {
     prepared,
     // The backup is not one of ours, so it has no name.
@@ -52,7 +51,13 @@ export async function checkNodeWithoutPlan(
     const comparison = await compareNetworkPositions(ctx, { ...plan, onOrderOnly: (id) => orderOnly.add(id) }, []);
     return { ...comparison, open: [...inUse, ...comparison.open] };
   });
-  return { ...result, unseen: listUnseen(parts, [...orderOnly]) };
+  return {
+    ...result,
+    unseen: [
+      ...unasked.map((id) => `Whether ${id} is in use. Stop the node first.`),
+      ...listUnseen(parts, [...orderOnly]),
+    ],
+  };
 }
 
 /** A stopped node cannot say which databases it uses. Only then is the vault read. */
@@ -70,18 +75,20 @@ async function prepareStoppedNode(ctx: Context, node: AnyNode): Promise<Prepared
 }
 
 /** A source that runs catches up past its reader, which hides a fork. */
-async function describeDatabasesInUse(ctx: Context, prepared: PreparedNode): Promise<string[]> {
-  const found: string[] = [];
-  for (const [component, database] of openLiveDatabases(ctx, prepared)) {
-    // The comparison reports a database that does not answer.
-    const clients = (await database.listClients().catch(ignoreError(CaptureFailed))) ?? [];
-    const writers = clients.filter(({ mayWrite, ours }) => mayWrite && !ours).map(({ text }) => text);
-    if (writers.length > 0)
-      found.push(
-        `${prepared.node.name}/${component} is in use by ${writers.join(', ')}: stop the node, and check again`,
-      );
+async function findDatabasesInUse(
+  ctx: Context,
+  prepared: PreparedNode,
+): Promise<Record<'inUse' | 'unasked', string[]>> {
+  const inUse: string[] = [];
+  const unasked: string[] = [];
+  for (const component of Object.keys(prepared.node.components)) {
+    const id = `${prepared.node.name}/${component}`;
+    const clients = await openDatabase(ctx, prepared, component).listClients().catch(ignoreError(LedgerholdError));
+    const writers = (clients ?? []).filter(({ mayWrite, ours }) => mayWrite && !ours).map(({ text }) => text);
+    if (clients === undefined) unasked.push(id);
+    if (writers.length > 0) inUse.push(`${id} is in use by ${writers.join(', ')}: stop the node, and check again`);
   }
-  return found;
+  return { inUse, unasked };
 }
 
 function listUnseen(parts: readonly ConfiguredPart[], orderOnly: readonly string[]): string[] {

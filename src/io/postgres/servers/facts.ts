@@ -40,7 +40,9 @@ const GRANTED_SETTINGS = `SELECT parname FROM pg_parameter_acl WHERE has_paramet
 
 /** Detects ICU by `und-x-icu`: from 16 on, a server built without ICU still lists other ICU collations. */
 export async function queryServerFacts(session: Session): Promise<ServerFacts> {
-  await session.run(LIFT_TEMP_FILE_LIMIT);
+  // Only where it is needed, because a hardened database may forbid PL/pgSQL.
+  const [[limit] = []] = await session.queryRows("SELECT current_setting('temp_file_limit')");
+  if (limit !== '-1') await session.run(LIFT_TEMP_FILE_LIMIT);
   const [row] = await session.queryRows(`SELECT json_build_object(
     'version', current_setting('server_version_num')::int / 10000,
     'user', current_user,
