@@ -28,7 +28,7 @@ export class RenewLocks extends Construct {
     const { lambda } = new StepLambda(this, 'Renew', {
       step: renewLocks,
       timeout: Duration.minutes(15),
-      // One full CPU signs about 300 requests a second, which is 250,000 files in one call.
+      // One full CPU, because a first renewal signs a request for every file.
       memoryMiB: 1769,
       environment: {
         VAULT_BUCKET: bucket.bucketName,

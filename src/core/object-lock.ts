@@ -43,8 +43,8 @@ export function getLockDays(key: string, policy: LockPolicy): number | undefined
   const { recordDays, artifactDays } = policy;
   if (key.includes('/tasks/')) return undefined;
   if (/^sets\/[^/]+\/runs\//.test(key)) return key.includes('/receipts/') ? recordDays : artifactDays;
-  // Later backups share a chunk, so without renewals it needs the longer period.
-  if (policy.renew === true && /^sets\/[^/]+\/pieces\//.test(key)) return artifactDays;
+  // A deployment without renewals gives chunks the period of records, because later backups share them.
+  if (policy.coversRecovery === true && /^sets\/[^/]+\/pieces\//.test(key)) return artifactDays;
   const folder = findFolder(key);
   if (key === 'format.json' || folder?.isLocked === true) return recordDays;
   const isRecord = ['node log', 'member log', 'files'].includes(folder?.kind ?? '') || key.startsWith('lightning/');
@@ -83,6 +83,10 @@ export interface RenewalRequest {
   /** When the last complete renewal with this policy began, by the store's clock. */
   readonly last: Date | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Continues a renewal that has stopped after this key. */
+  readonly startAfter?: string | undefined;
+  /** It stops at this time, by the store's clock. */
+  readonly deadline?: Date;
 }
 
 export interface Renewal {
@@ -90,6 +94,8 @@ export interface Renewal {
   readonly at: Date;
   /** The number of objects whose lock was extended. */
   readonly renewed: number;
+  /** Set if it has reached its deadline. */
+  readonly stoppedAfter?: string;
 }
 
 /** Extends the locks that are due. Rejects with `VaultUnavailable` if one of them could not be extended. */

@@ -79,8 +79,8 @@ interface Page {
   readonly last?: string;
 }
 
-/** One request lists 1,000 versions, and after an attack a key has up to three. */
-const KEYS_PER_PAGE = 300;
+/** One request lists 1,000 versions, and after an attack most keys have two. */
+const KEYS_PER_PAGE = 490;
 
 /** Each read needs a version's id. The past does not change, so listed pages are kept, and most reads need no listing. */
 function createVersionReader(versions: VaultVersions, time: number): Reader {

@@ -38,6 +38,8 @@ export interface HiddenBackupSearch {
 /** A deletion of the newest backups stays in view for this many later ones. That of the first one stays for ever. */
 const RECENT_BACKUPS = 100;
 const MAX_FILES = 20;
+/** Records that may be newer than the newest backup, and that a recovery needs. */
+const RECORD_PREFIXES = [CONFIGS_PREFIX, 'holds/', 'restores/', 'rollbacks/'];
 const DAY_MS = 86_400_000;
 
 /**
@@ -66,7 +68,7 @@ export async function findHiddenBackups(vault: Vault, search: HiddenBackupSearch
   );
   if (changes.length === 0) return undefined;
   const since = changes.reduce((first, { at }) => Math.min(first, at), Infinity);
-  const records = await mapConcurrent([CONFIGS_PREFIX, 'holds/'], (prefix) => Array.fromAsync(versions.list(prefix)));
+  const records = await mapConcurrent(RECORD_PREFIXES, (prefix) => Array.fromAsync(versions.list(prefix)));
   // A record with one version may be the attacker's.
   const histories = [
     ...logs.flatMap((log) => log.histories),
@@ -129,8 +131,8 @@ interface Change {
 }
 
 /**
- * The files that differ from their original. A file that was put back has its old size, and
- * a manifest also its old signature, whose name has the digest. ETags would not do: with KMS each write has another.
+ * The files that differ from their original. With KMS each write has another ETag, so a file also counts as put back if it
+ * follows a deletion with its old size, and a manifest with its old signature, whose name has the digest.
  */
 function listChanges(histories: readonly KeyHistory[], acceptedUntil: number): Change[] {
   const { signatures = [], files = [] } = Object.groupBy(histories, ({ key }) =>
@@ -147,7 +149,10 @@ function listChanges(histories: readonly KeyHistory[], acceptedUntil: number): C
       (each) => each.versions[0]?.isDeleteMarker === false && getTime(each.versions.at(-1)) <= getTime(original),
     );
     const isManifest = key.includes('/manifests/') && parseKeyNumber(key) !== undefined;
-    const isPutBack = !current.isDeleteMarker && current.size === original.size && (hasOldSignature || !isManifest);
+    const isRewritten = versions[1]?.isDeleteMarker === true && current.size === original.size;
+    const isPutBack =
+      (current.etag !== undefined && current.etag === original.etag) ||
+      (isRewritten && (hasOldSignature || !isManifest));
     return isPutBack ? [] : { key, at: getTime(replacement), lastAt: getTime(current) };
   });
 }

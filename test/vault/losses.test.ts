@@ -56,6 +56,10 @@ test.each([
     'everything is overwritten',
     () => [...vault.objects.keys()].sort().forEach((key) => vault.overwrite(key, 'pay us')),
   ],
+  [
+    'everything is zeroed in place',
+    () => [...vault.objects].forEach(([key, { length }]) => vault.overwrite(key, '0'.repeat(length))),
+  ],
   ['more backups follow than were deleted', () => vault.removeAll().then(() => backUp(5))],
 ])('if %s, the versions give a time at which all backups verify', async (_, attack) => {
   await attack();

@@ -97,7 +97,7 @@ export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, n
       throw translateS3Error(bucket, error, 's3:PutObjectRetention, s3:GetObjectRetention');
     }
   };
-  return async ({ last, signal }) => {
+  return async ({ last, signal, startAfter, deadline }) => {
     const at = await now();
     const failures: VaultUnavailable[] = [];
     let renewed = 0;
@@ -111,7 +111,8 @@ export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, n
       }
     };
     const due: ObjectVersion[] = [];
-    for await (const history of listHistories(bucket, '')) {
+    let stoppedAfter: string | undefined;
+    for await (const history of listHistories(bucket, '', startAfter)) {
       signal?.throwIfAborted();
       const version = findKeptVersion(history);
       const days = getLockDays(history.key, policy);
@@ -119,10 +120,13 @@ export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, n
       if (due.length === BATCH_SIZE) await mapConcurrent(due.splice(0), renew, RENEWAL_CONCURRENCY);
       // One file must not hold up the others, but a store that refuses all is not asked for each.
       if (failures.length >= BATCH_SIZE) break;
+      if (deadline === undefined || (await now()) < deadline) continue;
+      stoppedAfter = history.key;
+      break;
     }
     await mapConcurrent(due, renew, RENEWAL_CONCURRENCY);
     const [cause] = failures;
-    if (cause === undefined) return { at, renewed };
+    if (cause === undefined) return { at, renewed, ...(stoppedAfter !== undefined && { stoppedAfter }) };
     const message = `the locks of ${formatCount(failures.length, 'file')} were not extended: ${cause.message}`;
     throw new VaultUnavailable(message, cause.remedy, { cause });
   };

@@ -1,5 +1,7 @@
-import { toWarnFinding } from '../../core/checks/results.ts';
-import { listRenewedVaults, openRenewalStates } from '../shared/locks.ts';
+import { type CheckFinding, toSkippedFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { DAY_SECONDS } from '../../core/time/schedule.ts';
+import { formatSeconds } from '../shared/format.ts';
+import { listRenewedVaults, openRenewalStates, type RenewalState, type RenewedVault } from '../shared/locks.ts';
 import type { ListedCheck } from './check.ts';
 
 /** Reports what this machine's `serve` has recorded about its last renewal of each vault's locks. */
@@ -11,11 +13,25 @@ export const locksCheck: ListedCheck = {
   appliesTo: (config) => listRenewedVaults(config).length > 0,
   run: async (ctx) => {
     const states = await openRenewalStates(ctx).read();
-    return listRenewedVaults(ctx.config).flatMap(({ id }) => {
-      const failure = states?.[id]?.failure;
-      if (failure === undefined) return [];
-      const remedy = `${failure.remedy} \`ledgerhold serve\` tries again after the next backup.`;
-      return { ...toWarnFinding(`locks were not renewed: ${failure.message}`, remedy), alarm: 'LOCKS_NOT_RENEWED' };
-    });
+    return listRenewedVaults(ctx.config).flatMap(
+      (vault) => judgeRenewal(vault, states?.[vault.id], ctx.clock.now()) ?? [],
+    );
   },
 };
+
+const RUN_SERVE = 'Run `ledgerhold serve`, or `ledgerhold serve --once` from cron: no other command renews locks.';
+
+function judgeRenewal({ policy }: RenewedVault, state: RenewalState | undefined, now: Date): CheckFinding | undefined {
+  const toAlarm = (text: string, remedy: string): CheckFinding => ({
+    ...toWarnFinding(text, remedy),
+    alarm: 'LOCKS_NOT_RENEWED',
+  });
+  if (state === undefined) return toSkippedFinding('`serve` has not renewed locks on this machine yet', RUN_SERVE);
+  const { failure, triedAt } = state;
+  if (failure !== undefined)
+    return toAlarm(`locks were not renewed: ${failure.message}`, `${failure.remedy} \`ledgerhold serve\` tries again.`);
+  const seconds = (now.getTime() - triedAt) / 1000;
+  // After half of the period without a renewal, the first locks end.
+  const isOverdue = seconds > (Math.min(policy.recordDays, policy.artifactDays) * DAY_SECONDS) / 2;
+  return isOverdue ? toAlarm(`locks were last renewed ${formatSeconds(seconds)} ago`, RUN_SERVE) : undefined;
+}

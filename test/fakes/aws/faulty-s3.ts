@@ -122,6 +122,8 @@ function detectOperation(
   if (method === 'HEAD') return key === '' ? 'HeadBucket' : 'HeadObject';
   if (upload) return 'ListParts';
   if (query.has('versioning')) return 'GetBucketVersioning';
+  if (query.has('versions')) return 'ListObjectVersions';
+  if (query.has('retention')) return 'GetObjectRetention';
   if (query.has('lifecycle')) return 'GetBucketLifecycleConfiguration';
   if (query.has('object-lock')) return 'GetObjectLockConfiguration';
   if (query.has('list-type')) return 'ListObjectsV2';

@@ -25,6 +25,8 @@ export type Operation =
   | 'CopyObject'
   | 'DeleteObject'
   | 'ListObjectsV2'
+  | 'ListObjectVersions'
+  | 'GetObjectRetention'
   | 'CreateMultipartUpload'
   | 'UploadPart'
   | 'UploadPartCopy'
@@ -239,6 +241,8 @@ const operations: Readonly<Record<Operation, Run>> = {
     );
     return buildXmlResponse('ListPartsResult', `<IsTruncated>false</IsTruncated>${entries.join('')}`);
   },
+  ListObjectVersions: () => buildS3Error(501, 'NotImplemented'),
+  GetObjectRetention: () => buildS3Error(501, 'NotImplemented'),
   HeadBucket: () => ({ status: 200 }),
   GetBucketVersioning: ({ bucket: { versions } }) =>
     buildXmlResponse('VersioningConfiguration', versions === undefined ? '' : `<Status>${versions}</Status>`),

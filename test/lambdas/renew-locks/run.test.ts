@@ -35,3 +35,21 @@ test('locks are renewed daily since the last complete renewal, and all of them a
   ]);
   expect([...vault.objects.keys()].every(isVaultKey)).toBe(true);
 });
+
+test('a renewal that runs out of time is continued, and counts from its start', async () => {
+  const vault = new MemoryVault();
+  const requests: unknown[] = [];
+  for (const [hour, stoppedAfter] of [[0, 'keys/a.pem'], [1, 'sets/a'], [2], [3], [24]] as const) {
+    const renew: RenewLocks = async ({ last, startAfter }) => {
+      requests.push([last, startAfter]);
+      return { at: at(hour), renewed: 1, ...(stoppedAfter && { stoppedAfter }) };
+    };
+    await run({}, { vault, policy: DEFAULT_LOCK, renew, clock: { now: () => at(hour) } });
+  }
+  expect(requests).toEqual([
+    [undefined, undefined],
+    [undefined, 'keys/a.pem'],
+    [undefined, 'sets/a'],
+    [at(0), undefined],
+  ]);
+});

@@ -161,6 +161,7 @@ describe('a backup that is killed', () => {
       await fixture.configure({ stop: slowly('stopping', 'stop'), start: slowly('starting', 'start'), more: gate });
       // Without earlier backups there is something to copy.
       for (const folder of ['sets', 'leases']) await rm(at(`vault/${folder}`), { recursive: true, force: true });
+      expect((await fixture.cli('catch-up', '--accept-loss')).exit).toBe(0);
       const backup = spawn(process.execPath, [PROGRAM, 'backup'], {
         cwd: fixture.cwd,
         env: { ...fixture.env },

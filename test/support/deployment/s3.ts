@@ -10,6 +10,8 @@ const ACTIONS: Partial<Record<S3Request['operation'], string>> = {
   HeadObject: 'GetObject',
   DeleteObject: 'DeleteObject',
   ListObjectsV2: 'ListBucket',
+  ListObjectVersions: 'ListBucketVersions',
+  GetObjectRetention: 'GetObjectRetention',
   HeadBucket: 'ListBucket',
   AbortMultipartUpload: 'AbortMultipartUpload',
   ListMultipartUploads: 'ListBucketMultipartUploads',

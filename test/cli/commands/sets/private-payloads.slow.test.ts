@@ -165,6 +165,7 @@ nodes:
     });
     await rm(join(cwd, 'vault/sets'), { recursive: true });
     await rm(join(cwd, 'vault/leases/consortium-tessera'), { recursive: true });
+    expect((await cli('catch-up', '--accept-loss')).exit).toBe(0);
     expect((await cli('serve', '--once')).exit).toBe(0);
     expect((await cli('sets')).json()).toMatchObject({ sets: [{ set: 'consortium-tessera/1' }] });
   });
