@@ -11,8 +11,8 @@ import type { Recovery, Run, RunState, Step } from '../contracts/recovery.ts';
 import { warnOnFailure } from '../records/entries.ts';
 import { describeUnusedCopies } from './replan.ts';
 
-/** The hold ends with the first checked backup. A stored hold needs a date. */
-const HOLD_MS = 10 * 365 * 86_400_000;
+/** The hold ends with the first checked backup. Earlier releases, as in a second account, know only its date. */
+const HOLD_MS = 400 * 86_400_000;
 
 /** Once backups resume, unchecked ones could displace the last backup that is known to be good. */
 export function withRecoveryHold(recovery: Recovery, record: RunRecord): Recovery {

@@ -109,6 +109,9 @@ async function isStillLive({ ctx }: RunState, { part, target: { replaces } }: Ol
   return replaces === undefined || found.resourceId === replaces.resourceId;
 }
 
+const noteUnread = ({ notes }: RunState, { id }: ConfiguredPart, when: string): void =>
+  noteUnchecked(notes, `${ID}-${id}`, `Make sure that nothing wrote to the old ${id} ${when}`);
+
 /** Leaves out the loss that a person has accepted, and notes it for the result. */
 async function findLateWrites(run: RunState, old: OldDatabase, isReviewed: boolean): Promise<LateWrite[]> {
   const { notes } = run;
@@ -123,12 +126,7 @@ async function findLateWrites(run: RunState, old: OldDatabase, isReviewed: boole
   const after = `after ${formatIsoSeconds(at)}, to which it is restored`;
   const isCovered = LOGGED_NOTE in notes && CHOSEN_NOTE in notes;
   // Only a mark from before the point shows every later write.
-  if (mark === undefined || before?.rows === undefined)
-    noteUnchecked(
-      notes,
-      `${ID}-${part.id}`,
-      `Make sure that nothing wrote to the old ${part.id} after its point in time`,
-    );
+  if (mark === undefined || before?.rows === undefined) noteUnread(run, part, 'after its point in time');
 
   if (mark === undefined) {
     const hasRun = Date.parse(notes[`restarted ${part.node}`] ?? '') > at && !hasNotedLoss(notes, part.id);
@@ -181,6 +179,7 @@ async function noteWritesDuringSwitch(run: RunState, all: readonly OldDatabase[]
     const keptAs = target.replaces?.keptAs;
     if (before === undefined || keptAs === undefined) continue;
     const { answer: now } = await queryWithFallback(() => readWriteMark(run, part, keptAs), undefined);
+    if (now === undefined) noteUnread(run, part, 'while it was renamed');
     if (now === undefined || (now.position === before.position && (now.rows ?? 0) <= (before.rows ?? Infinity)))
       continue;
     const message = `the old ${part.id}, now ${keptAs}, has commits after ${formatIsoSeconds(at)}, to which it is restored`;

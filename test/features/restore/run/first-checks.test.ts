@@ -40,7 +40,10 @@ let host = HOST;
 let chosen = { points: new Map<string, object>(), staying: new Set<string>() };
 const LOG_END = 60_000;
 let lastEvent = 0;
-mockSource('aws/snapshots/open', { fetchRdsRestoreWindow: async () => ({ from: 0, to: LOG_END, now: LOG_END }) });
+mockSource('aws/snapshots/open', {
+  fetchRdsRestoreWindow: async () => ({ from: 0, to: LOG_END, now: LOG_END }),
+  openSnapshotRestorer: () => ({ find: async () => ({ status: 'available' }) }),
+});
 // Each module comes after those that it imports.
 await replaceExports('io/postgres/wal/server-shell', {
   openServerShell: () => async (script: string) => {
@@ -82,9 +85,7 @@ await replace('kinds/pgbackrest/server', { isPromoted: async () => false, readFo
 await replace('survey/changes', { assertNoChangesSincePlan: failAs('PlanOutdated') });
 await replace('survey/compare-positions', { compareNetworkPositions: async () => ({ forks: [], open: [] }) });
 await replace('survey/other-nodes', { findConflictsWithUnrestoredDatabases: async () => seen.conflicts });
-await replace('survey/survivors', {
-  readLiveDatabase: async () => ({ reading: { counters: [], eventTime: `${lastEvent}000` } }),
-});
+await replace('steps/write-marks', { readWriteMark: async () => ({ position: '1', rows: 1, eventAt: lastEvent }) });
 await replace('kinds/points', { resolveRestorePoints: async () => chosen });
 await replace('plan/plan', { planRestore: async () => ({ kind: 'network', folder: null, plan: { parts: [] } }) });
 const { pruneBackups } = await import('../../../../src/features/serve/prune.ts');
@@ -335,17 +336,19 @@ describe('the points of a sequencer in RDS, whose participant survives,', () => 
   });
 
   test.each([
-    ['rds', 1001, 1001, 'done'],
-    ['rds', 1000, 1001, 'not-done'],
-    ['rds', 1001, 1000, 'not-done'],
-    ['rdsCluster', 1001, 0, 'done'],
-    ['rdsCluster', 1000, 0, 'not-done'],
+    ['rds', 1001, 1001, 0, 'done'],
+    ['rds', 1000, 1001, 0, 'not-done'],
+    ['rds', 1001, 1000, 0, 'not-done'],
+    ['rds', 1001, 1001, 1, 'not-done'],
+    ['rdsCluster', 1001, 0, 0, 'done'],
+    ['rdsCluster', 1000, 0, 0, 'not-done'],
   ])(
-    'wait for a log (%s) that is %i ms past the event and %i ms past the stop: %s',
-    async (kind, event, stop, state) => {
+    'wait for a log (%s) that is %i ms past the event and %i ms past the stop, with %i later writes: %s',
+    async (kind, event, stop, writes, state) => {
       const steps = await buildSteps(false, kind);
       lastEvent = LOG_END - event;
-      const notes = { 'stopped sync': String(LOG_END - stop) };
+      const mark = JSON.stringify({ position: '1', rows: 1 - writes, eventAt: lastEvent });
+      const notes = { 'stopped sync': String(LOG_END - stop), 'writes sync/sequencer': mark };
       expect(await readGuard(steps, 'last-commits', { ctx, identity: undefined, notes })).toMatchObject({ state });
     },
   );
