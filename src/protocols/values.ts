@@ -49,7 +49,7 @@ export const DatabasePassword = defineExactlyOneSchema({
 export type DatabasePassword = z.infer<typeof DatabasePassword>;
 
 /** Makes a pattern match capitals too. The patterns of JSON Schema have no flags. */
-const ignoreCase = (pattern: string): string =>
+export const ignoreCase = (pattern: string): string =>
   pattern.replace(/[a-z]/g, (letter) => `[${letter}${letter.toUpperCase()}]`);
 
 /** By the start of the unit's name. */

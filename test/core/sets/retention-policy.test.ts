@@ -204,9 +204,21 @@ describe('a policy in the config', () => {
   });
 
   test.each([
+    ['7 YRS', 7 * 366],
+    ['1.5 years', 549],
+    ['1y6mo', 366 + 6 * 31],
+    ['1 week 36 hours', 8.5],
+    ['1440 min', 1],
+  ])('%s is %d days', (within, days) => {
+    expect(Retention.parse({ within }).within).toBe(days * DAY);
+  });
+
+  test.each([
     [{}, /give at least one of keepLast, within/],
     [{ history: 'forever' }, /add at least one of/],
     [{ within: '0 months' }, /a number and a unit/],
+    [{ within: '6m' }, /6 months/],
+    [{ within: '101 years' }, /at most 100 years/],
     [{ yearly: 0 }, />=1/],
   ])('%j is refused', (policy, message) => {
     expect(Retention.safeParse(policy).error?.issues[0]?.message).toMatch(message);
