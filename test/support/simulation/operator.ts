@@ -3,6 +3,7 @@ import { NetworkName, NodeName, Sha256, toInstant } from '../../../src/core/name
 import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
 import { addCheckedMember } from '../../../src/features/members/add.ts';
 import { runDelivery } from '../../../src/features/members/deliver.ts';
+import { acceptVaultLoss } from '../../../src/features/restore/apply/accept-loss.ts';
 import { type CatchUpRequest, catchUpVault } from '../../../src/features/restore/apply/catch-up.ts';
 import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
 import { acceptRollback } from '../../../src/features/restore/records/accept-rollback.ts';
@@ -185,6 +186,7 @@ const ACTIONS: readonly [RegExp, (sim: Simulation, match: readonly string[]) => 
   [/put back|another copy|original file|repair/i, putBackDeletedFiles],
   [/restore-object/, bringBackArchivedFiles],
   [/ledgerhold catch-up/, catchUpAndFollowRefusals],
+  [/--accept-loss/, (sim) => runCheckedCommand(sim, 'catch-up --accept-loss', (ctx) => acceptVaultLoss(ctx, {}))],
   [/--set (\w+\/\d+).*accept-rollback/, (sim, [, id = '']) => endRollback(sim, id)],
   [/clock is right/, setClock],
   [/node runs and is connected/, reconnectNodes],
