@@ -24,11 +24,12 @@ export async function planRetentionWithReads(
   for (;;) {
     const plan = await planRetention({ ...request, fileResults });
     const due = listReplacements(plan, maxReadBytes === Infinity).filter(({ seq }) => !tried.has(seq));
-    bytes += due.reduce((sum, set) => sum + set.bytes, 0);
-    if (bytes > maxReadBytes) return { plan, fileResults };
     const results: Result[] = [];
     for (const set of due) {
       tried.add(set.seq);
+      // What was read lately makes no backup wait, and would use up the limit in every pass.
+      if (bytes + set.bytes > maxReadBytes || (maxReadBytes < Infinity && isRead(plan, set))) continue;
+      bytes += set.bytes;
       results.push(...(await readBackup(set)));
     }
     fileResults.push(...results);
@@ -55,6 +56,11 @@ function createBackupReader(ctx: Pick<BaseContext, 'signal' | 'report'>, { vault
       return [];
     }
   };
+}
+
+function isRead({ history }: RetentionPlan, { seq }: LiveSet): boolean {
+  const backup = history.facts.backups.find(({ manifest }) => manifest.seq === seq);
+  return backup?.manifest.components.every(({ component }) => backup.isRead(component)) === true;
 }
 
 const isWaiting = ({ reasons }: RetentionPlan['sets'][number]): boolean => reasons[0]?.startsWith(WAITING_FOR) === true;

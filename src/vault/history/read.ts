@@ -4,14 +4,17 @@ import { listData } from '../../core/kinds/kinds.ts';
 import { listRecordedFaults } from '../../core/restore/faults.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readEvidence } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';
+import { listOpenSeqs } from '../sets/kept.ts';
 import { withListedTombstones } from '../sets/listed-tombstones.ts';
 import { findNewestManifest } from '../sets/newest.ts';
-import { listSetObjects, verifyOpenLog } from '../sets/open-log.ts';
+import { listSetObjects } from '../sets/open-log.ts';
 import { readRetentionSummary } from '../sets/summary.ts';
 import type { Trust } from '../trust.ts';
+import { verifyLogEntry } from '../verify-log.ts';
 import { listRecoveries, toHistoryBackup } from './backups.ts';
 
 export interface HistoryReader extends Pick<HistoryFacts, 'period' | 'pruningWindows'> {
@@ -33,7 +36,10 @@ export async function readHistoryFacts(reader: HistoryReader, node: string): Pro
   // A second vault may still have backups that another vault's summary and tombstones call expired.
   const summary = await readRetentionSummary(vault, node, { trust, isOwnOnly: true });
   const listed = await withListedTombstones(vault, node, summary);
-  const { entries } = await verifyOpenLog({ vault: listed, node, network, trust }, summary);
+  // The links between manifests are left to `verify`: they would double the manifests to read.
+  const entries = await mapConcurrent(await listOpenSeqs(vault, node, summary), (seq) =>
+    verifyLogEntry({ vault: listed, node, network, trust, slots: new Map() }, seq, undefined),
+  );
   const [{ sizes }, evidence, log] = await Promise.all([
     listSetObjects(vault, node, entries),
     readEvidence({ vault, network, trust }, node, now),

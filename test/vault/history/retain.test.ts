@@ -66,6 +66,15 @@ test('nothing is deleted in favour of a backup that was not read back', async ()
   expect((await node.prune(FOREVER, {}, 0)).kept).toEqual([3, 6, 9, 10]);
 });
 
+test('passes that may read only one backup each reach the same cover', async () => {
+  const node = await backUpDaily(STEADY);
+  const bytes = node.vault.objects.get(node.getDumpKey(10))?.length ?? 0;
+  const counts = [];
+  for (let pass = 0; pass < 3; pass += 1) counts.push((await node.prune(FOREVER, {}, bytes)).kept.length);
+  expect(counts.toSorted((a, b) => b - a)).toEqual(counts);
+  expect((await node.prune(FOREVER, {}, bytes)).kept).toEqual([3, 6, 9, 10]);
+});
+
 test('a backup that has rotted since its last read connects nothing, and its neighbours take its place', async () => {
   const node = await backUpDaily(STEADY);
   await node.record([3, 6, 9].map((seq) => ({ kind: 'read', seq, files: [] })));
