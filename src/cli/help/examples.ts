@@ -80,7 +80,10 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'accept-rollback': [['After you have put a node back yourself', 'accept-rollback --node validator-1']],
   drill: [['Test a restore of the newest backup', `drill ${IDENTITY}`]],
   'postgres install': [['For servers of PostgreSQL 16', 'postgres install 16']],
-  history: [['List the files of a chain as JSON lines', 'history --node consortium --format jsonl']],
+  history: [
+    ['Find the backup that has an offset', 'history --node validator-1 --offset 1234'],
+    ['List the files of a chain as JSON lines', 'history --node consortium --format jsonl'],
+  ],
   'import-history': [['Import an export with its list of files', 'import-history history.json --files ./export']],
   'chain verify': [
     ['Verify a folder of exports, and who signed the blocks', 'chain verify ./export --genesis genesis.json'],

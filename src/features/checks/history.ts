@@ -1,4 +1,6 @@
 import { findHistoryAlternative } from '../../config/history.ts';
+import { isSetNode } from '../../config/order.ts';
+import type { Config } from '../../config/schema.ts';
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { formatSpan } from '../../core/history/describe.ts';
@@ -22,6 +24,8 @@ export const historyCheck: Check = {
     const findings: CheckFinding[] = [];
     for (const node of ctx.setNodes) {
       const policy = getNodeRetention(ctx.config, node);
+      if (hasArchiveWithHistory(ctx.config, node)) continue;
+      if (policy.history !== undefined && ctx.config.readBack?.perDay === 0) findings.push(describeNoReadBack(node));
       if (policy.history === undefined && !isPruning(node, await findNewestManifest(ctx.vault, node.name))) continue;
       const facts = await readNodeHistoryFacts(ctx, node.name);
       if (policy.history === undefined && !keepsAll(policy)) findings.push(describeExpiringHistory(node, facts));
@@ -30,6 +34,17 @@ export const historyCheck: Check = {
     return findings;
   },
 };
+
+const hasArchiveWithHistory = ({ nodes }: Config, { name }: SetNode): boolean =>
+  nodes
+    .filter(isSetNode)
+    .some((each) => 'archiveOf' in each && each.archiveOf === name && each.retention?.history !== undefined);
+
+const describeNoReadBack = ({ name }: SetNode): CheckFinding =>
+  toWarnFinding(
+    `with \`retention.history\`, backups of ${name} expire only after others were read back, and the read-back is off`,
+    'Raise `readBack.perDay`, or schedule `ledgerhold verify --all`.',
+  );
 
 function isPruning({ pruningWindow }: SetNode, newest: Manifest | undefined): boolean {
   const hasSchedule = Object.keys(newest?.facts ?? {}).some((name) => name.endsWith(`.${PRUNING_FACT}`));
@@ -41,9 +56,9 @@ function checkGaps({ name }: SetNode, facts: HistoryFacts): CheckFinding[] {
   const newest = gaps.at(-1);
   if (newest === undefined && facts.period === undefined) return [];
   if (newest === undefined) return [toOkFinding(`${name}: the history has no gap`)];
-  const more = gaps.length > 1 ? `, and there are ${gaps.length - 1} more gaps` : '';
+  const count = gaps.length > 1 ? `${gaps.length} gaps, and in the newest` : 'a gap:';
   const remedy = `See \`ledgerhold history --node ${name}\`, and docs/runbooks/history-gap.md.`;
-  return [toWarnFinding(`${name}: ${newest.text}${more}`, remedy)];
+  return [toWarnFinding(`the history of ${name} has ${count} ${newest.text}`, remedy)];
 }
 
 function describeExpiringHistory(node: SetNode, facts: HistoryFacts | undefined): CheckFinding {

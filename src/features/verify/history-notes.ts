@@ -2,7 +2,9 @@ import { listHistoryGaps } from '../../core/history/gaps.ts';
 import { hasPruned } from '../../core/history/range.ts';
 import { parseSetSeq } from '../../core/names.ts';
 import { createNote, type Finding } from '../../core/proof.ts';
-import { findNewestManifest } from '../../vault/sets/newest.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
+import { readIfIntact } from '../../vault/documents.ts';
+import { getManifestKey } from '../../vault/layout.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { VaultContext } from '../shared/context.ts';
@@ -15,11 +17,12 @@ export async function listHistoryNotes(ctx: VaultContext, report: VerifyReport):
   const { trails, sets, checkpoint } = report;
   const vault = await ctx.openVault();
   const notes: Finding[] = [];
-  for (const { node } of trails.filter(({ kind }) => kind === 'sets')) {
+  for (const { node, seals } of trails.filter(({ kind }) => kind === 'sets')) {
     // This reads the manifest of every kept backup, which a checkpoint is there to avoid.
     if (findHistoryPeriod(ctx, node) === undefined) {
-      const newest = checkpoint === undefined ? await findNewestManifest(vault, node) : undefined;
-      if (newest === undefined || !hasPruned(newest)) continue;
+      const key = getManifestKey(node, seals.at(-1)?.seq ?? 0);
+      const newest = checkpoint === undefined ? await readIfIntact(vault, key, Manifest) : undefined;
+      if (newest === undefined || !hasPruned(newest.value)) continue;
     }
     const damaged = sets.filter(({ set, status }) => set.startsWith(`${node}/`) && status === 'violated');
     const seqs = new Set(damaged.map(({ set }) => parseSetSeq(set)));

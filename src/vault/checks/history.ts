@@ -1,6 +1,6 @@
 import { toWarnFinding } from '../../core/checks/results.ts';
+import { getNotedRange } from '../../core/history/range.ts';
 import { readNewGaps } from '../history/new-gaps.ts';
-import { hasHistory } from '../history/read.ts';
 import type { VaultCheck } from './inspect.ts';
 
 /** Retention finds the gaps, so that this check does not read every kept backup. */
@@ -12,7 +12,8 @@ export const historyGapCheck: VaultCheck = {
   appliesTo: ({ kind }) => kind === 'sets',
   run: async (node, inspector) => {
     const { newest } = await inspector.readBackups(node);
-    if (!hasHistory(newest?.set?.manifest)) return [];
+    const manifest = newest?.set?.manifest;
+    if (!manifest?.components.some(({ component }) => getNotedRange(manifest, component).to !== undefined)) return [];
     const remedy = `Run \`ledgerhold history --node ${node.name}\`, and look for these transactions in another copy of the backups.`;
     return (await readNewGaps(inspector.vault, node.name, inspector.now)).map((text) => ({
       ...toWarnFinding(`${node.name}: ${text}`, remedy),

@@ -63,5 +63,5 @@ export async function readHistoryFacts(reader: HistoryReader, node: string): Pro
   return { backups, recoveries: listRecoveries(node, log), period, pruningWindows };
 }
 
-export const hasHistory = (manifest: Pick<Manifest, 'components'> | undefined): boolean =>
+const hasHistory = (manifest: Pick<Manifest, 'components'> | undefined): boolean =>
   manifest?.components.some(({ role }) => getHistoryUnit(role) !== undefined) === true;

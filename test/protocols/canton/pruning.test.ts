@@ -5,6 +5,7 @@ import { narrowRangeNotes } from '../../../src/core/history/range.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
 import { summarizeDump } from '../../../src/io/postgres/dumps/reader.ts';
 import { buildPruningNotes, isPruning, queryPruningNotes } from '../../../src/protocols/canton/pruning.ts';
+import { recognizeDatabase } from '../../../src/protocols/canton/recognize.ts';
 import { buildAppFacts, buildLedgerFacts, buildRows, loadRecordedFacts } from '../../support/sets/canton-facts.ts';
 
 const BOUND = 'lapi_parameters.participant_pruned_up_to_inclusive';
@@ -44,6 +45,12 @@ test('a sequencer’s range has its synchronizer, and a mediator and an app have
     historyScope: expect.stringContaining('::'),
   });
   expect([mediator, buildAppFacts(['0', null])].map(buildPruningNotes)).toEqual([{}, {}]);
+});
+
+test('init learns from a participant’s database that it prunes', () => {
+  const { participant } = loadRecordedFacts('a');
+  expect(recognizeDatabase({ ...participant, ...pruned(null) })).not.toHaveProperty('prunes');
+  expect(recognizeDatabase({ ...participant, ...pruned('5') })).toMatchObject({ role: 'participant', prunes: true });
 });
 
 test('a physical backup claims only what the server had both before and after it', () => {

@@ -175,8 +175,9 @@ test('in the second account, ranges add backups, whatever dates the first accoun
   const copies = await listCopiedFiles(vault, 'bank', new Date(-1));
   const now = new Date(time.ms + DAY_MS);
   const request = { vault, network: NETWORK, now, pruningWindows: undefined, calendar: createCalendar('UTC') };
+  const journal = { note: () => {} };
   const listKept = async (keep: { keepLast: 1; history?: number }) =>
-    [...(await listProtectedBackups(copies, { ...request, keep }))].map((id) => Number(id.slice(5)));
+    [...(await listProtectedBackups(copies, { ...request, keep, journal }))].map((id) => Number(id.slice(5)));
   expect(await listKept({ keepLast: 1 })).not.toContain(3);
   // By their own dates, only the last two are in the period. All have arrived today.
   expect(await listKept({ keepLast: 1, history: 86_400 })).toEqual(expect.arrayContaining([3, 6, 9, 10]));

@@ -39,7 +39,8 @@ function requireNamedOrOnlyChain(
   if (only !== undefined && another === undefined) return only;
   if (only === undefined) {
     const remedy = 'Name a Canton or Splice node with --node. `ledgerhold list` shows all backups that there are.';
-    throw new UsageError(`${vaultUrl} has no backup of a chain`, remedy);
+    const wanted = requestedName === undefined ? 'a chain' : `a chain, participant or sequencer in ${requestedName}`;
+    throw new UsageError(`${vaultUrl} has no backup of ${wanted}`, remedy);
   }
   throw new UsageError(`${vaultUrl} has ${nodes.length} chains`, `Name one with --node: ${nodes.join(', ')}.`);
 }

@@ -2,7 +2,7 @@ import { type AssessedStretch, type AssessedTimeline, assessHistory } from '../.
 import type { LedgerHistory, StretchHistory } from '../../../core/history/json.ts';
 import { getHistoryUnit } from '../../../core/history/range.ts';
 import { type HistoryFacts, isProvenAndGood, type Link } from '../../../core/history/stretches.ts';
-import { formatSetId } from '../../../core/names.ts';
+import { formatSetId, NodeName } from '../../../core/names.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { readNodeHistoryFacts } from '../../shared/history.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -19,7 +19,7 @@ export async function readLedgerHistory(
 ): Promise<LedgerHistory | undefined> {
   if (offset !== undefined && !/^[1-9]\d{0,18}$/.test(offset))
     throw new UsageError(`--offset ${offset} is not an offset`, 'Write a whole number from 1 on, in decimal.');
-  const facts = await readNodeHistoryFacts(ctx, node);
+  const facts = NodeName.safeParse(node).success ? await readNodeHistoryFacts(ctx, node) : undefined;
   if (facts === undefined) return undefined;
   const timelines = assessHistory(facts);
   if (offset !== undefined && !timelines.some(({ unit }) => unit === 'offset'))

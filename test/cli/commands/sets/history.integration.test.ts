@@ -68,13 +68,17 @@ test('--offset names the backup that has it, on each side of a recovery', async 
   );
 });
 
-test.each(['--node bank --offset 0x10', '--offset 5', '--node bank --format jsonl', '--node nobody', ''])(
-  'history %s is wrong usage',
-  async (options) => {
-    const { run } = await backUp([[0, 10]]);
-    expect((await run(`history ${options}`.trim())).exit).toBe(2);
-  },
-);
+test.each([
+  '--node bank --offset 0x10',
+  '--offset 5',
+  '--node bank --format jsonl',
+  '--node nobody',
+  '--node ../A',
+  '',
+])('history %s is wrong usage', async (options) => {
+  const { run } = await backUp([[0, 10]]);
+  expect((await run(`history ${options}`.trim())).exit).toBe(2);
+});
 
 test('in verify a gap is a note, and so is one that damage has made', async () => {
   const { run, getDumpKey } = await backUp(WITH_GAP);
