@@ -175,7 +175,7 @@ test('in the second account, ranges add backups, whatever dates the first accoun
   const copies = await listCopiedFiles(vault, 'bank', new Date(-1));
   const now = new Date(time.ms + DAY_MS);
   const request = { vault, network: NETWORK, now, pruningWindows: undefined, calendar: createCalendar('UTC') };
-  const journal = { note: () => {} };
+  const journal = { note: () => {}, failure: () => {} };
   const listKept = async (keep: { keepLast: 1; history?: number }) =>
     [...(await listProtectedBackups(copies, { ...request, keep, journal }))].map((id) => Number(id.slice(5)));
   expect(await listKept({ keepLast: 1 })).not.toContain(3);
