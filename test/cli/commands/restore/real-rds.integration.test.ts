@@ -106,7 +106,7 @@ describeWithPostgres('a node behind an RDS Proxy', () => {
     await pooled.query('BEGIN; SELECT pg_current_xact_id()');
     expect(await run()).toMatchObject(inUse);
     await pooled.query('ROLLBACK');
-    expect(await run()).toMatchObject({ step: { id: 'stop-bank', state: 'unknown' } });
+    expect(await run()).toMatchObject({ step: { ...inUse.step, state: 'unknown' } });
     stack.rds.state.proxies.set('pool', 'other');
     expect(await run()).toMatchObject(inUse);
     stack.rds.state.proxies.set('pool', 'ledger');

@@ -23,9 +23,13 @@ export async function omitPooledClients(
 ): Promise<{ readonly clients: DatabaseClient[]; readonly unknown?: string }> {
   const clients = all.filter((client) => !mayBeNode(client) || client.text.endsWith(', writing now)'));
   const [proxy] = clients.length === all.length ? [] : (await queryProxies(ctx, kind, id)).answer;
-  return proxy === undefined
-    ? { clients: all }
-    : { clients, unknown: `the RDS Proxy ${proxy} keeps connections open also after the node has stopped` };
+  if (proxy === undefined) return { clients: all };
+  // A node that bypasses the proxy is among these, and only a person can recognise its address.
+  const idle = all.filter((client) => !clients.includes(client)).map(({ text }) => text);
+  return {
+    clients,
+    unknown: `the RDS Proxy ${proxy} keeps connections open also after the node has stopped. Check that these come from the proxy: ${idle.join('; ')}`,
+  };
 }
 
 const PROXY = 'the RDS Proxy ';

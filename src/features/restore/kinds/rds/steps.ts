@@ -145,7 +145,7 @@ async function listOldWriters(
   if (hasWriters(old)) return old.flatMap(listWriters);
   for (const { component, unknown } of old)
     if (unknown !== undefined && (await isRunningInRds(ctx, toRdsComponent(prepared.node, component))))
-      return CLIENTS_UNSEEN;
+      return `${CLIENTS_UNSEEN}: ${unknown}`;
   return [];
 }
 
@@ -164,7 +164,8 @@ export async function checkRdsUnused(run: RunState, node: RecoveredNode): Promis
   const areRunning = await mapConcurrent(renamed, ([component]) =>
     isRunningInRds(run.ctx, toRdsComponent(config, component)),
   );
-  return typeof writers === 'string' || areRunning.includes(false) ? cannotTell(CLIENTS_UNSEEN) : DONE;
+  if (typeof writers === 'string') return cannotTell(writers);
+  return areRunning.includes(false) ? cannotTell(CLIENTS_UNSEEN) : DONE;
 }
 
 /** Not asked after the switch, when the config's login may lead to the restored database. */
