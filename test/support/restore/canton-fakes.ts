@@ -13,7 +13,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   const world = () => loaded.CantonWorld.current;
   const close = async () => {};
   const openVault = async () => world().vault;
-  mockSource('aws/snapshots/open', { openSnapshotRestorer: world });
+  mockSource('aws/snapshots/open', { openSnapshotRestorer: world, fetchRdsQuotas: async () => [] });
   // Each module comes after those that it imports.
   await replace('io/postgres/sessions/session', { openSession: async () => ({ close, [Symbol.asyncDispose]: close }) });
   await replace('io/postgres/sessions/snapshot', {
