@@ -94,7 +94,9 @@ const Fargate = z.strictObject({
 
 /** RDS snapshots cannot be locked, count against a quota, and need their engine version. Dumps have none of these limits. */
 const Archive = z.strictObject({
-  every: Seconds.describe('Time between two archives, such as 3 days'),
+  every: Seconds.refine((seconds) => seconds >= 3600, { error: 'write at least 1 hour' }).describe(
+    'Time between two archives, such as 3 days',
+  ),
   at: common.at,
   retention: Retention.optional().describe('Which archives are kept. It may have `history`. Default: all'),
   vpc: common.vpc.describe('The private network of the dump tasks. Default: the node’s'),

@@ -75,6 +75,7 @@ test.each([
     { pruningWindow: '3 days' },
     /archive.every: the node prunes after 3 days/,
   ],
+  ['is due every minute', { archive: { ...ARCHIVE, every: '1m' } }, /archive.every: write at least 1 hour/],
   ['has no network', { archive: { ...ARCHIVE, vpc: undefined } }, /archive: the dump tasks need a network/],
   ['has no schedule on AWS', { archive: { ...ARCHIVE, every: '36 hours' } }, /nodes\[0].archive.every: .*EventBridge/],
   ['turns verification off', { archive: { ...ARCHIVE, fargate: { verifyTls: false } } }, /always verifies/],
