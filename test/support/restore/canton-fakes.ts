@@ -14,6 +14,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   const close = async () => {};
   const openVault = async () => world().vault;
   mockSource('aws/snapshots/open', { openSnapshotRestorer: world, fetchRdsQuotas: async () => [] });
+  mockSource('aws/permissions', { simulatePermissions: async () => 'IAM is not part of this world' });
   // Each module comes after those that it imports.
   await replace('io/postgres/sessions/session', { openSession: async () => ({ close, [Symbol.asyncDispose]: close }) });
   await replace('io/postgres/sessions/snapshot', {
