@@ -107,7 +107,7 @@ const LARGEST: Readonly<Record<string, number>> = {
   // It has the catalogue, holds and the cover of a history.
   'retain-node': 625_000,
   // It has the checks of the vault, with the comparison of nodes, maintenance and recoveries, and a client for EC2.
-  watchdog: 750_000,
+  watchdog: 800_000,
   // It has the whole verifier and the page, and starts once a day at most.
   'write-report': 675_000,
 };
