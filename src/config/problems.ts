@@ -1,5 +1,6 @@
 import type * as z from 'zod';
 import { findNearestWord } from '../core/nearest.ts';
+import { ADD_UNIT } from '../protocols/values.ts';
 import type { SourceMap } from './source-map.ts';
 import { type ConfigProblem, type Path } from './source-map.ts';
 
@@ -86,6 +87,7 @@ function toFindings(issue: Issue, parentPath: Path, sourceMap: SourceMap): Findi
     case 'invalid_key':
       return [{ path, message: `${issue.issues[0]?.message ?? 'not a valid name'}`, atKey: true }];
     case 'invalid_type':
+      if (issue.message === ADD_UNIT) return [{ path, message: ADD_UNIT }];
       return [{ path, message: describeTypeMismatch(issue.expected, sourceMap.getValue(path), path) }];
     default:
       return [{ path, message: issue.message }];

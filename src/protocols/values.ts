@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { POSTGRES_URL_PARAMETERS, splitPostgresHosts } from '../core/normalize-url.ts';
+import { MONTH_SECONDS, YEAR_SECONDS } from '../core/sets/retention-policy.ts';
 import { isTimeZone } from '../core/time/calendar.ts';
 
 /** The type of a value with exactly one key of `Shape`. */
@@ -49,7 +50,7 @@ export const DatabasePassword = defineExactlyOneSchema({
 export type DatabasePassword = z.infer<typeof DatabasePassword>;
 
 /** Makes a pattern match capitals too. The patterns of JSON Schema have no flags. */
-export const ignoreCase = (pattern: string): string =>
+const ignoreCase = (pattern: string): string =>
   pattern.replace(/[a-z]/g, (letter) => `[${letter}${letter.toUpperCase()}]`);
 
 /** By the start of the unit's name. */
@@ -68,20 +69,48 @@ function sumSeconds(duration: string): number {
   return seconds === 0 ? 0 : Math.max(1, Math.round(seconds));
 }
 
+export const ADD_UNIT = 'add a unit to the number';
+
+/** For durations and sizes, where quotes around a bare number would not help. */
+export const TextWithUnit = z.string({ error: ({ input }) => (typeof input === 'number' ? ADD_UNIT : undefined) });
+
 /** A duration such as `4 hours`, `1.5h` or `1h30m`, rounded to whole seconds. Only zero gives 0. */
-export const SecondsOrZero = z
-  .string()
-  .regex(new RegExp(`^${DURATION}`), { error: WRITE_DURATION })
-  .transform(sumSeconds);
+export const SecondsOrZero = TextWithUnit.regex(new RegExp(`^${DURATION}`), { error: WRITE_DURATION }).transform(
+  sumSeconds,
+);
 
 /** A duration of at least 1 second. The pattern excludes zero, so that the JSON Schema does too. */
-export const Seconds = z
-  .string()
-  .regex(new RegExp(`^(?=.*[1-9])${DURATION}`), {
-    error: ({ input }) =>
-      SecondsOrZero.safeParse(input).success ? 'write a duration longer than 0 s' : WRITE_DURATION,
-  })
-  .transform(sumSeconds);
+export const Seconds = TextWithUnit.regex(new RegExp(`^(?=.*[1-9])${DURATION}`), {
+  error: ({ input }) => (SecondsOrZero.safeParse(input).success ? 'write a duration longer than 0 s' : WRITE_DURATION),
+}).transform(sumSeconds);
+
+/** A lone `m` is left out: restic means months by it, and the config's other durations mean minutes. */
+const PERIOD_UNITS = [
+  ['years?|yrs?|y', YEAR_SECONDS],
+  ['months?|mo', MONTH_SECONDS],
+  ['weeks?|w', 7 * 86_400],
+  ['days?|d', 86_400],
+  ['hours?|hrs?|h', 3600],
+  ['minutes?|mins?', 60],
+  ['seconds?|secs?|s', 1],
+] as const;
+
+const PERIOD_UNIT = ignoreCase(PERIOD_UNITS.map(([names]) => names).join('|'));
+const PERIOD_TERM = String.raw`(\d{1,9}(?:\.\d{1,2})?) ?(${PERIOD_UNIT}) ?`;
+
+function sumPeriodSeconds(period: string): number {
+  let seconds = 0;
+  for (const [, amount, unit = ''] of period.matchAll(new RegExp(PERIOD_TERM, 'g')))
+    seconds += Number(amount) * (PERIOD_UNITS.find(([names]) => new RegExp(`^(${names})$`, 'i').test(unit))?.[1] ?? 0);
+  return Math.ceil(seconds);
+}
+
+/** A duration that may also have months and years, in seconds. */
+export const Period = TextWithUnit.regex(new RegExp(`^(?=.*[1-9])(?:${PERIOD_TERM}){1,4}$`), {
+  error: 'write a number and a unit, such as 30 minutes, 2 days, 6 months or 7 years',
+})
+  .transform(sumPeriodSeconds)
+  .refine((seconds) => seconds <= 100 * YEAR_SECONDS, { error: 'write at most 100 years' });
 
 /** For an option in seconds: a whole number, or a duration. Undefined for other text, and for more than `max`. */
 export function parseSecondsOption(text: string, max: number): number | undefined {
@@ -98,20 +127,14 @@ function parseBytes(text: string): number {
 }
 
 /** A speed such as `50 MB/s`, converted to bytes per second. */
-export const BytesPerSecond = z
-  .string()
-  .regex(new RegExp(`^([1-9]\\d{0,5}) ?${BYTE_UNIT}\\/[sS]$`), {
-    error: 'write a whole number and a unit, such as 50 MB/s or 20 MiB/s',
-  })
-  .transform(parseBytes);
+export const BytesPerSecond = TextWithUnit.regex(new RegExp(`^([1-9]\\d{0,5}) ?${BYTE_UNIT}\\/[sS]$`), {
+  error: 'write a whole number and a unit, such as 50 MB/s or 20 MiB/s',
+}).transform(parseBytes);
 
 /** A size such as `100 GB`, converted to bytes. */
-export const Bytes = z
-  .string()
-  .regex(new RegExp(`^(0|[1-9]\\d{0,5}) ?(${BYTE_UNIT}|Ti?B)$`), {
-    error: 'write a whole number and a unit, such as 100 GB or 2 TiB',
-  })
-  .transform(parseBytes);
+export const Bytes = TextWithUnit.regex(new RegExp(`^(0|[1-9]\\d{0,5}) ?(${BYTE_UNIT}|Ti?B)$`), {
+  error: 'write a whole number and a unit, such as 100 GB or 2 TiB',
+}).transform(parseBytes);
 
 /** The URL of a service. A password in it is refused, because it would be in the config. */
 export const ServiceUrl = z

@@ -1,19 +1,27 @@
 import * as z from 'zod';
-import { Seconds, Secret } from '../../protocols/values.ts';
+import { Period, Seconds, Secret } from '../../protocols/values.ts';
 import { formatBucketAddress, parseBucketSettings } from '../address.ts';
 import { AsOf, type VaultKind } from '../kind.ts';
 
 export const AwsAccount = z.string().regex(/^\d{12}$/, { error: 'write the 12 digits of the account' });
 
-export const Days = Seconds.refine((seconds) => seconds % 86_400 === 0, {
-  error: 'write whole days or weeks',
-}).transform((seconds) => seconds / 86_400);
+const toWholeDays = <Duration extends z.ZodType<number>>(duration: Duration) =>
+  duration
+    .refine((seconds) => seconds % 86_400 === 0, { error: 'write whole days or weeks' })
+    .transform((seconds) => seconds / 86_400);
+
+export const Days = toWholeDays(Seconds);
+
+/** Also in months and years, as in a retention policy. */
+const LockDays = toWholeDays(z.union([Period, Seconds]));
 
 export const ObjectLockSettings = z
   .strictObject({
     mode: z.enum(['governance', 'compliance']).default('governance'),
-    records: Days.default(365).describe('Manifests, receipts, keys, tombstones, restore tests, such as 365 days'),
-    artifacts: Days.default(14).describe('Dumps, identities and references, such as 14 days'),
+    records: LockDays.default(365).describe(
+      'Manifests, receipts, keys, tombstones, restore tests, such as 365 days or 7 years. A year is 366 days, a month 31',
+    ),
+    artifacts: LockDays.default(14).describe('Dumps, identities and references, such as 14 days'),
     renew: z.boolean().optional().describe('Extends each lock at half of its period, while retention keeps the file'),
   })
   .optional()
