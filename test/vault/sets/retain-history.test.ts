@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { listProtectedBackups } from '../../../lambdas/prune-copies/protected-backups.ts';
+import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { requireSetBySelector } from '../../../src/vault/manifests.ts';
@@ -17,8 +18,15 @@ test('both vaults keep the last backup of an earlier identity until a person giv
     const vault = new MemoryVault();
     await copyMissingVaultObjects(node.vault, vault);
     const copies = await listCopiedFiles(vault, 'toy-1', new Date(-1));
-    const request = { vault, network: node.network, now: node.clock.now(), pruningWindows: undefined };
-    return [...(await listProtectedBackups(copies, { ...request, selectExpired: (all) => all }))].sort();
+    const request = {
+      vault,
+      network: node.network,
+      now: new Date(vault.modifiedAt.getTime() + 86_400_000),
+      pruningWindows: undefined,
+    };
+    const policy = { keep: { keepLast: 1 }, calendar: createCalendar('UTC') };
+    const journal = { note: () => {}, failure: () => {} };
+    return [...(await listProtectedBackups(copies, { ...request, ...policy, journal }))].sort();
   };
   expect(await node.listKept()).toEqual([2, 3, 5]);
   expect(await listKeptInSecond()).toEqual(['toy-1/2', 'toy-1/3', 'toy-1/5']);
