@@ -28,7 +28,12 @@ const COUNTED_ALARMS = {
   CHAIN_HALTED: 'ChainHalts',
 } as const satisfies Partial<Record<AwsAlarm, GaugeName>>;
 
-function listCountedAlarms({ chain, credentials, identities }: WatchedNode): (keyof typeof COUNTED_ALARMS)[] {
+function listCountedAlarms({
+  chain,
+  credentials,
+  identities,
+  hasKeysInDump,
+}: WatchedNode): (keyof typeof COUNTED_ALARMS)[] {
   return [
     'RUN_FAILED',
     'ORDER_VIOLATED',
@@ -37,7 +42,7 @@ function listCountedAlarms({ chain, credentials, identities }: WatchedNode): (ke
     ...(chain === undefined
       ? (['NODE_WENT_BACK'] as const)
       : (['CONSENSUS_STALLED', 'BLOCKS_REPLACED', 'CHAIN_HALTED'] as const)),
-    ...(identities === undefined ? [] : (['IDENTITIES_MISSING'] as const)),
+    ...(identities === undefined && !hasKeysInDump ? [] : (['IDENTITIES_MISSING'] as const)),
     ...(identities === undefined && credentials.length === 0 ? [] : (['IDENTITY_UNREADABLE'] as const)),
   ];
 }

@@ -151,9 +151,9 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
     const declared = nodes.filter(({ replication }) => replication !== undefined);
     return declared.map(({ node }) => ({ about: [node], dimensions: { network, node } }));
   }
-  const watched = nodes.filter(({ chain, credentials, identities }) => {
+  const watched = nodes.filter(({ chain, credentials, identities, hasKeysInDump }) => {
     if (name === 'NODE_WENT_BACK') return chain === undefined;
-    if (name === 'IDENTITIES_MISSING') return identities !== undefined;
+    if (name === 'IDENTITIES_MISSING') return identities !== undefined || hasKeysInDump === true;
     return name !== 'IDENTITY_UNREADABLE' || credentials.length > 0 || identities !== undefined;
   });
   if (each === 'component') {

@@ -6,6 +6,7 @@ import type { CaptureSource } from '../core/snapshots/capture-sources.ts';
 import { listCaptureSecretArns } from '../core/snapshots/capture-sources.ts';
 import { planDrillTasks } from './aws/drill-tasks.ts';
 import { getDrilledNodes } from './aws/drilled-nodes.ts';
+import { hasKeysInDump } from './aws/watched-nodes.ts';
 import { isSecondVaultCopiedOnAws } from './from-aws.ts';
 import { groupNodesIntoStacks, type NodeGroup } from './node-groups.ts';
 import { isChainNode } from './order.ts';
@@ -16,7 +17,7 @@ interface MonitoredStack {
   /** Enabled nodes or chains, with the number of their components. */
   readonly nodes: readonly {
     readonly components: number;
-    readonly hasIdentitiesSecret: boolean;
+    readonly checksIdentities: boolean;
     readonly secrets: boolean;
     readonly replicated?: boolean;
   }[];
@@ -77,13 +78,14 @@ const summarizeEnabledNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['
     .map(({ run: { node, components }, replication }) => {
       const hasIdentitiesSecret = Object.values(captures[node] ?? {}).some(isStoredAsSecret);
       const secrets = hasIdentitiesSecret || listCaptureSecretArns(captures[node] ?? {}).length > 0;
-      return { components: components.length, hasIdentitiesSecret, secrets, replicated: replication !== undefined };
+      const checksIdentities = hasIdentitiesSecret || hasKeysInDump(captures[node] ?? {});
+      return { components: components.length, checksIdentities, secrets, replicated: replication !== undefined };
     });
 
 const LOCKS: MonitoredStack = { nodes: [], has: new Set(['locks'] as const) };
 const PER_WORKFLOW = ['workflow', 'SCHEDULE_UNDELIVERED'] as const;
 const CHAIN: MonitoredStack = {
-  nodes: [{ components: 1, hasIdentitiesSecret: false, secrets: false }],
+  nodes: [{ components: 1, checksIdentities: false, secrets: false }],
   chain: true,
   has: new Set(PER_WORKFLOW),
 };
@@ -106,8 +108,8 @@ function getOncePerStackAlarms(
 
 function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: MonitoredStack): number {
   const { each, metric } = getCloudWatchAlarmRule(name);
-  const watched = nodes.filter(({ hasIdentitiesSecret, secrets }) => {
-    if (name === 'IDENTITIES_MISSING') return hasIdentitiesSecret;
+  const watched = nodes.filter(({ checksIdentities, secrets }) => {
+    if (name === 'IDENTITIES_MISSING') return checksIdentities;
     return name !== 'IDENTITY_UNREADABLE' || secrets;
   });
   if (name === 'NODE_WENT_BACK' && chain === true) return 0;
@@ -127,5 +129,6 @@ function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Monitor
 const countGaugesWithDimension = (dimension: Dimension): number =>
   Object.entries(GAUGES).filter(
     ([name, { of }]) =>
-      of.at(-1) === dimension && !['ReplicationFaults', 'Replacements', 'ChainHalts', 'HistoryGaps', 'WatchdogRuns'].includes(name),
+      of.at(-1) === dimension &&
+      !['ReplicationFaults', 'Replacements', 'ChainHalts', 'HistoryGaps', 'WatchdogRuns'].includes(name),
   ).length;

@@ -3,10 +3,12 @@ import { Secret } from '../protocols/values.ts';
 
 export const Smtp = z
   .strictObject({
-    host: z.string().regex(/^[\w.:-]+$/, { error: 'write a host name or an IP address, without a scheme' }),
+    host: z.string().regex(/^(?![^:]*:[^:]*$)[\w.:-]+$/, {
+      error: 'write only a host name or an IP address, and the port in `port`',
+    }),
     port: z.int().min(1).max(65_535).optional().describe('Default: 587, or 465 with tls: implicit'),
     tls: z.enum(['starttls', 'implicit', 'none']).optional().describe('Default: starttls, or implicit on port 465'),
-    from: z.email(),
+    from: z.email({ error: 'write only an address with its domain, such as backup@example.com' }),
     user: z.string().min(1).optional(),
     password: Secret.optional(),
   })

@@ -1,5 +1,6 @@
 import type { WatchedNode } from '../../core/checks/watched-node.ts';
 import { getIdentitiesSecretName } from '../../core/deployed-names.ts';
+import { IN_DUMP } from '../../core/sets/absent-identities.ts';
 import { getComponentSecretName } from '../../core/sets/identities-secret.ts';
 import { type CaptureSources, listCaptureSecretArns } from '../../core/snapshots/capture-sources.ts';
 import type { BackupNode } from '../backup-nodes.ts';
@@ -28,6 +29,7 @@ export const toEnabledWatchedNodes = (
         components: components.map(({ component }) => component),
         credentials: [...listCaptureSecretArns(captures[node] ?? {}), ...new Set(masterSecrets)],
         ...(mutedCounterparties && { mutedCounterparties }),
+        ...(hasKeysInDump(captures[node] ?? {}) && { hasKeysInDump: true as const }),
         // The name and not the ARN, because the ARN would tie the stacks of two groups together.
         ...findIdentitiesSecretName(network, node, captures[node] ?? {}),
         ...getDeclaredReplication({ protocol, components, replication }, captures[node] ?? {}),
@@ -65,6 +67,9 @@ function findIdentitiesSecretName(
   }
   return {};
 }
+
+export const hasKeysInDump = (components: CaptureSources[string]): boolean =>
+  Object.values(components).some((each) => 'keptIdentities' in each && each.keptIdentities.keptElsewhere === IN_DUMP);
 
 /** Whether any component is captured as a snapshot. */
 export const hasRdsSnapshotSources = (captures: CaptureSources): boolean =>

@@ -18,6 +18,8 @@ export const WatchedNode = z.strictObject({
   credentials: z.array(z.string()).max(36),
   /** Name of the secret with the identities of the newest set, if there is one. */
   identities: z.string().optional(),
+  /** Each backup checks that the participant's dump has the identities. */
+  hasKeysInDump: z.literal(true).optional(),
   mutedCounterparties: z.array(z.string()).optional(),
   /** How the node's databases in RDS must replicate, as far as the config declares it. */
   replication: z

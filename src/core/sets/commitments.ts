@@ -64,8 +64,15 @@ export function updateMismatches(
       seenAt,
     });
   }
-  return { open: [...open.values()].sort((a, b) => a.since - b.since) };
+  const current = [...open.values()].filter((each) => !hasMovedOn(each, counterparties));
+  return { open: current.sort((a, b) => a.since - b.since) };
 }
+
+const MOVED_AFTER_MS = 86_400_000;
+
+/** After a move to a new synchronizer, the old one has no further period, so a match on the new one ends the mismatch. */
+const hasMovedOn = ({ id, until }: Mismatch, counterparties: readonly Counterparty[]): boolean =>
+  counterparties.some((each) => each.id === id && (each.lastMatch ?? 0) >= until + MOVED_AFTER_MS);
 
 export const isLasting = ({ since, seenAt }: Mismatch): boolean => seenAt - since >= LASTING_MS;
 

@@ -1,5 +1,6 @@
 import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { formatIsoSeconds } from '../../core/names.ts';
+import { findArchivedNode } from '../../core/sets/archive.ts';
 import {
   COMMITTING_ROLE,
   isLasting,
@@ -18,6 +19,8 @@ export const commitmentsCheck: VaultCheck = {
   appliesTo: ({ kind }) => kind === 'sets',
   run: async (node, inspector) => {
     const { components = [], facts = {} } = (await inspector.readBackups(node)).newest?.set?.manifest ?? {};
+    // The node in RDS reports for its archive.
+    if (findArchivedNode({ facts }) !== undefined) return [];
     const participants = components.filter(({ role }) => role === COMMITTING_ROLE);
     const live = participants.length === 0 ? undefined : await node.readCommitments?.();
     return participants.flatMap(({ component }) => {
@@ -43,7 +46,7 @@ function toFindings(id: string, { open, unread }: OpenMismatches, muted: readonl
       ...toWarnFinding(`${id}: its ACS commitments differ from those of ${named.join(', ')}${more}`, remedy),
       alarm: 'COUNTERPARTY_DISAGREES',
       // A further counterparty is notified too.
-      code: `MISMATCH ${lasting.at(-1)?.since} ${lasting.length}`,
+      code: `MISMATCH ${lasting.at(-1)?.since}`,
     });
   }
   if (unread !== undefined) {

@@ -27,6 +27,7 @@ test.each<[string, Counterparty[], number[]]>([
   ['only an earlier match is left', [party('a', 1)], [2]],
   ['its first rows are pruned', [party('a', undefined, [5, 6])], [2]],
   ['another synchronizer has a match', [party('a', 5, undefined, 2)], [2]],
+  ['it matches a day later on a new synchronizer', [party('a', 1, [2, 3]), party('a', 27, undefined, 2)], []],
   ['a later period matches', [party('a', 4)], []],
   ['a match is followed by a new mismatch', [party('a', 4, [5, 6])], [5]],
 ])('only a later match ends a mismatch: %s', (_, counterparties, starts) => {

@@ -1,6 +1,10 @@
 import { expect, test } from '@jest/globals';
+import { hasKeysInDump } from '../../../src/config/aws/watched-nodes.ts';
+import type { DatabaseReader } from '../../../src/core/probe.ts';
 import { getIdentitiesState, IN_DUMP } from '../../../src/core/sets/absent-identities.ts';
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
+import { IN_DATABASE, preferDump } from '../../../src/features/setup/discover/validator.ts';
+import { createIdentitiesComponent } from '../../../src/protocols/splice/captures.ts';
 import { SpliceNode } from '../../../src/protocols/splice/schema.ts';
 import { SvNode } from '../../../src/protocols/splice-sv/schema.ts';
 
@@ -28,4 +32,21 @@ test.each([
   ] as unknown as Manifest['components'];
   const facts = { ...keys, 'identities.absent': 'kept-elsewhere', 'identities.why': IN_DUMP };
   expect(getIdentitiesState({ components, facts })).toMatchObject({ state, why: expect.stringMatching(why) });
+});
+
+test('on AWS, only `fromDump` makes the watchdog look at identities that are not fetched', () => {
+  const isWatched = (identities: object) =>
+    hasKeysInDump({
+      identities: createIdentitiesComponent(SpliceNode.parse({ ...NODE, protocol: 'splice', identities })).onAws,
+    });
+  expect([{ fromDump: true }, IN_DATABASE].map(isWatched)).toEqual([true, false]);
+});
+
+test.each([
+  [{ keys: ['a'], kmsKeys: [] }, { fromDump: true }],
+  [{ keys: ['a'], kmsKeys: ['wrapper'] }, IN_DATABASE],
+  [{}, IN_DATABASE],
+])('`init` writes `fromDump` only if the database has unencrypted keys, given %j', async (inventory, identities) => {
+  const reader = { readInventory: async () => inventory } as DatabaseReader;
+  expect(await preferDump(IN_DATABASE, reader)).toEqual(identities);
 });

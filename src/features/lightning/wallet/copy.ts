@@ -93,6 +93,6 @@ export function judgeStandbys(server: WalletServer): LedgerCopy {
   const setting = names === '' ? 'synchronous_standby_names is empty' : `synchronous_commit is ${commit} for its login`;
   const text = `whose commits wait for no standby on another machine: ${needed > 0 ? 'the standby shares the server’s machine' : setting}`;
   if (isOnNodeMachine) return toCopy('missing', `on the same machine, ${text}`);
-  // A managed server may replicate its disk, as RDS Multi-AZ does. A standby that lags is certainly a danger.
-  return { ...toCopy('unconfirmed', text), ...(mode !== 'none' && { alarm: 'REPLICATION_UNSAFE' }) };
+  // A managed server may replicate its disk, as RDS Multi-AZ does. One that names a synchronous standby does not.
+  return { ...toCopy('unconfirmed', text), ...(names !== '' && { alarm: 'REPLICATION_UNSAFE' }) };
 }

@@ -18,6 +18,7 @@ export function createEmailReceiver(
   { host, from, user, ...smtp }: Smtp,
   to: readonly string[],
   readPassword: () => Promise<string | undefined>,
+  warn?: (line: string) => void,
 ): Receiver {
   const tls = smtp.tls ?? (smtp.port === IMPLICIT_TLS_PORT ? 'implicit' : 'starttls');
   const port = smtp.port ?? (tls === 'implicit' ? IMPLICIT_TLS_PORT : SUBMISSION_PORT);
@@ -46,9 +47,11 @@ export function createEmailReceiver(
         const Failure = Object(cause).responseCode >= 500 ? NotificationRefused : NotificationFailed;
         throw new Failure(`${host}:${port} did not accept a mail: ${why.slice(0, 300)}`, REMEDY);
       });
+      if (rejected.length === 0) return;
+      const refusal = `${host}:${port} did not accept a mail for ${rejected.join(', ')}`;
       // Sending it again every minute would flood the others. So only a test fails for a single address.
-      if (rejected.length > 0 && message.alarm === 'TEST')
-        throw new NotificationRefused(`${host}:${port} did not accept a mail for ${rejected.join(', ')}`, REMEDY);
+      if (message.alarm === 'TEST') throw new NotificationRefused(refusal, REMEDY);
+      warn?.(`${refusal}. ${REMEDY}`);
     },
   };
 }

@@ -16,7 +16,8 @@ const PAGERDUTY_URL = 'https://events.pagerduty.com/v2/enqueue';
 /** These services answer at once. */
 const SERVICE_TIMEOUT_MS = 10_000;
 
-type ReceiverContext = Pick<Context, 'config' | 'secrets' | 'path' | 'childEnv' | 'clock'>;
+type ReceiverContext = Pick<Context, 'config' | 'secrets' | 'path' | 'childEnv' | 'clock'> &
+  Partial<Pick<Context, 'report'>>;
 
 /** The receivers that this machine sends to, each with its key under `notify`. Reads no secret yet. */
 export function createReceivers(ctx: ReceiverContext, timeoutMs = SERVICE_TIMEOUT_MS): [string, Receiver][] {
@@ -51,7 +52,8 @@ export function createReceivers(ctx: ReceiverContext, timeoutMs = SERVICE_TIMEOU
   if (emails !== undefined && smtp !== undefined) {
     const { password } = smtp;
     const readPassword = async () => password && readSecret(password, ctx.secrets);
-    receivers.push(['emails', createEmailReceiver(smtp, emails, readPassword)]);
+    const warn = (message: string) => ctx.report?.({ type: 'warning', message });
+    receivers.push(['emails', createEmailReceiver(smtp, emails, readPassword, warn)]);
   }
   return receivers;
 }

@@ -8,7 +8,7 @@ import { createHttpCalls } from '../../shared/ledger-ports.ts';
 import { readLiveInstallation } from '../splice-installations.ts';
 import { type DiscoveredDatabase, findDatabases, setPassword } from './databases.ts';
 import { addSecret, type Discovery, type DiscoveryContext, type DiscoveryRequest, NodeNotFound } from './discovery.ts';
-import { findIdentities } from './validator.ts';
+import { findIdentities, preferDump } from './validator.ts';
 
 /** Describes the Canton nodes or the Splice validator whose databases are at `databaseUrls`. */
 export async function discoverCanton(
@@ -47,14 +47,14 @@ export async function discoverCanton(
       };
       return [component, settings] as const;
     });
-    const identities = isSplice && (await findIdentities(ctx, request, { name, participant, url: webUrls[0] }, files));
+    const openReader = (url: string) =>
+      createDirectReader({ url, ...(request.via && { via: request.via }) }, splice, ctx.childEnv);
+    const served = isSplice && (await findIdentities(ctx, request, { name, participant, url: webUrls[0] }, files));
+    const keyHolder = group.find(({ role }) => role === 'participant');
+    const identities = served && keyHolder ? await preferDump(served, openReader(keyHolder.url)) : served;
     const app = group.find(isSpliceApp);
     if (identities && app !== undefined) {
-      const reader = createDirectReader(
-        { url: app.url, ...(request.via && { via: request.via }) },
-        splice,
-        ctx.childEnv,
-      );
+      const reader = openReader(app.url);
       installations[name] = (await readLiveInstallation(reader, identities.url, createHttpCalls(ctx.signal))) ?? {};
     }
     nodes.push({

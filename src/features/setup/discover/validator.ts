@@ -1,4 +1,6 @@
+import type { DatabaseReader } from '../../../core/probe.ts';
 import { CredentialsRefused, UnsafeAuthRefused } from '../../../io/oauth.ts';
+import { ignoreNodeError } from '../../../protocols/answers.ts';
 import { fetchIdentities } from '../../../protocols/splice/identities.ts';
 import { KeysNotGivenOut, NotAnAdministrator } from '../../../protocols/splice/identities-errors.ts';
 import { ServiceUrl } from '../../../protocols/values.ts';
@@ -12,6 +14,21 @@ const OLDER_AUDIENCE = 'https://validator.example.com';
 const USERS = ['administrator', 'ledger-api-user'];
 
 export const IN_DATABASE = { keptElsewhere: 'in the participant’s database, or in its KMS' };
+
+/** Has each backup check the keys, if the participant's dump will have them unencrypted. */
+export async function preferDump(identities: FoundIdentities, participant: DatabaseReader): Promise<FoundIdentities> {
+  const { keptElsewhere, ...login } = identities;
+  if (keptElsewhere === undefined) return identities;
+  const { keys = [], kmsKeys = [] } = (await ignoreNodeError(participant.readInventory())) ?? {};
+  return keys.length > 0 && kmsKeys.length === 0 ? { fromDump: true, ...login } : identities;
+}
+
+interface FoundIdentities {
+  readonly url?: string;
+  readonly fromDump?: true;
+  readonly keptElsewhere?: string;
+  readonly auth?: object;
+}
 
 const SIGN_IN = 'Give the validator’s own OAuth 2 client: --token-url, --client-id, and VALIDATOR_CLIENT_SECRET.';
 
@@ -27,7 +44,7 @@ export async function findIdentities(
   request: DiscoveryRequest,
   { name, participant, url: given }: Validator,
   files: Map<string, string>,
-): Promise<{ readonly url?: string; readonly keptElsewhere?: string; readonly auth?: object }> {
+): Promise<FoundIdentities> {
   const address = given ?? (await ctx.ask?.(`Address of ${name}, such as http://wallet.localhost (Enter: none): `));
   if (address === undefined || address === '') {
     const message = `${name}: without its http address, its keys are backed up only inside the participant’s database. See docs/protocols/splice-identities.md.`;
@@ -49,7 +66,7 @@ export async function findIdentities(
       return { url };
     } catch (error) {
       if (!(error instanceof KeysNotGivenOut)) throw error;
-      const message = `${name} does not export its keys, so they are backed up only inside the participant’s database. If that is dumped, replace \`keptElsewhere\` in the config with \`fromDump: true\`, and each backup checks them. See docs/protocols/splice-identities.md.`;
+      const message = `${name} does not export its keys, so they are backed up only inside the participant’s database. See docs/protocols/splice-identities.md.`;
       ctx.report({ type: 'warning', message });
       return { ...IN_DATABASE, url };
     }

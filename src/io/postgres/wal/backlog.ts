@@ -7,8 +7,10 @@ const OLDEST_READY_SQL = `SELECT extract(epoch FROM now() - min(modification)) F
 /**
  * Without `pg_monitor`, the time since the last success stands in. An idle server has an old one too, so it counts only
  * if the archiver has failed, or if two finished files wait: a file's name without its timeline is its position.
+ * A failing command is tried three times a minute, so few failures also mean a short time.
  */
-const LAST_SUCCESS_SQL = `SELECT extract(epoch FROM now() - greatest(last_archived_time, pg_postmaster_start_time()))
+const LAST_SUCCESS_SQL = `SELECT least(extract(epoch FROM now() - greatest(last_archived_time, pg_postmaster_start_time())),
+    CASE WHEN last_failed_time > coalesce(last_archived_time, '-infinity') THEN failed_count * 30 END)
   FROM pg_stat_archiver
   WHERE last_failed_time > coalesce(last_archived_time, '-infinity')
     OR substr(last_archived_wal, 9, 16) COLLATE "C" < substr(pg_walfile_name('0/0'::pg_lsn + greatest(1,
