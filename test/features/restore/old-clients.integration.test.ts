@@ -9,7 +9,10 @@ import {
 } from '../../../src/features/restore/kinds/rds/old-clients.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
+import { mockSource } from '../../support/restore/replace-exports.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
+
+mockSource('aws/snapshots/open', { openSnapshotRestorer: () => ({ listProxies: async () => [] }) });
 
 /** Asks the instance `main`, which was replaced by `new`. */
 async function clientsAt(url: string, participant = '{ rds: old, positions: { url: { env: DB } } }') {
@@ -27,7 +30,7 @@ nodes:
   const secrets = { env: { DB: url }, readFile: none, secretsManager: none };
   const loaded = { configFile: 'ledgerhold.yaml', configText: text, config, path: (path: string) => path, secrets };
   return queryClientsOfReplacedInstances({ ...loaded, childEnv: {} }, { node }, [
-    ['participant', { snapshot: { source: 'main' }, beside: 'new' }],
+    ['participant', { snapshot: { source: 'main', kind: 'instance' }, beside: 'new' }],
   ]);
 }
 
