@@ -1,11 +1,4 @@
-import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { ConsensusStalled } from '../../core/chain/chain.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { requireClientBinary } from '../../features/restore/ledgers/chain/client.ts';
-import { ClientMissing } from '../../features/restore/ledgers/chain/errors.ts';
-import { startProgram } from '../../io/process/program.ts';
-import { findHomeFolder } from '../../io/system/user.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { runDeliver } from '../commands/members/deliver.ts';
 import { runDrillCommand } from '../commands/restore/drill.ts';
@@ -26,7 +19,7 @@ const HEIGHTS = { first: 100, second: 150 };
 
 /** Runs the chain part of the demo. Resolves to its JSON, or to null after a note if anvil is not installed. */
 export async function runChainBackupDemo(
-  { cli, chain }: DemoSetup,
+  { chain, chainBackups: { cli, vault, geth } }: DemoSetup,
   runStep: RunDemoStep,
   addRow: AddRow,
 ): Promise<object | null> {
@@ -51,11 +44,11 @@ export async function runChainBackupDemo(
     runChainBackupForSlot('demo-2'),
   );
   const members = await runCatchUpDemo(cli, runStep);
-  const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], identity: DEMO_FILES.identity };
+  const verifyFlags = { vault, publicKey: [DEMO_FILES.publicKey], identity: DEMO_FILES.identity };
   const verify = await runStep('verify --deep: every position, every block', 0, () =>
     runVerify(cli, { ...verifyFlags, all: true, deep: true }, []),
   );
-  const drill = (await runChainDrillIfGethFound(cli, runStep))?.data ?? null;
+  const drill = (await runChainDrillIfGethFound(cli, runStep, geth))?.data ?? null;
   for (const row of formatChainRows(second, drill !== null, Object.keys(members.verified).length)) addRow(row);
   return { first: first.data, stalled: stalled.data, second: second.data, verify: verify.data, drill, members };
 }
@@ -74,8 +67,11 @@ async function captureStallErrorAsResult(
   }
 }
 
-async function runChainDrillIfGethFound(cli: CliContext, runStep: RunDemoStep): Promise<CommandResult | undefined> {
-  const binary = await findCancunCapableGeth(cli);
+async function runChainDrillIfGethFound(
+  cli: CliContext,
+  runStep: RunDemoStep,
+  binary: string | undefined,
+): Promise<CommandResult | undefined> {
   if (binary !== undefined) {
     return runStep('restore test: geth executes every block, and gets the same state', 0, () =>
       runDrillCommand(cli, { node: CHAIN_NODE, binary }),
@@ -83,27 +79,4 @@ async function runChainDrillIfGethFound(cli: CliContext, runStep: RunDemoStep): 
   }
   for (const line of formatChainDrillSkipped()) cli.note(line);
   return undefined;
-}
-
-/** The path of a suitable geth: on PATH, or installed by `scripts/install-geth.sh`. */
-async function findCancunCapableGeth({ env }: Pick<CliContext, 'env'>): Promise<string | undefined> {
-  const built = join(
-    env['LEDGERHOLD_CACHE'] ?? join(findHomeFolder() ?? '/', '.cache', 'ledgerhold'),
-    'bin',
-    'geth-1.17.8',
-  );
-  for (const program of ['geth', built]) {
-    const found = await requireClientBinary(program, env).catch(ignoreError(ClientMissing));
-    if (found !== undefined && (await supportsCancun(found, env))) return found;
-  }
-  return undefined;
-}
-
-/** Whether the binary is geth 1.14 or newer. GoQuorum's binary is also called geth, but reports an older version. */
-async function supportsCancun(gethPath: string, environment: NodeJS.ProcessEnv): Promise<boolean> {
-  const program = startProgram({ argv: [gethPath, '--version'], environment });
-  const output = await text(program.stdout);
-  await program.ended;
-  const [, major = '0', minor = '0'] = / version (\d+)\.(\d+)/.exec(output) ?? [];
-  return Number(major) > 1 || Number(minor) >= 14;
 }

@@ -16,6 +16,7 @@ import { loadContext } from '../context.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
 import type { DemoDamage } from './results.ts';
 import { DEMO_FILES, type DemoSetup } from './setup.ts';
+import { assertExitCode } from './steps.ts';
 
 /** Flips one bit in the middle of the participant's dump, in a copy of the vault. */
 export async function demonstrateBitFlip({ cli }: DemoSetup): Promise<DemoDamage> {
@@ -26,7 +27,14 @@ export async function demonstrateBitFlip({ cli }: DemoSetup): Promise<DemoDamage
     if (artifact === undefined) throw new TypeError('the backup has no participant');
     const byteOffset = Math.floor(artifact.size / 2);
     await flipBit(join(vault, artifact.key), byteOffset);
-    return { what: `one bit of byte ${byteOffset} of ${artifact.key}`, found: await verifyScratchVault(cli, vault) };
+    const found = await verifyScratchVault(cli, vault);
+    await cp(join(cli.cwd, DEMO_FILES.vault, artifact.key), join(vault, artifact.key));
+    assertExitCode('verify: the repaired copy', 0, await verifyScratchVault(cli, vault));
+    return {
+      what: `one bit of byte ${byteOffset} of ${artifact.key}`,
+      found,
+      repair: 'the file from the intact vault',
+    };
   });
 }
 
@@ -50,7 +58,11 @@ export async function demonstrateWrongOrder({ cli, network, dumper = PG_DUMP }: 
       ...deps,
       dumper: { ...dumper, dump: dumpAfterNextUpdate },
     });
-    return { what: 'the participant first, then the app', found: await verifyScratchVault(cli, vault) };
+    const found = await verifyScratchVault(cli, vault);
+    const again = { ...request, slot: toSlot(new Date(clock.now().getTime() + 1000)) };
+    await runSetBackupLocally(elsewhere, prepared, again, { ...deps, lookupProtocol: getProtocol, dumper });
+    assertExitCode('verify: the new backup', 0, await verifyScratchVault(cli, vault, false));
+    return { what: 'the participant first, then the app', found, repair: 'a backup in the right order' };
   });
 }
 
@@ -59,8 +71,8 @@ const getProtocolWithReversedOrder = (name: string): Protocol => {
   return { ...real, order: real.order.map(([before, after]) => [after, before] as const), laws: [] };
 };
 
-const verifyScratchVault = (cli: CliContext, vault: string): Promise<CommandResult> =>
-  runVerify(cli, { vault, publicKey: [DEMO_FILES.publicKey], all: true }, []);
+const verifyScratchVault = (cli: CliContext, vault: string, all = true): Promise<CommandResult> =>
+  runVerify(cli, { vault, publicKey: [DEMO_FILES.publicKey], all }, []);
 
 async function withTemporaryVaultPath<T>(work: (vault: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-demo-'));

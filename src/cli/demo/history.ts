@@ -1,3 +1,4 @@
+import type { CliContext } from '../command.ts';
 import { runDeliver } from '../commands/members/deliver.ts';
 import { runBackupCommand } from '../commands/sets/backup.ts';
 import { registerFirstMembers } from './members.ts';
@@ -13,10 +14,10 @@ const DAYS_BETWEEN_BACKUPS = { postgres: 1, pglite: HISTORY_DAYS };
 /** Fills the vault with the past week: it runs the real commands once a day, on a clock that is set back. */
 export async function runPastDays(setup: DemoSetup): Promise<{ days: number; backups: number }> {
   const { network, chain, dumper } = setup;
-  const cli = silenceProgress(setup.cli);
+  const chainCli = silenceProgress(setup.chainBackups.cli);
   const overrides = dumper === undefined ? {} : { dumper };
   const totals = { days: HISTORY_DAYS, backups: 0 };
-  const backUp = async (node: string) => {
+  const backUp = async (cli: CliContext, node: string) => {
     await runQuietStep(`history: backup of ${node}`, 0, () =>
       runBackupCommand(cli, { node, reason: 'schedule' }, overrides),
     );
@@ -27,15 +28,15 @@ export async function runPastDays(setup: DemoSetup): Promise<{ days: number; bac
     if ((day - 1) % DAYS_BETWEEN_BACKUPS[network.engine.kind] !== 0) return;
     await network.load.waitForOffset(network.load.ingested + 2n);
     offsets.push(network.load.ingested);
-    await backUp(VALIDATOR_NODE);
+    await backUp(silenceProgress(setup.cli), VALIDATOR_NODE);
     await pruneParticipant(network, offsets.at(-2) ?? offsets[0] ?? 0n);
   };
   const runChainDay = async (day: number) => {
     if (chain === undefined) return;
     await chain.grow(day * BLOCKS_PER_DAY);
-    await backUp(CHAIN_NODE);
-    if (day === 1) await registerFirstMembers(cli, runQuietStep);
-    await runQuietStep('history: deliver', 0, () => runDeliver(cli, {}));
+    await backUp(chainCli, CHAIN_NODE);
+    if (day === 1) await registerFirstMembers(chainCli, runQuietStep);
+    await runQuietStep('history: deliver', 0, () => runDeliver(chainCli, {}));
   };
   for (let day = 1; day <= HISTORY_DAYS; day += 1) {
     setup.setDaysAgo(HISTORY_DAYS + 1 - day);

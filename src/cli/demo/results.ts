@@ -12,10 +12,11 @@ export type RunDemoStep = (
 /** Adds a row to the summary. */
 export type AddRow = (row: string) => void;
 
-/** The damage to a vault, and the findings of `verify`. */
+/** The damage to a vault, the findings of `verify`, and the repair after which `verify` has passed. */
 export interface DemoDamage {
   readonly what: string;
   readonly found: CommandResult;
+  readonly repair: string;
 }
 
 /** The violations that `verify` has found. */

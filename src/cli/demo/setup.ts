@@ -1,5 +1,5 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { getMemberPrefix } from '../../core/names.ts';
 import type { Dumper } from '../../features/backup/capture/database-capture.ts';
 import { generateAgeIdentity } from '../../io/age.ts';
@@ -8,6 +8,7 @@ import { dumpPglite, PLAIN_DUMP } from '../../io/postgres/dumps/pglite-dump.ts';
 import { NoPostgresTools } from '../../io/postgres/tool-folder.ts';
 import { generateSigningKeyFile } from '../../local/key-file-signer.ts';
 import type { CliContext } from '../command.ts';
+import { findCancunCapableGeth } from './geth.ts';
 import { findAnvilBinary } from './network/anvil.ts';
 import { type DemoChain, startDemoChain } from './network/chain.ts';
 import {
@@ -15,6 +16,7 @@ import {
   DEMO_NETWORK,
   GENESIS_FILE,
   PARTICIPANT_URL_VARIABLE,
+  renderChainOnlyConfig,
   renderDemoConfig,
   SECRET_VARIABLE,
 } from './network/config.ts';
@@ -37,6 +39,12 @@ export const DEMO_FILES = {
   identity: `${DEMO_FOLDER}/identity.txt`,
 } as const;
 
+/** A chain that cannot be tested has its own vault, because a report on an untested node is never met. */
+export const UNTESTED_CHAIN_FILES = {
+  config: `${DEMO_FOLDER}/chain.yaml`,
+  vault: `${DEMO_FOLDER}/chain-vault`,
+} as const;
+
 export const getMemberFolder = (member: string): string => `${DEMO_FOLDER}/members/${member}`;
 
 /** The folder of a member's files: a vault of its own. */
@@ -50,6 +58,8 @@ export interface DemoSetup {
   readonly chain?: DemoChain;
   /** The context for commands, with the demo's config and secrets. */
   readonly cli: CliContext;
+  /** The context and the vault of the chain's commands, and geth if it is installed. */
+  readonly chainBackups: { readonly cli: CliContext; readonly vault: string; readonly geth: string | undefined };
   /** Used if there is no `pg_dump`. */
   readonly dumper?: Dumper;
   /** Sets back the clock of the nodes and of `cli`. It starts `HISTORY_DAYS` ago. */
@@ -69,6 +79,8 @@ const LOAD = { megabytes: 1, updatesPerSecond: 25 };
 export async function startDemo(cli: CliContext, withoutPostgres: boolean): Promise<DemoSetup> {
   const folder = join(cli.cwd, DEMO_FOLDER);
   const recipient = await resetDemoFolderWithNewKeys(cli, folder);
+  const geth = await findCancunCapableGeth(cli);
+  const chainFiles = geth === undefined ? UNTESTED_CHAIN_FILES : DEMO_FILES;
   const engine = withoutPostgres ? await startPgliteEngine() : await startAvailablePostgres(cli);
   let daysAgo = HISTORY_DAYS;
   const clock = { now: () => new Date(cli.clock.now().getTime() - daysAgo * DAY_MS) };
@@ -83,7 +95,13 @@ export async function startDemo(cli: CliContext, withoutPostgres: boolean): Prom
   };
   try {
     chain = await startChainIfAnvilInstalled(cli, join(folder, GENESIS_FILE));
-    await writeFile(join(cli.cwd, DEMO_FILES.config), renderDemoConfig(network, recipient, chain) + RETENTION_LINE);
+    const config = renderDemoConfig(network, recipient, geth === undefined ? undefined : chain);
+    await writeFile(join(cli.cwd, DEMO_FILES.config), config + RETENTION_LINE);
+    if (chain !== undefined && geth === undefined)
+      await writeFile(
+        join(cli.cwd, chainFiles.config),
+        renderChainOnlyConfig(recipient, basename(chainFiles.vault), chain),
+      );
   } catch (error) {
     await stop();
     throw error;
@@ -94,7 +112,8 @@ export async function startDemo(cli: CliContext, withoutPostgres: boolean): Prom
     setDaysAgo: (days) => {
       daysAgo = days;
     },
-    cli: withDemoConfig({ ...cli, clock }, network),
+    cli: withDemoConfig({ ...cli, clock }, network, DEMO_FILES.config),
+    chainBackups: { cli: withDemoConfig({ ...cli, clock }, network, chainFiles.config), vault: chainFiles.vault, geth },
     ...(chain && { chain }),
     ...(engine.kind === 'pglite' ? { dumper: createPgliteDumper(engine, network) } : {}),
   };
@@ -111,9 +130,9 @@ async function resetDemoFolderWithNewKeys({ cwd }: CliContext, folder: string): 
   return recipient;
 }
 
-const withDemoConfig = (cli: CliContext, network: DemoNetwork): CliContext => ({
+const withDemoConfig = (cli: CliContext, network: DemoNetwork, config: string): CliContext => ({
   ...cli,
-  flags: { ...cli.flags, config: DEMO_FILES.config },
+  flags: { ...cli.flags, config },
   env: { ...cli.env, ...buildSecretVariables(network) },
 });
 

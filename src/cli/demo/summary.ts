@@ -4,7 +4,7 @@ import type { LedgerHistory } from '../../core/history/json.ts';
 import { formatMilliseconds } from '../../features/shared/format.ts';
 import type { CommandResult } from '../command.ts';
 import type { PasteFormat } from './pasted-command.ts';
-import { type DemoDamage, listViolations } from './results.ts';
+import type { DemoDamage } from './results.ts';
 import { DEMO_FILES } from './setup.ts';
 
 /** One row of the summary. It must fit into 80 columns. */
@@ -27,8 +27,8 @@ export function formatRangesRow({ data }: CommandResult): string {
   return formatRow('pruning', `offsets up to ${after} are pruned; ${held}`);
 }
 
-export const formatDamageRow = (label: string, { found }: DemoDamage): string =>
-  formatRow(label, `found by verify: ${formatCount(listViolations(found).length, 'violation')}`);
+export const formatDamageRow = (label: string, { repair }: DemoDamage): string =>
+  formatRow(label, `found by verify; repaired with ${repair}`);
 
 export function formatDrillRow({ data }: CommandResult): string {
   const { rtoMilliseconds } = data as { rtoMilliseconds: number };
@@ -40,7 +40,12 @@ export function formatChainRows({ data }: CommandResult, isTested: boolean, memb
 
   return [
     formatRow('chain', `blocks 0 to ${head.number} in ${historyFiles} files; a stopped validator was found`),
-    formatRow('', isTested ? 'geth imported them, and reached the same state' : 'no restore test: it needs geth'),
+    formatRow(
+      '',
+      isTested
+        ? 'geth imported them, and reached the same state'
+        : 'no restore test: it needs geth. Its config is chain.yaml',
+    ),
     formatRow('members', `${members} verified their own copies; one was away, one joined late`),
   ];
 }

@@ -98,12 +98,12 @@ const hasPostgres = () =>
     return waitForResult(start(['verify', '--deep', '--identity', `${at}/identity.txt`, '--json', ...trust]));
   };
 
-  async function expectOneProblemAndMetReport(): Promise<void> {
+  async function expectGreenConsoleAndMetReport(schedules: Record<string, number>): Promise<void> {
     const ctx = await loadTestContext({ cwd: join(folder, '.ledgerhold/demo') });
     const service = await openVaultConsole(ctx, { allowActions: false, offline: true });
     expect((await service.readView('overview', {})).data).toMatchObject({
-      assessment: { findings: [{ subject: 'bank-d', severity: 'warn' }] },
-      schedules: { 'validator-1': 86_400, consortium: 86_400 },
+      assessment: { findings: [] },
+      schedules,
     });
     expect((await service.readView('report', {})).data).toMatchObject({ report: { result: 'met' } });
   }
@@ -145,11 +145,25 @@ const hasPostgres = () =>
       const restored = { outcome: 'passed', set: 'consortium/9' };
       if (findGeth('1.17.8') !== undefined) expect(printed.json['chain']).toMatchObject({ drill: restored });
       if (await hasPostgres()) showsARestore(printed.json);
-      expect((await prove()).json).toMatchObject({ chains: [{ node: 'consortium', head: HEAD }] });
+      if (findGeth('1.17.8') !== undefined)
+        expect((await prove()).json).toMatchObject({ chains: [{ node: 'consortium', head: HEAD }] });
       await expectGreenVault((await hasPostgres()) ? 8 : 2);
-      if ((await hasPostgres()) && findGeth('1.17.8') !== undefined) await expectOneProblemAndMetReport();
+      if ((await hasPostgres()) && findGeth('1.17.8') !== undefined)
+        await expectGreenConsoleAndMetReport({ 'validator-1': 86_400, consortium: 86_400 });
     },
   );
+
+  withNodes('the demo ends green without geth, and keeps the untested chain in its own vault', async () => {
+    const PATH = (process.env['PATH'] ?? '')
+      .split(':')
+      .filter((each) => !existsSync(join(each, 'geth')))
+      .join(':');
+    const env = { ...process.env, TMPDIR: folder, PATH, LEDGERHOLD_CACHE: folder };
+    const { stderr } = await run(process.execPath, [PROGRAM, 'demo'], { cwd: folder, env });
+    expect(stderr).toContain('no restore test: it needs geth');
+    expect(await readdir(join(folder, '.ledgerhold/demo/chain-vault/chain'))).toEqual(['consortium']);
+    if (await hasPostgres()) await expectGreenConsoleAndMetReport({ 'validator-1': 86_400 });
+  });
 
   test('the demo skips the steps that need PostgreSQL or anvil if they are not installed', async () => {
     const args = [join(installed, 'dist/ledgerhold.js'), 'demo', '--pglite'];

@@ -20,12 +20,7 @@ export function renderDemoConfig(
   recipient: string,
   chain?: DemoChain,
 ) {
-  return `# What \`ledgerhold demo\` backs up, all of it on this machine. Replaced by the next start.
-network: ${DEMO_NETWORK}
-vault: { folder: ./vault }
-encryption: { recipients: [${recipient}] }
-signing: { keyFile: ./signing-key.pem }
-nodes:
+  return `${renderHead(recipient, 'vault')}
   # A toy Splice validator.
   - name: ${VALIDATOR_NODE}
     protocol: splice
@@ -42,6 +37,19 @@ nodes:
       participant: { postgres: { url: { env: ${PARTICIPANT_URL_VARIABLE} } } }
 ${chain === undefined ? '' : renderChainConfig(chain)}`;
 }
+
+export const renderChainOnlyConfig = (recipient: string, vault: string, chain: DemoChain): string =>
+  `${renderHead(recipient, vault)}\n${renderChainConfig(chain)}`;
+
+const renderHead = (
+  recipient: string,
+  vault: string,
+): string => `# What \`ledgerhold demo\` backs up, all of it on this machine. Replaced by the next start.
+network: ${DEMO_NETWORK}
+vault: { folder: ./${vault} }
+encryption: { recipients: [${recipient}] }
+signing: { keyFile: ./signing-key.pem }
+nodes:`;
 
 const renderChainConfig = ({ monitor, validators }: DemoChain): string => `  # A chain that three nodes hold.
   - name: ${CHAIN_NODE}
