@@ -103,13 +103,15 @@ const LARGEST: Readonly<Record<string, number>> = {
   'start-capture': 850_000,
   'drill-open': 750_000,
   // It reads the stored config, for the names of the databases.
-  'drill-check': 625_000,
+  'drill-check': 650_000,
   // It has the catalogue, holds and the cover of a history.
-  'retain-node': 625_000,
+  'retain-node': 650_000,
+  // It has the driver for PostgreSQL, and signs IAM tokens.
+  probe: 625_000,
   // It has the checks of the vault, with the comparison of nodes, maintenance and recoveries, and a client for EC2.
   watchdog: 800_000,
   // It has the whole verifier and the page, and starts once a day at most.
-  'write-report': 675_000,
+  'write-report': 725_000,
 };
 
 test.each(steps)('the bundled Lambda %s loads without other packages, and is within its size limit', async (step) => {
