@@ -1,6 +1,6 @@
-import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
 import { POSTGRES_URL_PARAMETERS } from '../../../core/normalize-url.ts';
+import { readUserName } from '../../../io/system/user.ts';
 
 /** Where lightningd's option `wallet` leads. */
 export type Wallet = SqliteWallet | PostgresWallet;
@@ -62,7 +62,7 @@ function parseUrl(address: string): Settings {
 const SOCKET_FOLDER = '/var/run/postgresql';
 
 function listUrls(settings: Settings): string[] {
-  const user = settings['user'] || userInfo().username;
+  const user = settings['user'] || readUserName();
   const login = [user, settings['password'] ?? []].flat().map(encodeURIComponent).join(':');
   const database = encodeURIComponent(settings['dbname'] || user);
   const ports = (settings['port'] ?? '').split(',');
