@@ -13,8 +13,6 @@ export interface NodeLog {
   readonly kind: 'sets' | 'chain';
 }
 
-export const getManifestLog = ({ kind }: NodeLog) => (kind === 'chain' ? HISTORY : SETS);
-
 /** Backups that were deleted or overwritten, and of which the bucket still has versions. Times are the store's. */
 export interface HiddenBackups {
   readonly nodes: readonly string[];
@@ -97,7 +95,7 @@ async function listEverStoredNodes(versions: VaultVersions): Promise<NodeLog[]> 
 
 /** The first manifest, the recent ones and all after the newest, with their signatures. */
 async function listManifestHistories(vault: Vault, versions: VaultVersions, node: NodeLog): Promise<KeyHistory[]> {
-  const log = getManifestLog(node);
+  const log = node.kind === 'chain' ? HISTORY : SETS;
   const skipped = Math.max(0, (await findHeadSeq(vault, log, node.name)) - RECENT_BACKUPS);
   const first = skipped === 0 ? [] : await Array.fromAsync(versions.list(toStem(log.getKey(node.name, 1))));
   const startAfter = skipped === 0 ? '' : log.getKey(node.name, skipped);

@@ -5,9 +5,7 @@ import type { Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../io/async/memoize.ts';
 import { HISTORY } from './chain/history.ts';
-import { findHiddenBackups, getManifestLog, type HiddenBackups, type NodeLog } from './hidden-backups.ts';
-import { FORKS_PREFIX, getSignatureKey } from './layout.ts';
-import { listFolderNames } from './listing.ts';
+import { findHiddenBackups, type HiddenBackups, type NodeLog } from './hidden-backups.ts';
 import { readSealedManifest, SETS } from './manifest-log.ts';
 import { appendRecord, readLog, toLog } from './numbered.ts';
 import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from './trust.ts';
@@ -76,16 +74,11 @@ export async function findLosses(search: LossSearch): Promise<Losses> {
   };
 }
 
-/** A manifest that has changed is damage, which has its own alarm. One that `catch-up` has set aside is in a fork. */
-async function isGone(vault: Vault, backup: KnownBackup): Promise<boolean> {
-  const { name, kind, seq, sha256 } = backup;
+/** A manifest that has changed is damage, which has its own alarm. */
+async function isGone(vault: Vault, { name, kind, seq, sha256 }: KnownBackup): Promise<boolean> {
   const reading: Promise<{ readonly sha256: string } | undefined> =
     kind === 'chain' ? readSealedManifest(vault, HISTORY, name, seq) : readSealedManifest(vault, SETS, name, seq);
-  if ((await reading.then((found) => found?.sha256 !== sha256, ignoreViolation)) !== true) return false;
-  const signature = getSignatureKey(getManifestLog(backup).getKey(name, seq), sha256);
-  for (const fork of await listFolderNames(vault, 'forks'))
-    if ((await vault.stat(`${FORKS_PREFIX}${fork}/${signature}`)) !== undefined) return false;
-  return true;
+  return (await reading.then((found) => found?.sha256 !== sha256, ignoreViolation)) === true;
 }
 
 /** Stores the signed record that ends the alarm about these losses. */

@@ -1,0 +1,43 @@
+import { expect, test } from '@jest/globals';
+import type { WatchdogPorts } from '../../../lambdas/watchdog/ports.ts';
+import { run } from '../../../lambdas/watchdog/run.ts';
+import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
+import { NetworkName } from '../../../src/core/names.ts';
+import { VersionedVault } from '../../fakes/versioned-vault.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
+
+const SLOT = '2026-11-01T08:00:00Z';
+
+test('the watchdog counts an emptied bucket as a failed check, although a new backup has followed', async () => {
+  const vault = new VersionedVault();
+  const keys = generateKeys();
+  const backUp = (time: string) => runToyBackup({ vault, keys, now: () => new Date(time) }, SLOT);
+  const failedChecks: number[] = [];
+  const log: string[] = [];
+  const ports: WatchdogPorts = {
+    vault,
+    gauges: { set: (name, value) => void (name === 'FailedChecks' && failedChecks.push(value)) },
+    journal: { note: (_, about) => void log.push(JSON.stringify(about)), failure: () => {} },
+    keys: [],
+    vaultKeys: [],
+    clock: { now: () => new Date('2026-11-01T08:10:00Z') },
+    lookupProtocol: () => toyProtocol,
+    publicKeyPem: async () => keys.publicKey,
+    findKeyProblem: async () => undefined,
+    inspectKey: async () => ({}),
+    listRetainedSets: async () => ({ all: [], byKey: new Map() }),
+    secretState: async () => ({}),
+    fetchSnapshotInventory: async () => ({ available: new Set(), keys: new Set() }),
+    snapshotQuotaUsed: async () => 0,
+  };
+  const node = { node: 'toy-1', everySeconds: 14_400, timeZone: 'UTC', components: ['app', 'ledger'], credentials: [] };
+  const input = { network: NetworkName.parse('toy-net'), snapshots: false, ofNetwork: true, keys: [] };
+  const watch = () => run({ ...input, nodes: [WatchedNode.parse(node)] }, ports);
+  await backUp('2026-11-01T08:01:00Z');
+  await watch();
+  await vault.removeAll();
+  await backUp('2026-11-01T08:05:00Z');
+  await watch();
+  expect(failedChecks).toEqual([0, 1]);
+  expect(log).toContainEqual(expect.stringMatching(/VAULT_BEHIND.*asOf=.*catch-up --accept-loss --stack/));
+});
