@@ -58,8 +58,8 @@ export function OpenRecovery({ recovery }: { recovery: Recovery }) {
         <p>
           <Text text={describeNextAction(recovery)} />
         </p>
+        <Snippet text={command} />
       </div>
-      <Snippet text={command} />
       <ol class="steps progress">
         {steps.map((step) => (
           <li key={step.id} aria-current={step.isOpen ? 'step' : undefined}>
