@@ -19,7 +19,6 @@ import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import type { CopiedFiles } from '../../src/vault/copies/copied-files.ts';
 import { readCopyDrillsNewestFirst } from '../../src/vault/copies/copy-drills.ts';
 import { readVaultFormat } from '../../src/vault/format.ts';
-import { listCopiesForHistory } from '../../src/vault/history/retain.ts';
 import { readManifest } from '../../src/vault/manifests.ts';
 import { readGivenUpIdentities } from '../../src/vault/rollbacks.ts';
 import { describeManifest } from '../../src/vault/sets/catalogue.ts';
@@ -27,6 +26,7 @@ import { readHoldStatements } from '../../src/vault/sets/hold-statements.ts';
 import { isRestoreHold, readHolders, readPlainHolds } from '../../src/vault/sets/holds.ts';
 import { listReleasedSlots, listUserHolds } from '../../src/vault/sets/user-holds.ts';
 import { resolveTrustedKeys } from '../../src/vault/trust.ts';
+import { listCopiesForHistory } from './history.ts';
 
 type Copy = StoredCopy | CopiedFiles;
 

@@ -1,7 +1,7 @@
 import { isSetNode } from '../../config/order.ts';
 import { getPruningWindows } from '../../config/restore-policy.ts';
 import type { HistoryFacts } from '../../core/history/stretches.ts';
-import { readHistoryFacts } from '../../vault/history/read.ts';
+import { readHistoryFacts } from '../../vault/sets/history.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../../vault/trust.ts';
 import type { VaultContext } from './context.ts';
 

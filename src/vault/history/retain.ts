@@ -1,15 +1,10 @@
 import { chooseHistoryCover, type HistoryCover } from '../../core/history/cover.ts';
 import type { HistoryBackup, HistoryFacts } from '../../core/history/stretches.ts';
-import { listData } from '../../core/kinds/kinds.ts';
-import { toInstant } from '../../core/names.ts';
-import { listRecordedFaults } from '../../core/restore/faults.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { PruningWindows } from '../../core/sets/pruning-windows.ts';
 import type { KeptSet, RetainableSet, RetentionGuards, Stretch } from '../../core/sets/retention.ts';
 import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
-import type { Vault } from '../../core/vault.ts';
-import { readRestoreLog } from '../sets/backup-guard.ts';
 import { listRecoveries, type ReadRecord, toHistoryBackup } from './backups.ts';
 
 /** The ledger's history, as one pass of retention sees it. */
@@ -65,35 +60,4 @@ function listProvenStretches(backups: readonly HistoryBackup[], { kept, proven }
 export function keepIfWaiting<S extends RetainableSet>({ cover }: RetainedHistory, decided: KeptSet<S>): KeptSet<S> {
   const reason = decided.keep ? undefined : cover?.waiting.get(decided.set.seq);
   return reason === undefined ? decided : { ...decided, keep: true, reasons: [reason] };
-}
-
-interface CopiesRequest extends Pick<HistoryRequest, 'node' | 'keep' | 'pruningWindows' | 'evidence'> {
-  readonly vault: Vault;
-}
-
-/** A backup in the second account. The first account has written its manifest. */
-interface CopiedBackup {
-  readonly manifest: Manifest | undefined;
-  readonly isWhole: boolean;
-  readonly parts: readonly { readonly copiedAt: Date }[];
-}
-
-/**
- * The numbers of the backups that `history` keeps in the second account, which cannot read their data. Whoever takes
- * over the first account can forge dates, so a backup also stays if it would by the time at which it arrived.
- */
-export async function listCopiesForHistory(request: CopiesRequest, copies: readonly CopiedBackup[]): Promise<number[]> {
-  const { vault, node, keep, pruningWindows, evidence } = request;
-  if (keep.history === undefined) return [];
-  const choose = (recoveries: HistoryFacts['recoveries'], isByArrival: boolean) => {
-    const backups = copies.flatMap(({ manifest, isWhole, parts: [part] }): HistoryBackup[] => {
-      if (manifest === undefined || part === undefined || listData(manifest, 'aws').length > 0) return [];
-      const hasFailed = listRecordedFaults(evidence, { seq: manifest.seq }).length > 0;
-      const state = isWhole ? (hasFailed ? 'doubtful' : 'good') : 'damaged';
-      const sealedAt = isByArrival ? toInstant(part.copiedAt) : manifest.sealedAt;
-      return [{ manifest: { ...manifest, sealedAt }, state, isRead: () => true }];
-    });
-    return [...chooseHistoryCover({ backups, recoveries, period: keep.history, pruningWindows }).kept.keys()];
-  };
-  return [...choose(listRecoveries(node, await readRestoreLog(vault, node)), false), ...choose([], true)];
 }

@@ -5,7 +5,7 @@ import { getHistoryUnit } from '../../core/history/range.ts';
 import type { HistoryFacts } from '../../core/history/stretches.ts';
 import { buildControl, buildRow, type Control, OPTIONAL_CONTROLS, type Row } from '../../core/report/report.ts';
 import { formatPeriod } from '../../core/sets/retention-policy.ts';
-import { readHistoryFacts } from '../history/read.ts';
+import { readHistoryFacts } from '../sets/history.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { citeEnds, findPolicyNode, listStoredSets, type ReportedNode, type ReportFacts } from './backups.ts';
 

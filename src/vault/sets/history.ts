@@ -7,15 +7,15 @@ import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readEvidence } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
-import { readRestoreLog } from '../sets/backup-guard.ts';
-import { listOpenSeqs } from '../sets/kept.ts';
-import { withListedTombstones } from '../sets/listed-tombstones.ts';
-import { findNewestManifest } from '../sets/newest.ts';
-import { listSetObjects } from '../sets/open-log.ts';
-import { readRetentionSummary } from '../sets/summary.ts';
+import { listRecoveries, toHistoryBackup } from '../history/backups.ts';
 import type { Trust } from '../trust.ts';
 import { verifyLogEntry } from '../verify-log.ts';
-import { listRecoveries, toHistoryBackup } from './backups.ts';
+import { readRestoreLog } from './backup-guard.ts';
+import { listOpenSeqs } from './kept.ts';
+import { withListedTombstones } from './listed-tombstones.ts';
+import { findNewestManifest } from './newest.ts';
+import { listSetObjects } from './open-log.ts';
+import { readRetentionSummary } from './summary.ts';
 
 export interface HistoryReader extends Pick<HistoryFacts, 'period' | 'pruningWindows'> {
   readonly vault: Vault;

@@ -1,0 +1,45 @@
+import type { Evidence } from '../../src/core/evidence/record.ts';
+import { chooseHistoryCover } from '../../src/core/history/cover.ts';
+import type { HistoryBackup, HistoryFacts } from '../../src/core/history/stretches.ts';
+import { listData } from '../../src/core/kinds/kinds.ts';
+import { toInstant } from '../../src/core/names.ts';
+import { listRecordedFaults } from '../../src/core/restore/faults.ts';
+import type { Manifest } from '../../src/core/sets/manifest.ts';
+import type { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { listRecoveries } from '../../src/vault/history/backups.ts';
+import { readRestoreLog } from '../../src/vault/sets/backup-guard.ts';
+
+interface CopiesRequest extends Pick<HistoryFacts, 'pruningWindows'> {
+  readonly vault: Vault;
+  readonly node: string;
+  readonly keep: RetentionPolicy;
+  readonly evidence: Evidence;
+}
+
+/** A backup in the second account. The first account has written its manifest. */
+interface CopiedBackup {
+  readonly manifest: Manifest | undefined;
+  readonly isWhole: boolean;
+  readonly parts: readonly { readonly copiedAt: Date }[];
+}
+
+/**
+ * The numbers of the backups that `history` keeps in the second account, which cannot read their data. Whoever takes
+ * over the first account can forge dates, so a backup also stays if it would by the time at which it arrived.
+ */
+export async function listCopiesForHistory(request: CopiesRequest, copies: readonly CopiedBackup[]): Promise<number[]> {
+  const { vault, node, keep, pruningWindows, evidence } = request;
+  if (keep.history === undefined) return [];
+  const choose = (recoveries: HistoryFacts['recoveries'], isByArrival: boolean) => {
+    const backups = copies.flatMap(({ manifest, isWhole, parts: [part] }): HistoryBackup[] => {
+      if (manifest === undefined || part === undefined || listData(manifest, 'aws').length > 0) return [];
+      const hasFailed = listRecordedFaults(evidence, { seq: manifest.seq }).length > 0;
+      const state = isWhole ? (hasFailed ? 'doubtful' : 'good') : 'damaged';
+      const sealedAt = isByArrival ? toInstant(part.copiedAt) : manifest.sealedAt;
+      return [{ manifest: { ...manifest, sealedAt }, state, isRead: () => true }];
+    });
+    return [...chooseHistoryCover({ backups, recoveries, period: keep.history, pruningWindows }).kept.keys()];
+  };
+  return [...choose(listRecoveries(node, await readRestoreLog(vault, node)), false), ...choose([], true)];
+}
