@@ -6,6 +6,8 @@ import { listLastRuns, openJournal } from '../../../../src/features/restore/reco
 import type { toRecoveryRunJson } from '../../../../src/features/restore/run/json.ts';
 import { generateAgeIdentity } from '../../../../src/io/age.ts';
 import { splitShellWords } from '../../../../src/io/postgres/shell-words.ts';
+import { readEvidenceWithKeys } from '../../../../src/vault/evidence.ts';
+import { findNewestSetSeq } from '../../../../src/vault/manifests.ts';
 import type { CliOptions } from '../../../support/cli/cli.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import type { CliFixture } from '../../../support/cli/fixture.ts';
@@ -136,6 +138,19 @@ describeWithPostgres('`restore run` of a Splice validator in Kubernetes', () => 
     await rm(join(fixture.folder, 'killed.json'));
     await startNode();
     expect(await restore()).toMatchObject({ exit: 0, applied: [] });
+  });
+
+  test('counts as a restore test of its backup only when it has finished', async () => {
+    const ctx = await loadTestContext({ cwd: fixture.folder, env });
+    const [vault, keys] = await Promise.all([ctx.openVault(), ctx.readTrustedKeys()]);
+    const seq = await findNewestSetSeq(vault, 'validator-1');
+    const listTested = async () =>
+      (await readEvidenceWithKeys(vault, keys, 'validator-1', new Date())).restores.map((each) => each.seq);
+    expect(await restore()).toMatchObject({ step: { id: 'additions-validator-1' }, applied: [expect.anything()] });
+    expect(await listTested()).not.toContain(seq);
+    await startNode();
+    expect(await restore(NOTHING_ADDED)).toMatchObject({ code: 'RECOVERED' });
+    expect(await listTested()).toContain(seq);
   });
 
   test('starts nothing if the restore was undone meanwhile', async () => {
