@@ -41,7 +41,7 @@ describe('readSecretValue', () => {
     mock.on(GetSecretValueCommand).rejects(refused);
     await expect(readSecretValue('sealed', client)).rejects.toMatchObject({
       message: expect.stringContaining('AccessDeniedException'),
-      remedy: expect.stringMatching(/aws\/secretsmanager.*kms:Decrypt/),
+      remedy: expect.stringMatching(/kms:Decrypt.*aws\.secretKeys/),
     });
   });
 });

@@ -79,11 +79,11 @@ describe('restore plan --at', () => {
     await expect(readFile(join(network.folder, 'refused'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('`restore apply` refuses a network-wide plan, and points to the runbook', async () => {
+  test('`restore apply` refuses a network-wide plan, and points to `restore run`', async () => {
     const { json } = await plan(['--lost', 'bank', '--at', 'latest', '--out', 'other']);
     const [{ file } = { file: '' }] = NetworkPlan.parse(json['plan']).restores;
     const applied = await network.cli(['restore', 'apply', 'other/network.json', '--fenced']);
-    expect(applied).toMatchObject({ exit: 2, stderr: expect.stringContaining('Run the commands of the runbook.md') });
+    expect(applied).toMatchObject({ exit: 2, stderr: expect.stringContaining('Give it to `ledgerhold restore run`') });
     const check = async (name: string) => (await network.cli(['restore', 'check', `other/${name}`])).stdout;
     expect(await check('network.json')).toContain(await check(file));
     expect(await check(file)).toMatch(/^Not everything could be compared/);
