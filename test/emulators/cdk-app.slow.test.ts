@@ -103,9 +103,14 @@ describeWithEmulator('ministack', 'the life of a team’s stack, from the exampl
       });
       const { checks } = await runOnCall('restore', 'run', '--dry-run', '--set', 'latest');
       expect(checks.map(({ id, state }: Record<string, string>) => `${id} ${state}`)).toEqual(
-        ['verify', 'rds-clients-canton-1', 'permissions', 'access-canton-1-app', 'access-canton-1-participant'].map(
-          (id) => `${id} done`,
-        ),
+        [
+          'verify',
+          'probe-canton-1',
+          'rds-clients-canton-1',
+          'permissions',
+          'access-canton-1-app',
+          'access-canton-1-participant',
+        ].map((id) => `${id} done`),
       );
 
       expect(await recover('--set', 'latest')).toBe(backedUp);

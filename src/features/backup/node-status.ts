@@ -69,7 +69,7 @@ export async function readNodeBackupStatus(vault: Vault, node: string, now: Date
 }
 
 /** Reads the time from which each component of a set ages. */
-async function readCaptureStartTimes(
+export async function readCaptureStartTimes(
   vault: Vault,
   { value }: StoredManifest,
   damaged: Finding[],

@@ -1,4 +1,4 @@
-import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
+import { findLatestRestorePoint } from '../../../core/restore/points.ts';
 import { type CopyStep, takesOldNames } from '../../../core/restore/rds.ts';
 import type { RdsPreviewed, RdsRestored, RdsUndone } from '../../../features/restore/contracts/results.ts';
 import { describeFailedClientQueries } from '../../../features/restore/kinds/rds/old-clients.ts';
@@ -16,7 +16,7 @@ const STEP_TEXTS: Readonly<Record<CopyStep['next'], string>> = {
 };
 
 export const formatRdsRestoreDryRun = ({ plan, copies, old, databases }: RdsPreviewed): string[] => [
-  findEarliestRestorePoint(plan) === undefined
+  findLatestRestorePoint(plan) === undefined
     ? `${plan.set} is valid, and its snapshots have not changed since the backup. Nothing was changed.`
     : 'The transaction logs reach the planned times. Nothing was changed.',
   ...copies.map(({ component, identifier, step }) => `  ${component}: ${identifier} ${STEP_TEXTS[step.next]}`),
@@ -38,7 +38,7 @@ const DEPLOY_LINES: Readonly<Record<RdsRestored['deploy'], readonly string[]>> =
 export function renderRestoredRds(result: RdsRestored, render: RenderAdvice): string[] {
   const { status, plan, copies, positionsUnknown, databases, isRecorded, undoCommand, removeCommand } = result;
   const { node, set, deployment, loses, after, partOf } = plan;
-  const to = findEarliestRestorePoint(plan);
+  const to = findLatestRestorePoint(plan);
   const checkLines =
     positionsUnknown.length === 0
       ? ['The restored databases satisfy the ledger’s consistency rules.']

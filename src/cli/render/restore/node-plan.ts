@@ -1,4 +1,4 @@
-import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
+import { findLatestRestorePoint } from '../../../core/restore/points.ts';
 import { describeTarget, goesIntoRunningNode, listPlacedComponents } from '../../../core/restore/targets.ts';
 import type { NodePlanResult } from '../../../features/restore/plan/node/plan.ts';
 import { formatForkWarning, OTHER_NODES_TITLE } from '../../../features/restore/shared/wording.ts';
@@ -11,7 +11,7 @@ export function formatNodePlan(result: NodePlanResult, render: RenderAdvice): st
   const { set, sealedAt, manifest, accepted, components, loses, returns = [], after } = plan;
   const others = result.otherNodes.map(({ advice }) => render(advice));
   const applies = listPlacedComponents(plan).length > 0;
-  const at = findEarliestRestorePoint(plan);
+  const at = findLatestRestorePoint(plan);
   const duration = drill
     ? `${formatMilliseconds(drill.rtoMilliseconds)} in the restore test of ${drill.set} at ${drill.endedAt}`
     : undefined;

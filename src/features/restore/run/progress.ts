@@ -33,6 +33,8 @@ export const runRecordedSteps: typeof runSteps = async (recovery, run, journal, 
   let unrecorded: StepEvent['type'] | undefined;
   const onStep = (event: StepEvent) => {
     if (event.type !== 'ended') note(event.step);
+    // A failure that a step has outlasted, as while a new name spreads in DNS, says nothing about the next one.
+    else delete run.ctx.databaseAccess?.probeFailure;
     unrecorded = event.type;
     return options.onStep?.(event);
   };

@@ -32,7 +32,7 @@ describe('restore plan --at', () => {
   test('a point-in-time restore takes an app back one minute further than the Canton node it reads from', async () => {
     const { exit, stdout } = await network.cli(['restore', 'plan', '--node', 'bank', '--at', 'latest']);
     expect(exit).toBe(0);
-    expect(stdout).toContain(`Plan to restore bank to ${formatIsoSeconds(latest - 60_000)}`);
+    expect(stdout).toContain(`Plan to restore bank to ${formatIsoSeconds(latest)}`);
     const { components } = JSON.parse(await readFile(join(network.folder, 'restore-bank-log.json'), 'utf8'));
     expect(components).toMatchObject([
       { component: 'app', target: { log: { source: 'db-app', to: formatIsoSeconds(latest - 60_000) } } },
@@ -144,4 +144,23 @@ test('a point-in-time restore plan warns if a database has no WAL and must be re
       },
     },
   });
+});
+
+test('the log restores a node from the time of its first backup, although its app goes back to before that', async () => {
+  await using network = await startRdsNetwork();
+  const backedUpAt = network.clock.now - HOUR;
+  await network.backup('bank', backedUpAt);
+  for (const what of ['--node', '--lost']) {
+    const plan = (seconds: number) =>
+      planned(network, [
+        what,
+        'bank',
+        '--at',
+        formatIsoSeconds(backedUpAt + 1000 * seconds),
+        '--out',
+        `p${what}${seconds}`,
+      ]);
+    expect(await plan(30)).toMatchObject({ exit: 0 });
+    expect(await plan(-30)).toMatchObject({ exit: 5 });
+  }
 });

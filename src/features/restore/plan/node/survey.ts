@@ -1,5 +1,8 @@
 import { LogMissing, type Point } from '../../../../core/restore/points.ts';
-import { requireSetBySelector } from '../../../../vault/manifests.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import { requireSetBySelector, type StoredManifest } from '../../../../vault/manifests.ts';
+import { readManifestsNewestFirst } from '../../../../vault/sets/newest.ts';
+import { readCaptureStartTimes } from '../../../backup/node-status.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
 import { parseRequestTime } from '../../../shared/request-time.ts';
 import type { RestorePlanRequest } from '../../contracts/request.ts';
@@ -39,7 +42,9 @@ export async function surveyNode(
   const configured =
     ctx.access.vault === undefined || found?.config.nodes.some(({ name }) => name === node) ? found : undefined;
   const points = request.at === undefined ? undefined : await chooseNodePointsInTime(configured, request, node);
-  const to = computeLatestAllowedSealTime(points, request.to, found?.config.timeZone);
+  const requested =
+    request.to === undefined ? undefined : parseRequestTime(request.to, found?.config.timeZone ?? 'UTC');
+  const to = points === undefined ? requested : await findLatestAllowedSealTime(vault, node, points);
   // A restore to a point in time takes only its settings from a set.
   const isFromSet = points === undefined;
   const lost = only === undefined ? node : `${node}/${only}`;
@@ -71,12 +76,25 @@ async function chooseNodePointsInTime(
   return mapPointsByComponent(parts, points);
 }
 
-/** The time by which the set must be sealed. A set that supplies the settings must be older than every point. */
-function computeLatestAllowedSealTime(
-  points: ReadonlyMap<string, Point> | undefined,
-  requestedLatestTime: string | undefined,
-  timeZone = 'UTC',
-): Date | undefined {
-  if (points !== undefined) return new Date(Math.min(...[...points.values()].map(({ at }) => at)));
-  return requestedLatestTime === undefined ? undefined : parseRequestTime(requestedLatestTime, timeZone);
+/**
+ * The time by which the set that supplies the settings must be sealed: before every point. Just after a node's first
+ * backup none is, because of a reader's margin or the backup's duration. Then it is enough that it was captured in time.
+ */
+async function findLatestAllowedSealTime(
+  vault: Vault,
+  node: string,
+  points: ReadonlyMap<string, Point>,
+): Promise<Date> {
+  const times = [...points.values()].map(({ at }) => at);
+  const earliest = new Date(Math.min(...times));
+  let first: StoredManifest | undefined;
+  for await (const manifest of readManifestsNewestFirst(vault, node)) {
+    if (new Date(manifest.value.sealedAt) <= earliest) return earliest;
+    first = manifest;
+  }
+  if (first === undefined) return earliest;
+  const captured = Object.values(await readCaptureStartTimes(vault, first, []));
+  // Points are whole seconds.
+  const isInTime = captured.every((at) => Date.parse(at) <= Math.max(...times) + 999);
+  return isInTime ? new Date(first.value.sealedAt) : earliest;
 }
