@@ -18,7 +18,6 @@ import {
 import { LambdaInvoke } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
 import { CONFIG_OUTPUT, getRecoveryMachineName } from '../../src/core/deployed-names.ts';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { getProbeName } from '../../src/core/probe.ts';
 import { advanceRecovery, type WorkflowReport } from '../../src/core/restore/workflow.ts';
 import { buildNotification } from '../../src/core/restore/workflow-notification.ts';

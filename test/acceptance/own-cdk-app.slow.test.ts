@@ -152,7 +152,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     const ours = assets.filter((name) => readdirSync(join(out, name)).includes('index.mjs'));
     // This app has no drills, probe, recovery workflow or reports, and not the second account's stack.
     const exported = readdirSync(join(root, 'dist/lambdas')).filter(
-      (name) => !/^(drill-|probe|recovery|write-report|prune-copies|watch-copies)/.test(name),
+      (name) => !/^(drill-|probe|recovery|write-report|prune-copies|watch-copies|renew-locks)/.test(name),
     );
     expect(ours).toHaveLength(exported.length);
     // The one member lies beside the code of the three that go by the list, and the genesis beside two more.

@@ -129,7 +129,9 @@ const NEWEST_EVENT = 'SELECT max(ts) AS value FROM common_sequenced_events';
       await query('DROP SCHEMA public CASCADE');
       expect((await restore('--fenced', '--done', 'additions-bank')).stdout).toMatch(/waits at .*: Start bank/);
       const node = await connectPostgres(postgres.url('participant'));
-      expectSuccess(await restore('--fenced', '--skip', 'moving-bank').finally(() => node.end()));
+      const finished = await restore('--fenced', '--skip', 'moving-bank');
+      await node.end();
+      expectSuccess(finished);
       expect(await query(NEWEST_EVENT)).toBe('1000');
     }
 

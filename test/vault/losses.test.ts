@@ -48,7 +48,7 @@ test('an intact bucket has no loss, which takes one listing for each node', asyn
   expect(vault.listings).toBe(1);
 });
 
-test.each([
+test.each<[string, () => Promise<unknown> | void]>([
   ['everything is deleted', () => vault.removeAll()],
   ['the newest backup is deleted', () => vault.removeAll(/manifests\/00000003/)],
   ['the files go long before the manifests', () => vault.removeAll(/runs/).then(() => vault.removeAll())],

@@ -28,7 +28,7 @@ export async function withWalletSession<T>(
       errors.push(error);
     }
   }
-  throw errors[0];
+  throw errors[0] ?? new TypeError('the wallet has no address');
 }
 
 /** lightningd keeps the row of a closed channel. */

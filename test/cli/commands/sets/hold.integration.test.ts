@@ -79,7 +79,7 @@ describe('a hold', () => {
     await takeBackups();
     await run('hold', 'toy-1/1', '--reason', 'audit');
     const vault = folder.openVault();
-    const [{ id = '' } = {}] = await readHoldStatements(vault, 'toy-1', new Map());
+    const id = (await readHoldStatements(vault, 'toy-1', new Map()))[0]?.id ?? '';
     const ports = { vault, clock: { now }, signer: generateKeys().signer };
     await placeRetentionHold({ node: 'toy-1', seq: 1, by: formatUserHolder(id), until: now() }, ports);
     await releaseBackup(ports, (await readManifest(vault, 'toy-1', 1))!.value, { reason: '', by: 'nobody' }, [id]);

@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { chmod, chown, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -112,7 +113,7 @@ describeWithTls('a session with a server that speaks TLS', () => {
     const connect = async (RDS_CA_FILE: string) => {
       const url = `${server.url('postgres').replace('127.0.0.1', 'localhost')}?sslmode=require`;
       const { sslRootCert = '' } = await resolveDumpSource({ url, verifyTls: true }, { RDS_CA_FILE });
-      return encrypted('localhost', { sslRootCert, query: '?sslmode=require' }).finally(() => rm(sslRootCert));
+      return encrypted('localhost', { sslRootCert, query: '?sslmode=require' }).finally(() => rmSync(sslRootCert));
     };
     expect(await connect(root())).toBe(true);
     await expect(connect(other())).rejects.toMatchObject({ name: 'ServerNotVerified' });
