@@ -56,7 +56,11 @@ const keepAllArchives = ({ retention: _, ...archive }: ArchiveProps): ArchivePro
 function withoutRetention(node: AnyNodeProps): AnyNodeProps {
   if (isChain(node)) return node;
   const { retention: _, archive, settings, ...others } = node;
-  return { ...others, ...(archive && { archive: keepAllArchives(archive) }), ...(settings && { settings: { ...settings, retention: undefined } }) };
+  return {
+    ...others,
+    ...(archive && { archive: keepAllArchives(archive) }),
+    ...(settings && { settings: { ...settings, retention: undefined } }),
+  };
 }
 
 /**

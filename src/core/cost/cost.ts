@@ -190,7 +190,8 @@ function estimateArchiveTaskCosts({ nodes }: Load, prices: Prices): CostLine[] {
   );
   const dollars = sum(
     archives,
-    ({ hours, cpu, memory }) => (hours * (cpu * prices.fargatePerCpuHour + memory * prices.fargatePerGibibyteHour)) / 1024,
+    ({ hours, cpu, memory }) =>
+      (hours * (cpu * prices.fargatePerCpuHour + memory * prices.fargatePerGibibyteHour)) / 1024,
   );
   const how = `${formatRounded(sum(archives, ({ hours }) => hours))} dumps × 1 hour`;
   return archives.length === 0 ? [] : [createCostLine('Archive tasks in Fargate', how, dollars)];

@@ -24,14 +24,20 @@ const UNRECORDED = 'the vault has no record of this';
 export async function tryRecordRestore(ctx: Context, vault: Vault, plan: RestorePlan, done: Act): Promise<void> {
   await warnOnFailure(ctx, UNRECORDED, async () => {
     const newest = await findNewestRestoreOfDatabases(vault, plan.node, done.databases);
-    if (newest?.act !== done.act || newest.plan !== computePlanDigest(plan)) await recordRestore(ctx, vault, plan, done);
+    if (newest?.act !== done.act || newest.plan !== computePlanDigest(plan))
+      await recordRestore(ctx, vault, plan, done);
   });
 }
 
 type Act = Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined };
 
 /** Records that a plan was applied or undone. */
-export async function recordRestore(ctx: Context, vault: Vault, plan: RestorePlan, { by = ctx.actor, ...done }: Act): Promise<void> {
+export async function recordRestore(
+  ctx: Context,
+  vault: Vault,
+  plan: RestorePlan,
+  { by = ctx.actor, ...done }: Act,
+): Promise<void> {
   const at = toInstant(ctx.clock.now());
   await copyEntryBetweenNodeAndArchive({ ctx, vault }, { ...done, node: plan.node, plan: computePlanDigest(plan) });
   await appendRestoreEntryForPlan(vault, await openSigner(ctx), plan, { ...done, at, user: ctx.actor, by });

@@ -1,4 +1,3 @@
-import { recordRestore } from '../../records/record.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
@@ -8,6 +7,7 @@ import { UsageError } from '../../../shared/usage-error.ts';
 import type { RdsUndone } from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/set-job.ts';
 import { unblockBackupsIfAllUndone } from '../../records/markers.ts';
+import { recordRestore } from '../../records/record.ts';
 import { FenceMissing, PlanOutdated } from '../../shared/errors.ts';
 import { listDumpComponents, toUndoneRecords } from '../dump/dumps.ts';
 import { undoDatabaseRestores } from '../dump/load/undo.ts';
