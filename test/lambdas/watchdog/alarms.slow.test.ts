@@ -1,7 +1,8 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { run as failRun } from '../../../lambdas/fail-run/run.ts';
 import { awsAlarms, getCloudWatchAlarmRule } from '../../../src/core/alarms/alarms.ts';
-import { Fence } from '../../../src/core/names.ts';
+import { ComponentName, Fence } from '../../../src/core/names.ts';
+import { buildCommitmentsNote } from '../../../src/core/sets/commitments.ts';
 import { putSigned } from '../../../src/vault/documents.ts';
 import { getManifestKey } from '../../../src/vault/layout.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
@@ -19,6 +20,7 @@ import {
   IDENTITIES_KEY,
   KEYS,
   startWatchdogFixture,
+  WATCHED_PROTOCOL,
   type WatchdogFixture,
 } from '../../support/alarms/watchdog-fixture.ts';
 import { CREDENTIALS, createWatchedStack } from '../../support/alarms/watched-stack.ts';
@@ -187,6 +189,31 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
         await steps.capture();
         await steps.seal();
       }
+    },
+  ],
+  [
+    'a counterparty has disagreed for three hours',
+    ['COUNTERPARTY_DISAGREES'],
+    async () => {
+      const now = () => new Date('2026-11-01T08:05:00Z');
+      const seenAt = now().getTime();
+      const open = [{ id: 'quarry', synchronizer: 1, since: seenAt - 3 * 3_600_000, until: seenAt, seenAt }];
+      const components = ['app', 'ledger', 'participant'].map((role) => ({
+        component: ComponentName.parse(role),
+        role,
+      }));
+      const steps = createToySteps(
+        { vault: fixture.vault, keys: fixture.keys, protocol: WATCHED_PROTOCOL, now },
+        buildToyRun('forked', { components }),
+        { ...healthy, participant: buildReading('participant', 'end', 7) },
+      );
+      const { finish } = steps.ports.captures;
+      Object.assign(steps.ports.captures, {
+        finish: async (handle: string) => ({ ...(await finish(handle)), notes: buildCommitmentsNote({ open }) }),
+      });
+      await steps.claim();
+      await steps.capture();
+      await steps.seal();
     },
   ],
   [

@@ -26,6 +26,12 @@ import { generateKeys, toyProtocol } from '../sets/toy-sets.ts';
 import { type Datapoint, parseEmbeddedMetrics } from './cloudwatch.ts';
 import { CREDENTIALS } from './watched-stack.ts';
 
+/** Only a participant has ACS commitments. */
+export const WATCHED_PROTOCOL: typeof toyProtocol = {
+  ...toyProtocol,
+  roles: { ...toyProtocol.roles, participant: { kind: 'database', holds: 'the contracts', required: false } },
+};
+
 export const KEYS = ['signing', 'envelope', 'bucket'].map((id) => `arn:aws:kms:eu-central-1:111111111111:key/${id}`);
 export const IDENTITIES_KEY = 'arn:aws:kms:eu-central-1:111111111111:key/identities';
 export const IDENTITIES = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:identities-AbCdEf';
@@ -60,7 +66,7 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
   const createPorts = (): WatchdogPorts => ({
     vault: fixture.vault,
     clock: { now: () => fixture.now },
-    lookupProtocol: () => toyProtocol,
+    lookupProtocol: () => WATCHED_PROTOCOL,
     keys: KEYS.slice(0, 1),
     vaultKeys: KEYS.slice(1),
     readingKeys: KEYS.filter((key) => !key.endsWith('/envelope')),
