@@ -195,6 +195,19 @@ export const DEPLOYABLE: readonly object[] = [
       },
     ],
   }),
+  withKeys({
+    retention: { within: '2 days', monthly: 12, yearly: 6, history: '6 years' },
+    secondVault: { s3, retention: { within: '3 days', monthly: 10, yearly: 4, history: '4 years' } },
+    nodes: [
+      {
+        ...canton,
+        vpc,
+        fargate: {},
+        components: { participant: { postgres: { url } } },
+        retention: { keepLast: 4, within: '5 days', daily: 6, weekly: 8, monthly: 14, yearly: 2, history: '2 years' },
+      },
+    ],
+  }),
   withNodes(canton, {
     ...canton,
     name: 'two',

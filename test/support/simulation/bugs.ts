@@ -13,7 +13,7 @@ import { addWaits } from '../../../src/vault/checks/waits.ts';
 import { compareLog } from '../../../src/vault/members/compare-logs.ts';
 import { detectSignedManifestOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
 import { acceptOpenRollbacks, recordRollbacks } from '../../../src/vault/rollbacks.ts';
-import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
+import { readHolders } from '../../../src/vault/sets/holds.ts';
 import { verifySize } from '../../../src/vault/verify-size.ts';
 import { replaceFunction } from './replace-function.ts';
 
@@ -29,7 +29,7 @@ export const BUGS = {
   'changed recipients are not noticed': () => replaceFunction(judgeKey, () => () => ({ state: 'never', text: '' })),
   'a failed restore test is forgotten': () => replaceFunction(toRestoreResults, () => () => []),
   'a source that stands still is taken for fresh': () => replaceFunction(findStandstill, () => () => undefined),
-  'retention ignores the hold of a rollback': () => replaceFunction(readActiveHolds, () => async () => new Map()),
+  'retention ignores the hold of a rollback': () => replaceFunction(readHolders, () => async () => new Map()),
   'a node that went back is not noticed': () => replaceFunction(recordRollbacks, () => async () => {}),
   'accept-rollback does not end the alarm': () => replaceFunction(acceptOpenRollbacks, () => async () => []),
   'a copy writes into a second vault that is ahead': () =>
