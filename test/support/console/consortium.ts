@@ -47,7 +47,8 @@ export async function startConsortium({
   );
   await validator.config(
     'ledgerhold.yaml',
-    `${validator.yaml}    every: 24 hours
+    `retention: { keepLast: 100 }
+${validator.yaml}    every: 24 hours
   - name: settlement
     protocol: ethereum
     client: geth

@@ -208,6 +208,19 @@ export const DEPLOYABLE: readonly object[] = [
       },
     ],
   }),
+  withKeys({
+    aws: { ...aws, reports: { every: 'month' } },
+    objectives: { dataLoss: '9 hours', recoveryTime: '3 hours' },
+    nodes: [
+      canton,
+      {
+        ...canton,
+        name: 'two',
+        objectives: { dataLoss: '7 hours', recoveryTime: '5 hours' },
+        components: { participant: { rds: 'two-db' } },
+      },
+    ],
+  }),
   withNodes(canton, {
     ...canton,
     name: 'two',
