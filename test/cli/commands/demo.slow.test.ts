@@ -1,3 +1,4 @@
+import { testInLongRun } from '../../support/seeds.ts';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
@@ -153,7 +154,7 @@ const hasPostgres = () =>
     },
   );
 
-  withNodes('the demo ends green without geth, and keeps the untested chain in its own vault', async () => {
+  testInLongRun('the demo ends green without geth, and keeps the untested chain in its own vault', async () => {
     const PATH = (process.env['PATH'] ?? '')
       .split(':')
       .filter((each) => !existsSync(join(each, 'geth')))
