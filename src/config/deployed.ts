@@ -55,7 +55,11 @@ export function countDeployedResources(config: Config): Deployed {
   const nodes = stacks.flatMap((stack) => stack.nodes);
   return {
     // The second account has an alarm for copies that stop, one for released holds, two for its tests, and keys for its bucket and its alarms.
-    alarms: alarms + (hasSecond ? 1 : 0) + (hasSecond && config.secondVault?.retention ? 1 : 0) + (config.secondVault?.drills ? 2 : 0),
+    alarms:
+      alarms +
+      (hasSecond ? 1 : 0) +
+      (hasSecond && config.secondVault?.retention ? 1 : 0) +
+      (config.secondVault?.drills ? 2 : 0),
     metrics:
       countGaugesWithDimension('network') +
       countGaugesWithDimension('node') * nodes.length +

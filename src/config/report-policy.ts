@@ -37,8 +37,9 @@ function hasLongRetention({ retention = {}, nodes }: Config): boolean {
 }
 
 /** `aws.objectLock` counts only with `renew`, for the same reason. */
-function getLocks({ vault, aws }: Config): Pick<ReportPolicy, 'locks'> {
-  const settings = aws?.objectLock?.renew === true ? aws.objectLock : vault.s3?.objectLock;
-  if (settings === undefined) return {};
+function getLocks(config: Config): Pick<ReportPolicy, 'locks'> {
+  const { aws } = config;
+  const settings = aws === undefined ? config.vault.s3?.objectLock : aws.objectLock;
+  if (settings === undefined || (aws !== undefined && settings.renew !== true)) return {};
   return { locks: { days: Math.min(settings.records, settings.artifacts), renew: settings.renew === true } };
 }

@@ -126,7 +126,9 @@ function explainProblems(config: object): string {
 }
 
 test.each(Object.entries(UNSUPPORTED))('`cdk synth` reports that a config with %s cannot work on AWS', (_, config) => {
-  expect(explainProblems(config)).toMatch(/no Lambda can back up|(remove|without) `aws`|Remove .*`fargate`/);
+  expect(explainProblems(config)).toMatch(
+    /no Lambda can back up|(remove|without) `aws`|Remove .*`fargate`|as `aws.objectLock`/,
+  );
 });
 
 test('CDK synthesis reports config settings that have no effect on AWS', () => {

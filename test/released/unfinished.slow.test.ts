@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
@@ -62,6 +63,9 @@ describeWithPostgres('a recovery that a release left open', () => {
     );
     await once(stack.adopt(forwarder, (each) => void each.close()).listen(PORT, '127.0.0.1'), 'listening');
     const url = server.url('participant');
+    // The plan of the eighth release was made while the server was down, and asks for this role.
+    if (release === 'eighth')
+      execFileSync(join(server.tools, 'psql'), [server.url('postgres'), '-c', 'CREATE ROLE canton LOGIN CREATEDB']);
     const { cwd, run, now } = await unpack(
       release,
       startedAt,

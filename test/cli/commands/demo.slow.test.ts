@@ -1,4 +1,3 @@
-import { testInLongRun } from '../../support/seeds.ts';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
@@ -14,6 +13,7 @@ import { requireToolFolder } from '../../../src/io/postgres/tool-folder.ts';
 import { findGeth } from '../../support/chain/geth.ts';
 import { type ProgramResult, waitForResult } from '../../support/cli/fixture.ts';
 import { loadTestContext } from '../../support/context.ts';
+import { testInLongRun } from '../../support/seeds.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');
 const run = promisify(execFile);

@@ -183,6 +183,29 @@ export const DEPLOYABLE: readonly object[] = [
       },
     },
   }),
+  withNodes(
+    {
+      ...canton,
+      components: {
+        participant: { rds: 'one-db', positions: { url: createSecret(), databaseName: 'archived-database' } },
+      },
+      archive: {
+        every: '3 days',
+        at: '03:30',
+        retention: { keepLast: 4, within: '9 days', daily: 6, weekly: 8, monthly: 14, yearly: 2, history: '2 years' },
+        vpc,
+        fargate: { cpu: 1024, memory: 4096, verifyTls: true },
+      },
+    },
+    {
+      ...canton,
+      name: 'two',
+      components: {
+        participant: { rds: 'two-db', positions: { url: createSecret(), databaseName: 'other-database' } },
+      },
+      archive: { every: '3 days', vpc: { ...vpc, stackGroup: 'archive-group' } },
+    },
+  ),
   withKeys({
     aws: { ...aws, secretKeys: [createKeyArn()] },
     nodes: [
@@ -291,6 +314,9 @@ export const UNSUPPORTED: Readonly<Record<string, object>> = {
   'secondVault.azure': withKeys({ secondVault: { azure } }),
   'nodes[].identities.auth.unsafe': withNodes({ ...splice, identities: { url: toUrl('validator'), auth: { unsafe } } }),
   'nodes[].auth.unsafe': withNodes({ ...users, auth: { unsafe } }),
+  'secondVault.s3.objectLock': withKeys({
+    secondVault: { s3: { ...s3, objectLock: { mode: 'governance', records: '400 days', artifacts: '20 days' } } },
+  }),
   'nodes[].quiesce': withNodes({ ...canton, quiesce: commands }),
   'nodes[].cometbft': withNodes({
     ...splice,
