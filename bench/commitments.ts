@@ -22,8 +22,12 @@ export async function run(): Promise<BenchResult> {
         ('participant::1220' || md5(party::text) || md5(party::text))::varchar COLLATE "C" AS counter_participant,
         (CASE WHEN party % 10 = 0 AND period > ${PERIODS - 6} THEN 3 ELSE 2 END)::smallint AS matching_state
       FROM generate_series(1::bigint, ${PERIODS}) period, generate_series(1, ${COUNTERPARTIES}) party;
-      CREATE UNIQUE INDEX ON ${TABLE} (synchronizer_idx, counter_participant, from_exclusive, to_inclusive)`);
-    await session.run(`VACUUM ANALYZE ${TABLE}`);
+      CREATE UNIQUE INDEX ON ${TABLE} (synchronizer_idx, counter_participant, from_exclusive, to_inclusive);
+      CREATE TABLE par_computed_acs_commitments (LIKE ${TABLE} INCLUDING INDEXES);
+      INSERT INTO par_computed_acs_commitments TABLE ${TABLE};
+      CREATE TABLE par_commitment_pruning AS SELECT 1 AS synchronizer_idx, 0::bigint AS ts;
+      CREATE TABLE common_node_id AS SELECT 'own' AS identifier, '1220' AS namespace`);
+    await session.run('VACUUM ANALYZE');
     const ours = await measureSeconds(createDirectReader(source, canton, {}).readCommitments);
     const scan = await measureSeconds(() => session.queryRows(`SELECT max(matching_state) FROM ${TABLE}`));
     return {

@@ -6,6 +6,8 @@ import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../src/io/postgres/sessions/session.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
+import { createDirectReader } from '../../../src/protocols/database-reader.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -31,11 +33,36 @@ describeWithPostgres('a participant’s ACS commitments', () => {
     await execute(`${SCHEMA.participant}; INSERT INTO common_sequenced_events VALUES (1, ${now});
       UPDATE lapi_ledger_end_synchronizer_index SET record_time = ${now}; UPDATE lapi_parameters SET ledger_end = 10;
       CREATE SCHEMA own; ALTER TABLE ${TABLE} SET SCHEMA own;
-      CREATE TABLE own.par_computed_acs_commitments AS SELECT 1 AS synchronizer_idx, 0 AS from_exclusive,
-        ${2 * now} AS to_inclusive, unnest(ARRAY['${toId('quarry')}', '${toId('mill')}']) AS counter_participant;
       CREATE VIEW ${TABLE} AS SELECT * FROM own.${TABLE}`);
   });
   afterAll(() => server.stop());
+
+  // Canton 3.5 wrote such rows after a recovery and after a purge.
+  test('differ only in periods that the participant has neither pruned nor skipped', async () => {
+    await execute('CREATE DATABASE shop', 'postgres');
+    await execute(
+      `${SCHEMA.participant};
+      CREATE TABLE par_commitment_pruning AS SELECT 1 AS synchronizer_idx, 2000::bigint AS ts;
+      CREATE TABLE par_computed_acs_commitments (LIKE ${TABLE});
+      INSERT INTO par_computed_acs_commitments SELECT 1, 3000, 5000, identifier || '::' || namespace FROM common_node_id;
+      INSERT INTO par_computed_acs_commitments VALUES (1, 2000, 3000, 'forked');
+      INSERT INTO ${TABLE} SELECT synchronizer, (period - 1) * 1000, period * 1000, id, 3
+        FROM (VALUES ('pruned', 1, 1, 2), ('skipped', 1, 4, 5), ('forked', 1, 1, 5), ('purged', 1, 6, 6), ('elsewhere', 2, 1, 5))
+          mismatches (id, synchronizer, since, until), generate_series(since, until) period`,
+      'shop',
+    );
+    const { readCommitments } = createDirectReader({ url: server.url('shop') }, canton, {});
+    const { counterparties } = await readCommitments();
+    expect(Object.fromEntries(counterparties.map(({ id, mismatch }) => [id, mismatch ?? null]))).toEqual({
+      pruned: null,
+      skipped: null,
+      forked: { since: 3, until: 3 },
+      purged: { since: 6, until: 6 },
+      elsewhere: { since: 1, until: 5 },
+    });
+    await execute('ALTER TABLE par_commitment_pruning RENAME ts TO bound', 'shop');
+    expect(await readCommitments()).toEqual({ counterparties: [], unread: expect.stringContaining('"ts"') });
+  });
 
   test('notify of a lasting mismatch until a later match, and are counted after a restore', async () => {
     await using temp = await createTempFolder();
@@ -72,8 +99,6 @@ describeWithPostgres('a participant’s ACS commitments', () => {
       ['harbor', 4, 3],
       ['harbor', 3, 2],
       ['mill', 1, 3],
-      // The participant has no commitment of its own for this period.
-      ['skipped', 5, 3],
     ] as const)
       await addPeriod(name, hoursAgo, state);
     expect(await json('backup')).toMatchObject({ code: 'SEALED' });

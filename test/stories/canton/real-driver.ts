@@ -33,13 +33,16 @@ canton.participants.shop {
   ledger-api.port = 10011
   admin-api.port = 10012
   http-ledger-api.port = 10015
+  # Otherwise it could prune only after a week.
+  init.ledger-api.max-deduplication-duration = 1s
 }
+canton.features { enable-repair-commands = yes, enable-testing-commands = yes }
 `;
 
 const SEQUENCER_URL = 'https://localhost:10038';
 const HEALTH_URL = 'http://localhost:10004/health';
 
-export interface RealDriver extends Driver {
+export interface RealDriver extends Driver, Pick<Console, 'ask'> {
   /** Runs `bank`, with the settings of the last `startBank`. */
   readonly supervisor: Supervisor;
   waitForBank(): Promise<void>;
@@ -116,6 +119,7 @@ export async function openRealDriver(
     await others.ask(command);
   };
   return {
+    ask,
     supervisor,
     waitForBank,
     killOthers: async () => others?.kill(),
