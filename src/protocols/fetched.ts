@@ -88,6 +88,8 @@ export interface LocalFetchPorts extends FetchPorts {
   readReplica?(folder: string): Promise<LedgerCopy | undefined>;
   /** Reads the database of the node in this folder, if Ledgerhold does not replicate it. */
   readWallet?(folder: string): Promise<{ copy: LedgerCopy | undefined; notes: Record<string, string> }>;
+  /** The facts of the node's newest backup. */
+  readPreviousFacts?(): Promise<Readonly<Record<string, string>> | undefined>;
   /** Environment for child processes, without the config's secrets. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Takes a snapshot of a volume, and waits until it is ready. Retention deletes it with the set. */

@@ -14,6 +14,7 @@ import type { Fetched } from '../../protocols/fetched.ts';
 import { createValidatingPositionReader } from '../../protocols/position-reader.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { storeAbsentIdentitiesMarker } from '../../vault/sets/absent-identities.ts';
+import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { readReplicaCopy } from '../lightning/use-cases/replica-copy.ts';
 import { readStandbyCopy, readWitnessNotes } from '../lightning/wallet/copy.ts';
 import type { LoadedConfig } from '../shared/config.ts';
@@ -146,6 +147,7 @@ function createFetchedCapture(
           copy: await readStandbyCopy(folder, environment, signal),
           notes: await readWitnessNotes(folder, environment, signal),
         }),
+        readPreviousFacts: async () => (await findNewestManifest(ports.vault, order.node))?.facts,
         snapshot: (volume) => takeVolumeSnapshot(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
         store: (bytes, form) => storeCaptureArtifact(ports, order, toByteStream(bytes), { ...form, signal }),
         storeChunks: (chunks, named) => storeChunks(ports, order, chunks, { ...named, ...form }),

@@ -3,12 +3,19 @@ import { dirname, join, relative, resolve } from 'node:path';
 import * as z from 'zod';
 import { tryParseJson } from '../../core/json.ts';
 import { toInstant } from '../../core/names.ts';
-import { buildCopyNotes } from '../../core/sets/ledger-copies.ts';
+import { buildCopyNotes, type LedgerCopy } from '../../core/sets/ledger-copies.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { ignoreNodeError } from '../answers.ts';
 import type { LocalFetchPorts } from '../fetched.ts';
 import { readNodeFiles } from '../node-files.ts';
-import { listNeededPlugins, readChannelsCopy, readOptions, toCommandLine, UNREAD_REPLICA } from './options.ts';
+import {
+  listNeededPlugins,
+  readChannelsCopy,
+  readOptions,
+  toChannelsCopy,
+  toCommandLine,
+  UNREAD_REPLICA,
+} from './options.ts';
 import type { LightningRpc } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
 import {
@@ -48,7 +55,7 @@ export async function captureSettings(
     args: toCommandLine(options),
     firstBlock: await ignoreNodeError(readFirstBlock(rpc)),
   };
-  const seen = (await ignoreNodeError(readChannelsCopy(rpc))) ?? UNREAD_REPLICA;
+  const seen = (await ignoreNodeError(readChannelsCopy(rpc))) ?? (await inferChannelsCopy(settings, ports));
   const wallet = seen.isExternal && (await ports.readWallet?.(folder));
   const copy = (seen === UNREAD_REPLICA ? await ports.readReplica?.(folder) : wallet?.copy) ?? seen;
   const bytes = Buffer.from(JSON.stringify(settings));
@@ -63,6 +70,15 @@ export async function captureSettings(
     ...read.notes,
   };
   return { startedAt, artifacts: [artifact], reading: parseSettingsReading(bytes), versions: {}, notes };
+}
+
+/** Without an answer from lightningd. A recovery protects an external database only if its backup calls it that. */
+async function inferChannelsCopy({ plugin, files }: StoredSettings, ports: LocalFetchPorts): Promise<LedgerCopy> {
+  const isConfigured = Object.values(files).some((text) => /^wallet=(postgres|sqlite3:\/\/.+:)/m.test(text));
+  const wasExternal = (await ports.readPreviousFacts?.())?.['settings.database'] === 'external';
+  return plugin === undefined && (isConfigured || wasExternal)
+    ? { ...toChannelsCopy('unconfirmed', 'its database is copied by other means, and was not read'), isExternal: true }
+    : UNREAD_REPLICA;
 }
 
 const toStoredName = (folder: string, file: string): string =>

@@ -11,6 +11,9 @@ test.each([
     `postgres://host=a,b port=7 user=ln password='a \\'b'`,
     [`postgres://ln:a%20'b@a:7/ln`, `postgres://ln:a%20'b@b:7/ln`],
   ],
+  ['postgres://ln@db/x?hostaddr=127.0.0.2&ssl=true', ['postgres://ln@127.0.0.2:5432/x?sslmode=require']],
+  ['postgres://ln@db/x?hostaddr=127.0.0.2&sslmode=verify-full', ['postgres://ln@db:5432/x?sslmode=verify-full']],
+  ['postgres://service=ln', []],
 ])('the wallet %s has an address for each host', (option, urls) => {
   expect(parseWallet(option, '/ln')).toEqual({ kind: 'postgres', urls });
 });
@@ -18,6 +21,12 @@ test.each([
 test('a wallet’s address can turn synchronous commits off', () => {
   expect(parseWallet('postgres://ln@db/ln?options=-c%20synchronous_commit%3Dlocal', '/ln')).toMatchObject({
     commit: 'local',
+  });
+});
+
+test.each(['ON', 'true', '1'])('a wallet’s address can turn synchronous commits on with %s', (value) => {
+  expect(parseWallet(`postgres://user=ln options=--synchronous-commit=${value}`, '/ln')).toMatchObject({
+    commit: 'on',
   });
 });
 

@@ -14,10 +14,12 @@ export interface SqliteWallet {
 
 export interface PostgresWallet {
   readonly kind: 'postgres';
-  /** One for each host. They can have a password, so never print them. */
+  /** One for each host, and none if a service file has the address. They can have a password, so never print them. */
   readonly urls: readonly string[];
   /** The value of `synchronous_commit` that the address sets for lightningd's session. */
   readonly commit: string | undefined;
+  /** The same for `search_path`. */
+  readonly searchPath: string | undefined;
 }
 
 export const isPostgresWallet = (option: string | undefined): boolean => option?.startsWith('postgres') === true;
@@ -30,8 +32,13 @@ export function parseWallet(option: string | undefined, folder: string): Wallet 
   // lightningd reads what follows the scheme as libpq's keywords if it can, and otherwise all of it as a URL.
   const address = option.replace(/^\w+:\/\//, '');
   const settings = /^\s*\w+\s*=/.test(address) ? parseKeywords(address) : parseUrl(address);
-  const commit = /synchronous[_-]commit=(\w+)/.exec(settings['options'] ?? '')?.[1];
-  return { kind: 'postgres', urls: listUrls(settings), commit };
+  const options = settings['options'] ?? '';
+  const commit = /synchronous[_-]commit=(\w+)/i
+    .exec(options)?.[1]
+    ?.toLowerCase()
+    .replace(/^(true|yes|1)$/, 'on');
+  const searchPath = /search[_-]path=((?:\\.|\S)+)/i.exec(options)?.[1]?.replace(/\\(.)/g, '$1');
+  return { kind: 'postgres', urls: settings['service'] ? [] : listUrls(settings), commit, searchPath };
 }
 
 type Settings = Readonly<Record<string, string | undefined>>;
@@ -49,7 +56,11 @@ function parseUrl(address: string): Settings {
   const pairs = servers.split(',').map((server) => /^(?:\[(.*)\]|([^:]*))(?::(.*))?$/.exec(server) ?? []);
   const host = pairs.map(([, v6, name]) => v6 ?? name).join();
   const port = pairs.map((pair) => pair[3]).join();
-  const parameters = query?.split('&').map((each) => /^([^=]*)=?(.*)$/s.exec(each)?.slice(1) ?? []) ?? [];
+  const parameters =
+    query
+      ?.replace(/(?<=^|&)ssl=true/, 'sslmode=require')
+      .split('&')
+      .map((each) => /^([^=]*)=?(.*)$/s.exec(each)?.slice(1) ?? []) ?? [];
   return Object.fromEntries(
     [...Object.entries({ user, password, host, port, dbname }), ...parameters].map(([name = '', value]) => [
       name,
@@ -71,7 +82,9 @@ function listUrls(settings: Settings): string[] {
       (name): [string, string] => [name, settings[name] ?? ''],
     ),
   ).toString();
-  return (settings['host'] || settings['hostaddr'] || '').split(',').map((host, at) => {
+  // libpq connects to `hostaddr`, but a certificate names `host`.
+  const hosts = [settings['hostaddr'], settings['host']].filter(Boolean);
+  return (hosts.at(settings['sslmode'] === 'verify-full' ? -1 : 0) ?? '').split(',').map((host, at) => {
     const server = host.includes(':') ? `[${host}]` : encodeURIComponent(host || SOCKET_FOLDER);
     const port = ports[ports.length === 1 ? 0 : at] || '5432';
     return `postgres://${login}@${server}:${port}/${database}${query && `?${query}`}`;

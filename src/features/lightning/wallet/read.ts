@@ -2,8 +2,8 @@ import { statSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { type Connection, parseConnection } from '../../../io/postgres/connection.ts';
-import { NoSuchDatabase } from '../../../io/postgres/errors.ts';
-import { openSession, queryRequiredValue } from '../../../io/postgres/sessions/session.ts';
+import { BadPostgresSource, NoSuchDatabase } from '../../../io/postgres/errors.ts';
+import { openSession, queryRequiredValue, quoteLiteral } from '../../../io/postgres/sessions/session.ts';
 import type { Session } from '../../../io/postgres/sessions/session-port.ts';
 import { assertNotReplica } from '../../../io/postgres/sessions/snapshot.ts';
 import type { Environment } from '../../shared/context.ts';
@@ -12,7 +12,7 @@ import type { ChannelStates, WalletState } from './witness.ts';
 
 /** Runs `work` on the first host that is a primary, with the wallet's own login. Rejects with the first host's error. */
 export async function withWalletSession<T>(
-  { urls }: PostgresWallet,
+  { urls, searchPath }: PostgresWallet,
   environment: Environment,
   work: (session: Session, connection: Connection) => Promise<T>,
 ): Promise<T> {
@@ -22,13 +22,15 @@ export async function withWalletSession<T>(
       const connection = parseConnection({ url });
       await using session = await openSession(connection, { environment });
       await assertNotReplica(session, connection);
+      if (searchPath !== undefined)
+        await session.queryRows(`SELECT set_config('search_path', ${quoteLiteral(searchPath)}, false)`);
       return await work(session, connection);
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
       errors.push(error);
     }
   }
-  throw errors[0] ?? new TypeError('the wallet has no address');
+  throw errors[0] ?? new BadPostgresSource('Ledgerhold reads no service file', 'Write the address into `wallet=`.');
 }
 
 /** lightningd keeps the row of a closed channel. */
@@ -58,6 +60,7 @@ export function readSqliteState(file: string): WalletState {
     using database = new DatabaseSync(file, { readOnly: true });
     // Waits for the commit of a running lightningd.
     database.exec('PRAGMA busy_timeout = 2000');
+    if (database.prepare('SELECT 1 FROM sqlite_schema').get() === undefined) return { kind: 'empty' };
     const channels = toChannelStates(database.prepare(CHANNELS_SQL).all().map(Object.values));
     const id = database.prepare(`SELECT lower(hex(blobval)) AS id FROM vars WHERE name = 'node_id'`).get()?.['id'];
     return { kind: 'read', nodeId: id?.toString(), channels };

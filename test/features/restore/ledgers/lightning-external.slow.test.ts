@@ -25,16 +25,29 @@ function writeWallet(file: string, index: number, id = ID): void {
     CREATE TABLE vars (name, intval, blobval); INSERT INTO vars VALUES ('node_id', NULL, x'${id}')`);
 }
 
+interface NodeOptions {
+  readonly prepare?: (folder: string) => void;
+  readonly isOnCommandLine?: boolean;
+  /** For each backup, whether lightningd answers the question about its plugins. */
+  readonly backups?: readonly ('answered' | 'unanswered')[];
+}
+
 /** Backs up a node with this `wallet`, and then loses its folder. */
-async function loseNode(cwd: string, wallet: string, prepare?: (folder: string) => void) {
+async function loseNode(
+  cwd: string,
+  wallet: string,
+  { prepare, isOnCommandLine = false, backups = ['answered'] }: NodeOptions = {},
+) {
   await using node = await startLightningRpc({
     getinfo: { result: { id: ID, version: 'v26.06' } },
     getemergencyrecoverdata: { result: { filedata: '0a'.repeat(200), backed_up_channel_ids: ['a'] } },
-    listconfigs: { result: { configs: { wallet: { value_str: wallet } } } },
+    listconfigs: {
+      result: { configs: { wallet: { value_str: wallet, ...(isOnCommandLine && { source: 'cmdline' }) } } },
+    },
     plugin: { result: { plugins: [] } },
   });
   writeFileSync(join(node.folder, 'hsm_secret'), SECRET);
-  writeFileSync(join(node.folder, 'config'), `wallet=${wallet}\n`);
+  if (!isOnCommandLine) writeFileSync(join(node.folder, 'config'), `wallet=${wallet}\n`);
   prepare?.(node.folder);
   const { identity, recipient } = await generateAgeIdentity();
   writeFileSync(join(cwd, 'identity.txt'), identity, { mode: 0o600 });
@@ -53,7 +66,11 @@ async function loseNode(cwd: string, wallet: string, prepare?: (folder: string) 
   const json = async (...args: string[]): Promise<unknown> =>
     JSON.parse((await runCli([...args, '--json'], { cwd })).stdout);
   configure(node.folder);
-  expect(await json('backup')).toMatchObject({ code: 'SEALED' });
+  for (const backup of backups) {
+    if (backup === 'unanswered')
+      node.answers['plugin'] = { error: { code: -5, message: 'lightningd is shutting down' } };
+    expect(await json('backup')).toMatchObject({ code: 'SEALED' });
+  }
   const status = await json('status');
   const folder = join(cwd, 'new/regtest');
   configure(folder);
@@ -70,9 +87,9 @@ const waitsAt = (id: string, detail = /./) => ({ step: { id, detail: expect.stri
 test('neither the config nor the secret is restored before the copy of a SQLite wallet is in the database’s place', async () => {
   await using temp = await createTempFolder();
   const copy = join(temp.path, 'copy.sqlite3');
-  const { run, path, json } = await loseNode(temp.path, `sqlite3://main.sqlite3:${copy}`, (folder) =>
-    writeWallet(join(folder, 'main.sqlite3'), 57),
-  );
+  const { run, path, json } = await loseNode(temp.path, `sqlite3://main.sqlite3:${copy}`, {
+    prepare: (folder) => writeWallet(join(folder, 'main.sqlite3'), 57),
+  });
   const expectRefusal = async (why: RegExp) => {
     expect(await run('--done', 'database')).toMatchObject(waitsAt('database', why));
     expect(['config', 'hsm_secret'].filter((name) => existsSync(path(name)))).toEqual([]);
@@ -86,7 +103,13 @@ test('neither the config nor the secret is restored before the copy of a SQLite 
   mkdirSync(path('.'), { recursive: true });
   writeWallet(path('main.sqlite3'), 58);
   await expectRefusal(/would overwrite/);
+  writeFileSync(path('main.sqlite3'), randomBytes(4096));
+  await expectRefusal(/cannot be compared/);
   renameSync(path('main.sqlite3'), path('kept'));
+  {
+    using withoutTables = new DatabaseSync(path('main.sqlite3'));
+    withoutTables.exec('PRAGMA user_version = 1');
+  }
   expect(await run()).toMatchObject(waitsAt('database', /Go on only if/));
   expect(await run('--done', 'database')).toMatchObject(waitsAt('start-shop'));
   expect(readFileSync(path('main.sqlite3'))).toEqual(readFileSync(copy));
@@ -94,6 +117,16 @@ test('neither the config nor the secret is restored before the copy of a SQLite 
   expect(await json('restore', 'test', '--identity', 'identity.txt')).toMatchObject({ ok: true });
   rmSync(path('main.sqlite3'));
   expect(await run()).toMatchObject({ code: 'CONDITION_FAILED' });
+});
+
+test.each<[string, NodeOptions]>([
+  ['its config', { backups: ['unanswered'] }],
+  ['the previous backup', { backups: ['answered', 'unanswered'], isOnCommandLine: true }],
+])('a backup that lightningd does not answer learns of the copy from %s', async (_, options) => {
+  await using temp = await createTempFolder();
+  const { run, path } = await loseNode(temp.path, `sqlite3://main.sqlite3:${temp.path}/copy.sqlite3`, options);
+  expect(await run('--done', 'database')).toMatchObject(waitsAt('database', /its copy .* missing or empty/));
+  expect(existsSync(path('hsm_secret'))).toBe(false);
 });
 
 describeWithPostgres('a Lightning wallet on PostgreSQL', () => {
@@ -124,6 +157,20 @@ describeWithPostgres('a Lightning wallet on PostgreSQL', () => {
     expect([existsSync(path('config')), existsSync(path('hsm_secret'))]).toEqual([true, false]);
     await execute('UPDATE channels SET next_index_remote = 57');
     expect(await run('--done', 'database')).toMatchObject(waitsAt('start-shop'));
+  });
+
+  test('is checked and started at the address in the config, if that replaces the old command line’s', async () => {
+    await using temp = await createTempFolder();
+    const { run, path } = await loseNode(temp.path, getWallet(), { isOnCommandLine: true });
+    expect(await run()).toMatchObject(waitsAt('database', /Go on only if/));
+    expect(readFileSync(path('ledgerhold-start.sh'), 'utf8')).toContain('--wallet');
+    writeFileSync(path('config'), `wallet=${getWallet()} options='-c search_path=moved'\n`);
+    expect(await run('--done', 'database')).toMatchObject(waitsAt('database', /missing or empty/));
+    await execute(
+      'CREATE SCHEMA moved; CREATE TABLE moved.vars AS TABLE vars; CREATE TABLE moved.channels AS TABLE channels',
+    );
+    expect(await run('--done', 'database')).toMatchObject(waitsAt('start-shop'));
+    expect(readFileSync(path('ledgerhold-start.sh'), 'utf8')).not.toContain('--wallet');
   });
 
   test.each([false, true])(

@@ -50,7 +50,8 @@ function hasMain({ main }: SqliteWallet, nodeId: string | undefined): boolean {
 function judgeDatabase(name: string, state: WalletState, witness: Witness): StepCheck {
   const unfit = explainUnfitWallet(state, witness);
   if (unfit !== undefined) return notDone(`${name} ${unfit}`);
-  const seen = state.kind === 'unread' ? `it cannot be checked: ${state.why}` : 'no backup shows that it is old';
+  const seen =
+    state.kind === 'unread' ? `it cannot be checked: ${state.why}` : 'the last backup does not show that it is old';
   return cannotTell(`${seen}. Go on only if it has every change of the node`);
 }
 
@@ -68,6 +69,11 @@ async function checkDatabase(run: RunState, target: LightningTarget): Promise<St
       return cannotTell('the backup has no config that names the database, so it cannot be checked');
   }
   const own = readSqliteState(main);
+  // A lock means only that lightningd is in a long commit.
+  if (own.kind === 'unread' && own.why !== 'database is locked' && copied?.kind === 'read' && copied.channels.size > 0)
+    return notDone(
+      `${main} cannot be compared with ${copy}, which lightningd would overwrite: ${own.why}. Make it readable, or move it away and keep it`,
+    );
   const older = own.kind === 'read' && copied?.kind === 'read' && findOlderChannel(own.channels, copied.channels);
   return older
     ? notDone(`${main} is older than ${copy}, which lightningd would overwrite: ${older}. Move it away, and keep it`)
@@ -146,7 +152,10 @@ export const buildExternalSteps = (target: LightningTarget, files: Step): Step[]
     title: 'Put the newest database in place',
     action: 'person',
     directions: [
-      byHand('mount its copy, or promote its synchronous standby', 'never use a snapshot or a dump'),
+      byHand(
+        'mount its copy, or promote its synchronous standby',
+        'never use a snapshot or a dump. If PostgreSQL has a new address, set `wallet=` in the config',
+      ),
       CLOSING_ADVICE,
     ],
     check: (run) => checkDatabase(run, target),

@@ -31,6 +31,7 @@ import {
   readConfig,
   readReplica,
   readStoredSettings,
+  readWalletOption,
   WALLET_ARG,
 } from './target.ts';
 
@@ -102,8 +103,10 @@ export async function restoreSettings(run: RunState, target: LightningTarget): P
     [SETTINGS_FILE]: JSON.stringify({ key: generatePrivateKey(), ...plugin, spool: undefined }),
   };
   await writeMissingFiles(run, folder, { ...files, ...settings });
+  const keepsWallet = !isWalletLeft && args.some((arg) => arg.startsWith(WALLET_ARG));
+  const walletArg = keepsWallet ? `${WALLET_ARG}${await readWalletOption(run, target)}` : undefined;
   const isOfOldDatabase = (arg: string) =>
-    (isClosing && PLUGIN_FILE.test(arg)) || (isWalletLeft && arg.startsWith(WALLET_ARG));
+    (isClosing && PLUGIN_FILE.test(arg)) || (arg.startsWith(WALLET_ARG) && arg !== walletArg);
   const kept = args.filter((arg) => !NOT_REPEATED.test(arg) && !isOfOldDatabase(arg));
   const command = ['lightningd', ...listFolderArgs(folder, []), ...kept].map(quoteShellArg).join(' ');
   if (args.length > 0) {

@@ -9,7 +9,7 @@ import {
 } from '../../../lightning/plugin/lightningd-config.ts';
 import { listFolderArgs, loadConfiguredNode, loadLightningdConfig } from '../../../lightning/use-cases/local-node.ts';
 import { readStatusOnce } from '../../../lightning/use-cases/replica-copy.ts';
-import { parseWallet, type Wallet } from '../../../lightning/wallet/address.ts';
+import { isPostgresWallet, parseWallet, type Wallet } from '../../../lightning/wallet/address.ts';
 import type { PlannedSet, RunState } from '../../contracts/recovery.ts';
 import { hasPart, readPart } from '../../steps/wallet.ts';
 
@@ -38,20 +38,24 @@ export const readStoredSettings = async (
 
 export const WALLET_ARG = '--wallet=';
 
-/** The wallet that lightningd has once the files are restored. They never replace a config that is in place. */
-export async function readWallet(run: RunState, target: LightningTarget): Promise<Wallet> {
+/** The `wallet` that lightningd has once the files are restored. They never replace a config that is in place. */
+export async function readWalletOption(run: RunState, target: LightningTarget): Promise<string | undefined> {
   const { args = [], files = {} } = (await readStoredSettings(run, target)) ?? {};
   const given = args.findLast((arg) => arg.startsWith(WALLET_ARG))?.slice(WALLET_ARG.length);
   const { options } = await loadLightningdConfig(run.ctx, listFolderArgs(target.folder, args), run.root).catch(() =>
     readConfig(run, target),
   );
-  const stored = [
-    ...Object.values(files)
-      .join('\n')
-      .matchAll(/^wallet=(.*\S)/gm),
-  ].at(-1)?.[1];
-  return parseWallet(given ?? getLastOptionValue(options, 'wallet') ?? stored, target.folder);
+  const inPlace = getLastOptionValue(options, 'wallet');
+  const stored = Object.values(files).flatMap((text) =>
+    [...text.matchAll(/^wallet=(.*\S)/gm)].map(([, value]) => value),
+  );
+  // After a failover, the old command line still names the lost server.
+  const hasMoved = isPostgresWallet(given) && isPostgresWallet(inPlace) && !stored.includes(inPlace);
+  return hasMoved ? inPlace : (given ?? inPlace ?? stored.at(-1));
 }
+
+export const readWallet = async (run: RunState, target: LightningTarget): Promise<Wallet> =>
+  parseWallet(await readWalletOption(run, target), target.folder);
 
 /** A start that the plugin has refused leaves an empty file, which is none. */
 export const hasDatabase = async (run: RunState, target: LightningTarget): Promise<boolean> =>
