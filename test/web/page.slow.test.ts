@@ -5,11 +5,13 @@ import type { Page } from 'playwright-core';
 import { MemberId } from '../../src/core/members/members.ts';
 import { NodeName, Sha256, toInstant } from '../../src/core/names.ts';
 import { recordResults } from '../../src/vault/evidence.ts';
+import { getRestoreKey } from '../../src/vault/layout.ts';
 import { updateMember } from '../../src/vault/members/members.ts';
 import { recordDrill } from '../../src/vault/sets/drills.ts';
 import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import { findAccessibilityViolations, openConsolePage, waitUntilLoaded } from '../support/console/browser.ts';
 import { describeWithChromium } from '../support/console/describe.ts';
+import { addOpenRecovery } from '../support/console/open-recovery.ts';
 import { startConsoleProgram } from '../support/console/program.ts';
 import { buildToyVault, type ToyVault, writeToyFolder } from '../support/console/toy-vault.ts';
 import { NETWORK, writeToyBackups } from '../support/growth/long-histories.ts';
@@ -94,6 +96,25 @@ describeWithChromium('the console’s page', (getBrowser) => {
     const { text } = await view.download('Download');
     expect(text).toMatch(/^<!doctype html>/i);
     expect(text).not.toContain('<img');
+    expect(view.faults).toEqual([]);
+  });
+
+  test('the web console shows an open recovery beside a damaged record, and no tab without content', async () => {
+    const recovering = { ...toy, vault: toy.vault.copy() };
+    for (const key of toy.vault.objects.keys()) if (/settlement|bank-/.test(key)) await recovering.vault.remove(key);
+    await addOpenRecovery(recovering, 'stopped', new Date());
+    await recovering.vault.putOnce(getRestoreKey('validator-1', 3), Buffer.from('{"act":'));
+    await using folder = await writeToyFolder(recovering);
+    await using program = await startConsoleProgram(folder.args, folder);
+    await using view = await openConsolePage(getBrowser(), program);
+    const { page } = view;
+    await view.open('Recovery');
+    expect(await page.locator('[aria-current=step]').textContent()).toMatch(/Add keys.*Waiting/);
+    expect(await page.locator('main').textContent()).toMatch(
+      /cannot be read.*or finished.*restore run --node validator-1 --done keys.*Confirmed, not observed/s,
+    );
+    const tabs = page.getByRole('navigation', { name: 'Views' }).getByRole('link');
+    expect(await tabs.allTextContents()).toEqual(['Overview', 'Backups', 'Recovery', 'Report']);
     expect(view.faults).toEqual([]);
   });
 

@@ -1,7 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import type { Result } from '../../../src/core/evidence/record.ts';
-import { Fence, NodeName, toInstant } from '../../../src/core/names.ts';
-import { noteOpenStep, noteSteps } from '../../../src/core/restore/open-step.ts';
+import { Fence, NodeName } from '../../../src/core/names.ts';
 import type { RunRecord } from '../../../src/core/restore/run-record.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
@@ -10,9 +9,9 @@ import { recordResults } from '../../../src/vault/evidence.ts';
 import { getRestoreKey } from '../../../src/vault/layout.ts';
 import { claimSlotLease, recordRefusalAsFailedLease } from '../../../src/vault/leases.ts';
 import { SETS } from '../../../src/vault/manifest-log.ts';
-import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
+import { addOpenRecovery } from '../../support/console/open-recovery.ts';
 import { countViewersRequests, openToyConsole } from '../../support/console/service.ts';
 import { buildToyVault, type ToyVault } from '../../support/console/toy-vault.ts';
 import { listTimesUpTo, NETWORK, writeToyBackups } from '../../support/growth/long-histories.ts';
@@ -264,38 +263,9 @@ describe('polling an unchanged bucket', () => {
 });
 
 describe('an open recovery', () => {
-  const at = toInstant(NOW);
-  const record = { ...NODE, network: NETWORK, plan: 'a'.repeat(64), at, user: 'ops', by: 'ops on vm' };
-  const titles = { stop: 'Stop the node', data: 'Restore the data', keys: 'Add keys', start: 'Start the node' };
-
   async function openRecovery(state: RunRecord['state']) {
     const copy = await openCopy();
-    const notes = {};
-    noteSteps(
-      notes,
-      Object.entries(titles).map(([id, title]) => ({ id, title })),
-    );
-    noteOpenStep(notes, { id: 'keys', title: '3 of 4: Add keys' }, true);
-    const steps = [
-      { id: 'stop', how: 'confirmed', at },
-      { id: 'data', how: 'ran', at },
-    ];
-    const run = {
-      turn: 1,
-      state,
-      holder: 'vm',
-      nodes: [NODE.node],
-      startedAt: at,
-      file: 'p',
-      options: {},
-      steps,
-      notes,
-    };
-    const append = (entry: object) =>
-      appendRestoreEntry(copy.vault, copy.keys.signer, { ...record, ...entry } as never);
-    await append({ act: 'restored', set: 'validator-1/30' });
-    await append({ act: 'run', run });
-    return { ...copy, append, run };
+    return { ...copy, ...(await addOpenRecovery(copy, state, NOW)) };
   }
 
   test('the console shows its steps, what it waits for and its command, and no finished restore', async () => {

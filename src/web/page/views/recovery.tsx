@@ -20,7 +20,11 @@ function NodeRecovery({ node }: { node: string }) {
       {({ open, tests, unreadable, restores, steps, testCommand, isTestable }) => (
         <>
           {unreadable.map((key) => (
-            <Notice key={key} tone="fail" title={`The record ${key} cannot be read`} />
+            <Notice key={key} tone="fail" title={`The record ${key} cannot be read`}>
+              {open !== null && key.startsWith('restores/') && (
+                <p>The recovery may be further than shown, or finished. Check the node before you continue.</p>
+              )}
+            </Notice>
           ))}
           {open === null ? <NewRecovery node={node} steps={steps} /> : <OpenRecovery recovery={open} />}
           <Panel

@@ -1,0 +1,43 @@
+import { toInstant } from '../../../src/core/names.ts';
+import { noteOpenStep, noteSteps } from '../../../src/core/restore/open-step.ts';
+import type { RunRecord } from '../../../src/core/restore/run-record.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { appendRestoreEntry } from '../../../src/vault/restores.ts';
+import { NETWORK } from '../growth/long-histories.ts';
+import type { ToyVault } from './toy-vault.ts';
+
+/** Records a recovery of `validator-1` that is at the third of four steps. */
+export async function addOpenRecovery(
+  { vault, keys }: { vault: Vault; keys: ToyVault['keys'] },
+  state: RunRecord['state'],
+  now: Date,
+) {
+  const at = toInstant(now);
+  const record = { node: 'validator-1', network: NETWORK, plan: 'a'.repeat(64), at, user: 'ops', by: 'ops on vm' };
+  const titles = { stop: 'Stop the node', data: 'Restore the data', keys: 'Add keys', start: 'Start the node' };
+  const notes = {};
+  noteSteps(
+    notes,
+    Object.entries(titles).map(([id, title]) => ({ id, title })),
+  );
+  noteOpenStep(notes, { id: 'keys', title: '3 of 4: Add keys' }, true);
+  const steps = [
+    { id: 'stop', how: 'confirmed', at },
+    { id: 'data', how: 'ran', at },
+  ];
+  const run = {
+    turn: 1,
+    state,
+    holder: 'vm',
+    nodes: [record.node],
+    startedAt: at,
+    file: 'p',
+    options: {},
+    steps,
+    notes,
+  };
+  const append = (entry: object) => appendRestoreEntry(vault, keys.signer, { ...record, ...entry } as never);
+  await append({ act: 'restored', set: 'validator-1/30' });
+  await append({ act: 'run', run });
+  return { append, run };
+}
