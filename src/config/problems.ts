@@ -120,7 +120,7 @@ function describeTypeMismatch(expected: string, value: unknown, path: Path): str
   if (value === undefined) return MISSING;
   if (expected === 'object' && /password|passphrase|secret|accessKey/i.test(String(path.at(-1))))
     return 'write { env: NAME } or { file: PATH }, not the secret itself';
-  if (path.length === 0 && value === null) return 'the config is empty: `ledgerhold init` writes one';
+  if (path.length === 0 && value === null) return 'the config is empty: delete it, and run `ledgerhold init`';
   return `should be ${TYPES[expected] ?? expected}${suggestQuoting(expected, value)}`;
 }
 

@@ -4,7 +4,9 @@ import type { SetNode } from '../node-schema.ts';
 export const MutedCounterparties = z.object({
   muteCounterparties: z
     .array(
-      z.string().regex(/^\S+::1220[0-9a-f]{64}$/, { error: 'write the full id, name::1220 and 64 hexadecimal digits' }),
+      z.string().regex(/^(?:PAR::)?[\w-]+(?::[\w-]+)*::1220[0-9a-f]{64}$/, {
+        error: 'write the full id, name::1220 and 64 hexadecimal digits',
+      }),
     )
     .max(20)
     .optional()

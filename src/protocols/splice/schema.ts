@@ -16,7 +16,7 @@ const whenObject = {
 };
 const requiredUnlessKeptElsewhere =
   (name: 'url' | 'auth') => (identitiesConfig: { readonly keptElsewhere?: unknown; readonly fromDump?: unknown }) =>
-    identitiesConfig.keptElsewhere !== undefined || identitiesConfig.fromDump === true || name in identitiesConfig;
+    identitiesConfig.keptElsewhere !== undefined || Boolean(identitiesConfig.fromDump) || name in identitiesConfig;
 
 const Identities = z
   .strictObject({

@@ -11,7 +11,8 @@ const SUBMISSION_PORT = 587;
 /** For each step of the dialogue. A whole mail gets four times as long. */
 const STEP_TIMEOUT_MS = 15_000;
 
-const REMEDY = 'Check `notify.smtp` and `notify.emails`, then run `ledgerhold notify test --only emails`.';
+const REMEDY =
+  'Check `notify.emails` and `notify.smtp`, including its `port` and `tls`. Then run `ledgerhold notify test --only emails`.';
 
 /** Sends one mail to all addresses. TLS is required and verified, unless the config turns it off. */
 export function createEmailReceiver(
