@@ -5,9 +5,12 @@ import { canton } from '../../../src/protocols/canton/canton.ts';
 import { generateLostNetwork, type LostNetwork } from '../../support/restore/lost-networks.ts';
 import { listSeeds } from '../../support/seeds.ts';
 
+/** A rare network: only a rollback of the surviving participant would make its app's backup fit. */
+const SEQUENCER_WITHOUT_BACKUP = 768_688_771;
+
 test('in 20,000 simulated disasters, a restore plan is found if one exists, and never forks the ledger', () => {
   const seen = { fits: 0, repair: 0, setBack: 0, undone: 0 };
-  for (const seed of listSeeds(4000)) {
+  for (const seed of [...listSeeds(4000), SEQUENCER_WITHOUT_BACKUP]) {
     const network = generateLostNetwork(seed);
     const { fits, decisions } = chooseConsistentRestoreStates(network.parts, canton.laws, ['app']);
     const chosen = decisions.map(({ part, choice }) => part.states.findIndex((state) => state.choice === choice));
@@ -63,7 +66,9 @@ const scopesOf = ({ states }: Part) =>
 function sourcesOf(parts: readonly Part[], part: Part): Part[] {
   const direct = parts.filter((each) => {
     if (part.role === 'app') return each.role === 'participant' && each.node === part.node;
-    return part.role === 'participant' && each.role === 'sequencer' && scopesOf(part).includes(each.node);
+    // A lost sequencer without a backup is not restored, and nothing shows who has read from it.
+    const isKnownSequencer = each.role === 'sequencer' && each.states.length > 0;
+    return part.role === 'participant' && isKnownSequencer && scopesOf(part).includes(each.node);
   });
   return direct.flatMap((each) => [each, ...sourcesOf(parts, each)]);
 }
