@@ -378,6 +378,14 @@ test('an audit is due once a day, and one that fails is a failed check until one
   expect(await check()).toEqual([]);
 });
 
+test('if the vault refuses the audit’s record, the remedy names its folder', async () => {
+  const putOnce = () => Promise.reject(new VaultUnavailable('it is denied', 'Allow it.'));
+  await expect(audit(ofFirst({ ...forwardVault(vault), putOnce }))).rejects.toMatchObject({
+    name: 'VaultUnavailable',
+    remedy: `Allow it. The audit writes to losses/audits/ in ${vault.url}.`,
+  });
+});
+
 test('junk with the last number of an audit, which blocks all later ones, is a failed check', async () => {
   await audit();
   await vault.putOnce('losses/audits/first/00000000.audit.json', Buffer.from('{}'));

@@ -1,7 +1,7 @@
 import { AUDITS_PREFIX, AuditRecord, type AuditRole } from '../../core/audit.ts';
 import { MAX_SEQ, toInstant } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
-import { getVaultId, type Vault } from '../../core/vault.ts';
+import { getVaultId, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { readIfIntact } from '../documents.ts';
 import { EvidenceBlocked } from '../evidence.ts';
 import { NEWEST_KEYS } from '../listing.ts';
@@ -60,5 +60,10 @@ export async function appendAuditRecord(place: AuditPlace, state: AuditState, si
     const { value: newest = 0 } = await listAuditNumbers(place).next();
     if (newest === MAX_SEQ) throw new EvidenceBlocked(getAuditKey(role, newest));
     await put(getAuditKey(role, newest + 1), AuditRecord.parse({ ...about, ...state, n: newest + 1 }), signer);
+  }).catch((error: unknown) => {
+    if (!(error instanceof VaultUnavailable)) throw error;
+    // A policy that lists the vault's folders may allow every other write.
+    const remedy = `${error.remedy} The audit writes to ${AUDITS_PREFIX} in ${firstVault.url}.`;
+    throw new VaultUnavailable(error.message, remedy, { cause: error.cause });
   });
 }
