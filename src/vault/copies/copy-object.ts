@@ -13,7 +13,7 @@ export class CopyRefused extends LedgerholdError {
   constructor(keys: readonly string[]) {
     const more = keys.length > 1 ? `, and ${keys.length - 1} more` : '';
     super(
-      `damaged objects were not copied to the second vault: the bytes of ${keys[0]} have changed${more}`,
+      `damaged objects were not copied to the second vault: ${keys[0]} is missing or has changed${more}`,
       'Run `ledgerhold verify --all` and restore what it names from another copy. Then copy again.',
     );
     this.keys = keys;

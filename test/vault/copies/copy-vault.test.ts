@@ -202,6 +202,7 @@ describe('damage in the first vault', () => {
     const error = await rejection(copyMissingVaultObjects(from, to));
     expect(error).toBeInstanceOf(CopyRefused);
     expect(error).toMatchObject({ kind: 'violation', keys: [flipped, lost] });
+    expect(String(error)).toContain(`${flipped} is missing or has changed, and 1 more`);
     expect([...from.objects.keys()].filter((key) => !to.objects.has(key))).toEqual([flipped]);
     expect((await proof(to)).heads).toMatchObject([{ seq: 2 }]);
   });
