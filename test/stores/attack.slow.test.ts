@@ -230,7 +230,7 @@ function describeAttacks(name: (typeof LOCKING_SERVERS)[number]): void {
         const [, ...args] = machine.take(program);
         await promisify(execFile)(program, args, { cwd: join(folder, 'after-overwrite') });
       }
-      expect(await query(NEWEST_EVENT, 'archive')).toBe('1');
+      expect(await query(NEWEST_EVENT, 'scratch')).toBe('1');
     }
     await expectRepaired(command);
   });

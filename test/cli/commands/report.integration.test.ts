@@ -2,7 +2,12 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
+import { Instant, NetworkName, NodeName } from '../../../src/core/names.ts';
 import { WrittenReport } from '../../../src/features/report/report.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
+import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { startChainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
 
@@ -52,6 +57,30 @@ test('an operator writes a report, and an auditor verifies it with only the publ
   });
   await writeFile(page, (await readFile(page, 'utf8')).replace('Not all', 'All'));
   expect(await audit(...key)).toMatchObject({ exit: 1, stdout: expect.stringMatching(/REPORT_CHANGED/) });
+});
+
+test('`report` exits with 0 once the backup has a copy and has passed a restore test', async () => {
+  let now = new Date('2026-11-01T00:00:00Z');
+  await using fixture = await startChainCli(2, () => now);
+  const { cli, cwd } = fixture;
+  await fixture.configure('secondVault: { folder: ./second }');
+  await cli('serve', '--once');
+  const at = Instant.parse(now.toISOString());
+  await recordDrill(createFolderVault(join(cwd, 'vault')), await createKeyFileSigner(join(cwd, 'signing-key.pem')), {
+    format: 'ledgerhold/drill/1',
+    network: NetworkName.parse('acme'),
+    node: NodeName.parse('consortium'),
+    set: 'consortium/1',
+    manifest: sha256(await readFile(join(cwd, 'vault/chain/consortium/manifests/00000001.json'))),
+    startedAt: at,
+    endedAt: at,
+    outcome: 'passed',
+    steps: [],
+    rtoMilliseconds: 1000,
+  });
+  now = new Date('2026-11-01T05:00:00Z');
+  const { exit, json } = await cli('report');
+  expect([exit, json()]).toMatchObject([0, { code: 'MET' }]);
 });
 
 test('`report` exits with 2 for invalid dates or conflicting options', async () => {

@@ -135,6 +135,13 @@ describe('the monthly cost estimate', () => {
     expect(lines.find(({ what }) => what === 'Tests in Fargate')?.dollars).toBe(3 * (20 + 8 + 50));
   });
 
+  test('an archive costs an hour of Fargate for each dump', () => {
+    const archive = { ...validator, everySeconds: 3 * 86_400, dumpTasks: { count: 2, cpu: 1024, memory: 2048 } };
+    const round = { ...prices, fargatePerCpuHour: 10, fargatePerGibibyteHour: 1 };
+    const { lines } = estimateMonthlyCost({ backup: definition }, load(archive), round);
+    expect(lines.find(({ what }) => what === 'Archive tasks in Fargate')?.dollars).toBe(20 * (10 + 2));
+  });
+
   test('the AWS workflow for six backups a day of three databases is estimated at under a dollar a month', () => {
     const three = { ...validator, waves: [1, 1, 1], snapshotGibibytes: [20, 20, 50], hasSecrets: false };
     const { orchestration, lines } = estimateMonthlyCost({ backup: definition }, load(three), prices);

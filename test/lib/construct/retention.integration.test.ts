@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App, Duration, Stack } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
-import { DatabaseCluster } from 'aws-cdk-lib/aws-rds';
+import { type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
+import { DatabaseCluster, DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
 import { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
 import { RetainPolicy } from '../../../lambdas/retain-node/contract.ts';
 import { Ledgerhold } from '../../../lib/cdk.ts';
@@ -46,4 +47,23 @@ test('every policy of the construct reaches its Lambda, and one beyond the quota
     AlarmName: Match.stringLikeRegexp('HOLD_RELEASED$'),
     AlarmActions: [Match.anyValue()],
   });
+});
+
+test('an archive in subnets without a NAT gateway gets a warning that names the endpoints of its tasks', () => {
+  const env = { account: '111111111111', region: 'eu-central-1' };
+  const stack = new Stack(new App({ outdir, context: { [UNBUNDLED]: true } }), 'Isolated', { env });
+  const subnetType = SubnetType.PRIVATE_ISOLATED;
+  const vpc = new Vpc(stack, 'Vpc', { subnetConfiguration: [{ name: 'databases', subnetType }] }) as IVpc;
+  const engine = DatabaseInstanceEngine.POSTGRES;
+  const database = new DatabaseInstance(stack, 'Db', { engine, vpc, vpcSubnets: { subnetType } });
+  const components = { participant: { database, positions: { databaseName: 'participant' } } };
+  const archive = { every: Duration.days(3) };
+  new Ledgerhold(stack, 'Backup', {
+    network: 'acme',
+    nodes: [{ name: 'one', protocol: 'canton', components, archive }],
+  });
+  Annotations.fromStack(stack).hasWarning(
+    '*',
+    Match.stringLikeRegexp('one-archive .* no VPC endpoint for s3, .* ecr.dkr'),
+  );
 });

@@ -7,7 +7,7 @@ import { type ChainProps, Ledgerhold, type LedgerholdProps } from '../../../lib/
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { listDenials } from '../../support/deployment/policies.ts';
-import { listResources } from '../../support/deployment/resources.ts';
+import { listResources, type Properties } from '../../support/deployment/resources.ts';
 
 const env = { account: '111111111111', region: 'eu-central-1' };
 const every = Duration.days(30);
@@ -56,6 +56,29 @@ test('both accounts get a task and a schedule for each node, and only a task out
     ['ENABLED', 'ENABLED'],
   ]);
   expect(definitions[0]).not.toContain('ffffff');
+});
+
+test('a task decrypts only its own node’s backups, and signs only in the first account', () => {
+  const { list } = define(
+    { ...ON, secondVault: { ...second, testRestore: { every, identitySecret } }, recipients },
+    IMAGE,
+  );
+  const listGrants = (account: string, action: string) =>
+    list('::Policy')
+      .filter((policy) => policy.account === account && policy.path.includes('/TaskRole/'))
+      .flatMap(({ path, properties }) =>
+        properties['PolicyDocument'].Statement.map((each: Properties) => ({ node: path.split('/').at(-4), ...each })),
+      )
+      .filter(
+        ({ Action, Condition }) => [Action].flat().includes(action) && !/ViaService/.test(JSON.stringify(Condition)),
+      );
+  const StringEquals = { 'kms:EncryptionContext:network': 'acme', 'kms:EncryptionContext:node': 'dumped' };
+  expect(listGrants(env.account, 'kms:Decrypt')).toMatchObject([{ node: 'dumped', Condition: { StringEquals } }]);
+  expect(listGrants(env.account, 'kms:Sign')).toMatchObject([{ node: 'dumped' }, { node: 'chain' }]);
+  for (const action of ['kms:Decrypt', 'kms:Sign']) expect(listGrants(second.account, action)).toEqual([]);
+  expect(listGrants(second.account, 'secretsmanager:GetSecretValue')).toMatchObject([
+    { node: 'dumped', Resource: identitySecret },
+  ]);
 });
 
 test('the second account’s DRILL_OVERDUE needs two days on which its stack has existed', () => {

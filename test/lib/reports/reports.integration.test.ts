@@ -1,10 +1,12 @@
 import { expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
+import { Ledgerhold } from '../../../lib/cdk.ts';
 import { createSecondVaultStack } from '../../../lib/copies/second-vault-stack.ts';
 import { createParts } from '../../../lib/stacks/parts.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
+import { listResources } from '../../support/deployment/resources.ts';
 import { ACCOUNT, createIamSimulator, REGION } from '../../support/iam.ts';
 
 function createStacks(reports?: object) {
@@ -38,6 +40,19 @@ function createStacks(reports?: object) {
 test('without `aws.reports`, no compliance report stack or off-site access for reports is created', () => {
   const { stack, secondPolicies } = createStacks();
   expect([stack, secondPolicies.includes('_Report')]).toEqual([undefined, false]);
+});
+
+test('the construct takes `aws.reports` in `settings`, and gives the Lambda 15 minutes', () => {
+  const app = new App({ context: { [UNBUNDLED]: true } });
+  new Ledgerhold(new Stack(app, 'Mine', { env: { account: ACCOUNT, region: REGION } }), 'Backup', {
+    network: 'acme',
+    nodes: [{ name: 'one', protocol: 'canton', settings: { components: { participant: { rds: 'one' } } } }],
+    settings: { aws: { reports: { every: 'month' } } },
+  });
+  const resources = listResources(app).filter(({ path }) => path.includes('/Reports/'));
+  const find = (kind: string) => resources.find(({ type }) => type.endsWith(kind))?.properties;
+  expect(find('::Schedule')).toMatchObject({ ScheduleExpression: 'cron(0 7 1 * ? *)' });
+  expect(find('::Function')).toMatchObject({ Timeout: 900 });
 });
 
 test('the report Lambda may only write reports and read backup metadata', async () => {
