@@ -1,4 +1,3 @@
-import { LedgerholdError } from '../../core/errors.ts';
 import { type Execution, type Executions, isExecutionArn } from '../../core/executions.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -100,20 +99,4 @@ async function readStepFromReceipts(vault: Vault, { node, slot, fence, at }: Lea
   const step =
     now.length > 0 ? `capturing ${now.join(', ')}` : started.size > 0 ? 'between captures, or sealing' : 'claimed';
   return { since: started.size > 0 ? new Date(first).toISOString() : at, step };
-}
-
-/**
- * Runs a query whose failure is not fatal. After a `LedgerholdError`, `answer` is the fallback, and `unasked` is the
- * error's message.
- */
-export async function queryWithFallback<T>(
-  query: () => Promise<T>,
-  fallback: T,
-): Promise<{ answer: T; unasked?: string }> {
-  try {
-    return { answer: await query() };
-  } catch (error) {
-    if (error instanceof LedgerholdError) return { answer: fallback, unasked: error.message };
-    throw error;
-  }
 }

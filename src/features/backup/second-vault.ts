@@ -1,3 +1,4 @@
+import { queryWithFallback } from '../../core/errors.ts';
 import { deriveBackupRestrictions, RestoreUnfinished } from '../../core/restore/backup-guard.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -10,7 +11,6 @@ import { toLog } from '../../vault/numbered.ts';
 import { readRestoreLog } from '../../vault/sets/backup-guard.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { openVault } from '../shared/vaults.ts';
-import { queryWithFallback } from './in-progress.ts';
 
 /** What recoveries have recorded about a node in the second vault, and the first does not know. */
 export interface SecondVaultRecords {

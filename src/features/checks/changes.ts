@@ -1,4 +1,5 @@
 import { type CheckFinding, toOkFinding, toUnreadDatabaseFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { queryWithFallback } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import {
   describeChanges,
@@ -8,7 +9,6 @@ import {
 } from '../../core/rotation/inventory.ts';
 import { getBackupSynchronizers } from '../../protocols/canton/synchronizers.ts';
 import { describeSynchronizerUpgradeSinceSet } from '../../protocols/canton/upgrades.ts';
-import { queryWithFallback } from '../backup/in-progress.ts';
 import { queryLiveInventories } from '../restore/survey/inventories.ts';
 import { openLiveDatabases } from '../shared/database-readers.ts';
 import type { PreparedNode } from '../shared/nodes.ts';

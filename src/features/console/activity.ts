@@ -1,6 +1,6 @@
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { LedgerholdError, queryWithFallback } from '../../core/errors.ts';
 import { isExecutionArn } from '../../core/executions.ts';
 import { NodeName } from '../../core/names.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
@@ -12,7 +12,6 @@ import { getAttemptPrefix, getReceiptKey, getRecordsPrefix } from '../../vault/l
 import { findHeadSeq, SETS } from '../../vault/manifest-log.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
-import { queryWithFallback } from '../backup/in-progress.ts';
 import { readNewestAttempts } from '../backup/node-status.ts';
 import { openExecutionsClientsForNodes } from '../backup/open-executions.ts';
 import type { Context } from '../shared/context.ts';

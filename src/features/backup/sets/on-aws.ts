@@ -7,11 +7,11 @@ import type { Run } from '../../../core/sets/run.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
-import { queryWithFallback } from '../in-progress.ts';
 import { openExecutionsClientForNode } from '../open-executions.ts';
 import { type BackupRequest, type BackupResult, BackupWorkflowOutput, readSealedSetResult } from '../run-backup.ts';
 import { runExecution } from '../run-execution.ts';
 import { findSourceMismatchError, listDeployedSourceAddresses } from '../source-addresses.ts';
+import { queryOrWarn } from '../warn.ts';
 
 /** Seconds between polls of a capture. Equals the value that a deployed node's schedule passes to the workflow. */
 const POLL_SECONDS = 30;
@@ -29,7 +29,9 @@ export async function runBackupOnAws(
   const vault = await openVault(ctx.config.vault, ctx);
   // The restore log is checked here too, because a stack deployed by an earlier release does not check it itself.
   const addresses = listDeployedSourceAddresses(ctx.config, node);
-  const guard = await readOrWarn(ctx, 'the log of restores', () => buildBackupGuardFromRestoreLog(vault, node.name));
+  // A failed read only warns, because the user who starts a run may be permitted to read only manifests.
+  const readGuard = () => buildBackupGuardFromRestoreLog(vault, node.name);
+  const guard = await queryOrWarn(ctx, 'could not check the log of restores', readGuard);
   if (guard !== undefined) assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
   const { execution, output } = await runExecution(
     ctx,
@@ -39,17 +41,14 @@ export async function runBackupOnAws(
   const result = await readSealedSetResult(vault, node.name, request.slot, BackupWorkflowOutput.parse(output));
   if (result.outcome === 'sealed') {
     const findOutdatedDeploymentError = () => findSourceMismatchError(vault, ctx.config, node, result.manifest.value);
-    const outdated = await readOrWarn(ctx, `the sources of ${result.set}`, findOutdatedDeploymentError);
+    const outdated = await queryOrWarn(
+      ctx,
+      `could not check the sources of ${result.set}`,
+      findOutdatedDeploymentError,
+    );
     if (outdated !== undefined) throw outdated;
   }
   return { ...result, execution };
-}
-
-/** Turns a failed read into a warning, because the user who starts a run may be permitted to read only manifests. */
-async function readOrWarn<T>(ctx: Context, subject: string, read: () => Promise<T>): Promise<T | undefined> {
-  const { answer, unasked } = await queryWithFallback<T | undefined>(read, undefined);
-  if (unasked !== undefined) ctx.report({ type: 'warning', message: `could not check ${subject}: ${unasked}` });
-  return answer;
 }
 
 function buildAwsWorkflowRunInput({ network }: Config, node: SetNode, { slot, reason }: BackupRequest): Run {

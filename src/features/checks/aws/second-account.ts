@@ -6,11 +6,11 @@ import {
   toOkFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
+import { queryWithFallback } from '../../../core/errors.ts';
 import { NamesMissing, type RdsLocation } from '../../../core/restore/other-region.ts';
 import { chooseGroups } from '../../../core/restore/rds-groups.ts';
 import { findSnapshotsRestorableInLocation } from '../../../vault/copies/usable-copy.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import { placeCopy } from '../../restore/kinds/rds/other-region.ts';
 import { SnapshotGone } from '../../restore/shared/errors.ts';
 import type { CheckContext } from '../check.ts';

@@ -8,7 +8,7 @@ import { listUncopiedComponents } from '../../../vault/copies/usable-copy.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { resolveTrustedKeys } from '../../../vault/trust.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
+import { queryOrWarn } from '../../backup/warn.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { findValidConfig, openVault } from '../../shared/vaults.ts';
@@ -57,12 +57,11 @@ const NO_CONFIG: RecoveryGap = {
 
 /** Warns of what a real recovery would lack. */
 export async function reportRecoveryGaps(ctx: VaultContext, node: string): Promise<RecoveryGap[]> {
-  const { answer: gaps, unasked } = await queryWithFallback(async () => {
+  const listGaps = async () => {
     const config = await readRecoveryConfig(ctx, node);
     return config === undefined ? [NO_CONFIG] : listRecoveryGaps(config, await ctx.openVault(), node);
-  }, []);
-  if (unasked !== undefined)
-    ctx.report({ type: 'warning', message: `what a recovery here would lack is not known: ${unasked}` });
+  };
+  const gaps = (await queryOrWarn(ctx, 'what a recovery here would lack is not known', listGaps)) ?? [];
   for (const { text, remedy } of gaps) ctx.report({ type: 'warning', message: `${text}. ${remedy}` });
   return gaps;
 }

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { SetNode } from '../../../config/nodes.ts';
+import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { chooseRestorePoints, type RestorableLog } from '../../../core/restore/choose-points.ts';
 import { expandLostComponents } from '../../../core/restore/logged-servers.ts';
@@ -13,7 +14,6 @@ import {
 import type { Invariant } from '../../../core/sets/positions.ts';
 import { memoize } from '../../../io/async/memoize.ts';
 import { readTimelines } from '../../../vault/sets/discarded.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Context } from '../../shared/context.ts';
 import { parseRequestTime } from '../../shared/request-time.ts';
 import { type PointOptions, parseTimelineChoices, type TransactionLog } from '../contracts/logs.ts';

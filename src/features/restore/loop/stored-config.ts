@@ -2,6 +2,7 @@ import { ConfigInvalid, parseConfig } from '../../../config/parse.ts';
 import type { Config } from '../../../config/schema.ts';
 import { MASK, removeSecrets } from '../../../config/without-secrets.ts';
 import { ChainManifest } from '../../../core/chain/chain.ts';
+import { queryWithFallback } from '../../../core/errors.ts';
 import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import { Manifest } from '../../../core/sets/manifest.ts';
 import { toTesseraNodeName } from '../../../protocols/ethereum/payloads.ts';
@@ -11,7 +12,6 @@ import { getChainManifestKey, getManifestKey } from '../../../vault/layout.ts';
 import { readLatestLease } from '../../../vault/leases.ts';
 import { readScheduleRecords } from '../../../vault/schedules.ts';
 import { resolveTrustedKeys, type Trust } from '../../../vault/trust.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { RunCondition } from '../contracts/recovery.ts';
 import type { TestOptions } from './run-list.ts';
 

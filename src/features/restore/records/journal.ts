@@ -1,7 +1,7 @@
 import { isChainNode } from '../../../config/order.ts';
 import { getChainCompanionNode } from '../../../config/payloads.ts';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
 import { ExecutionAborted } from '../../../core/executions.ts';
 import { NetworkName, toInstant } from '../../../core/names.ts';
 import { CHECKPOINT_NOTE } from '../../../core/restore/checkpoint.ts';
@@ -15,7 +15,6 @@ import { getRestoreKey } from '../../../vault/layout.ts';
 import { appendRestoreEntry } from '../../../vault/restores.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys } from '../../../vault/trust.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { createStateStore } from '../../shared/state.ts';

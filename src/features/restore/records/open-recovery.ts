@@ -1,9 +1,9 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import { isExecutionArn } from '../../../core/executions.ts';
 import { findOutcome, isPausingBackups, PAUSE_STEP } from '../../../core/restore/run-record.ts';
 import { isHolderProcessCertainlyDead, isHolderVisible } from '../../../local/holder.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Context } from '../../shared/context.ts';
 import { RecoveryRunning } from '../shared/run-errors.ts';
 import { isExecutionRunning } from './holder.ts';

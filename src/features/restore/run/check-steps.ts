@@ -1,6 +1,5 @@
-import type { CheckedStep } from '../../../core/restore/steps.ts';
-import { cannotTell, DONE } from '../../../core/restore/steps.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
+import { queryWithFallback } from '../../../core/errors.ts';
+import { type CheckedStep, cannotTell, DONE } from '../../../core/restore/steps.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { createDatabaseAccess } from '../../shared/database-access.ts';
 import { checkStep } from '../loop/wait.ts';

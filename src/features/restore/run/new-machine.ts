@@ -1,12 +1,12 @@
 import { getIntervalSeconds } from '../../../config/every.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
+import { queryWithFallback } from '../../../core/errors.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import { formatSeconds } from '../../../core/time/format-seconds.ts';
 import { getLossLimitSeconds } from '../../../core/time/loss-limit.ts';
 import { readChainManifestsNewestFirst } from '../../../vault/chain/newest-history.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Context } from '../../shared/context.ts';
 import { getRecoveryPagePath } from '../../shared/recovery-page.ts';
 import { readMachineKey } from '../../shared/rehearsal.ts';

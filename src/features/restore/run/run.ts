@@ -1,31 +1,48 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { queryWithFallback } from '../../../core/errors.ts';
 import { type NodeName, toInstant } from '../../../core/names.ts';
 import { concludeRun } from '../../../core/restore/outcome.ts';
 import { groupClassChoices } from '../../../core/restore/rds-settings.ts';
-import type { RecoveryOptions, RunRecord } from '../../../core/restore/run-record.ts';
-import { findOutcome, isPausingBackups, PAUSE_STEP, UNDO_NOTE } from '../../../core/restore/run-record.ts';
+import {
+  findOutcome,
+  isPausingBackups,
+  PAUSE_STEP,
+  type RecoveryOptions,
+  type RunRecord,
+  UNDO_NOTE,
+} from '../../../core/restore/run-record.ts';
 import type { CheckedStep } from '../../../core/restore/steps.ts';
 import { describeChanges } from '../../../core/rotation/inventory.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { createDatabaseAccess } from '../../shared/database-access.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { Yielded } from '../../shared/invocation.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import type { Inspection, Recovery, Run, RunnablePlan } from '../contracts/recovery.ts';
-import { PERMISSIONS_CHECK } from '../contracts/recovery.ts';
+import {
+  type Inspection,
+  PERMISSIONS_CHECK,
+  type Recovery,
+  type Run,
+  type RunnablePlan,
+} from '../contracts/recovery.ts';
 import type { ApplyResult } from '../contracts/results.ts';
 import { assertDeploymentsUsable } from '../deployment/control.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import type { LoopOptions } from '../loop/loop.ts';
 import type { PendingStep } from '../loop/wait.ts';
 import { buildRecovery } from '../plan/build-recovery.ts';
-import type { Journal, RunEntry } from '../records/journal.ts';
-import { assertRunTrusted, isOpenRun, listLastRuns, openJournal } from '../records/journal.ts';
+import {
+  assertRunTrusted,
+  isOpenRun,
+  type Journal,
+  listLastRuns,
+  openJournal,
+  type RunEntry,
+} from '../records/journal.ts';
 import { assertNotRunning, closeRecovery, selectOpenRuns } from '../records/open-recovery.ts';
 import { PlanOutdated } from '../shared/errors.ts';
 import type { FenceConfirmation } from '../shared/fence-statement.ts';
@@ -34,13 +51,11 @@ import { RecoveryConflict } from '../shared/run-errors.ts';
 import { pauseBackups } from '../steps/backups.ts';
 import { PlanSuperseded } from '../steps/points.ts';
 import { toChangeNotes } from '../survey/noted-changes.ts';
-import type { ActionOptions } from './actions.ts';
-import { createRun } from './actions.ts';
+import { type ActionOptions, createRun } from './actions.ts';
 import { choosePlan, describeChoice, findOpenRun, type PlanRequest } from './choose-plan.ts';
 import { listClosingItems, recordProvenSets, withRecoveryHold } from './conclusion.ts';
 import { checkWithoutChange } from './dry-run.ts';
-import type { LoadedPlan } from './plans.ts';
-import { loadPlan, openVaultOfPlan, packPlan, toUndoDigest } from './plans.ts';
+import { type LoadedPlan, loadPlan, openVaultOfPlan, packPlan, toUndoDigest } from './plans.ts';
 import { runRecordedSteps } from './progress.ts';
 import { keepPointChoice, replacePlan } from './replan.ts';
 import { assertUndoable, buildUndo, buildUndoLossNotes } from './undo.ts';

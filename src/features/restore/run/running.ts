@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../backup/in-progress.ts';
+import { queryWithFallback } from '../../../core/errors.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Recovery } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';

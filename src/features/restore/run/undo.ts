@@ -1,3 +1,4 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import { addTransitiveReaders, listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { hasNotedLoss, noteLoss } from '../../../core/restore/outcome.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
@@ -5,7 +6,6 @@ import { findOutcome, isUndoRun, PAUSE_STEP, type RunRecord } from '../../../cor
 import { hasStartedNode } from '../../../core/restore/step-states.ts';
 import { cannotTell, DONE, guardSteps } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { applyRestore } from '../apply/apply.ts';

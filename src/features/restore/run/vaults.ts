@@ -1,7 +1,7 @@
 import { access, constants } from 'node:fs/promises';
 import { isChainNode } from '../../../config/order.ts';
 import type { VaultLocation } from '../../../config/schema.ts';
-import { getErrorMessage } from '../../../core/errors.ts';
+import { getErrorMessage, queryWithFallback } from '../../../core/errors.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import { isSameVault, type Vault, VaultUnavailable } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
@@ -14,15 +14,13 @@ import { FORMAT_KEY } from '../../../vault/layout.ts';
 import { compareLog, getNodeLogs } from '../../../vault/members/compare-logs.ts';
 import { isDeliveredCopy } from '../../../vault/members/delivered-copy.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import { readSecondVaultRecords } from '../../backup/second-vault.ts';
 import { type Context, createContext } from '../../shared/context.ts';
 import { runAsTransfer } from '../../shared/outages.ts';
 import { createStateStore } from '../../shared/state.ts';
 import { formatVaultLocation, openVault } from '../../shared/vaults.ts';
 import { catchUpVault } from '../apply/catch-up.ts';
-import type { RestorePlanRequest } from '../contracts/request.ts';
-import { listRequestedNodes } from '../contracts/request.ts';
+import { listRequestedNodes, type RestorePlanRequest } from '../contracts/request.ts';
 import { isOpenRun, listLastRuns, type RunEntry } from '../records/journal.ts';
 import type { RunResult } from './run.ts';
 

@@ -1,6 +1,6 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import { viewVaultReadOnly } from '../../../vault/as-of.ts';
 import { isDeliveredCopy } from '../../../vault/members/delivered-copy.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Context } from '../../shared/context.ts';
 
 /** The context for a recovery. It cannot write to a member's copy, whether or not the config says `readOnly`. */

@@ -1,8 +1,8 @@
-import { type RestorePlan } from '../../../core/restore/plan.ts';
+import { queryWithFallback } from '../../../core/errors.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { quoteShellPath } from '../../../core/shell-quote.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
-import { type VaultContext } from '../../shared/context.ts';
+import type { VaultContext } from '../../shared/context.ts';
 import type { Recovery, RunState, Step } from '../contracts/recovery.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 import { isWaitPending } from '../survey/waits.ts';

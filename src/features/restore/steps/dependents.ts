@@ -1,5 +1,5 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import { formatUnitCommand } from '../../../core/restore/deployments.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Recovery, Step, StepSource } from '../contracts/recovery.ts';
 import { listDependentUnits } from '../deployment/systemd.ts';
 import { findConfiguredContext } from '../shared/configured-context.ts';

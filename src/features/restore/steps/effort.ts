@@ -1,3 +1,4 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { sumNotedBytes } from '../../../core/sets/noted-bytes.ts';
@@ -10,7 +11,6 @@ import { readManifest } from '../../../vault/manifests.ts';
 import { findNewestPassedDrill } from '../../../vault/sets/drills.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { resolveTrustedKeys } from '../../../vault/trust.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { StepSource } from '../contracts/recovery.ts';
 
 /** A cautious rate for rows and indexes together, until a test has measured one. */

@@ -1,8 +1,8 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { formatSourceWithoutCredentials, parseConnection } from '../../../io/postgres/connection.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import { type LoadedConfig, loadConfig } from '../../shared/config.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';

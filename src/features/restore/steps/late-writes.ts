@@ -1,3 +1,4 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { listReaderSourcePairs, listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { hasNotedLoss, noteLoss, noteUnchecked } from '../../../core/restore/outcome.ts';
@@ -6,7 +7,6 @@ import { isPlannedToLogEnd } from '../../../core/restore/points.ts';
 import { listRdsTargets, type RdsTarget } from '../../../core/restore/rds.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { DOWN_STATUSES } from '../../../core/snapshots/rds.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import { DatabaseSilent } from '../../shared/database-access.ts';
 import { findInRds } from '../../shared/rds-database.ts';
 import type { Recovering } from '../contracts/kind.ts';

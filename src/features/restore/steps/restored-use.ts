@@ -1,7 +1,7 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import { noteUnchecked } from '../../../core/restore/outcome.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
 import { DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import { openRdsDatabase } from '../../shared/database-readers.ts';
 import { toRdsComponent } from '../../shared/rds-database.ts';
 import type { RunState } from '../contracts/recovery.ts';

@@ -1,9 +1,8 @@
-import { LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
 import { ProbeRefused, ProbeUnavailable } from '../../../core/probe.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { type DatabaseClient } from '../../../io/postgres/servers/clients.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
+import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
 import { openRdsDatabase } from '../../shared/database-readers.ts';
 import { toRdsComponent } from '../../shared/rds-database.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';

@@ -1,10 +1,9 @@
 import * as z from 'zod';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
 import { tryParseJson } from '../../../core/json.ts';
 import { findNewestEventTime } from '../../../core/restore/survivors.ts';
 import { NoSuchDatabase } from '../../../io/postgres/errors.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import { DatabaseUnseen } from '../../shared/database-access.ts';
 import { openRdsDatabase } from '../../shared/database-readers.ts';
 import type { RunState } from '../contracts/recovery.ts';

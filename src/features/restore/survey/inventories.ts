@@ -1,10 +1,10 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import { getBackupInventory, type Inventory, isKnown } from '../../../core/rotation/inventory.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { queryOtherIdentity } from '../../../protocols/canton/inventory.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import { openLiveDatabases, type ReaderContext } from '../../shared/database-readers.ts';
-import { type PreparedNode } from '../../shared/nodes.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
 
 export interface LiveInventories {
   /** By component. */

@@ -1,3 +1,4 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import { getReadingWithMembers } from '../../../core/sets/noted-members.ts';
 import {
   findUncomparedMembersOfRestoredSources,
@@ -10,7 +11,6 @@ import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 
 /** A component that the plan compares. */
 export interface PlannedPart extends Pick<ReadPart, 'id' | 'role' | 'backTo'> {

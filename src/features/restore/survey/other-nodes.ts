@@ -14,7 +14,7 @@ import { listRestoredParts } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
+import { queryOrWarn } from '../../backup/warn.ts';
 import type { Context } from '../../shared/context.ts';
 import { compareNetworkPositions } from './compare-positions.ts';
 import { listAffectedDatabases, listConfiguredDatabasesWithInvariants, listInvariants } from './parts.ts';
@@ -104,7 +104,5 @@ const isCertainConflict = ({ kind }: StateConflict, restoredSideOfInvariant: 'lo
  */
 export async function listForksAfterUndo(ctx: Context, plan: RestorePlan): Promise<readonly string[]> {
   const compare = () => compareNetworkPositions(ctx, { parts: listRestoredParts(plan), waits: [] }, [plan]);
-  const { answer, unasked } = await queryWithFallback(compare, undefined);
-  if (unasked !== undefined) ctx.report({ type: 'warning', message: `not compared with other nodes: ${unasked}` });
-  return answer?.forks ?? [];
+  return (await queryOrWarn(ctx, 'not compared with other nodes', compare))?.forks ?? [];
 }

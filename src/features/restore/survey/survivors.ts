@@ -1,3 +1,4 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { type Point, SOURCE_MARGIN_SECONDS } from '../../../core/restore/points.ts';
 import { compareSurvivor, findNewestEventTime } from '../../../core/restore/survivors.ts';
@@ -5,7 +6,6 @@ import { getReadingIfKnown, type Invariant, type KnownReading } from '../../../c
 import { memoize } from '../../../io/async/memoize.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/database-readers.ts';
 import type { PointOptions } from '../contracts/logs.ts';

@@ -1,12 +1,12 @@
-import { type DatabaseReader } from '../../../core/probe.ts';
+import { queryWithFallback } from '../../../core/errors.ts';
+import type { DatabaseReader } from '../../../core/probe.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { computeCatchUpProgress, type WaitProgress } from '../../../core/restore/waits.ts';
 import { pause } from '../../../local/timers.ts';
 import type { Wait } from '../../../protocols/protocol.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
-import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { Context } from '../../shared/context.ts';
-import { type ConfiguredPart } from './parts.ts';
+import type { ConfiguredPart } from './parts.ts';
 
 /** One condition of the wait for deduplication, and each source's progress towards it. */
 export interface WaitState {

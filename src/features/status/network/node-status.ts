@@ -6,6 +6,7 @@ import { listChainCompanionNodes } from '../../../config/payloads.ts';
 import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
 import type { Config } from '../../../config/schema.ts';
 import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
+import { queryWithFallback } from '../../../core/errors.ts';
 import type { Executions } from '../../../core/executions.ts';
 import type { Assessment } from '../../../core/findings.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
@@ -19,7 +20,6 @@ import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
 import {
   listRunningExecutions,
   markAbortedExecutionsFailed,
-  queryWithFallback,
   type RunningExecutions,
   type RunProgress,
   readRunProgress,

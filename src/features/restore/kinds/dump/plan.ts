@@ -1,11 +1,10 @@
-import { LedgerholdError } from '../../../../core/errors.ts';
+import { LedgerholdError, queryWithFallback } from '../../../../core/errors.ts';
 import { NoTarget, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { parseRestoreMark } from '../../../../core/restore/state.ts';
 import type { CurrentNames } from '../../../../core/restore/targets.ts';
 import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
 import { ForeignDatabase } from '../../../../protocols/position-reader.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
 import type { RestoreKind } from '../../contracts/kind.ts';

@@ -1,5 +1,5 @@
+import { queryWithFallback } from '../../../../core/errors.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type {
   DatabasesPreviewed,
   DatabasesRestored,

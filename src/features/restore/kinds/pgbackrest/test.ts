@@ -1,5 +1,4 @@
 import { buffer } from 'node:stream/consumers';
-import { LedgerholdError } from '../../../../core/errors.ts';
 import { cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
 import {
   findPgBackRestReference,
@@ -11,6 +10,7 @@ import { queryDatabaseFacts } from '../../../../io/postgres/restore.ts';
 import { createOwnerLogin, formatSocketUrl } from '../../../../io/postgres/wal/copy-logins.ts';
 import { blameDeadServer } from '../../../../io/postgres/wal/dead-server.ts';
 import { openServerCopy } from '../../../../io/postgres/wal/server-copy.ts';
+import { queryOrWarn } from '../../../backup/warn.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import type { Recording } from '../../../shared/recording.ts';
 import { openRepositoryReader, readBudgetLeft } from '../../../shared/repository-reads.ts';
@@ -87,14 +87,11 @@ function recordLoad<T>({ runStep }: SetTest, backup: PgBackRestReference, name: 
 export async function readRepositoryBack({ ctx, add }: Recording<VaultContext>, node: string): Promise<void> {
   const config = ctx.findConfig()?.config;
   const reader = config && openRepositoryReader(ctx, config, await ctx.openVault(), node);
-  try {
-    if (config === undefined || reader === undefined) return;
+  if (config === undefined || reader === undefined) return;
+  await queryOrWarn(ctx, `the other backups of ${node} were not read`, async () => {
     const { bytes } = await reader.list();
     if (bytes > (await readBudgetLeft(ctx, config, node))) return;
     add(node, { kind: 'bytes-read-back', bytes });
     for (const result of (await reader.read()).results) add(node, result);
-  } catch (error) {
-    if (!(error instanceof LedgerholdError)) throw error;
-    ctx.report({ type: 'warning', message: `the other backups of ${node} were not read: ${error.message}` });
-  }
+  });
 }

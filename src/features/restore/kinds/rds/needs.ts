@@ -1,5 +1,5 @@
 import type { RdsSourceFacts } from '../../../../aws/snapshots/describe.ts';
-import { defineError } from '../../../../core/errors.ts';
+import { defineError, queryWithFallback } from '../../../../core/errors.ts';
 import { deriveBackupRestrictions } from '../../../../core/restore/backup-guard.ts';
 import { isInAccountAndRegion } from '../../../../core/restore/other-region.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
@@ -17,7 +17,6 @@ import { buildNewName, buildOldName, RenameBlocked } from '../../../../core/rest
 import { formatRdsAddress, type SourceSettings } from '../../../../core/snapshots/snapshots.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { Context } from '../../../shared/context.ts';
 import { readMasterLogin, resolveLoginOrReason, selectLogin } from '../../../shared/rds-database.ts';
 import { UsageError } from '../../../shared/usage-error.ts';

@@ -1,9 +1,9 @@
+import { queryWithFallback } from '../../../../core/errors.ts';
 import type { RdsTarget } from '../../../../core/restore/rds.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
 import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
 import { createTargetInUseError } from '../../../../io/postgres/servers/database-server.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { askRdsAddress, openRdsDatabase, type ReaderContext } from '../../../shared/database-readers.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
 import { type RdsComponent, resolveLoginOrReason, toRdsComponent, UNKNOWN_HOST } from '../../../shared/rds-database.ts';

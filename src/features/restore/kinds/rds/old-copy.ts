@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
+import { queryWithFallback } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { RdsTarget } from '../../../../core/restore/rds.ts';
 import { DONE, notDone } from '../../../../core/restore/steps.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { openRdsDatabase } from '../../../shared/database-readers.ts';
 import { findInRds, toRdsComponent } from '../../../shared/rds-database.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { mayBeNode } from '../../deployment/clients.ts';
-import { type RecoveredNode } from '../../deployment/node.ts';
+import type { RecoveredNode } from '../../deployment/node.ts';
 import { getReplacedIdentifier } from './old-clients.ts';
 import { omitPooledClients } from './proxies.ts';
 

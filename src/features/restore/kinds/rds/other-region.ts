@@ -1,4 +1,5 @@
 import type { Config } from '../../../../config/schema.ts';
+import { queryWithFallback } from '../../../../core/errors.ts';
 import { mapSettingsToRegion, NamesMissing } from '../../../../core/restore/other-region.ts';
 import type { SnapshotCopy } from '../../../../core/snapshots/copies.ts';
 import type { SnapshotReference } from '../../../../core/snapshots/snapshots.ts';
@@ -10,7 +11,6 @@ import {
   type UsableSnapshot,
 } from '../../../../vault/copies/usable-copy.ts';
 import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../../vault/manifests.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import { findRdsComponent } from './choices.ts';
 

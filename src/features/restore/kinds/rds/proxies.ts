@@ -1,8 +1,8 @@
+import { queryWithFallback } from '../../../../core/errors.ts';
 import type { RdsTarget } from '../../../../core/restore/rds.ts';
 import { cannotTell, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import type { SnapshotKind } from '../../../../core/snapshots/snapshots.ts';
 import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import { mayBeNode } from '../../deployment/clients.ts';
 

@@ -1,5 +1,5 @@
+import { queryWithFallback } from '../../../../core/errors.ts';
 import { isAuroraClusterTarget, type RdsTarget } from '../../../../core/restore/rds.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { ConditionFailed } from '../../shared/run-errors.ts';
 
 const MULTI_AZ_CLUSTER_INSTANCES = 3;

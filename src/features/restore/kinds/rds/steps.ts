@@ -1,13 +1,12 @@
-import { LedgerholdError } from '../../../../core/errors.ts';
+import { LedgerholdError, queryWithFallback } from '../../../../core/errors.ts';
 import { listRdsTargets, RESTORED_FROM_TAG, STACK_TAG } from '../../../../core/restore/rds.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { describeTarget } from '../../../../core/restore/targets.ts';
 import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { type DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
+import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
 import { computePlanDigest } from '../../../../vault/restores.ts';
 import { readOpenReplacements } from '../../../../vault/rollbacks.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { loadConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { DatabaseUnseen } from '../../../shared/database-access.ts';

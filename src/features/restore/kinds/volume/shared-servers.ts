@@ -1,5 +1,5 @@
 import { isSetNode } from '../../../../config/order.ts';
-import { LedgerholdError } from '../../../../core/errors.ts';
+import { queryWithFallback } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { byHand } from '../../../../core/restore/steps.ts';
 import type { Context } from '../../../shared/context.ts';
@@ -40,13 +40,10 @@ async function listDatabasesOfOtherNodes(ctx: Context, restored: readonly string
   for (const { name: node, components } of ctx.config.nodes.filter(isSetNode)) {
     for (const [component, { postgres }] of Object.entries(components)) {
       if (restored.includes(node) || postgres === undefined) continue;
-      try {
-        // Any database name will do, and spares the command that asks for the real one.
-        const server = formatServerAddress(await resolvePostgresSource(ctx, postgres, 'postgres'));
-        found.push({ node, component, server });
-      } catch (error) {
-        if (!(error instanceof LedgerholdError)) throw error;
-      }
+      // Any database name will do, and spares the command that asks for the real one.
+      const findServer = async () => formatServerAddress(await resolvePostgresSource(ctx, postgres, 'postgres'));
+      const { answer: server } = await queryWithFallback(findServer, undefined);
+      if (server !== undefined) found.push({ node, component, server });
     }
   }
   return found;

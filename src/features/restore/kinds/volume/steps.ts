@@ -1,11 +1,11 @@
 import type { SetNode } from '../../../../config/nodes.ts';
+import { queryWithFallback } from '../../../../core/errors.ts';
 import type { Command } from '../../../../core/restore/plan.ts';
 import { DONE, notDone } from '../../../../core/restore/steps.ts';
 import { buildKubernetesVolumeRestoreCommands } from '../../../../core/restore/volumes.ts';
 import { CLAIM_FACT, getVolumeSnapshotId } from '../../../../core/sets/volumes.ts';
 import { findEbsVolume, parseEbsSnapshotId } from '../../../../core/sets/volumes-ebs.ts';
 import { listNonDatabaseComponents } from '../../../../protocols/registry.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
 import { getDatabaseVolumes, listNodeVolumes } from '../../../shared/node-snapshots.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';

@@ -1,7 +1,7 @@
+import { queryWithFallback } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { getCommandsState } from '../../../../core/restore/step-states.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { checkAppsDown } from '../../deployment/control.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';

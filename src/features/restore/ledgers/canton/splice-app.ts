@@ -1,9 +1,9 @@
+import { queryWithFallback } from '../../../../core/errors.ts';
 import { noteUnchecked } from '../../../../core/restore/outcome.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { describeReadinessProblem, isAnswered, readAppStatus } from '../../../../protocols/splice/app-status.ts';
 import type { SpliceNode } from '../../../../protocols/splice/schema.ts';
 import { describeRegistration } from '../../../../protocols/splice/wallet-users.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { getRunnerId } from '../../../shared/database-access.ts';
 import { createHttpCalls, findAppProbe } from '../../../shared/ledger-ports.ts';
 import type { RunState, Step } from '../../contracts/recovery.ts';

@@ -1,3 +1,4 @@
+import { queryWithFallback } from '../../../../core/errors.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import type { Vault } from '../../../../core/vault.ts';
@@ -6,7 +7,6 @@ import { withDatabaseServer } from '../../../../io/postgres/servers/database-ser
 import { HELM_DATABASE } from '../../../../protocols/canton/other-databases.ts';
 import { readDocument } from '../../../../vault/documents.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { LedgerNeeds } from '../../contracts/ledger.ts';
 import type { RunState, Step, StepSource } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';

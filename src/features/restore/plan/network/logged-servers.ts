@@ -1,6 +1,5 @@
-import { LedgerholdError } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
-import { type Choice } from '../../../../core/restore/fit.ts';
+import type { Choice } from '../../../../core/restore/fit.ts';
 import { listPlannedChoices, type PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { expandLostComponents } from '../../../../core/restore/logged-servers.ts';
 import {
@@ -11,7 +10,7 @@ import {
 import { groupPointsByServer } from '../../../../core/restore/points.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
+import { queryOrWarn } from '../../../backup/warn.ts';
 import type { Context } from '../../../shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '../../../shared/usage-error.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
@@ -89,7 +88,7 @@ async function listCrossNodeConflictCautions(
   choices: PlannedChoices,
   staying: Points['staying'],
 ): Promise<NetworkPlan['cautions']> {
-  try {
+  const compare = async () => {
     const verify = { vault: withReadCache(await ctx.openVault()), publicKeys: await ctx.readTrustedKeys() };
     const options = { ...verify, lookupProtocol: getProtocol, signal: ctx.signal, accept: [], now: ctx.clock.now() };
     const conflicts = await findConflictsWithUnrestoredDatabases(ctx, choices, verify, staying);
@@ -98,13 +97,10 @@ async function listCrossNodeConflictCautions(
       ...conflicts.map(({ text }) => ({ kind: 'node' as const, about: text.split(':')[0] ?? '', text })),
       ...(await listOtherNodeCautions(ctx, identity, choices, options)),
     ];
-  } catch (error) {
-    // Only warn if the comparison with other nodes fails: a WAL restore needs neither the vault's sets nor a key, and
-    // `restore check` compares the positions later.
-    if (!(error instanceof LedgerholdError)) throw error;
-    ctx.report({ type: 'warning', message: `not compared with other nodes: ${error.message}` });
-    return [];
-  }
+  };
+  // Only warn if the comparison with other nodes fails: a WAL restore needs neither the vault's sets nor a key, and
+  // `restore check` compares the positions later.
+  return (await queryOrWarn(ctx, 'not compared with other nodes', compare)) ?? [];
 }
 
 /** Finds sets that are newer than the point at which a gap in the archive ends the log. */
@@ -118,13 +114,10 @@ async function listCautionsForSetsNewerThanWalGap(
   for (const part of parts) {
     const point = points.get(part.id);
     if (point?.server?.missing === undefined) continue;
-    const { answer, unasked } = await queryWithFallback(
-      () => findBackupTimeAfter(ctx, request, part, point.at),
-      undefined,
-    );
-    if (unasked !== undefined) ctx.report({ type: 'warning', message: `not compared with its backups: ${unasked}` });
-    if (answer === undefined) continue;
-    const text = `its newest backup is newer, from ${formatIsoSeconds(answer)}: a plan without --at may lose less`;
+    const findNewer = () => findBackupTimeAfter(ctx, request, part, point.at);
+    const newer = await queryOrWarn(ctx, 'not compared with its backups', findNewer);
+    if (newer === undefined) continue;
+    const text = `its newest backup is newer, from ${formatIsoSeconds(newer)}: a plan without --at may lose less`;
     cautions.push({ kind: 'set', about: part.id, text });
   }
   return cautions;

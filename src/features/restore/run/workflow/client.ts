@@ -1,11 +1,10 @@
 import * as z from 'zod';
 import { getRecoveryMachineName } from '../../../../core/deployed-names.ts';
-import type { ErrorKind } from '../../../../core/errors.ts';
+import { type ErrorKind, queryWithFallback } from '../../../../core/errors.ts';
 import { buildExecutionName, ExecutionAborted, type Executions, FailedOnAws } from '../../../../core/executions.ts';
 import { tryParseJson } from '../../../../core/json.ts';
 import { buildWorkflowInput, type WorkflowInput, WorkflowReport } from '../../../../core/restore/workflow.ts';
 import { pause } from '../../../../local/timers.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { Context } from '../../../shared/context.ts';
 import { Interrupted } from '../../../shared/interrupted.ts';
 import { UsageError } from '../../../shared/usage-error.ts';

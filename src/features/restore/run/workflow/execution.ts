@@ -1,4 +1,5 @@
 import type { Config } from '../../../../config/schema.ts';
+import { queryWithFallback } from '../../../../core/errors.ts';
 import type { Sha256 } from '../../../../core/names.ts';
 import { readCheckpoint } from '../../../../core/restore/checkpoint.ts';
 import {
@@ -15,7 +16,6 @@ import {
   type WorkflowInput,
   type WorkflowReport,
 } from '../../../../core/restore/workflow.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { Invocation } from '../../../shared/invocation.ts';
 import type { Recovery } from '../../contracts/recovery.ts';

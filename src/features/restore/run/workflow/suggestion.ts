@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isRecoveredByWorkflow } from '../../../../config/aws/recovery.ts';
+import { queryWithFallback } from '../../../../core/errors.ts';
 import { buildWorkflowInput, WorkflowInput } from '../../../../core/restore/workflow.ts';
-import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { listRequestedNodes } from '../../contracts/request.ts';
 import { listLastRuns } from '../../records/journal.ts';
 import { selectOpenRuns } from '../../records/open-recovery.ts';

@@ -1,4 +1,4 @@
-import { LedgerholdError } from '../../../../../core/errors.ts';
+import { ignoreError, LedgerholdError, queryWithFallback } from '../../../../../core/errors.ts';
 import { type Evidence, NO_EVIDENCE } from '../../../../../core/evidence/record.ts';
 import { isInRepository, listData } from '../../../../../core/kinds/kinds.ts';
 import { listRecordedFaults } from '../../../../../core/restore/faults.ts';
@@ -29,12 +29,13 @@ export async function readSoundArchive(
   const info = await client.readInfo();
   const toId = (repo: number, label: string) => formatPgBackRestId({ ...server, repo, label });
   // The log restores a server without the vault, which may have been lost with it.
-  const { evidence = NO_EVIDENCE, seqs } = (await unlessFailed(readRecords(ctx, node), warn)) ?? {};
+  const { answer: records, unasked } = await queryWithFallback(() => readRecords(ctx, node), undefined);
+  if (unasked !== undefined) warn?.(`it is not known which base backups are damaged: ${unasked}`);
+  const { evidence = NO_EVIDENCE, seqs } = records ?? {};
   const gone = new Set<string>();
   for (const repo of new Set(findsVanished ? info.backup.map(({ database }) => database['repo-key']) : [])) {
-    const listed = await unlessFailed(
-      listBackups({ ...server, repo }, { environment: ctx.childEnv, signal: ctx.signal }),
-    );
+    const options = { environment: ctx.childEnv, signal: ctx.signal };
+    const listed = await listBackups({ ...server, repo }, options).catch(ignoreError(LedgerholdError));
     for (const { label, isPresent } of listed ?? []) if (!isPresent) gone.add(toId(repo, label));
   }
   const isSound = (id: string, fault: string | undefined) => {
@@ -69,10 +70,3 @@ async function readRecords(ctx: Context, node: string): Promise<{ evidence: Evid
       for (const { id } of listData(manifest.value)) seqs.set(id, manifest.value.seq);
   return { evidence, seqs };
 }
-
-const unlessFailed = <T>(work: Promise<T>, warn?: (text: string) => void): Promise<T | undefined> =>
-  work.catch((error: unknown) => {
-    if (!(error instanceof LedgerholdError)) throw error;
-    warn?.(`it is not known which base backups are damaged: ${error.message}`);
-    return undefined;
-  });

@@ -1,11 +1,10 @@
-import { defineError } from '../../../../../core/errors.ts';
+import { defineError, queryWithFallback } from '../../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../../core/names.ts';
 import { listLiveTimelines } from '../../../../../core/restore/live-timeline.ts';
 import { listComponentRestores } from '../../../../../core/restore/restore-log.ts';
 import type { Archive, RivalTimeline } from '../../../../../io/postgres/wal/archive.ts';
 import { ArchiveLost } from '../../../../../io/postgres/wal/backrest.ts';
 import { readRestoreLog } from '../../../../../vault/sets/backup-guard.ts';
-import { queryWithFallback } from '../../../../backup/in-progress.ts';
 import type { Context } from '../../../../shared/context.ts';
 import type { ConfiguredPart } from '../../../survey/parts.ts';
 
