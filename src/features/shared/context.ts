@@ -88,6 +88,12 @@ export function createContext(base: BaseContext, given: LoadedConfig, access: Va
   return { ...reader, ...readOnly, childEnv, isRehearsal: true };
 }
 
+/** Returns the context with its config, or undefined if there is only a vault. Throws `ConfigInvalid`. */
+export function findConfiguredContext(ctx: VaultContext): Context | undefined {
+  const found = ctx.findConfig();
+  return found && { ...createContext(ctx, found, ctx.access), openVault: ctx.openVault };
+}
+
 /** Without `access.vault`, `findConfig` must return a config. */
 export function createVaultContext(
   base: BaseContext,

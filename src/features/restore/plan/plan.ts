@@ -1,10 +1,9 @@
-import type { VaultContext } from '../../shared/context.ts';
+import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import { withRecording } from '../../shared/recording.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import type { ChainPlanResult } from '../ledgers/chain/plan.ts';
 import { OWN_RESTORES } from '../ledgers/ledgers.ts';
-import { findConfiguredContext } from '../shared/configured-context.ts';
 import { applyDefaultNode, assertSetBelongsToNode } from '../survey/choose-set.ts';
 import { suggestArchives } from './archive-advice.ts';
 import { planWalRestoreIfArchived } from './network/logged-servers.ts';

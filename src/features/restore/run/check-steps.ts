@@ -1,11 +1,10 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { type CheckedStep, cannotTell, DONE } from '../../../core/restore/steps.ts';
-import type { VaultContext } from '../../shared/context.ts';
+import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import { createDatabaseAccess } from '../../shared/database-access.ts';
 import { checkStep } from '../loop/wait.ts';
 import { buildRecovery } from '../plan/build-recovery.ts';
 import { listLastRuns } from '../records/journal.ts';
-import { findConfiguredContext } from '../shared/configured-context.ts';
 import { loadPlan, openVaultOfPlan } from './plans.ts';
 
 /**

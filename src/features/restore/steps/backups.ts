@@ -8,14 +8,13 @@ import { PAUSE_STEP, RESUME_STEP } from '../../../core/restore/run-record.ts';
 import { byHand } from '../../../core/restore/steps.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
-import type { Context } from '../../shared/context.ts';
+import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import { getAsOf, openWritableVault } from '../../shared/vaults.ts';
 import type { KindSteps } from '../contracts/kind.ts';
 import type { RunnablePlan, Step, StepSource } from '../contracts/recovery.ts';
 import { findLedgerholdSystemdUnit } from '../deployment/query-deployment.ts';
 import { markRestored } from '../records/adoption.ts';
 import { appendSignedBackupGuardEntry, warnOnFailure } from '../records/entries.ts';
-import { findConfiguredContext } from '../shared/configured-context.ts';
 
 const PAUSE_WHY = 'a newer backup would make this plan outdated';
 

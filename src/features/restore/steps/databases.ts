@@ -5,21 +5,18 @@ import {
   listRestoredParts,
   type NetworkPlan,
 } from '../../../core/restore/network-plan.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { getDatabaseNamesByComponent } from '../../../core/restore/plan.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
 import { RESUME_STEP } from '../../../core/restore/run-record.ts';
 import { DONE, guardSteps, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { DatabaseUnavailable } from '../../../io/postgres/errors.ts';
-import type { Context } from '../../shared/context.ts';
+import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import type { KindSteps, Recovering } from '../contracts/kind.ts';
 import type { RestoreLedger } from '../contracts/ledger.ts';
 import type { Recovery, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';
-import type { RecoveredNode } from '../deployment/node.ts';
-import { listClients, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
+import { listClients, type RecoveredNode, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
-import { findConfiguredContext } from '../shared/configured-context.ts';
 import { describeAfterStart, formatPartId } from '../shared/wording.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { buildBackupSteps } from './backups.ts';

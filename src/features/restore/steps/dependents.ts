@@ -1,8 +1,8 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { formatUnitCommand } from '../../../core/restore/deployments.ts';
+import { findConfiguredContext } from '../../shared/context.ts';
 import type { Recovery, Step, StepSource } from '../contracts/recovery.ts';
 import { listDependentUnits } from '../deployment/systemd.ts';
-import { findConfiguredContext } from '../shared/configured-context.ts';
 
 /** Adds the start of the units that systemd stops with a node, for the time when the node is back. */
 export async function withDependentUnits(source: StepSource, recovery: Recovery): Promise<Recovery> {

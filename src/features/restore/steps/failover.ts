@@ -4,6 +4,7 @@ import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../core/res
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { formatSourceWithoutCredentials, parseConnection } from '../../../io/postgres/connection.ts';
 import { type LoadedConfig, loadConfig } from '../../shared/config.ts';
+import { findConfiguredContext } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { RestoreLedger } from '../contracts/ledger.ts';
@@ -12,7 +13,6 @@ import { mayBeNode } from '../deployment/clients.ts';
 import { listClients, type RecoveredNode, resolveRecoveredNode } from '../deployment/node.ts';
 import { findSourceByAddress } from '../failover/check.ts';
 import { getComponentConfig } from '../failover/successors.ts';
-import { findConfiguredContext } from '../shared/configured-context.ts';
 import { PlanOutdated } from '../shared/errors.ts';
 import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
 import { describeWait } from '../shared/wording.ts';

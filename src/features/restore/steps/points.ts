@@ -4,13 +4,12 @@ import { addTransitiveReaders, type NetworkPlan } from '../../../core/restore/ne
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { PointChoice } from '../../../core/restore/point-choice.ts';
 import { byHand, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
-import type { Context } from '../../shared/context.ts';
+import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import { isRunningInRds } from '../../shared/rds-database.ts';
 import type { RunState, Step, StepSource } from '../contracts/recovery.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';
 import { findSameRecovery, resolveRestorePoints } from '../kinds/points.ts';
-import { findConfiguredContext } from '../shared/configured-context.ts';
 import { formatPartId } from '../shared/wording.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { findNotedMark, isWrittenSince, noteMark, readWriteMark } from './write-marks.ts';

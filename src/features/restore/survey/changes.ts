@@ -1,16 +1,21 @@
 import { formatSetId } from '../../../core/names.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import type { Changes, Inventory } from '../../../core/rotation/inventory.ts';
-import { describeChanges, findChanges, getBackupInventory, isKnown } from '../../../core/rotation/inventory.ts';
+import {
+  type Changes,
+  describeChanges,
+  findChanges,
+  getBackupInventory,
+  type Inventory,
+  isKnown,
+} from '../../../core/rotation/inventory.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readManifest } from '../../../vault/manifests.ts';
 import { findNewestRestoreOrUndo } from '../../../vault/restores.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
-import type { VaultContext } from '../../shared/context.ts';
+import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
-import { findConfiguredContext } from '../shared/configured-context.ts';
 import { PlanOutdated } from '../shared/errors.ts';
 import { queryLiveInventories } from './inventories.ts';
 import { readNotedChanges } from './noted-changes.ts';

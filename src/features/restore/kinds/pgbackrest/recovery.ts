@@ -5,11 +5,11 @@ import {
   type ServerSteps,
 } from '../../../../core/restore/server-steps.ts';
 import { guardSteps } from '../../../../core/restore/steps.ts';
+import { findConfiguredContext } from '../../../shared/context.ts';
 import { getDatabaseRepositories } from '../../../shared/pgbackrest.ts';
 import type { KindSteps, Recovering } from '../../contracts/kind.ts';
 import type { RunCondition, Step } from '../../contracts/recovery.ts';
 import { requireStillDone } from '../../shared/conditions.ts';
-import { findConfiguredContext } from '../../shared/configured-context.ts';
 import { listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
 import { listBackupServers } from './plan/backup-steps.ts';
 import { findPgBackRestConfig } from './plan/servers.ts';

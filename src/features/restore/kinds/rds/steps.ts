@@ -8,7 +8,7 @@ import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts'
 import { computePlanDigest } from '../../../../vault/restores.ts';
 import { readOpenReplacements } from '../../../../vault/rollbacks.ts';
 import { loadConfig } from '../../../shared/config.ts';
-import type { Context } from '../../../shared/context.ts';
+import { type Context, findConfiguredContext } from '../../../shared/context.ts';
 import { DatabaseUnseen } from '../../../shared/database-access.ts';
 import { isRunningInRds, toRdsComponent } from '../../../shared/rds-database.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
@@ -18,7 +18,6 @@ import { requireNoOtherClients } from '../../deployment/clients.ts';
 import { openRestoredDatabases, type RecoveredNode } from '../../deployment/node.ts';
 import { appendSignedBackupGuardEntry, warnOnFailure } from '../../records/entries.ts';
 import { requireStillDone } from '../../shared/conditions.ts';
-import { findConfiguredContext } from '../../shared/configured-context.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
 import { getRenamingNote } from '../../shared/step-ids.ts';
 import { findRdsComponent } from './choices.ts';
