@@ -20,6 +20,8 @@ export interface FenceEvidence {
   readonly missing: readonly string[];
 }
 
+export const UNPROVED: FenceEvidence = { state: 'unproved', seen: [], missing: [] };
+
 /** An operator's confirmation that the old node is stopped and will stay stopped. */
 export const Statement = z.strictObject({ by: z.string().min(1), because: z.string().min(1).optional() });
 export type Statement = z.infer<typeof Statement>;

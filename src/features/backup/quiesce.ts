@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServerOrder } from '../../aws/snapshots/servers.ts';
-import { ComponentName } from '../../core/names.ts';
 import type { CaptureOrder } from '../../core/ports.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
@@ -12,7 +11,7 @@ import { getSetLedger } from '../../protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { resolveRdsSourceOrReason } from '../shared/rds-database.ts';
+import { resolveRdsSourceOrReason, toRdsComponent } from '../shared/rds-database.ts';
 import type { CaptureControl, LocalCapture } from './capture/captures.ts';
 import type { CapturePorts } from './capture/database-capture.ts';
 import { withServiceStopped } from './capture/halts.ts';
@@ -141,8 +140,7 @@ async function resolveRdsPostgresConnection(
   { node }: PreparedNode,
   name: string,
 ): Promise<PostgresSource> {
-  const component = { id: `${node.name}/${name}`, component: ComponentName.parse(name), config: node };
-  const source = await resolveRdsSourceOrReason(ctx, component);
+  const source = await resolveRdsSourceOrReason(ctx, toRdsComponent(node, name));
   if (typeof source === 'string') throw new SourceUnusable(source, 'Check the database in RDS.');
   return source;
 }

@@ -6,6 +6,7 @@ import { parseWithSourceMap } from '../../config/source-map.ts';
 import { formatConfig, removeSecrets } from '../../config/without-secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
+import { readAllBytes } from '../../io/chunks.ts';
 import { writeFileAtomically } from '../../io/system/replace-file.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { findStateFolders, writeInStateFolder } from '../../local/state-folder.ts';
@@ -46,11 +47,11 @@ async function encryptConfig(ctx: Context): Promise<StoredConfig['encrypted']> {
   if (encryption.encoding === undefined) return undefined;
   const text = formatConfig(parseWithSourceMap('', ctx.configText).root as object);
   const encrypt = encryption.filter({ network: ctx.config.network, content: 'config' });
-  const chunks = await Array.fromAsync(encrypt(Readable.from([Buffer.from(text)])), (chunk) => Buffer.from(chunk));
+  const encrypted = await readAllBytes(encrypt(Readable.from([Buffer.from(text)])));
   const mac = createHmac('sha256', await readMacKey(ctx))
     .update(`ledgerhold/config/1\n${text}`)
     .digest('hex');
-  return { encoding: encryption.encoding, data: Buffer.concat(chunks).toString('base64'), mac };
+  return { encoding: encryption.encoding, data: encrypted.toString('base64'), mac };
 }
 
 /**

@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import type { z } from 'zod';
 import { openS3Vault } from '../../../aws/open.ts';
 import { openDeployedEncryption } from '../../../aws/sets/kms-ciphers.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
@@ -161,12 +162,12 @@ function openTaskFromEnvironment(env: Environment, clock: Clock): DumpTask {
     if (value !== undefined && value !== '') return value;
     throw createDumpOrderUnusableError(`the environment variable ${name} is missing`);
   };
-  const order = parseDumpOrder(requireVariable(ORDER_VARIABLE));
+  const order = parseVariable(DumpOrder, requireVariable(ORDER_VARIABLE), `${ORDER_VARIABLE} does not describe a dump`);
   const vault: Vault = openS3Vault({
     bucket: requireVariable('VAULT_BUCKET'),
     prefix: requireVariable('VAULT_PREFIX'),
     account: requireVariable('VAULT_ACCOUNT'),
-    lock: parseLockPolicy(requireVariable('VAULT_LOCK')),
+    lock: parseVariable(LockPolicy, requireVariable('VAULT_LOCK'), 'VAULT_LOCK is not valid in this version'),
   });
   const encryption = openDeployedEncryption(
     requireVariable('ENVELOPE_KEY'),
@@ -176,19 +177,11 @@ function openTaskFromEnvironment(env: Environment, clock: Clock): DumpTask {
   return { order, vault, encryption, clock, env: inherited, isHolderGone: () => false };
 }
 
-function parseLockPolicy(json: string): LockPolicy {
+function parseVariable<T>(schema: z.ZodType<T>, json: string, problem: string): T {
   try {
-    return LockPolicy.parse(JSON.parse(json));
+    return schema.parse(JSON.parse(json));
   } catch (cause) {
-    throw createDumpOrderUnusableError('VAULT_LOCK is not valid in this version', { cause });
-  }
-}
-
-function parseDumpOrder(json: string): DumpOrder {
-  try {
-    return DumpOrder.parse(JSON.parse(json));
-  } catch (cause) {
-    throw createDumpOrderUnusableError(`${ORDER_VARIABLE} does not describe a dump`, { cause });
+    throw createDumpOrderUnusableError(problem, { cause });
   }
 }
 
@@ -200,11 +193,7 @@ const createDumpOrderUnusableError = (why: string, options?: ErrorOptions): Dump
   );
 
 /** Keeps only the name of an unknown error: its text may contain secrets. */
-function toErrorWithoutSecrets(error: unknown): {
-  readonly name: string;
-  readonly message: string;
-  readonly remedy: string;
-} {
+function toErrorWithoutSecrets(error: unknown): Record<'name' | 'message' | 'remedy', string> {
   if (error instanceof Interrupted) {
     const remedy = 'Find out in the ECS console who stopped the task. Then run the backup again.';
     return { name: error.name, message: `the task was ${error.message}`, remedy };

@@ -9,6 +9,7 @@ import { defineError, LedgerholdError } from '../../../core/errors.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { MAX_VAULT_DOCUMENT_BYTES } from '../../../core/input-limits.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
+import { readAllBytes } from '../../../io/chunks.ts';
 import { getFileErrorCodeOrFallback } from '../../../io/file-errors.ts';
 import { deriveNodeId } from '../../../protocols/ethereum/nodes/node-id.ts';
 import { type EthereumNode, listOwnFiles } from '../../../protocols/ethereum/schema.ts';
@@ -68,9 +69,7 @@ async function storeIfChanged(
     recipients === undefined
       ? encryption.filter({ network, node: chain.name, content: 'node-file' })
       : (await import('../../../io/age-secret.ts')).createSecretEncryption(recipients, secret);
-  const chunks = await Array.fromAsync(encrypt(Readable.from([Buffer.from(JSON.stringify(contents))])), (chunk) =>
-    Buffer.from(chunk),
-  );
+  const encrypted = await readAllBytes(encrypt(Readable.from([Buffer.from(JSON.stringify(contents))])));
   await appendIdentityRecord({ ...ports, signer: await openSigner(ctx) }, NODE_FILES, {
     format: 'ledgerhold/chain-node-file/1',
     network,
@@ -81,7 +80,7 @@ async function storeIfChanged(
     ...(hasKeyOf !== undefined && { hasKeyOf }),
     isOwnedByRoot,
     encoding,
-    data: Buffer.concat(chunks).toString('base64'),
+    data: encrypted.toString('base64'),
     mac,
   });
 }

@@ -2,11 +2,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { maskAddress } from '../../../core/mask-command.ts';
 import { assessFailover, type PostFailoverComponent } from '../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import {
-  addTransitiveReaders,
-  listAffectedPartsReadersFirst,
-  listReaderSourcePairs,
-} from '../../../core/restore/network-plan.ts';
+import { addTransitiveReaders, listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
 import {
   formatSourceWithoutCredentials,
   type PostgresSource,
@@ -18,9 +14,10 @@ import { getProtocol } from '../../../protocols/registry.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
-import { type NetworkComparison, withEarlierPlannedCutoff } from '../survey/compare-positions.ts';
+import { keepEarlierCutoffs, type NetworkComparison } from '../survey/compare-positions.ts';
 import {
   type ConfiguredPart,
+  listAffectedDatabases,
   listConfiguredDatabasesWithInvariants,
   listInvariants,
   readCurrentPosition,
@@ -67,12 +64,11 @@ export async function comparePositionsAfterFailover(
   const waits: NetworkComparison['waits'][number][] = [];
   const open = plan.moves
     .filter(({ id }) => !parts.some((part) => part.id === id))
-    .map(({ id }) => describePartMissingFromConfig(id));
+    .map(({ id }) => `${id} is in the plan, but not in the config`);
   // Read readers before their sources, because surviving components may still advance.
-  for (const id of listAffectedPartsReadersFirst(parts, invariants, new Set(moves.keys()))) {
-    const part = parts.find((each) => each.id === id);
-    const move = moves.get(id);
-    if (part === undefined || restored.has(id)) continue;
+  for (const part of listAffectedDatabases(parts, new Set(moves.keys()))) {
+    const move = moves.get(part.id);
+    if (restored.has(part.id)) continue;
     if (move === undefined) {
       successors.push(await tryReadSurvivorPosition(ctx, part));
       continue;
@@ -91,12 +87,7 @@ export async function comparePositionsAfterFailover(
     forks: assessment.forks.map(({ text }) => text),
     open: [...open, ...assessment.open.map((each) => `${each.id}: ${each.text}`)],
     compared: assessment.compared,
-    outside: findMembersOutsideFailover(successors, [...moves.keys()], invariants).map((now) =>
-      withEarlierPlannedCutoff(
-        now,
-        plan.outside?.find(({ source }) => source === now.source),
-      ),
-    ),
+    outside: keepEarlierCutoffs(findMembersOutsideFailover(successors, [...moves.keys()], invariants), plan.outside),
     readers: listReaderSourcePairs(successors, invariants).flatMap(([reader, source]) =>
       moves.has(source) ? [reader] : [],
     ),
@@ -104,8 +95,6 @@ export async function comparePositionsAfterFailover(
     promoted,
   };
 }
-
-const describePartMissingFromConfig = (id: string): string => `${id} is in the plan, but not in the config`;
 
 /** Reads a promoted database's position and waits, or returns why it cannot be compared yet. */
 async function inspectPromotedPart(

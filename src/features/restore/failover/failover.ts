@@ -1,7 +1,6 @@
 import { toInstant } from '../../../core/names.ts';
 import { assessFailover, type FailoverAssessment, sortSourcesFirst } from '../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import { listAffectedPartsReadersFirst } from '../../../core/restore/network-plan.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import type { Statement } from '../../../core/restore/takeover.ts';
 import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
@@ -11,6 +10,7 @@ import { UsageError } from '../../shared/usage-error.ts';
 import { writePlan } from '../shared/plan-file.ts';
 import {
   type ConfiguredPart,
+  listAffectedDatabases,
   listConfiguredDatabasesWithInvariants,
   listInvariants,
   resolvePartIds,
@@ -80,7 +80,8 @@ export async function planFailover(ctx: Context, request: FailoverRequest): Prom
     ),
   };
   const repair = readers.length === 0 ? undefined : ctx.formatCommand(['restore', 'plan', '--lost', ...readers]);
-  const status = classifyAssessment(assessment);
+  const fitStatus = assessment.open.length > 0 ? 'not-compared' : 'planned';
+  const status = readers.length > 0 ? 'would-fork' : fitStatus;
   const file = status === 'planned' ? await writeFailoverPlan(ctx, request, plan) : null;
   // Even if some components are ahead of their source, the other standbys can be promoted. They get a plan of their
   // own, so that the events lost by their promotion are recorded.
@@ -102,9 +103,8 @@ export async function assessStandbys(
   const invariants = listInvariants(parts);
   const moved = await planStandbyMoves(ctx, lost, statement);
   // Read readers before their sources, because surviving components may still advance.
-  const others = listAffectedPartsReadersFirst(parts, invariants, new Set(lost.map(({ id }) => id))).flatMap((id) => {
-    return parts.find((part) => part.id === id && !lost.some((each) => each.id === id)) ?? [];
-  });
+  const lostIds = new Set(lost.map(({ id }) => id));
+  const others = listAffectedDatabases(parts, lostIds).filter(({ id }) => !lostIds.has(id));
   const survivors: SurvivingComponent[] = [];
   for (const part of others) survivors.push(await tryReadSurvivorPosition(ctx, part));
   const { open, ...compared } = assessFailover([...moved, ...survivors], invariants);
@@ -123,11 +123,6 @@ function toPlannedMove({ id, from, to, gone, reading, standby }: StandbyMove): F
   const position = reading.status === 'known' && !isPrimary ? reading.counters : undefined;
   const has = { to: toInstant(new Date(hasUntil)), ...(position && { position }) };
   return { id, from, to, gone, reading, has };
-}
-
-function classifyAssessment({ forks, open }: FailoverAssessment): FailoverResult['status'] {
-  if (forks.length > 0) return 'would-fork';
-  return open.length > 0 ? 'not-compared' : 'planned';
 }
 
 async function writeFailoverPlan(ctx: Context, { out }: FailoverRequest, plan: FailoverPlan): Promise<string> {

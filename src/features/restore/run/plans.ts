@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
-import { mkdtemp } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -9,6 +10,7 @@ import type { Sha256 } from '../../../core/names.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { type RunRecord, UNDO_NOTE } from '../../../core/restore/run-record.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { readAllBytes } from '../../../io/chunks.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { openEncryption } from '../../shared/config.ts';
 import type { BaseContext, Context } from '../../shared/context.ts';
@@ -17,8 +19,7 @@ import { UsageError } from '../../shared/usage-error.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
 import type { RunnablePlan } from '../contracts/recovery.ts';
 import { NETWORK_PLAN_FILE } from '../plan/network/plan-folder.ts';
-import type { RunEntry } from '../records/journal.ts';
-import { assertRunTrusted, findStoredFiles, listLastRuns } from '../records/journal.ts';
+import { assertRunTrusted, findStoredFiles, listLastRuns, type RunEntry } from '../records/journal.ts';
 import { PlanOutdated } from '../shared/errors.ts';
 import { readCheckableOrChainPlan, readPlan, writePlan } from '../shared/plan-file.ts';
 import { RecoveryConflict } from '../shared/run-errors.ts';
@@ -79,12 +80,9 @@ export async function packPlan(ctx: Context, { plan, nodePlans }: LoadedPlan): P
   const isEncrypted = hasRecipients && (mayHaveSecrets || aws === undefined);
   const bytes = Readable.from([gzipSync(serializePlans(plan, nodePlans))]);
   const stored = isEncrypted ? (await openEncryption(ctx)).filter({ network, content: 'plan' })(bytes) : bytes;
-  const data = (await collect(stored)).toString('base64');
+  const data = (await readAllBytes(stored)).toString('base64');
   return data.length > MAX_STORED_CHARS ? undefined : { isEncrypted, data };
 }
-
-const collect = async (chunks: AsyncIterable<Uint8Array>): Promise<Buffer> =>
-  Buffer.concat(await Array.fromAsync(chunks, (chunk) => Buffer.from(chunk)));
 
 /** The file of an unfinished run's plan. On another machine, writes it from the vault. */
 export async function findPlanFile(
@@ -101,7 +99,7 @@ export async function findPlanFile(
   if (files === undefined) throw createError(copy);
   const decrypt = files.isEncrypted ? await openDecryption(ctx, identity) : (each: AsyncIterable<Uint8Array>) => each;
   if (decrypt === undefined) throw createError('add --identity FILE, which opens the copy in the vault');
-  const bytes = gunzipSync(await collect(decrypt(Readable.from([Buffer.from(files.data, 'base64')]))));
+  const bytes = gunzipSync(await readAllBytes(decrypt(Readable.from([Buffer.from(files.data, 'base64')]))));
   if (sha256(bytes) !== (entry.run.notes[UNDO_NOTE] ?? entry.plan)) throw createError(copy);
   return writePlans(ctx, JSON.parse(bytes.toString()), join(into, `restore-${entry.node}-`), basename(entry.run.file));
 }
@@ -128,4 +126,14 @@ export async function writePlans(
   const file = join(folder, name);
   await writePlan(file, plan);
   return file;
+}
+
+/** Runs `work` with a new folder for temporary files, and removes that afterwards. */
+export async function withScratchFolder<T>(prefix: string, work: (folder: string) => Promise<T>): Promise<T> {
+  const folder = await mkdtemp(join(tmpdir(), prefix));
+  try {
+    return await work(folder);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
 }

@@ -1,6 +1,3 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { queryWithFallback } from '../../../core/errors.ts';
 import { type NodeName, toInstant } from '../../../core/names.ts';
 import { concludeRun } from '../../../core/restore/outcome.ts';
@@ -55,7 +52,7 @@ import { type ActionOptions, createRun } from './actions.ts';
 import { choosePlan, describeChoice, findOpenRun, type PlanRequest } from './choose-plan.ts';
 import { listClosingItems, recordProvenSets, withRecoveryHold } from './conclusion.ts';
 import { checkWithoutChange } from './dry-run.ts';
-import { type LoadedPlan, loadPlan, openVaultOfPlan, packPlan, toUndoDigest } from './plans.ts';
+import { type LoadedPlan, loadPlan, openVaultOfPlan, packPlan, toUndoDigest, withScratchFolder } from './plans.ts';
 import { runRecordedSteps } from './progress.ts';
 import { keepPointChoice, replacePlan } from './replan.ts';
 import { assertUndoable, buildUndo, buildUndoLossNotes } from './undo.ts';
@@ -91,13 +88,8 @@ export async function runRecovery(base: Context, request: RunRequest): Promise<R
   const ctx = { ...(await protectDeliveredCopy(base)), databaseAccess: createDatabaseAccess(base.childEnv) };
   // A mistyped key must not show only after the plan and the question.
   await openDecryption(ctx, request.identity);
-  if (request.dryRun !== true) return carryOutPlan(ctx, await choosePlan(ctx, request), request);
-  const scratch = await mkdtemp(join(tmpdir(), 'ledgerhold-plan-'));
-  try {
-    return await carryOutPlan(ctx, await choosePlan(ctx, request, scratch), request);
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-  }
+  const run = async (scratch?: string) => carryOutPlan(ctx, await choosePlan(ctx, request, scratch), request);
+  return request.dryRun === true ? withScratchFolder('ledgerhold-plan-', run) : run();
 }
 
 /** A run whose steps are built, and whose record is open in memory. */

@@ -18,10 +18,9 @@ import { getRenamingNote, getSetName } from '../shared/step-ids.ts';
 import { formatPartId } from '../shared/wording.ts';
 import { buildBackupSteps } from '../steps/backups.ts';
 import { resolveRecoveredNodes } from '../steps/databases.ts';
-import { buildMovingSteps } from '../steps/moving.ts';
 import { buildCompareSteps } from '../steps/positions.ts';
-import { buildStopStep, listProbeConditions, requireAlive, requireDown, requireRunning } from '../steps/running.ts';
-import { buildStartSteps } from '../steps/start.ts';
+import { buildStopStep, listProbeConditions, requireAlive, requireDown } from '../steps/running.ts';
+import { buildStartupSteps } from '../steps/start.ts';
 import { compareNetworkPositions } from '../survey/compare-positions.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import type { LoadedPlan } from './plans.ts';
@@ -76,6 +75,7 @@ export async function buildUndo(source: StepSource, loaded: LoadedPlan): Promise
   const compare = ({ ctx }: Pick<Run, 'ctx'>) =>
     compareNetworkPositions(ctx, { parts: listRestoredParts(plan), waits: [] }, []);
   const down = nodes.toReversed().map((node) => ({ ...requireDown(node), isPartial: true }));
+  const { start, moving } = buildStartupSteps(returned, plan, RESTORE_LEDGERS);
   const summary = `Undo the recovery of ${names.join(', ')}: give the old databases their names again, and start on them. The restored databases are kept.`;
   const copies = new Set(nodePlans.flatMap(listRdsTargets).map(([, { beside }]) => beside));
   const loss = 'everything that was written to the restored databases';
@@ -96,13 +96,8 @@ export async function buildUndo(source: StepSource, loaded: LoadedPlan): Promise
       ),
       ...returned.map(buildAnswerStep),
       ...buildCompareSteps(source, plan, file, returned, compare),
-      ...returned.flatMap((node) =>
-        buildStartSteps(node, returned, RESTORE_LEDGERS[node.protocol.name]?.buildCatchUp?.(node, plan) ?? []),
-      ),
-      ...guardSteps(
-        returned.map((node) => requireRunning(node)),
-        returned.flatMap((node) => buildMovingSteps(node, returned)),
-      ),
+      ...start,
+      ...moving,
       ...guardSteps(returned.map(requireAlive), backups.resume),
     ],
     after: [...copies].map((name) => `If ${name} exists, nothing uses it, and it costs money.`),

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { toInstant } from '../../../core/names.ts';
-import type { FenceEvidence, OldNode, Statement } from '../../../core/restore/takeover.ts';
+import { type FenceEvidence, type OldNode, type Statement, UNPROVED } from '../../../core/restore/takeover.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import { findOtherHeir, recordTakeover } from '../../../vault/takeovers.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
@@ -68,5 +68,3 @@ async function collectOldNodeFenceEvidence(
 }
 
 const prefixFolderWithHostname = (folder: string): string => `${hostname()}:${folder}`;
-
-const UNPROVED: FenceEvidence = { state: 'unproved', seen: [], missing: [] };

@@ -24,18 +24,11 @@ import { selectClosingItems } from './closing.ts';
 import { buildDataStep, buildPlanSteps, requireInPlace } from './data.ts';
 import { describeEffort } from './effort.ts';
 import { listLateWriteConditions } from './late-writes.ts';
-import { buildMovingSteps, describeUnseenMediators } from './moving.ts';
+import { describeUnseenMediators } from './moving.ts';
 import { buildPointSteps } from './points.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
-import {
-  buildStopStep,
-  listClientConditions,
-  listProbeConditions,
-  requireAlive,
-  requireDown,
-  requireRunning,
-} from './running.ts';
-import { buildStartSteps } from './start.ts';
+import { buildStopStep, listClientConditions, listProbeConditions, requireAlive, requireDown } from './running.ts';
+import { buildStartupSteps } from './start.ts';
 import { summarizeRecovery } from './summary.ts';
 
 /** The recovery of a node with databases, or of several that must fit together. */
@@ -83,6 +76,7 @@ export async function buildDatabaseRecovery(
     ...late.switched,
     ...listPositionConditions(plan, nodes),
   ];
+  const { start, moving } = buildStartupSteps(nodes, plan, ledgers);
   const steps: Step[] = [
     ...kinds.flatMap((each) => each.check ?? []),
     ...buildPlanSteps(source, sets),
@@ -103,16 +97,7 @@ export async function buildDatabaseRecovery(
       [...buildCompareSteps(source, plan, file, nodes), ...kinds.flatMap((each) => each.archive ?? [])],
     ),
     ...kinds.flatMap((each) => each.switch ?? []).map(guardSwitch),
-    ...guardSteps(
-      ready,
-      nodes.flatMap((node) =>
-        buildStartSteps(node, nodes, ledgers[node.protocol.name]?.buildCatchUp?.(node, plan) ?? []),
-      ),
-    ),
-    ...guardSteps(
-      [...ready, ...nodes.map((node) => requireRunning(node))],
-      nodes.flatMap((node) => buildMovingSteps(node, nodes)),
-    ),
+    ...guardSteps(ready, [...start, ...moving]),
     ...guardSteps(
       [...ready, ...nodes.map(requireAlive)],
       [

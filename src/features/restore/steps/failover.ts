@@ -18,11 +18,11 @@ import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
 import { describeWait } from '../shared/wording.ts';
 import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { buildBackupSteps } from './backups.ts';
-import { buildMovingSteps, describeUnseenMediators } from './moving.ts';
+import { describeUnseenMediators } from './moving.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
 import { buildPromotionSteps, type Standby } from './promotion.ts';
-import { buildStopStep, requireAlive, requireDown, requireRunning } from './running.ts';
-import { buildStartSteps } from './start.ts';
+import { buildStopStep, requireAlive, requireDown } from './running.ts';
+import { buildStartupSteps } from './start.ts';
 
 /** The recovery of nodes whose standbys take over. */
 export async function buildFailoverRecovery(
@@ -45,7 +45,9 @@ export async function buildFailoverRecovery(
   const names = nodes.map(({ name }) => name);
   const backups = await buildBackupSteps(source, plan, names);
   const { verify, promote } = buildPromotionSteps(ctx, plan, standbys);
+  const { start, moving } = buildStartupSteps(nodes, plan, ledgers);
   const down = nodes.toReversed().map(requireDown);
+  const heldDown = down.map((each) => ({ ...each, isPartial: true }));
   const ready = listPositionConditions(plan, nodes);
   const unused = requireOldUnused(standbys);
   const moves = standbys.map(({ id, move }) => `${id} moves to ${move.to}`);
@@ -67,21 +69,10 @@ export async function buildFailoverRecovery(
       verify,
       backups.pause,
       ...nodes.toReversed().map(buildStopStep),
-      ...guardSteps(
-        down.map((each) => ({ ...each, isPartial: true })),
-        [promote],
-      ),
+      ...guardSteps(heldDown, [promote]),
       ...guardSteps(down, [...buildCompareSteps(source, plan, file, nodes), endpoints]),
-      ...guardSteps(
-        [unused, ...ready],
-        nodes.flatMap((node) =>
-          buildStartSteps(node, nodes, ledgers[node.protocol.name]?.buildCatchUp?.(node, plan) ?? []),
-        ),
-      ),
-      ...guardSteps(
-        [...ready, ...nodes.map((node) => requireRunning(node))],
-        nodes.flatMap((node) => buildMovingSteps(node, nodes)),
-      ),
+      ...guardSteps([unused, ...ready], start),
+      ...guardSteps(ready, moving),
       ...guardSteps([unused, ...ready, ...nodes.map(requireAlive)], [buildSourcesStep(plan, moves), ...backups.resume]),
     ],
     after: [

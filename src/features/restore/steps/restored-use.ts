@@ -1,9 +1,8 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { noteUnchecked } from '../../../core/restore/outcome.ts';
-import { listRdsTargets } from '../../../core/restore/rds.ts';
 import { DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { openRdsDatabase } from '../../shared/database-readers.ts';
-import { toRdsComponent } from '../../shared/rds-database.ts';
+import { findRdsTarget, toRdsComponent } from '../../shared/rds-database.ts';
 import type { RunState } from '../contracts/recovery.ts';
 import { mayBeNode } from '../deployment/clients.ts';
 import { findSetOf, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
@@ -35,8 +34,7 @@ export async function checkRestoredInUse(run: RunState, node: RecoveredNode): Pr
 
 /** An old database that does not answer has no writers. */
 async function findOldWriters({ ctx }: RunState, node: RecoveredNode, component: string) {
-  const plan = findSetOf(node, component)?.plan;
-  const [, target] = (plan && listRdsTargets(plan).find(([name]) => name === component)) ?? [];
+  const target = findRdsTarget(findSetOf(node, component)?.plan, component);
   if (target?.replaces?.resourceId === undefined || node.config === undefined) return undefined;
   const name = target.replaces.keptAs;
   // Outside the recovery's access, its silence does not count as a failure of the probe.

@@ -1,15 +1,20 @@
-import type { Command } from '../../../core/restore/plan.ts';
+import { type Command, RestorePlan } from '../../../core/restore/plan.ts';
 import { getCommandsState } from '../../../core/restore/step-states.ts';
 import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../core/restore/steps.ts';
-import type { Changes } from '../../../core/rotation/inventory.ts';
-import { describeChanges, findChanges, getBackupInventory, isKnown } from '../../../core/rotation/inventory.ts';
+import {
+  type Changes,
+  describeChanges,
+  findChanges,
+  getBackupInventory,
+  isKnown,
+} from '../../../core/rotation/inventory.ts';
 import { isCanton37OrLater, SCHEMA_NOTE } from '../../../protocols/canton/schema.ts';
+import type { RestoreLedger } from '../contracts/ledger.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';
-import type { RecoveredNode } from '../deployment/node.ts';
-import { findSetOf, listReadableParts, openRestoredDatabases } from '../deployment/node.ts';
+import { findSetOf, listReadableParts, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
 import { requireNoLeftover, requireNotBegun, requireStillDone } from '../shared/conditions.ts';
-import { isCantonNode } from './moving.ts';
+import { buildMovingSteps, isCantonNode } from './moving.ts';
 import { checkStarted, isPartlyRunning, requireDown, requireNoOtherCopy, requireRunning } from './running.ts';
 
 const STAY_OFFLINE = byHand(
@@ -48,11 +53,25 @@ const ADDITIONS = [
 
 const NO_CHANGES: Changes = { keys: [], packages: [], keyChanges: 0 };
 
+/** The steps that start the nodes, and those that wait until their ledger advances. */
+export function buildStartupSteps(
+  nodes: readonly RecoveredNode[],
+  plan: Pick<RestorePlan, 'createdAt'>,
+  ledgers: Readonly<Record<string, RestoreLedger>>,
+): Record<'start' | 'moving', Step[]> {
+  const start = nodes.flatMap((node) =>
+    buildStartSteps(node, nodes, ledgers[node.protocol.name]?.buildCatchUp?.(node, plan) ?? []),
+  );
+  const running = nodes.map((node) => requireRunning(node));
+  const moving = nodes.flatMap((node) => buildMovingSteps(node, nodes));
+  return { start, moving: guardSteps(running, moving) };
+}
+
 /**
  * A restored participant first replays what its synchronizer has sequenced since the backup. If that needs a package or
  * a key that it lacks, it crashes at every start. So it gets them before it connects, and before an app connects it.
  */
-export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode[], catchUp: readonly Step[]): Step[] {
+function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode[], catchUp: readonly Step[]): Step[] {
   const { name, control, protocol } = node;
   const hasParticipant = node.parts.some(({ role }) => role === 'participant');
   const hasApps = node.parts.some(({ role }) => role.endsWith('app'));

@@ -23,6 +23,7 @@ import type { PreparedNode } from '../../shared/nodes.ts';
 import { findInRds } from '../../shared/rds-database.ts';
 import { prepareRestoredNode } from '../shared/archive.ts';
 import { listCompletedRestores, readUnmarkedRestoreTime } from '../shared/marks.ts';
+import { formatPartId } from '../shared/wording.ts';
 import {
   type ConfiguredPart,
   listAffectedDatabases,
@@ -63,7 +64,7 @@ export async function compareNetworkPositions(
   plan: ComparedPlan,
   restores: readonly RestorePlan[],
 ): Promise<NetworkComparison> {
-  const planned = plan.parts.map((part) => ({ ...part, id: `${part.node}/${part.component}` }));
+  const planned = plan.parts.map((part) => ({ ...part, id: formatPartId(part) }));
   const moved = new Set(planned.filter(goesBack).map(({ id }) => id));
   const configured = listConfiguredDatabasesWithInvariants(ctx, moved);
   const invariants = listInvariants(configured);
@@ -93,20 +94,13 @@ export async function compareNetworkPositions(
   }
   const parts = inspected.flatMap(({ part }) => part ?? []);
   const links = buildReaderSourceLinks(parts, invariants);
-  const outside = findUncomparedMembersOfRestoredSources(
-    parts.map(({ id, role, states }) => ({
-      id,
-      role,
-      readings: [states[0]?.reading],
-      backTo: moved.has(id) ? states[0] : undefined,
-    })),
-    invariants,
-  ).map((now) =>
-    withEarlierPlannedCutoff(
-      now,
-      plan.outside?.find(({ source }) => source === now.source),
-    ),
-  );
+  const read = parts.map(({ id, role, states: [state] }) => ({
+    id,
+    role,
+    readings: [state?.reading],
+    backTo: moved.has(id) ? state : undefined,
+  }));
+  const outside = keepEarlierCutoffs(findUncomparedMembersOfRestoredSources(read, invariants), plan.outside);
   const forks = links.flatMap(({ lower, upper, findConflict }) => {
     const source = inspected.find(({ part }) => part === parts[upper]);
     const upTo = outside.find((each) => each.source === source?.part?.id)?.upTo;
@@ -131,14 +125,15 @@ export async function compareNetworkPositions(
   return { forks, open, compared: links.length, outside, readers, waits: inspected.flatMap((each) => each.waits) };
 }
 
-/** Keeps the planned `upTo` if it is earlier: a restarted source has newer events than it was restored with. */
-export const withEarlierPlannedCutoff = (
-  currentMembers: OutsideMembers,
-  plannedMembers: OutsideMembers | undefined,
-): OutsideMembers =>
-  plannedMembers !== undefined && Date.parse(plannedMembers.upTo) < Date.parse(currentMembers.upTo)
-    ? { ...currentMembers, upTo: plannedMembers.upTo }
-    : currentMembers;
+/** Keeps each planned `upTo` that is earlier: a restarted source has newer events than it was restored with. */
+export const keepEarlierCutoffs = (
+  current: readonly OutsideMembers[],
+  planned: readonly OutsideMembers[] = [],
+): OutsideMembers[] =>
+  current.map((members) => {
+    const { upTo } = planned.find(({ source }) => source === members.source) ?? members;
+    return Date.parse(upTo) < Date.parse(members.upTo) ? { ...members, upTo } : members;
+  });
 
 /**
  * Detects a reader whose newest event was undone by its source's restore. A source that was started too early has

@@ -1,5 +1,5 @@
 import { selectLedgerNodes } from '../../../config/archives.ts';
-import { type AnyNode, type SetNode } from '../../../config/nodes.ts';
+import type { AnyNode, SetNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
 import { ignoreError } from '../../../core/errors.ts';
@@ -18,7 +18,7 @@ import type { LoadedConfig } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.ts';
-import { type AgeLimit } from './stored-sets.ts';
+import type { AgeLimit } from './stored-sets.ts';
 
 /** A database of a node in the config. */
 export interface ConfiguredPart extends PartRef {
@@ -93,12 +93,8 @@ export async function withDatabaseSnapshot<T>(
   environment: Readonly<Record<string, string | undefined>>,
   work: (query: QueryFacts) => Promise<T>,
 ): Promise<T> {
-  const snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment });
-  try {
-    return await work(snapshot.queryFacts);
-  } finally {
-    await snapshot.close();
-  }
+  await using snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment });
+  return await work(snapshot.queryFacts);
 }
 
 /** Reads a part's current position. Rejects if the database certainly belongs to something else. */

@@ -2,7 +2,13 @@ import { toInstant } from '../../../../core/names.ts';
 import type { ByteFilter, Clock } from '../../../../core/ports.ts';
 import type { Finding } from '../../../../core/proof.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import type { FenceEvidence, OldNode, Statement, Takeover } from '../../../../core/restore/takeover.ts';
+import {
+  type FenceEvidence,
+  type OldNode,
+  type Statement,
+  type Takeover,
+  UNPROVED,
+} from '../../../../core/restore/takeover.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { openDecodedArtifactStream } from '../../../../vault/artifact.ts';
 import { getTakeoversPrefix } from '../../../../vault/layout.ts';
@@ -61,8 +67,6 @@ export async function inspectOldNode(
   const evidence = (await options.fence?.inspect(old)) ?? UNPROVED;
   return { old, evidence: damaged.length === 0 ? evidence : downgradeEvidenceForDamage(evidence, damaged) };
 }
-
-const UNPROVED: FenceEvidence = { state: 'unproved', seen: [], missing: [] };
 
 /** With damaged takeover records, it is unknown which node has received the keys since the capture. */
 const downgradeEvidenceForDamage = (

@@ -2,6 +2,7 @@ import { findComponentRestorePoint, type RestorePlan } from '../../../../core/re
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import type { BaseContext } from '../../../shared/context.ts';
+import { findRdsTarget } from '../../../shared/rds-database.ts';
 import type { RdsPreviewed, RdsRestored } from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/set-job.ts';
 import type { RestoreTarget } from '../../contracts/target.ts';
@@ -123,7 +124,7 @@ function recordRdsRestore(
 ): Promise<void> {
   const instances = copies.map(({ component, identifier, old }) => {
     const to = findComponentRestorePoint(plan, component);
-    const keptAs = new Map(listRdsTargets(plan)).get(component)?.replaces?.keptAs ?? old;
+    const keptAs = findRdsTarget(plan, component)?.replaces?.keptAs ?? old;
     return { component, database: identifier, keptAs, ...(to !== undefined && { to }) };
   });
   return tryRecordRestore(ctx, options.vault, plan, {

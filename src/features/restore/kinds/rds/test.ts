@@ -16,11 +16,12 @@ import { getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
 import { ComponentName } from '../../../../core/names.ts';
 import { mapSettingsToRegion } from '../../../../core/restore/other-region.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
+import type { RdsTarget } from '../../../../core/restore/rds.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { findDatabaseName } from '../../../../io/postgres/database-name.ts';
 import { pause } from '../../../../local/timers.ts';
 import type { Context } from '../../../shared/context.ts';
+import { findRdsTarget } from '../../../shared/rds-database.ts';
 import type { KindTest, SecondAccount, SetTest, TestPart } from '../../contracts/set-test.ts';
 import { createTestContext, NeedMissing } from '../../loop/run-list.ts';
 import { RestoredDiffers } from '../../shared/errors.ts';
@@ -56,7 +57,7 @@ export async function prepareCopiesTest(test: SetTest, second: SecondAccount): P
   const node = (second.config ?? ctx.config).nodes.filter(isSetNode).find(({ name }) => name === plan.node);
   let restoring: Promise<unknown> | undefined;
   const read = async (part: TestPart) => {
-    const target = new Map(listRdsTargets(plan)).get(part.component);
+    const target = findRdsTarget(plan, part.component);
     if (target === undefined) throw new TypeError(`${part.component} has no snapshot`);
     await (restoring ??= provisionInstances(plan, ports));
     const database = findDatabaseName(node?.components[ComponentName.parse(part.component)]?.positions ?? {});

@@ -3,6 +3,7 @@ import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
 import { computePlanDigest } from '../../../../vault/restores.ts';
 import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
+import { findRdsTarget } from '../../../shared/rds-database.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import type { RdsUndone } from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/set-job.ts';
@@ -56,7 +57,7 @@ export async function requireUndoableRdsRestore({ plan, request, options, guard 
   const copies = pairInstances(plan, ownEntries);
   assertNoLaterRestore(plan, log, applied);
   for (const { component, kind, old } of copies) {
-    const { replaces } = new Map(listRdsTargets(plan)).get(component) ?? {};
+    const { replaces } = findRdsTarget(plan, component) ?? {};
     const find = (beside: string) => rds.find({ beside, snapshot: { kind } });
     const found = (replaces && (await find(replaces.keptAs))) ?? (await find(old));
     if (found !== undefined && (replaces === undefined || found.resourceId === replaces.resourceId)) continue;

@@ -1,6 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Clock, Journal } from '../../../../core/ports.ts';
 import { readCheckpoint } from '../../../../core/restore/checkpoint.ts';
@@ -19,6 +17,7 @@ import { type BaseContext, createContext, type Environment } from '../../../shar
 import { Yielded } from '../../../shared/invocation.ts';
 import { fetchStackConfig } from '../../../shared/stack-config.ts';
 import { isOpenRun, type RunEntry } from '../../records/journal.ts';
+import { withScratchFolder } from '../plans.ts';
 import { abandon, carryOut, findOwnRun, type Job, runDryRun, toResumeInput } from './execution.ts';
 import { describeFailure, formatReport } from './report.ts';
 import { keepOnlyEcsDeployments } from './scope.ts';
@@ -45,19 +44,16 @@ const MAX_WARNINGS = 20;
 
 /** One invocation of the recovery workflow's Lambda. It keeps no state but the vault's record and its own output. */
 export async function invokeRecovery(event: Event, ports: InvocationPorts): Promise<Output> {
-  const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-recovery-'));
   const warnings = new Set(event.previous.warnings);
   const report: BaseContext['report'] = ({ type, message }) => {
     ports.journal.note(type, { execution: event.execution, text: message });
     if (type === 'warning' && warnings.size < MAX_WARNINGS) warnings.add(message.slice(0, 500));
   };
-  try {
-    const outcome = await runInvocation(event, ports, folder, report);
-    if ('waitSeconds' in outcome) return { status: 'RUNNING', ...outcome, warnings: [...warnings] };
-    return toEnd(event, WorkflowReport.parse({ ...outcome, warnings: [...warnings] }));
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  const outcome = await withScratchFolder('ledgerhold-recovery-', (folder) =>
+    runInvocation(event, ports, folder, report),
+  );
+  if ('waitSeconds' in outcome) return { status: 'RUNNING', ...outcome, warnings: [...warnings] };
+  return toEnd(event, WorkflowReport.parse({ ...outcome, warnings: [...warnings] }));
 }
 
 type Outcome = { readonly waitSeconds: number; readonly failures: number } | WorkflowReport;
