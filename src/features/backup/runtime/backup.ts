@@ -17,7 +17,7 @@ import { run as runStartCapture } from '../../../../lambdas/start-capture/run.ts
 import type { Signer } from '../../../core/ports.ts';
 import type { Run } from '../../../core/sets/run.ts';
 import type { OutputsOf } from '../../../core/step.ts';
-import { type Vault } from '../../../core/vault.ts';
+import type { Vault } from '../../../core/vault.ts';
 import type { LocalCaptures } from '../capture/captures.ts';
 import { createGivenUpError } from './errors.ts';
 import type { RuntimeEvent } from './local-step.ts';
@@ -39,24 +39,12 @@ export interface BackupState
   readonly run: Run;
 }
 
-export interface BackupRuntime {
-  /** Rejects with the error that ended the run, after all of its steps have stopped. */
-  backup(run: Run, options: WorkflowOptions): Promise<BackupState>;
-}
-
 /** Runs the backup workflow in this process. `definition`: the file that the build writes. */
-export function createBackupRuntime(
-  definition: unknown,
-  ports: BackupPorts,
-  onEvent?: (event: RuntimeEvent) => void,
-): BackupRuntime {
-  const workflow = createLocalWorkflowRuntime({
-    definition,
-    steps: createBackupSteps(ports),
-    ...(onEvent && { onEvent }),
-  });
+export function createBackupRuntime(definition: unknown, ports: BackupPorts, onEvent?: (event: RuntimeEvent) => void) {
+  const workflow = createLocalWorkflowRuntime({ definition, steps: createBackupSteps(ports), onEvent });
   return {
-    backup: async (run, options) => {
+    /** Rejects with the error that ended the run, after all of its steps have stopped. */
+    backup: async (run: Run, options: WorkflowOptions): Promise<BackupState> => {
       try {
         return (await workflow.run({ run }, options)) as BackupState;
       } finally {

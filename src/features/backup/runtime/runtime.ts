@@ -16,7 +16,7 @@ export interface RuntimeProps {
   readonly definition: unknown;
   /** The step implementations, keyed by the name in each task's `${name}` Resource. Exactly one for each task. */
   readonly steps: Readonly<Record<string, LocalStep>>;
-  readonly onEvent?: (event: RuntimeEvent) => void;
+  readonly onEvent?: ((event: RuntimeEvent) => void) | undefined;
 }
 
 export interface WorkflowOptions {

@@ -11,15 +11,14 @@ import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
 import { formatRemoveCommand } from '../survey/leftover-databases.ts';
 import { prepareNodeWithNewestSetFallback } from '../survey/parts.ts';
 
-export interface RemoveRequest {
-  readonly databases: readonly string[];
-}
-
 export const RemoveJson = z.strictObject({ databases: z.array(LeftoverDatabaseJson) });
 export type RemoveResult = Json<typeof RemoveJson>;
 
 /** Drops databases that restores have left. Refuses any other database, and one that is in use. */
-export async function dropNamedLeftoverDatabases(ctx: Context, request: RemoveRequest): Promise<RemoveResult> {
+export async function dropNamedLeftoverDatabases(
+  ctx: Context,
+  request: { readonly databases: readonly string[] },
+): Promise<RemoveResult> {
   const { config } = ctx;
   const vault = await openVault(config.vault, ctx);
   const nodes = [...config.nodes, ...listChainCompanionNodes(config)].map(({ name }) => name);

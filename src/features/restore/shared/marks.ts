@@ -6,11 +6,8 @@ import { withDatabaseServer } from '../../../io/postgres/servers/database-server
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
 
-/** A restore that has put an artifact in place on a server, and that was not undone. */
-export type CompletedRestore = RestoreMark;
-
-/** Reads the restores from the comments of the server's databases. Rejects with a subclass of `CaptureFailed`. */
-export async function listCompletedRestores(source: PostgresSource, tools: ToolOptions): Promise<CompletedRestore[]> {
+/** Reads the marks of the restores that are in place on a server. Rejects with a subclass of `CaptureFailed`. */
+export async function listCompletedRestores(source: PostgresSource, tools: ToolOptions): Promise<RestoreMark[]> {
   const databases = await withDatabaseServer(source, tools, (server) => server.listDatabases());
   return databases.flatMap(({ comment }) => {
     const mark = parseRestoreMark(comment);

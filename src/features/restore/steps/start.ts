@@ -71,7 +71,7 @@ export function buildStartupSteps(
  * A restored participant first replays what its synchronizer has sequenced since the backup. If that needs a package or
  * a key that it lacks, it crashes at every start. So it gets them before it connects, and before an app connects it.
  */
-function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode[], catchUp: readonly Step[]): Step[] {
+export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode[], catchUp: readonly Step[]): Step[] {
   const { name, control, protocol } = node;
   const hasParticipant = node.parts.some(({ role }) => role === 'participant');
   const hasApps = node.parts.some(({ role }) => role.endsWith('app'));
