@@ -27,7 +27,10 @@ const stubUnusedModulesPlugin: Plugin = {
   },
 };
 
-/** Bundle options for the CLI. Each command's chunks are loaded on demand. */
+/**
+ * Bundle options for the CLI. Each command's chunks are loaded on demand. Without `keepNames`, which costs a tenth of the
+ * start, a class may be renamed: code that reads the name of a class needs a static `name`, as `defineError` gives.
+ */
 const getCliBundleOptions = (dependencies: readonly string[], outdir: string): BuildOptions => ({
   absWorkingDir: root,
   // A module that runs in a thread needs its own entry.
@@ -49,8 +52,8 @@ const getCliBundleOptions = (dependencies: readonly string[], outdir: string): B
   banner: {
     js: "#!/usr/bin/env node\nconst require = process.getBuiltinModule?.('node:module').createRequire(import.meta.url);",
   },
-  // Code compares errors by the names of their classes.
-  keepNames: true,
+  // The package's build for Node.js is CommonJS, which esbuild wraps in functions that the compile cache does not keep.
+  alias: { yaml: './node_modules/yaml/browser/index.js' },
   external: dependencies.filter((name) => !BUNDLED.has(name)).flatMap((name) => [name, `${name}/*`]),
   plugins: [stubUnusedModulesPlugin],
   legalComments: 'linked',
@@ -58,32 +61,43 @@ const getCliBundleOptions = (dependencies: readonly string[], outdir: string): B
   metafile: true,
 });
 
-/** Replaces the modules of all other commands by an empty one. */
-const omitOtherCommandsPlugin = (command: string): Plugin => ({
-  name: 'without-other-commands',
-  setup({ onResolve }) {
-    onResolve({ filter: /^\.\/(commands|demo)\// }, ({ importer, path }) =>
-      importer === join(root, 'src/cli/commands.ts') && path !== QUICK_COMMANDS.get(command)
+/**
+ * Replaces the modules of all other commands by an empty one, and keeps the code of this command in few files. A chunk
+ * holds the modules that the same entries need, so each module that the command loads on demand is made to need all of it.
+ */
+const singleCommandPlugin = (commandModule: string): Plugin => ({
+  name: 'single-command',
+  setup({ onResolve, onLoad }) {
+    const folder = join(root, 'src/cli');
+    const command = join(folder, commandModule);
+    onResolve({ filter: /^\..*\.ts$/ }, ({ importer, kind, path, resolveDir }) => {
+      if (kind !== 'dynamic-import') return undefined;
+      const isOtherCommand = importer === join(folder, 'commands.ts') && path !== commandModule;
+      return isOtherCommand
         ? { path: 'other-command', namespace: 'unused' }
-        : undefined,
-    );
+        : { path: join(resolveDir, path), namespace: 'on-demand' };
+    });
+    onLoad({ filter: /./, namespace: 'on-demand' }, ({ path }) => {
+      const needed = [join(folder, 'run.ts'), command].map((file) => `import {} from ${JSON.stringify(file)};`);
+      return { contents: `${needed.join('')} export * from ${JSON.stringify(path)};`, resolveDir: root };
+    });
   },
 });
 
 /**
- * Bundle options for the CLI with only one command. A chunk holds the modules that the same commands need, so the
- * complete CLI splits the code of `list` into 160 files, and linking them takes a third of the command's time.
+ * Bundle options for the CLI with only one command. The complete CLI splits the code of `list` into 160 files, and
+ * linking them takes a third of the command's time.
  */
-const getCommandBundleOptions = (complete: BuildOptions, command: string): BuildOptions => ({
+const getCommandBundleOptions = (complete: BuildOptions, [command, module]: [string, string]): BuildOptions => ({
   ...complete,
   entryPoints: { [`cli-${command}`]: 'bin/cli.ts' },
-  plugins: [stubUnusedModulesPlugin, omitOtherCommandsPlugin(command)],
+  plugins: [stubUnusedModulesPlugin, singleCommandPlugin(module)],
 });
 
 /** Bundles the complete CLI and its quick commands. Resolves to the files that were written. */
 export async function bundleCli(dependencies: readonly string[], outdir: string): Promise<Metafile['outputs']> {
   const complete = getCliBundleOptions(dependencies, outdir);
-  const quick = [...QUICK_COMMANDS.keys()].map((command) => getCommandBundleOptions(complete, command));
+  const quick = [...QUICK_COMMANDS].map((command) => getCommandBundleOptions(complete, command));
   const outputs: Metafile['outputs'] = {};
   // One after the other, because each writes the chunks that they have in common.
   for (const options of [complete, ...quick]) Object.assign(outputs, (await build(options)).metafile?.outputs);

@@ -2,6 +2,7 @@ export type TerminationSignal = 'SIGHUP' | 'SIGINT' | 'SIGTERM';
 
 /** The abort reason of a context's signal after the process was asked to end. */
 export class Interrupted extends Error {
+  static override readonly name = 'Interrupted';
   override readonly name = 'Interrupted';
   readonly signal: TerminationSignal;
   /** A use case replaces this text if some of its work continues or was not undone. */
