@@ -2,6 +2,7 @@ import { expect, test } from '@jest/globals';
 import { findAwsProblems } from '../../src/config/aws/problems.ts';
 import { findShortLocks } from '../../src/config/lock-periods.ts';
 import { parseConfig } from '../../src/config/parse.ts';
+import { DEFAULT_LOCK } from '../../src/core/object-lock.ts';
 
 const bucket = (objectLock?: object) => ({ s3: { bucket: 'backups', objectLock } });
 const aws = (objectLock?: object) => ({ account: '111111111111', region: 'eu-central-1', objectLock });
@@ -42,4 +43,11 @@ test.each([
 test('synthesis warns of it', () => {
   const problems = findAwsProblems(parse({ retention: { yearly: 7 } }), { isDeploying: true });
   expect(problems).toContainEqual(expect.objectContaining({ id: 'short-locks', severity: 'warn' }));
+});
+
+test('by default, records are locked for a year and dumps for two weeks, in governance mode', () => {
+  const expected = { mode: 'governance', records: 365, artifacts: 14 };
+  expect(parse({ vault: bucket({}) }).vault.s3?.objectLock).toMatchObject(expected);
+  expect(parse({ aws: aws({}) }).aws?.objectLock).toMatchObject(expected);
+  expect(DEFAULT_LOCK).toEqual({ mode: 'GOVERNANCE', recordDays: 365, artifactDays: 14 });
 });
