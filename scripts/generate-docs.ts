@@ -7,29 +7,8 @@ import { createProgram, loadCommand } from '../src/cli/program.ts';
 
 const nullStream = { write: () => {} };
 
-/** By command: the anchors that its heading had in earlier releases. */
-const RELEASED_ANCHORS: Readonly<Record<string, readonly string[]>> = {
-  'chain verify': ['chain-verify-file'],
-  import: ['import-componentfile'],
-  'import-history': ['import-history-file'],
-  init: ['init'],
-  list: ['sets'],
-  'members add': ['members-add-id'],
-  'members receipts': ['members-receipts-id'],
-  'members remove': ['members-remove-id'],
-  'members resume': ['members-resume-id'],
-  'members set': ['members-set-id'],
-  'members suspend': ['members-suspend-id'],
-  'nodes set': ['nodes-set-node'],
-  'postgres install': ['postgres-install-version'],
-  'restore apply': ['restore-apply-plan'],
-  'restore approve': ['restore-approve-plan'],
-  'restore check': ['restore-check-ltplan'],
-  'restore remove': ['restore-remove-database'],
-  'restore test': ['drill'],
-  show: ['show-set', 'show-ltset'],
-  verify: ['verify-set'],
-};
+/** By command: the anchor that its heading had in a release, before its arguments changed. */
+const RELEASED_ANCHORS: Readonly<Record<string, string>> = { 'restore check': 'restore-check-ltplan' };
 
 /** Renders `docs/cli.md` from the same definitions that parse the command line. */
 export async function renderCliReference(): Promise<string> {
@@ -71,11 +50,11 @@ function renderCommandSection(command: Command, mark: string): string[] {
     const word = `${argument.name()}${argument.variadic ? '…' : ''}`;
     return argument.required ? ` &lt;${word}>` : ` [${word}]`;
   });
-  const anchors = (RELEASED_ANCHORS[getCommandPath(command)] ?? []).map((anchor) => `<a id="${anchor}"></a>`);
+  const anchor = RELEASED_ANCHORS[getCommandPath(command)];
   return [
     `${mark} ${getCommandPath(command)}${usage.join('')}`,
     '',
-    `${anchors.join('')}${toSentence(command.description())}`,
+    `${anchor === undefined ? '' : `<a id="${anchor}"></a>`}${toSentence(command.description())}`,
     '',
     ...(rows.length === 0 ? [] : [...renderTable(['', ''], rows), '']),
     ...command.commands.flatMap((child) => renderCommandSection(child, `${mark}#`)),

@@ -21,9 +21,7 @@ const listFiles = (folder: string): string[] =>
       return entry.isDirectory() ? listFiles(path) : entry.isFile() ? [path] : [];
     });
 const listLinkedPaths = (file: string) => listLinks(file, read(file)).map(({ path }) => path);
-/** A released page that is gone leaves one line, with a link to its new place. */
-const isMoved = (page: string) => /^Moved to \[.+\)\.\n$/.test(read(page));
-const manual = globSync('docs/**/*.md', { cwd: ROOT }).filter((page) => !isMoved(page));
+const manual = globSync('docs/**/*.md', { cwd: ROOT });
 
 function isBroken(path: string, anchor: string): boolean {
   if (path.startsWith('..') || !existsSync(join(ROOT, path))) return true;
@@ -84,9 +82,7 @@ describe('the manual', () => {
     const pages = Map.groupBy(links, (link) => link.replace(/#.*/, ''));
     expect(pages.size).toBeGreaterThan(100);
     const lost = [...pages].flatMap(([page, ofPage]) => {
-      if (!existsSync(join(ROOT, page))) return page;
-      if (isMoved(page)) return [];
-      const anchors = listAnchors(read(page));
+      const anchors = listAnchors(existsSync(join(ROOT, page)) ? read(page) : '');
       return ofPage.filter((link) => !anchors.has(link.replace(/.*#/, '')));
     });
     expect(lost).toEqual([]);
