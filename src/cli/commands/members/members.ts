@@ -1,11 +1,14 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { MemberChange } from '../../../core/members/api.ts';
+import { INVITATION_KINDS, type InvitationKind } from '../../../core/members/invitation.ts';
 import { parseAccountId } from '../../../core/partitions.ts';
 import { type AddMemberRequest, addCheckedMember } from '../../../features/members/add.ts';
 import { testMemberDestinations } from '../../../features/members/check.ts';
+import { type InviteRequest, inviteMember } from '../../../features/members/invite.ts';
 import * as json from '../../../features/members/json.ts';
 import { listMembers } from '../../../features/members/list.ts';
 import type { MemberResult } from '../../../features/members/member-result.ts';
+import { InvitationJson } from '../../../features/members/policy/json.ts';
 import { fetchMemberReceipts } from '../../../features/members/receipts.ts';
 import { resumeMemberIfCheckPasses } from '../../../features/members/resume.ts';
 import { changeMemberSettings, markMemberAsLeft, suspendMember } from '../../../features/members/update.ts';
@@ -19,8 +22,7 @@ import {
   formatMemberResult,
   formatReceiptCountSummary,
 } from '../../render/members/members.ts';
-import { defineInvite } from './invite.ts';
-import { definePolicy } from './policy.ts';
+import { addBucketOptions, definePolicy } from './policy.ts';
 
 type Args = readonly string[];
 type AddFlags = Omit<AddMemberRequest, 'member'>;
@@ -40,7 +42,16 @@ const WITHOUT_FILES = ['--no-chain-files', 'deliver no blocks, only the small si
 
 export function define(command: Command, act: HandlerFactory): void {
   command.command('list').description('list members, and whether they are up to date').action(act(runListMembers));
-  defineInvite(command, act);
+  const invite = command
+    .command('invite')
+    .description('print the one file with which a member joins; deliveries begin when it has deployed the file')
+    .argument('<id>', 'a member whose AWS account is in the config')
+    .addOption(
+      new Option('--for <tool>', 'the tool that deploys the file').choices(INVITATION_KINDS).default('cloudformation'),
+    )
+    .option('--region <region>', 'the Region of its bucket; default: from the config, or else yours')
+    .option('--kms-key <arn>', 'an existing key of the member for its bucket; default: SSE-S3');
+  addBucketOptions(invite).action(act(runInviteMember));
   command
     .command('add')
     .description('register a member’s folder or bucket, and check it; deliveries start with --deliver or resume')
@@ -164,3 +175,17 @@ const toCommandResult = (cli: CliContext, result: MemberResult): CommandResult =
   text: formatMemberResult(result, cli.clock.now(), cli.renderAdvice),
   details: result.execution === undefined ? [] : [`Execution on AWS: ${result.execution}`],
 });
+
+type InviteFlags = Omit<InviteRequest, 'kind' | 'member'> & { readonly for: InvitationKind };
+
+async function runInviteMember(
+  cli: CliContext,
+  { for: kind, ...flags }: InviteFlags,
+  [member = '']: readonly string[],
+): Promise<CommandResult> {
+  const data = await inviteMember(await loadContext(cli), { ...flags, kind, member });
+  cli.note(`${member} is invited. Deliveries begin within an hour after it has created ${data.bucket}.`);
+  cli.note(`Send it this file, and confirm your key’s fingerprint by another channel: ${data.fingerprint}`);
+  const text = data.invitation.split('\n');
+  return { exit: 0, code: 'INVITED', data, schema: InvitationJson, text, isDocument: true };
+}

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
 import type { CliContext, HandlerFactory } from '../../../../src/cli/command.ts';
-import { defineReplica } from '../../../../src/cli/commands/lightning/replica.ts';
+import { define } from '../../../../src/cli/commands/lightning/lightning.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { generateAgeIdentity } from '../../../../src/io/age.ts';
@@ -31,8 +31,8 @@ async function started(args: readonly string[]) {
   };
   const act: HandlerFactory = (run) => async (options) => void (await run(shell as CliContext, options as never, []));
   const command = new Command().exitOverride().configureOutput({ writeErr: () => undefined });
-  defineReplica(command, act);
-  const ended = command.parseAsync(args, { from: 'user' });
+  define(command, act);
+  const ended = command.parseAsync(['replica', ...args], { from: 'user' });
   const [, port = '', pin = ''] = /:(\d+)=(\w+)$/.exec(await Promise.race([address, ended.then(() => '')])) ?? [];
   return { port: Number(port), pin, ended, stop: () => end.abort(new Error('stopped')) };
 }

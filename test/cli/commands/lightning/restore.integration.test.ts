@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { toStatusResult } from '../../../../src/cli/commands/lightning/status.ts';
+import { toStatusResult } from '../../../../src/cli/commands/lightning/lightning.ts';
 import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { readSettings } from '../../../../src/features/lightning/plugin/settings.ts';

@@ -16,8 +16,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
 import type { CliContext, CommandResult, HandlerFactory } from '../../../../src/cli/command.ts';
-import { definePreStartCheckCommand } from '../../../../src/cli/commands/lightning/check.ts';
-import { defineSetup } from '../../../../src/cli/commands/lightning/setup.ts';
+import { define } from '../../../../src/cli/commands/lightning/lightning.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
@@ -48,10 +47,7 @@ describe('lightning setup and check', () => {
     rmSync(home, { recursive: true });
   });
 
-  const run = async (
-    define: (command: Command, act: HandlerFactory) => void,
-    ...words: string[]
-  ): Promise<CommandResult> => {
+  const run = async (name: string, ...words: string[]): Promise<CommandResult> => {
     const outcomes: CommandResult[] = [];
     const act: HandlerFactory = (verb) => async () => {
       const shell = {
@@ -60,20 +56,21 @@ describe('lightning setup and check', () => {
         env: { HOME: home, PATH: join(home, 'bin') },
         signal: AbortSignal.any([]),
       } as unknown as CliContext;
-      outcomes.push(await verb(shell, command.opts() as never, command.args));
+      const chosen = command.commands.find((each) => each.name() === name) as Command;
+      outcomes.push(await verb(shell, chosen.opts() as never, chosen.args));
     };
-    const command = new Command('verb').exitOverride().configureOutput({ writeErr: () => {} });
+    const command = new Command('lightning').exitOverride().configureOutput({ writeErr: () => {} });
     define(command, act);
-    await command.parseAsync(words, { from: 'user' });
+    await command.parseAsync([name, ...words], { from: 'user' });
     return outcomes[0] as CommandResult;
   };
 
   /** Follows what `setup` says. */
   const setUp = async (): Promise<void> => {
-    await run(defineSetup, '--node', 'alice');
+    await run('setup', '--node', 'alice');
     const { key: nodeKey } = await readSettings(folder);
     replica = await startReplica({ folder: join(home, 'replica'), key, nodeKey });
-    await run(defineSetup, '--replica', `127.0.0.1:${replica.port}=${computePublicKeyPin(key)}`);
+    await run('setup', '--replica', `127.0.0.1:${replica.port}=${computePublicKeyPin(key)}`);
     writePlugin(answering(['shutdown']));
   };
   const writePlugin = (script: string): void => {
@@ -103,12 +100,12 @@ describe('lightning setup and check', () => {
   });
 
   test('running lightning setup again keeps its key, which only the owner can read', async () => {
-    const first = await run(defineSetup, '--node', 'alice');
+    const first = await run('setup', '--node', 'alice');
     expect(first.text.join('\n')).toContain(`ledgerhold lightning replica --node alice=${String(first.data['pin'])}`);
     expect(first.text.join('\n')).toMatch(/important-plugin=\/.*\/ledgerhold-lightning-plugin\.js/);
     expect(first.text.join('\n')).toContain(`Environment="PATH=${dirname(process.execPath)}:`);
     const pin = 'ab'.repeat(32);
-    const second = await run(defineSetup, '--replica', `[::1]:9000=${pin}`);
+    const second = await run('setup', '--replica', `[::1]:9000=${pin}`);
     expect(second.data).toMatchObject({
       node: 'alice',
       pin: first.data['pin'],
@@ -116,41 +113,41 @@ describe('lightning setup and check', () => {
     });
     expect(statSync(join(folder, SETTINGS_FILE)).mode & 0o777).toBe(0o600);
     expect(second.text.join('\n')).not.toContain('an old state');
-    const moved = await run(defineSetup, '--replica', `replica:9000=${pin}`);
+    const moved = await run('setup', '--replica', `replica:9000=${pin}`);
     expect(moved.text.join('\n')).not.toContain('an old state');
-    const another = await run(defineSetup, '--replica', `replica:9000=${'cd'.repeat(32)}`);
+    const another = await run('setup', '--replica', `replica:9000=${'cd'.repeat(32)}`);
     expect(another.text.slice(1, 3).join('\n')).toMatch(/was at replica:9000.*\n.*an old state/);
-    const renamed = await run(defineSetup, '--node', 'bob');
+    const renamed = await run('setup', '--node', 'bob');
     expect(renamed.text.slice(1, 3).join('\n')).toMatch(/was at replica:9000.* its copy of alice.*\n.*an old state/);
-    await expect(run(defineSetup, '--replica', 'somewhere')).rejects.toThrow('HOST:PORT=PIN');
-    await expect(run(defineSetup, '--replica', `a:1=${pin}`, '--replica', `b:1=${pin}`)).rejects.toThrow('once');
+    await expect(run('setup', '--replica', 'somewhere')).rejects.toThrow('HOST:PORT=PIN');
+    await expect(run('setup', '--replica', `a:1=${pin}`, '--replica', `b:1=${pin}`)).rejects.toThrow('once');
   });
 
   test('lightning setup does not overwrite a malformed settings file', async () => {
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, SETTINGS_FILE), '{"node":');
     const remedy = expect.stringContaining('Correct the file');
-    await expect(run(defineSetup)).rejects.toMatchObject({ name: 'SettingsUnusable', remedy });
+    await expect(run('setup')).rejects.toMatchObject({ name: 'SettingsUnusable', remedy });
     expect(readFileSync(join(folder, SETTINGS_FILE), 'utf8')).toBe('{"node":');
   });
 
   test('lightning check passes for a new node, and for a node whose database is up to date', async () => {
     await setUp();
-    expect(await run(definePreStartCheckCommand)).toMatchObject({
+    expect(await run('check')).toMatchObject({
       exit: 0,
       code: 'GUARDED',
       data: { folder, problems: [], open: [] },
     });
     await store(3);
     database(3);
-    expect(await run(definePreStartCheckCommand)).toMatchObject({ exit: 0, data: { open: [] } });
+    expect(await run('check')).toMatchObject({ exit: 0, data: { open: [] } });
   });
 
   test('lightning check compares the database with the replica, and names the first differing row', async () => {
     await setUp();
     const { replica: address, ...own } = await readSettings(folder);
     if (address === undefined) throw new Error('no replica');
-    expect(await run(definePreStartCheckCommand, '--rows')).toMatchObject({ exit: 0 });
+    expect(await run('check', '--rows')).toMatchObject({ exit: 0 });
     const node = await connectReplica({ ...address, ...own });
     const file = new DatabaseSync(join(folder, 'lightningd.sqlite3'));
     for (const write of toyWrites(4)) {
@@ -158,18 +155,18 @@ describe('lightning setup and check', () => {
       for (const statement of write.statements) file.exec(statement);
     }
     await node.close();
-    expect(await run(definePreStartCheckCommand, '--rows')).toMatchObject({
+    expect(await run('check', '--rows')).toMatchObject({
       exit: 0,
       data: { problems: [], open: [] },
     });
     file.exec("UPDATE channels SET state = 'old' WHERE id >= 2");
     file.close();
-    expect(await run(definePreStartCheckCommand)).toMatchObject({ exit: 0 });
+    expect(await run('check')).toMatchObject({ exit: 0 });
     const problems = [expect.stringContaining("differs from the replica's in channels, where id = 2")];
-    expect(await run(definePreStartCheckCommand, '--rows')).toMatchObject({ exit: 1, data: { problems } });
+    expect(await run('check', '--rows')).toMatchObject({ exit: 1, data: { problems } });
     expect(readdirSync(folder).filter((name) => name.endsWith('.unfinished'))).toEqual([]);
     const lightningd = createServer().listen(join(folder, 'lightning-rpc'));
-    await expect(run(definePreStartCheckCommand, '--rows')).rejects.toMatchObject({ name: 'NodeRuns' });
+    await expect(run('check', '--rows')).rejects.toMatchObject({ name: 'NodeRuns' });
     lightningd.close();
   });
 
@@ -177,7 +174,7 @@ describe('lightning setup and check', () => {
     await setUp();
     await replica?.close();
     replica = undefined;
-    expect(await run(definePreStartCheckCommand, '--wait', '0')).toMatchObject({
+    expect(await run('check', '--wait', '0')).toMatchObject({
       exit: 0,
       data: { open: [expect.stringContaining('cannot be reached')] },
     });
@@ -185,8 +182,8 @@ describe('lightning setup and check', () => {
 
   test('`lightning check` fails if the replica’s certificate is not the expected one', async () => {
     await setUp();
-    await run(defineSetup, '--replica', `127.0.0.1:${replica?.port}=${'ab'.repeat(32)}`);
-    expect(await run(definePreStartCheckCommand)).toMatchObject({
+    await run('setup', '--replica', `127.0.0.1:${replica?.port}=${'ab'.repeat(32)}`);
+    expect(await run('check')).toMatchObject({
       exit: 1,
       data: { problems: [expect.stringContaining('has a key that does not match the pin')] },
     });
@@ -200,11 +197,9 @@ describe('lightning setup and check', () => {
     const restore = await connectReplica({ ...address, ...own, lease: 0 });
     await restore.takeOver();
     await restore.close();
-    expect((await run(definePreStartCheckCommand)).data['problems']).toEqual([
-      'this node was restored on another machine',
-    ]);
+    expect((await run('check')).data['problems']).toEqual(['this node was restored on another machine']);
     database(4);
-    expect((await run(definePreStartCheckCommand)).data['problems']).toEqual([
+    expect((await run('check')).data['problems']).toEqual([
       expect.stringMatching(/with version 3, and this database has version 4. Keep it/),
     ]);
   });
@@ -216,7 +211,7 @@ describe('lightning setup and check', () => {
   ])('lightning check refuses a config with %j', async (config, problem) => {
     await setUp();
     writeFileSync(join(folder, 'config'), config);
-    expect(await run(definePreStartCheckCommand)).toMatchObject({
+    expect(await run('check')).toMatchObject({
       exit: 1,
       data: { problems: [expect.stringMatching(problem)] },
     });
@@ -229,7 +224,7 @@ describe('lightning setup and check', () => {
   ])('lightning check refuses a plugin that %s', async (_what, script, problem) => {
     await setUp();
     writePlugin(script);
-    expect(await run(definePreStartCheckCommand)).toMatchObject({
+    expect(await run('check')).toMatchObject({
       exit: 1,
       data: { problems: [expect.stringMatching(problem)] },
     });
@@ -239,7 +234,7 @@ describe('lightning setup and check', () => {
     await setUp();
     const old = `data:text/javascript,Object.defineProperty(process.versions,"node",{value:"22.9.0"})`;
     writePlugin(`#!/bin/sh\nexec ${process.execPath} --import '${old}' ${PLUGIN}\n`);
-    expect((await run(definePreStartCheckCommand)).data['problems']).toEqual([
+    expect((await run('check')).data['problems']).toEqual([
       expect.stringMatching(/needs Node.js >=22.15, and .* is 22.9.0/),
     ]);
   });
@@ -255,7 +250,7 @@ describe('lightning setup and check', () => {
     const check = async (bytes?: Buffer, ...args: string[]) => {
       rmSync(join(folder, 'hsm_secret'), { force: true });
       if (bytes !== undefined) writeFileSync(join(folder, 'hsm_secret'), bytes);
-      const { problems, open } = (await run(definePreStartCheckCommand, '--', ...args)).data;
+      const { problems, open } = (await run('check', '--', ...args)).data;
       return { problems, open };
     };
     const refused = (problem: RegExp) => ({ problems: [expect.stringMatching(problem)], open: [] });
@@ -273,7 +268,7 @@ describe('lightning setup and check', () => {
   test('lightning check refuses a disabled plugin, and a node that uses PostgreSQL', async () => {
     await setUp();
     appendFileSync(join(folder, 'config'), 'disable-plugin=ledgerhold-lightning-plugin.js\nwallet=postgres://x\n');
-    const { data } = await run(definePreStartCheckCommand);
+    const { data } = await run('check');
     expect(data['problems']).toEqual([`${folder}/config:2 disables the plugin`, expect.stringContaining('PostgreSQL')]);
   });
 
@@ -282,7 +277,7 @@ describe('lightning setup and check', () => {
     const config = readFileSync(join(folder, 'config'), 'utf8');
     const check = async (text: string, ...args: string[]) => {
       writeFileSync(join(folder, 'config'), text);
-      return (await run(definePreStartCheckCommand, '--', ...args)).data['problems'];
+      return (await run('check', '--', ...args)).data['problems'];
     };
     expect(await check(`clear-plugins\n${config}`)).toEqual([]);
     expect(await check(`${config}clear-plugins\n`)).toEqual([
@@ -292,7 +287,7 @@ describe('lightning setup and check', () => {
   });
 
   test('`lightning check` refuses to start a node until `lightning setup` has been run', async () => {
-    expect((await run(definePreStartCheckCommand, '--', '--network=regtest')).data['problems']).toContainEqual(
+    expect((await run('check', '--', '--network=regtest')).data['problems']).toContainEqual(
       expect.stringContaining('there is no such file'),
     );
   });
