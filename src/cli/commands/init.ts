@@ -1,7 +1,15 @@
+import { relative } from 'node:path';
 import { type Command, Option } from 'commander';
+import { quoteShellPath } from '../../core/shell-quote.ts';
 import { writeRetainedResourcesIntoConfig } from '../../features/setup/adopt-retained.ts';
+import { NewAwsConfigJson, writeAwsProject } from '../../features/setup/create-aws-config.ts';
+import { ChartProjectJson, createChartProject } from '../../features/setup/create-chart-project.ts';
 import { PROTOCOLS_WITH_EXAMPLE, toNewConfigJson, writeExampleProject } from '../../features/setup/create-config.ts';
-import type { WorkingConfigRequest } from '../../features/setup/create-working-config.ts';
+import {
+  createWorkingConfig,
+  WorkingConfigJson,
+  type WorkingConfigRequest,
+} from '../../features/setup/create-working-config.ts';
 import { writeStackOutputsIntoConfig } from '../../features/setup/import-outputs.ts';
 import {
   AdoptedResourcesJson,
@@ -22,14 +30,14 @@ import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import {
   formatAdoptedResources,
+  formatAwsConfig,
+  formatChartProject,
   formatImportedOutputs,
   formatNewConfig,
   formatRecoveredConfig,
   formatTakeOver,
+  formatWorkingConfig,
 } from '../render/setup.ts';
-import { createConfigFromAddresses } from './init-address.ts';
-import { createAwsConfig } from './init-aws.ts';
-import { createConfigFromNamespace } from './init-namespace.ts';
 import { runInitForConstruct, writePage } from './init-stack.ts';
 
 interface Flags
@@ -126,17 +134,24 @@ async function runInit(cli: CliContext, flags: Flags, args: readonly string[]): 
     return runInitForConstruct(cli, flags);
   if (args.length === 0 && flags.namespace !== undefined) {
     if (flags.publicKey === undefined) refuseOptions({ identity: flags.identity }, 'needs --public-key');
-    return createConfigFromNamespace(cli, { ...flags, namespace: flags.namespace, configFile: cli.flags.config });
+    const request = { ...flags, namespace: flags.namespace, configFile: cli.flags.config };
+    const data = await createChartProject({ ...createBaseContext(cli), ask: cli.ask }, request);
+    const text = formatChartProject(data, (path) => quoteShellPath(relative(cli.cwd, path)), flags.identity);
+    return { exit: 0, code: 'WRITTEN', data, schema: ChartProjectJson, text, isDocument: true };
   }
   refuseOptions({ image: flags.image }, 'needs --namespace, and no address');
   const shouldAsk = args.length === 0 && (protocol ?? vault) === undefined && Object.keys(otherModes).length === 0;
   const addresses = shouldAsk ? ((await cli.ask?.(ADDRESS_QUESTION))?.match(/\S+/g) ?? []) : args;
   if (addresses.length === 0) {
     refuseOptions(settings, 'needs an address', 'Add the address of the node’s database or RPC.');
-    return runInitWithoutAddress(cli, { ...flags, protocol: protocol ?? 'splice' });
+    return runInitWithoutAddress(cli, flags, protocol ?? 'splice');
   }
   refuseOptions(otherModes, 'does not go with an address');
-  return createConfigFromAddresses(cli, { ...flags, addresses, configFile: cli.flags.config });
+  const ctx = { ...createBaseContext(cli), ask: cli.ask };
+  const data = await createWorkingConfig(ctx, { ...flags, addresses, configFile: cli.flags.config });
+  if (data.unignored.length > 0)
+    cli.warn(`Add to .gitignore, so that git ignores the keys: ${data.unignored.join(' ')}`);
+  return { exit: 0, code: 'WRITTEN', data, schema: WorkingConfigJson, text: formatWorkingConfig(data, ctx) };
 }
 
 /** Without a terminal it is a recovery, which scripts rely on. There is no default, because each mistake is costly. */
@@ -147,22 +162,8 @@ async function askIfRehearsal({ ask }: CliContext): Promise<boolean> {
   throw new UsageError('the answer is neither yes nor no, so nothing was written', 'Run the command again.');
 }
 
-async function runInitWithoutAddress(
-  cli: CliContext,
-  {
-    protocol,
-    aws,
-    outputs,
-    retained,
-    takeOver,
-    page,
-    vault,
-    publicKey,
-    identity,
-    node,
-    rehearsal,
-  }: Flags & { readonly protocol: string },
-): Promise<CommandResult> {
+async function runInitWithoutAddress(cli: CliContext, flags: Flags, protocol: string): Promise<CommandResult> {
+  const { aws, outputs, retained, takeOver, page, vault, publicKey, identity, node, rehearsal } = flags;
   const configFile = cli.flags.config;
   if (vault !== undefined && takeOver === true) {
     const data = await takeOverForConstruct(createBaseContext(cli), { vault, publicKey, node });
@@ -188,14 +189,8 @@ async function runInitWithoutAddress(
     // A pod cannot write beside its config, and whoever wants the page is outside.
     if (detectSetup(ctx).kind === 'chart') {
       const text = await formatRecoveryPage(source);
-      return {
-        exit: 0,
-        code: 'PRINTED',
-        data: { page: '-', text },
-        schema: RecoveryPageJson,
-        text: text.trimEnd().split('\n'),
-        isDocument: true,
-      };
+      const result = { exit: 0, code: 'PRINTED', data: { page: '-', text }, schema: RecoveryPageJson } as const;
+      return { ...result, text: text.trimEnd().split('\n'), isDocument: true };
     }
     return writePage(source);
   }
@@ -203,7 +198,10 @@ async function runInitWithoutAddress(
     const data = await takeOverSecondVault(await loadContext(cli));
     return { exit: 0, code: 'WRITTEN', data, schema: TakeOverJson, text: formatTakeOver(data) };
   }
-  if (aws === true) return createAwsConfig(cli, protocol);
+  if (aws === true) {
+    const data = await writeAwsProject(createBaseContext(cli), { configFile, protocol });
+    return { exit: 0, code: 'WRITTEN', data, schema: NewAwsConfigJson, text: formatAwsConfig(data) };
+  }
   if (retained === true) {
     const result = await writeRetainedResourcesIntoConfig(await loadContext(cli));
     const text = formatAdoptedResources(result, configFile);

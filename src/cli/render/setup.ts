@@ -1,12 +1,18 @@
-import { basename } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { formatCount } from '../../core/format-count.ts';
+import { quoteShellPath } from '../../core/shell-quote.ts';
 import type { AdoptedResources } from '../../features/setup/adopt-retained.ts';
+import type { NewAwsConfig } from '../../features/setup/create-aws-config.ts';
+import type { ChartProject } from '../../features/setup/create-chart-project.ts';
 import type { NewConfig } from '../../features/setup/create-config.ts';
+import type { WorkingConfig } from '../../features/setup/create-working-config.ts';
+import { OWN_SECRET } from '../../features/setup/discover/namespace.ts';
 import { FIRST_WITH_ICU, type PostgresInstall } from '../../features/setup/install-postgres.ts';
 import type { RecoveredConfig } from '../../features/setup/recover-config.ts';
 import type { TakeOver } from '../../features/setup/take-over.ts';
 import type { BaseContext } from '../../features/shared/context.ts';
 import { formatTable } from '../../features/shared/format.ts';
+import { PACKAGE_ROOT } from '../../features/shared/package-root.ts';
 
 const KEY_PURPOSES: Readonly<Record<string, string>> = {
   'signing-key.pem': 'signs backups. Keep it on this machine only',
@@ -188,3 +194,69 @@ export const formatPostgresInstall = ({ installed, hasServerWithoutIcu }: Postgr
   '`backup` and `restore` find them automatically.',
   ...(hasServerWithoutIcu ? [WITHOUT_ICU] : []),
 ];
+
+export function formatWorkingConfig(
+  { file, found, keepElsewhere, page, unit, missingPostgres, steps = [] }: WorkingConfig,
+  { formatCommand }: BaseContext,
+): string[] {
+  const nodes = found.map(({ node, title, parts }) => `${node}, a ${title} (${parts.join(', ')})`);
+  const loss = keepElsewhere.includes('identity.txt') ? ' Without identity.txt, nothing can be restored.' : '';
+  const install = formatCommand(['postgres', 'install', ...missingPostgres.map(String)]);
+  return [
+    `Wrote ${basename(file)} for ${nodes.join('; ')}.`,
+    `Keep these away from this machine: ${[...keepElsewhere, basename(page)].join(', ')}.${loss}`,
+    ...(missingPostgres.length === 0 ? [] : [`First install PostgreSQL’s programs: ${install}`]),
+    ...steps,
+    `Start the backups: ${formatCommand(['serve'])}`,
+    ...(unit === null ? [] : [`Or as a service:   sudo systemctl enable --now ${quoteShellPath(unit)}`]),
+  ];
+}
+
+export function formatAwsConfig({ file, account, region, cdkFiles }: NewAwsConfig): string[] {
+  const name = basename(file);
+  const isDefault = name === 'ledgerhold.yaml';
+  const flag = isDefault ? '' : ` --config ${quoteShellPath(name)}`;
+  const context = isDefault || cdkFiles.length > 0 ? '' : ` -c config=${quoteShellPath(name)}`;
+  return [
+    `Wrote ${[file, ...cdkFiles.map((each) => basename(each))].join(', ')}.`,
+    '',
+    `Replace each put-your-…-here${account === null ? ', and the account' : ''}. Then, in that folder:`,
+    ...(cdkFiles.length === 0 ? [] : ['  npm install LEDGERHOLD_TARBALL aws-cdk-lib constructs aws-cdk']),
+    `  ledgerhold doctor --before-deploy${flag}`,
+    `  npx cdk bootstrap aws://${account ?? 'ACCOUNT'}/${region}${context}`,
+    `  npx cdk deploy --all --outputs-file outputs.json${context}`,
+    `  ledgerhold init --outputs outputs.json${flag}`,
+  ];
+}
+
+export function formatChartProject(
+  project: ChartProject,
+  formatPath: (path: string) => string,
+  identity = 'identity.txt',
+): string[] {
+  const { file, values, page, namespace, databases, missingSecrets, vaultSecrets, isRecovery } = project;
+  const kubectl = `  kubectl -n ${namespace}`;
+  const chart = quoteShellPath(join(PACKAGE_ROOT, 'deploy/helm'));
+  const install = `  helm -n ${namespace} install ledgerhold ${chart} --values ${formatPath(values)} --set-file config=${formatPath(file)}`;
+  const formatLiterals = (names: readonly string[]) =>
+    names.map((name) => ` --from-literal=${name}="$${name}"`).join('');
+  const keys = vaultSecrets.length === 0 ? '' : `add${formatLiterals(vaultSecrets)} to the first command, or `;
+  return [
+    `Wrote ${basename(file)} and ${basename(values)} for the Splice validator in ${namespace} (${databases.join(', ')}).`,
+    isRecovery
+      ? `The config is the vault’s, so check its addresses. The signing key is new: keep the new ${basename(page)} offline.`
+      : `Keep these offline: identity.txt, public-key.pem, ${basename(page)}. Without identity.txt, nothing can be restored.`,
+    ...(missingSecrets.length === 0
+      ? []
+      : [`The node has these in no Secret, so set them in this shell: ${missingSecrets.join(', ')}.`]),
+    isRecovery ? 'Check the recovery, and continue as in docs/containers.md#restore:' : 'Start the backups:',
+    `${kubectl} create secret generic ${OWN_SECRET} --from-file=${formatPath(join(dirname(file), 'signing-key.pem'))}${formatLiterals(missingSecrets)}`,
+    ...(isRecovery
+      ? [
+          `${kubectl} create secret generic ledgerhold-identity --from-file=identity.txt=${quoteShellPath(identity)}`,
+          `${install} --set restore.identitySecret=ledgerhold-identity --set-json 'restore.args=["run","--dry-run"]'`,
+        ]
+      : [install]),
+    `The pod needs a login for the vault: ${keys}give its service account access (\`serviceAccount.annotations\`).`,
+  ];
+}
