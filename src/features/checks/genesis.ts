@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs';
-import { isNativeError } from 'node:util/types';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import {
@@ -9,9 +8,6 @@ import {
   toOkFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
-import { MAX_JSON_FILE_BYTES } from '../../core/input-limits.ts';
-import { describeJsonError, tryParseJson } from '../../core/json.ts';
-import { readTextFile } from '../../io/text-file.ts';
 import { ignoreNodeError } from '../../protocols/answers.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
@@ -22,6 +18,8 @@ import {
 import { describeGenesisFormError } from '../../protocols/ethereum/seals/consensus.ts';
 import { readStoredGenesis } from '../../vault/chain/genesis.ts';
 import { compareGenesisWithNodeRules, listNamedNodes, USE_CURRENT_GENESIS } from '../restore/ledgers/chain/survey.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { parseGenesisJson, readGenesisJson } from '../verify/genesis.ts';
 import type { CheckContext } from './check.ts';
 
 const KEEP_GENESIS_REMEDY = advise`Keep the genesis file that the nodes run with, with all transitions, outside the nodes, and name it as ${setting('restore.genesis')}.${DEPLOY}`;
@@ -50,14 +48,13 @@ export async function checkGenesis(
     ...toFailFinding(`${name}: the genesis ${file} ${problemText}`, KEEP_GENESIS_REMEDY),
     kind: 'usage',
   });
-  const text =
-    stored ?? (await readTextFile(ctx.path(file), MAX_JSON_FILE_BYTES).catch((error: NodeJS.ErrnoException) => error));
-  if (isNativeError(text)) {
-    const why = text.code === 'ENOENT' ? 'is missing' : `cannot be read: ${text.code ?? text.message}`;
-    return [toGenesisFileFailure(why)];
+  let genesis: unknown;
+  try {
+    genesis = stored === undefined ? await readGenesisJson(ctx.path(file), file) : parseGenesisJson(stored, file);
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    return [{ ...toFailFinding(`${name}: ${error.message}`, KEEP_GENESIS_REMEDY), kind: 'usage' }];
   }
-  const genesis = tryParseJson(text);
-  if (genesis === undefined) return [toGenesisFileFailure(`is not JSON: ${describeJsonError(text)}`)];
   const formError = describeGenesisFormError(genesis);
   if (formError !== undefined) return [toGenesisFileFailure(`is not a genesis: ${formError}`)];
   if (!hasGenesisConfigObject(genesis)) return [toGenesisFileFailure('is not a genesis: it has no `config`')];

@@ -10,6 +10,7 @@ import {
 import { evaluateMemberAlarms } from '../../core/members/alarms.ts';
 import { isInvitationOverdue, MANUAL_SUSPENSION_FAULT, type Member } from '../../core/members/members.ts';
 import { isMemberDisabled } from '../members/disabled.ts';
+import { listUnregisteredMembers } from '../members/overview.ts';
 import type { VaultReads } from './vault-reads.ts';
 
 /** On AWS, the delivery workflow measures the same. */
@@ -30,7 +31,8 @@ export async function checkMembers(
   { readMembersOverview, now }: VaultReads,
   config: Config | undefined,
 ): Promise<CheckFinding[]> {
-  const { statuses, unreadable, warnings } = await readMembersOverview();
+  const overview = await readMembersOverview();
+  const { statuses, unreadable, warnings } = overview;
   const damaged = unreadable.map(
     ({ id, fault }): CheckFinding => ({
       ...toFailFinding(`${id}: ${fault.message}`, fault.remedy),
@@ -67,12 +69,8 @@ export async function checkMembers(
     );
   });
   const unknown = warnings.map((text) => toUnknownFinding(text, 'Run `ledgerhold verify --all`.'));
-  const registered = new Set<string>([
-    ...statuses.map(({ member }) => member.member),
-    ...unreadable.map(({ id }) => id),
-  ]);
-  const unregistered = (config?.members ?? [])
-    .filter(({ id, enabled }) => enabled && !registered.has(id))
+  const unregistered = listUnregisteredMembers(config, overview)
+    .filter(({ enabled }) => enabled)
     .map((listed) => ({
       ...toWarnFinding(
         `${listed.id} gets nothing: it is in the config, but not registered`,

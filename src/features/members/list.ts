@@ -2,7 +2,7 @@ import type { UnreadableMember } from '../../vault/members/members.ts';
 import type { MemberStatus } from '../../vault/members/status.ts';
 import type { Context } from '../shared/context.ts';
 import { isMemberDisabled } from './disabled.ts';
-import { readMembersOverview } from './overview.ts';
+import { listUnregisteredMembers, readMembersOverview } from './overview.ts';
 import { openRegistryVault } from './registry.ts';
 
 export interface MemberList {
@@ -20,15 +20,15 @@ export interface MemberList {
 /** Lists every member with its delivery progress. */
 export async function listMembers(ctx: Context): Promise<MemberList> {
   const vault = await openRegistryVault(ctx);
-  const { statuses, unreadable, warnings } = await readMembersOverview(vault);
+  const overview = await readMembersOverview(vault);
+  const { statuses, unreadable, warnings } = overview;
   const isDamaged = unreadable.length > 0 || warnings.length > 0;
-  const known = new Set([...statuses.map(({ member }) => String(member.member)), ...unreadable.map(({ id }) => id)]);
   return {
     status: isDamaged ? 'DAMAGED' : statuses.length === 0 ? 'NO_MEMBERS' : 'MEMBERS',
     vault: vault.url,
     members: statuses.map((status) => ({ status, isDisabled: isMemberDisabled(ctx.config, status.member) })),
     unreadable,
     warnings,
-    unregistered: (ctx.config.members ?? []).map(({ id }) => String(id)).filter((id) => !known.has(id)),
+    unregistered: listUnregisteredMembers(ctx.config, overview).map(({ id }) => id),
   };
 }

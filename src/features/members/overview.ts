@@ -1,3 +1,4 @@
+import type { Config } from '../../config/schema.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
@@ -21,4 +22,13 @@ export async function readMembersOverview(vault: Vault, registry = readMembers(v
     (node, error) => void warnings.push(`the delivery progress of ${node} is unknown: ${getErrorMessage(error)}`),
   );
   return { statuses, unreadable: [...unreadable, ...damaged], warnings };
+}
+
+/** The config's members that the registry does not have. */
+export function listUnregisteredMembers(config: Config | undefined, { statuses, unreadable }: MembersOverview) {
+  const registered = new Set([
+    ...statuses.map(({ member }) => String(member.member)),
+    ...unreadable.map(({ id }) => id),
+  ]);
+  return (config?.members ?? []).filter(({ id }) => !registered.has(id));
 }

@@ -99,14 +99,12 @@ export function createDeadMansSwitchPorts({ config }: LoadedConfig): Pick<ServeP
   const { deadMansSwitch } = config.notify ?? {};
   if (deadMansSwitch === undefined) return { ping: async () => {} };
   const { url, every } = deadMansSwitch;
-  const http = createSingleOriginHttpClient(url);
+  const http = createGuardedHttp(createOriginAllowlist([url]));
   return {
     ping: (signal) => pingDeadMansSwitch({ url, http, pause }, signal),
     ...(every !== undefined && { pingSeconds: every }),
   };
 }
-
-const createSingleOriginHttpClient = (url: string) => createGuardedHttp(createOriginAllowlist([url]));
 
 /** Takes over the alarms for failures that earlier processes recorded in the vault, and have already notified. */
 async function restoreAlarmsForRecordedFailures(

@@ -31,11 +31,7 @@ export async function findDamage(
     }
     inspected.set(set.seq, files);
   }
-  const results = [...inspected].flatMap(([seq, { whole, damaged }]): Result[] =>
-    damaged.length === 0
-      ? [{ kind: 'read', seq, files: whole.map(({ key }) => key) }]
-      : damaged.map(({ key }) => ({ kind: 'damaged', seq, file: key, text: `${key} is missing or has changed` })),
-  );
+  const results = [...inspected].flatMap(([seq, files]): Result[] => toReadResults(seq, files));
   if (!dryRun) await tryRecordResults(ctx, 'prune', new Map([[node, results]]));
   return inspected;
 }
@@ -56,3 +52,14 @@ async function openSecondVault(ctx: ServeContext) {
   if ((await second.stat(FORMAT_KEY)) === undefined) await assertDiskStillMounted(secondVault, ctx.path);
   return second;
 }
+
+/** The evidence from reading every byte of a backup. */
+export const toReadResults = (seq: number, { whole, damaged }: InspectedFiles) =>
+  damaged.length === 0
+    ? [{ kind: 'read' as const, seq, files: whole.map(({ key }) => key) }]
+    : damaged.map(({ key }) => ({
+        kind: 'damaged' as const,
+        seq,
+        file: key,
+        text: `${key} is missing or has changed`,
+      }));

@@ -13,6 +13,7 @@ import {
 import { isReadBack } from '../../vault/retention/waits.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { logProgress, logWarning } from './context.ts';
+import { toReadResults } from './find-damage.ts';
 
 /**
  * Plans retention, and first reads the backups that take the place of others in the ledger's history. Without a limit,
@@ -51,10 +52,7 @@ function createBackupReader(ctx: Pick<BaseContext, 'signal' | 'report'>, { vault
   return async ({ seq, stored }: LiveSet): Promise<Result[]> => {
     logProgress(ctx, `${stored.id}: reading it back, because it replaces other backups in the history`);
     try {
-      const { whole, damaged } = await inspect(stored.manifest.value);
-      if (damaged.length === 0) return [{ kind: 'read', vault: role, seq, files: whole.map(({ key }) => key) }];
-      const text = 'is missing or has changed';
-      return damaged.map(({ key }) => ({ kind: 'damaged', vault: role, seq, file: key, text: `${key} ${text}` }));
+      return toReadResults(seq, await inspect(stored.manifest.value)).map((result) => ({ ...result, vault: role }));
     } catch (error) {
       ctx.signal.throwIfAborted();
       if (!(error instanceof LedgerholdError)) throw error;

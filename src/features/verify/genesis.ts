@@ -40,8 +40,8 @@ export function parseGenesis(text: string, displayName = 'in the vault'): Genesi
 }
 
 /** Like `readGenesis`, for a file that only a client has to understand. */
-export async function readGenesisJson(file: string): Promise<unknown> {
-  return parseGenesisJson(await readGenesisText(file, file), file);
+export async function readGenesisJson(file: string, displayName = file): Promise<unknown> {
+  return parseGenesisJson(await readGenesisText(file, displayName), displayName);
 }
 
 const readGenesisText = (file: string, displayName: string): Promise<string> =>
@@ -50,7 +50,7 @@ const readGenesisText = (file: string, displayName: string): Promise<string> =>
     throw createGenesisError(displayName, problem);
   });
 
-function parseGenesisJson(text: string, displayName: string): unknown {
+export function parseGenesisJson(text: string, displayName: string): unknown {
   const genesis = tryParseJson(text);
   if (genesis === undefined) throw createGenesisError(displayName, `is not JSON: ${describeJsonError(text)}`);
   return genesis;

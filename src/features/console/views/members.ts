@@ -1,17 +1,14 @@
 import { isMemberDisabled } from '../../members/disabled.ts';
-import { readMembersOverview } from '../../members/overview.ts';
+import { listUnregisteredMembers, readMembersOverview } from '../../members/overview.ts';
 import type { ViewData } from '../contract.ts';
 import { toProblem } from '../service.ts';
 import { formatVaultCommand, type VaultReader } from '../vault-reader.ts';
 
 export async function readMembersView(reader: VaultReader): Promise<ViewData<'members'>> {
   const { ctx, configured, vault } = reader;
-  const { statuses, unreadable, warnings } = await readMembersOverview(vault);
-  const registered = new Set([
-    ...statuses.map(({ member }) => String(member.member)),
-    ...unreadable.map(({ id }) => id),
-  ]);
-  const unregistered = (configured?.config.members ?? []).filter(({ id }) => !registered.has(id));
+  const overview = await readMembersOverview(vault);
+  const { statuses, unreadable, warnings } = overview;
+  const unregistered = listUnregisteredMembers(configured?.config, overview);
   return {
     members: statuses.map(({ member, chains, ...status }) => ({
       ...status,

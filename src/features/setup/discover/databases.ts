@@ -137,12 +137,10 @@ async function chooseApps(
 
 /** `pg_dump` stops at the first object that its user may not read. */
 async function assertReadable(ctx: DiscoveryContext, url: string, via: string | undefined, major: number) {
-  const objects = await listUnreadableObjects(
-    { url, ...(via !== undefined && { via }) },
-    { environment: ctx.childEnv },
-  );
+  const source = { url, ...(via !== undefined && { via }) };
+  const objects = await listUnreadableObjects(source, { environment: ctx.childEnv });
   if (objects.length === 0) return;
-  const { user, database } = parseConnection({ url, ...(via !== undefined && { via }) });
+  const { user, database } = parseConnection(source);
   const grant = `GRANT ${major < 14 ? 'THEIR_OWNER' : 'pg_read_all_data'} TO ${quoteIdentifier(user)};`;
   throw new DatabaseNotReadable(
     `${user} may not read ${objects.slice(0, 3).join(', ')}${objects.length > 3 ? ' and more' : ''} in the database ${database}`,

@@ -16,7 +16,6 @@ import { countStoredSets } from '../../../core/cost/stored-sets.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
 import { RDS } from '../../../core/kinds/rds.ts';
 import { DEFAULT_LOCK } from '../../../core/object-lock.ts';
-import type { Finding } from '../../../core/proof.ts';
 import { countSetsAfterDays, type RetainedSchedule } from '../../../core/retention/retention-estimate.ts';
 import { describeSchemaError } from '../../../core/schema-error.ts';
 import { findPruningWindowHours } from '../../../core/sets/pruning-windows.ts';
@@ -81,13 +80,11 @@ export async function estimateNetworkCost(
   const { prices, source } = getRegionPrices(region, overrides);
   const assumptions = new Set<string>();
   const loads: ((days: number) => NodeLoad)[] = [];
-  for (const node of nodes)
-    loads.push(await estimateNodeCostInputs(node, config, vault, (text) => assumptions.add(text)));
+  for (const node of nodes) loads.push(await estimateNodeCostInputs(node, config, vault, assumptions));
   if (nodes.some(({ prepared }) => runsOnAws(config, prepared.node)))
     for (const text of listBackupAssumptions()) assumptions.add(text);
   const chainLoads: ChainLoad[] = [];
-  for (const chain of chains)
-    chainLoads.push(await estimateChainCostInputs(chain, config, vault, (text) => assumptions.add(text)));
+  for (const chain of chains) chainLoads.push(await estimateChainCostInputs(chain, config, vault, assumptions));
   if (chainLoads.some(({ onAws }) => onAws)) {
     assumptions.add(`${CHAIN_ASSUMPTIONS.fileSeconds} s to export a file of a chain`);
   }
@@ -117,7 +114,7 @@ export async function estimateNetworkCost(
   const cost = estimateMonthlyCost({ backup, chain }, getLoad(30), prices);
   const totalAfterYear = estimateMonthlyCost({ backup, chain }, getLoad(365), prices).total;
   const members = await estimateMemberCosts({ config, region }, vault, overrides);
-  if (members.length > 0) for (const text of listMemberAssumptions()) assumptions.add(text);
+  if (members.length > 0) assumptions.add(MEMBER_ASSUMPTION);
   return { ...cost, totalAfterYear, prices: source, assumptions: [...assumptions], members };
 }
 
@@ -126,7 +123,7 @@ async function estimateNodeCostInputs(
   { prepared, everySeconds }: CostedNode,
   config: Config,
   vault: Vault,
-  recordAssumption: (text: string) => void,
+  assumptions: Set<string>,
 ): Promise<(days: number) => NodeLoad> {
   const { node, plan } = prepared;
   const newest = await readNewestManifestIfIntact(vault, node.name);
@@ -141,11 +138,11 @@ async function estimateNodeCostInputs(
     isAurora: references[index]?.engine.startsWith('aurora') ?? kind === 'cluster',
   }));
   if (newest === undefined || references.length < sources.length) {
-    recordAssumption(`${UNKNOWN_DATABASE_GB} GB for each database of ${node.name}, which has no backup yet`);
+    assumptions.add(`${UNKNOWN_DATABASE_GB} GB for each database of ${node.name}, which has no backup yet`);
   }
   const keep = getNodeRetention(config, node);
   const maxGapHours = findPruningWindowHours(getPruningWindows([node]), node.name, newest?.value);
-  if (keepsAll(keep)) recordAssumption('without `retention` nothing is removed, and each month adds as many backups');
+  if (keepsAll(keep)) assumptions.add('without `retention` nothing is removed, and each month adds as many backups');
   return (days) => ({
     onAws,
     everySeconds,
@@ -167,13 +164,13 @@ async function estimateChainCostInputs(
   { node, everySeconds }: CostedChain,
   config: Config,
   vault: Vault,
-  recordAssumption: (text: string) => void,
+  assumptions: Set<string>,
 ): Promise<ChainLoad> {
   const { history, newest } = await measureChain(vault, node.name);
   const onAws = getDeploymentIfChainRunsOnAws(config, node) !== undefined;
   if (newest.files > 0) return { onAws, everySeconds, run: newest, storedBytes: history.bytes };
   const { bytesPerSecond } = CHAIN_ASSUMPTIONS;
-  recordAssumption(
+  assumptions.add(
     `one file a run of ${node.name}, with ${bytesPerSecond / 1000} kB for each second, because its newest run has none`,
   );
   return { onAws, everySeconds, run: { files: 1, bytes: everySeconds * bytesPerSecond }, storedBytes: history.bytes };
@@ -182,10 +179,7 @@ async function estimateChainCostInputs(
 const readNewestManifestIfIntact = async (vault: Vault, node: string): Promise<StoredManifest | undefined> => {
   const seq = await findNewestSetSeq(vault, node);
   // A damaged manifest counts as no set here. `status` and `verify` report the damage.
-  const damaged: Finding[] = [];
-  return seq === 0
-    ? undefined
-    : readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
+  return seq === 0 ? undefined : readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
 };
 
 const sumArtifactBytes = ({ value }: StoredManifest): number =>
@@ -196,8 +190,7 @@ async function readSnapshotReferences(vault: Vault, { value }: StoredManifest): 
   // Databases on the same instance refer to the same snapshot.
   for (const key of new Set(value.components.flatMap(({ artifacts }) => artifacts.map((each) => each.key)))) {
     if (!RDS.ownsId(key)) continue;
-    const damaged: Finding[] = [];
-    const reference = await readOrAddFinding(damaged, key, () => readDocument(vault, key, SnapshotReference));
+    const reference = await readOrAddFinding([], key, () => readDocument(vault, key, SnapshotReference));
     if (reference !== undefined) references.push(reference.value);
   }
   return references;
@@ -221,9 +214,7 @@ const listBackupAssumptions = (): string[] => [
   'without free tiers, tax, and the Lambdas of the watchdog, of retention and of the second vault',
 ];
 
-const listMemberAssumptions = (): string[] => [
-  `${DELIVERY_ASSUMPTIONS.objectsPerSecond} objects a second are delivered to a member, which pays for its own bucket; each run of a chain is as large as the newest`,
-];
+const MEMBER_ASSUMPTION = `${DELIVERY_ASSUMPTIONS.objectsPerSecond} objects a second are delivered to a member, which pays for its own bucket; each run of a chain is as large as the newest`;
 
 async function readPriceOverrides(pricesFile: string): Promise<Partial<Prices>> {
   const remedy = `Give a JSON object with any of ${Object.keys(Prices.shape).join(', ')}, in US dollars.`;

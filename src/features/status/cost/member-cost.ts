@@ -9,7 +9,6 @@ import { getRegionPrices, type Prices } from '../../../core/cost/prices.ts';
 import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import type { Member } from '../../../core/members/members.ts';
 import { allowsReadBack } from '../../../core/members/read-back.ts';
-import type { Finding } from '../../../core/proof.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { HISTORY } from '../../../vault/chain/history.ts';
 import { readDocument } from '../../../vault/documents.ts';
@@ -57,27 +56,13 @@ export async function estimateMemberCosts(
       MONTH_SECONDS / (getEnabledChainIntervalSeconds(config).get(node) ?? Infinity);
     const runsAMonth = subscribed.reduce((sum, [node]) => sum + countMonthlyRuns(node), 0);
     // The size of an average run, over all of the member's chains.
-    const run =
-      runsAMonth === 0
-        ? EMPTY_SHIPMENT
-        : sumDeliveryVolumes(
-            subscribed.map(([node, { newest }]) =>
-              scaleDeliveryVolume(toDelivered(newest), countMonthlyRuns(node) / runsAMonth),
-            ),
-          );
-    const shipments = {
-      history: sumDeliveryVolumes(subscribed.map(([, { history }]) => toDelivered(history))),
-      run,
-      runsAMonth,
-    };
-    const load = {
-      member,
-      ownKey,
-      reads,
-      elsewhere: bucketRegion !== region,
-      onAws: config.aws !== undefined,
-      ...shipments,
-    };
+    const runs = subscribed.map(
+      ([node, { newest }]) => [toDelivered(newest), countMonthlyRuns(node) / runsAMonth] as const,
+    );
+    const run = sumWeightedVolumes(runsAMonth === 0 ? [] : runs);
+    const history = sumWeightedVolumes(subscribed.map(([, chain]) => [toDelivered(chain.history), 1]));
+    const elsewhere = bucketRegion !== region;
+    const load = { member, ownKey, reads, elsewhere, onAws: config.aws !== undefined, history, run, runsAMonth };
     return estimateMemberCost(
       load,
       getRegionPrices(region, overrides).prices,
@@ -133,11 +118,10 @@ export async function measureChain(
     }
     if (isDirectChild(key, getChainManifestsPrefix(node)) && parseKeyNumber(key) !== undefined) history.manifests += 1;
   }
-  const damaged: Finding[] = [];
-  const head = await readOrAddFinding(damaged, node, () => readHeadManifest(vault, HISTORY, node));
+  const head = await readOrAddFinding([], node, () => readHeadManifest(vault, HISTORY, node));
   const sizes = await Promise.all(
     (head?.value.records ?? []).map(async ({ key }) => {
-      const record = await readOrAddFinding(damaged, key, () => readDocument(vault, key, ChainRecord));
+      const record = await readOrAddFinding([], key, () => readDocument(vault, key, ChainRecord));
       return { file: record?.value.file.size ?? 0, record: record?.bytes.length ?? 0 };
     }),
   );
@@ -149,40 +133,21 @@ export async function measureChain(
   return { history, newest: { manifests: 1, records: files, files, objects: 2 * files + 3, bytes, fileBytes } };
 }
 
-const subtractChainFiles = ({
-  manifests,
-  records,
-  files,
-  objects,
-  bytes,
-  fileBytes,
-}: DeliveryVolumeWithFileBytes): DeliveryVolume => ({
-  manifests,
-  records,
+const subtractChainFiles = (volume: DeliveryVolumeWithFileBytes): DeliveryVolume => ({
+  ...volume,
   files: 0,
-  objects: objects - files,
-  bytes: bytes - fileBytes,
+  objects: volume.objects - volume.files,
+  bytes: volume.bytes - volume.fileBytes,
 });
 
-const scaleDeliveryVolume = (
-  { manifests, records, files, objects, bytes }: DeliveryVolume,
-  factor: number,
-): DeliveryVolume => ({
-  manifests: manifests * factor,
-  records: records * factor,
-  files: files * factor,
-  objects: objects * factor,
-  bytes: bytes * factor,
-});
-
-const sumDeliveryVolumes = (deliveryVolumes: readonly DeliveryVolume[]): DeliveryVolume =>
-  deliveryVolumes.reduce(
-    (sum, { manifests, records, files, objects, bytes }) => ({
-      manifests: sum.manifests + manifests,
-      records: sum.records + records,
-      files: sum.files + files,
-      objects: sum.objects + objects,
-      bytes: sum.bytes + bytes,
-    }),
-    EMPTY_SHIPMENT,
-  );
+function sumWeightedVolumes(volumes: readonly (readonly [volume: DeliveryVolume, weight: number])[]): DeliveryVolume {
+  const sum = (field: keyof DeliveryVolume) =>
+    volumes.reduce((total, [volume, weight]) => total + volume[field] * weight, 0);
+  return {
+    manifests: sum('manifests'),
+    records: sum('records'),
+    files: sum('files'),
+    objects: sum('objects'),
+    bytes: sum('bytes'),
+  };
+}
