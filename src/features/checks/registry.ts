@@ -123,12 +123,7 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...databasesCheck, needs: 'probe', forEach: hasLogin },
   { ...positionsCheck, needs: 'node', appliesTo: hasNode((node) => isReadLive(node) && comparesPositions(node)) },
   { ...changesCheck, needs: 'node', forEach: (node) => isReadLive(node) && comparesPositions(node) },
-  {
-    ...rdsCheck,
-    needs: 'aws',
-    forEach: hasRds,
-    run: ({ config, setNodes }) => rdsCheck.run({ config, nodes: setNodes.map((node) => ({ node })) }),
-  },
+  { ...rdsCheck, needs: 'aws', forEach: hasRds },
   {
     ...replicationCheck,
     needs: 'node',

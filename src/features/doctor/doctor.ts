@@ -109,12 +109,8 @@ export async function runPreDeployChecks(
   ctx: Context,
   request: Pick<DoctorRequest, 'node'> = {},
 ): Promise<DoctorReport> {
-  const nodes = selectNamedOrEnabledNodes(ctx.config, request.node).filter(isSetNode);
-  const deployContext: DeployContext = {
-    config: ctx.config,
-    node: request.node,
-    nodes: nodes.map((node) => ({ node })),
-  };
+  const setNodes = selectNamedOrEnabledNodes(ctx.config, request.node).filter(isSetNode);
+  const deployContext: DeployContext = { config: ctx.config, node: request.node, setNodes };
   const results = [toResult(ctx, CONFIG_CHECK, [toValidConfigFinding(ctx)])];
   for (const { id, title, run } of DEPLOY_CHECKS) {
     ctx.signal.throwIfAborted();

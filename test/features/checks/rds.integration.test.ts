@@ -32,7 +32,7 @@ const asked: (string | undefined)[] = [];
 
 async function found(more = '', hasDefaultKey = true) {
   const config = parseConfig('ledgerhold.yaml', text + more);
-  const context = { config, nodes: config.nodes.map((node) => ({ node })) } as unknown as CheckContext;
+  const context = { config, setNodes: config.nodes } as unknown as CheckContext;
   const isDefaultKey = async () => hasDefaultKey;
   const client = rds.client({ maxAttempts: 1 });
   const check = createRdsSnapshotReadinessCheck(async (region) => {

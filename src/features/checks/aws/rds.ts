@@ -23,8 +23,8 @@ export const createRdsSnapshotReadinessCheck = (
 ): AccountCheck => ({
   id: 'rds',
   title: 'databases in RDS',
-  run: async ({ config, nodes }) => {
-    const sources = nodes.flatMap(({ node }) => listSnapshotSources(node));
+  run: async ({ config, setNodes }) => {
+    const sources = setNodes.flatMap((node) => listSnapshotSources(node));
     if (sources.length === 0) return [];
     const copied = config.secondVault !== undefined;
     const inspect = await loadSourceInspector(config.aws?.region);
