@@ -23,11 +23,7 @@ export const chainsCheck: Check = {
   title: 'chains',
   // The running chain shows replaced blocks before a run records them.
   otherAlarm: 'BLOCKS_REPLACED',
-  run: async (ctx) => {
-    const findings: CheckFinding[] = [];
-    for (const node of ctx.chains) findings.push(...(await checkChain(ctx, node)));
-    return findings;
-  },
+  run: async (ctx) => (await Array.fromAsync(ctx.chains, (node) => checkChain(ctx, node))).flat(),
 };
 
 /** After a restart a node reports a height about 13 blocks behind for a while. */

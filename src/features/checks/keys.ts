@@ -115,21 +115,16 @@ async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly C
   }
   const manifests = await readNewestManifests(ctx);
   if (manifests.length === 0) return [toDecryptionNotTestedWarning('nothing is stored yet')];
-  const findings: CheckFinding[] = [];
-  for (const manifest of manifests) {
-    findings.push(
-      ...(await catchErrorAsFinding(async () => {
-        const artifact = await findSmallestEncryptedArtifact(ctx, manifest);
-        const { node, seq } = manifest.value;
-        if (artifact === undefined)
-          return [toDecryptionNotTestedWarning(`${formatSetId(node, seq)} has no encrypted file`)];
-        // Decrypts the whole stream and discards the bytes: truncation is detected only at the end of the file.
-        for await (const _ of openDecodedArtifactStream(vault, artifact, decrypt, { reuseBuffer: true }));
-        return [toOkFinding(`the identity opens ${artifact.key}`), ...(await findBackupsOfOtherKeys(ctx, manifest))];
-      })),
-    );
-  }
-  return findings;
+  const testManifest = async (manifest: StoredManifest) => {
+    const artifact = await findSmallestEncryptedArtifact(ctx, manifest);
+    const { node, seq } = manifest.value;
+    if (artifact === undefined)
+      return [toDecryptionNotTestedWarning(`${formatSetId(node, seq)} has no encrypted file`)];
+    // Decrypts the whole stream and discards the bytes: truncation is detected only at the end of the file.
+    for await (const _ of openDecodedArtifactStream(vault, artifact, decrypt, { reuseBuffer: true }));
+    return [toOkFinding(`the identity opens ${artifact.key}`), ...(await findBackupsOfOtherKeys(ctx, manifest))];
+  };
+  return (await Array.fromAsync(manifests, (each) => catchErrorAsFinding(() => testManifest(each)))).flat();
 }
 
 /**

@@ -1,8 +1,9 @@
 import { isChainNode } from '../../config/order.ts';
 import { type ChainRecord, hasBftBlocks } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
+import { createNote, createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
+import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import type { ChainProblem } from '../../protocols/ethereum/report.ts';
 import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
 import { OtherGenesis, toSealError } from '../../protocols/ethereum/seals/errors.ts';
@@ -33,7 +34,7 @@ export function createChainVerifier(
   onVerdict?: (verdict: BlocksVerdict) => void,
 ): (records: readonly ChainRecord[], storedGenesis?: string) => Promise<Finding[]> {
   // Cached, so that an invalid config gives one warning for all chains.
-  let cached: { readonly config: LoadedConfig | undefined } | undefined;
+  const findConfig = memoizeFirstCall(async () => findConfigOrWarn(ctx));
   return async (records, storedGenesis) => {
     const canonical = dropOrphanedRecords(records);
     const [first] = canonical;
@@ -46,8 +47,7 @@ export function createChainVerifier(
     const { consensus, findings: genesisFindings } = await readConsensusFindings(vault, first, async (blocks) => {
       const genesis = geneses.get(first.node);
       if (genesis !== undefined) return await readVerifiedConsensus(genesis, blocks);
-      cached ??= { config: findConfigOrWarn(ctx) };
-      const found = await findGenesis(cached.config, first, useStored);
+      const found = await findGenesis(await findConfig(), first, useStored);
       return found && (await readVerifiedConsensus(found, blocks));
     });
     const verified = await verifyChainFilesAgainstRecords(ctx, records, { vault, consensus, trackFiles });
@@ -68,12 +68,12 @@ export function createChainVerifier(
   };
 }
 
-const noteStoredGenesis = (node: string): Finding => ({
-  level: 'note',
-  code: 'GENESIS_FROM_VAULT',
-  about: node,
-  text: `${node}: the validators follow from the genesis that the operator has stored. To use your own, add \`--genesis FILE\``,
-});
+const noteStoredGenesis = (node: string): Finding =>
+  createNote(
+    'GENESIS_FROM_VAULT',
+    node,
+    `${node}: the validators follow from the genesis that the operator has stored. To use your own, add \`--genesis FILE\``,
+  );
 
 /** Drops the records whose block numbers a later record covers again, as after a reorganisation. */
 function dropOrphanedRecords(records: readonly ChainRecord[]): ChainRecord[] {
@@ -162,8 +162,8 @@ function listValidatorSealFindings(node: string, files: readonly VerifiedRecord[
   const findings = reports.flatMap(({ record, problems }) =>
     problems.map((problem) => toBlockFindingOrRethrow(record, toSealError(problem))),
   );
-  const notes = describeCommittedRanges(ranges).map(
-    (line): Finding => ({ level: 'note', code: 'BLOCKS_COMMITTED', about: node, text: `${node}: ${line.trim()}` }),
+  const notes = describeCommittedRanges(ranges).map((line) =>
+    createNote('BLOCKS_COMMITTED', node, `${node}: ${line.trim()}`),
   );
   if (consensus.unchecked !== undefined && files.some(({ record }) => hasBftBlocks(record))) {
     const text = `${node}: the blocks’ signatures are not checked: ${consensus.unchecked}`;

@@ -69,11 +69,8 @@ export async function* readBlocksOfNamedFile(files: readonly InputFile[], file: 
 /** Lists the files in a folder, except hidden ones. Any other path is returned as it is. */
 async function expandInputPath(ctx: BaseContext, name: string): Promise<string[]> {
   const path = ctx.resolvePath(name);
-  const isFolder = await stat(path).then(
-    (stats) => stats.isDirectory(),
-    () => false,
-  );
-  if (!isFolder) return [name];
+  const stats = await stat(path).catch(() => undefined);
+  if (stats?.isDirectory() !== true) return [name];
   const files = (await readdir(path)).filter((file) => !file.startsWith('.'));
   if (files.length === 0) throw new UsageError(`the folder ${name} has no files`, 'Give the folder with the blocks.');
   return files.toSorted().map((file) => join(name, file));

@@ -1,6 +1,6 @@
 import { isChainNode } from '../../config/order.ts';
 import { formatSetId } from '../../core/names.ts';
-import type { Finding } from '../../core/proof.ts';
+import { createNote, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readManifest } from '../../vault/manifests.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
@@ -25,7 +25,7 @@ export async function listNetworkUpgradesSinceNewestSets(
     const upgrade = manifest && (await describeUpgradeSinceSet(node, manifest.value, ctx.signal));
     if (upgrade === undefined) continue;
     const set = formatSetId(node.name, seq);
-    notes.push({ level: 'note', code: 'SYNCHRONIZER_UPGRADED', about: set, text: `${set}: ${upgrade}` });
+    notes.push(createNote('SYNCHRONIZER_UPGRADED', set, `${set}: ${upgrade}`));
   }
   return notes;
 }

@@ -129,9 +129,7 @@ async function resolveSetSelectionOptions(
 ): Promise<Pick<VerifyOptions, 'sets' | 'newest'>> {
   if (sets === 'all') return {};
   if (sets === 'newest') return { newest: true };
-  const ids: string[] = [];
-  for (const name of sets) ids.push((await requireSetBySelector(vault, name)).id);
-  return { sets: ids };
+  return { sets: await Array.fromAsync(sets, async (name) => (await requireSetBySelector(vault, name)).id) };
 }
 
 /**

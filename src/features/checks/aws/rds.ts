@@ -28,18 +28,16 @@ export const createRdsSnapshotReadinessCheck = (
     if (sources.length === 0) return [];
     const copied = config.secondVault !== undefined;
     const inspect = await loadSourceInspector(config.aws?.region);
-    const findings: CheckFinding[] = [];
+    const checkSource = async (source: SnapshotSource) => {
+      const found = await inspect(source, copied);
+      const refusal = explainWhyNotCopyable({ kind: source.kind, source: source.id, engine: found.engine });
+      if (refusal && isSecondVaultCopiedOnAws(config)) throw new SourceUnusable(refusal.message, refusal.remedy);
+      return toSourceFindings(source, found);
+    };
     // Queries the databases one at a time, because RDS rate-limits API calls per account.
-    for (const source of sources) {
-      findings.push(
-        ...(await catchErrorAsFinding(async () => {
-          const found = await inspect(source, copied);
-          const refusal = explainWhyNotCopyable({ kind: source.kind, source: source.id, engine: found.engine });
-          if (refusal && isSecondVaultCopiedOnAws(config)) throw new SourceUnusable(refusal.message, refusal.remedy);
-          return toSourceFindings(source, found);
-        })),
-      );
-    }
+    const findings = (
+      await Array.fromAsync(sources, (source) => catchErrorAsFinding(() => checkSource(source)))
+    ).flat();
     // RDS has answered, so this is a result, and no failure to check.
     return findings.map(({ error, ...finding }) => (error instanceof SourceUnusable ? finding : { ...finding, error }));
   },

@@ -42,25 +42,13 @@ export const createNameAvailabilityCheck = (
     // The key alias and the state machine are deleted with the main stack, so either shows that it still exists.
     if ((await account.hasKey(getKeyAlias(network, 'Vault'))) || (await account.hasBackupMachine(network)))
       return [toOkFinding(`${network} is deployed already, with its names`)];
-    const findings: CheckFinding[] = [];
-    const addFindingIfNameTaken = async (
-      exists: (name: string) => Promise<boolean>,
-      resourceType: string,
-      name: string,
-    ) =>
-      findings.push(
-        ...(await catchAccessDeniedAsWarning(async () =>
-          (await exists(name)) ? [toNameTakenFinding(resourceType, name)] : [],
-        )),
-      );
-    await addFindingIfNameTaken(account.hasDashboard, 'dashboard', dashboard);
-    for (const name of roles) await addFindingIfNameTaken(account.hasRole, 'role', name);
-    for (const name of secrets) {
-      findings.push(
-        ...(await catchAccessDeniedAsWarning(async () => checkSecretNameIsFree(name, await account.secret(name)))),
-      );
-    }
-    const count = 1 + roles.length + secrets.length;
+    const checks = [
+      async () => ((await account.hasDashboard(dashboard)) ? [toNameTakenFinding('dashboard', dashboard)] : []),
+      ...roles.map((name) => async () => ((await account.hasRole(name)) ? [toNameTakenFinding('role', name)] : [])),
+      ...secrets.map((name) => async () => checkSecretNameIsFree(name, await account.secret(name))),
+    ];
+    const findings = (await Array.fromAsync(checks, catchAccessDeniedAsWarning)).flat();
+    const count = checks.length;
     return findings.length > 0 ? findings : [toOkFinding(count === 1 ? '1 name is free' : `${count} names are free`)];
   },
 });

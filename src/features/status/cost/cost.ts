@@ -79,12 +79,10 @@ export async function estimateNetworkCost(
   const region = config.aws?.region ?? s3?.region ?? '';
   const { prices, source } = getRegionPrices(region, overrides);
   const assumptions = new Set<string>();
-  const loads: ((days: number) => NodeLoad)[] = [];
-  for (const node of nodes) loads.push(await estimateNodeCostInputs(node, config, vault, assumptions));
+  const loads = await Array.fromAsync(nodes, (node) => estimateNodeCostInputs(node, config, vault, assumptions));
   if (nodes.some(({ prepared }) => runsOnAws(config, prepared.node)))
     for (const text of listBackupAssumptions()) assumptions.add(text);
-  const chainLoads: ChainLoad[] = [];
-  for (const chain of chains) chainLoads.push(await estimateChainCostInputs(chain, config, vault, assumptions));
+  const chainLoads = await Array.fromAsync(chains, (each) => estimateChainCostInputs(each, config, vault, assumptions));
   if (chainLoads.some(({ onAws }) => onAws)) {
     assumptions.add(`${CHAIN_ASSUMPTIONS.fileSeconds} s to export a file of a chain`);
   }

@@ -69,12 +69,11 @@ export async function planBackups(ctx: Context, request: BackupPlanRequest = {})
     isChainNode(node) ? { ...node, enabled: (await readChainSettings(vault, node)).enabled } : node,
   );
   const selected = selectNamedOrEnabledNodes({ ...config, nodes: inForce }, request.node);
-  const chains: ChainBackupPlan[] = [];
-  for (const node of selected.filter(isChainNode)) chains.push(await planChainBackup(vault, node, ctx.clock.now()));
-  const nodes: NodeBackupPlan[] = [];
-  for (const node of selected.filter((each) => !isChainNode(each))) {
-    nodes.push(await planNodeBackup(ctx, vault, node, request.dumper ?? PG_DUMP));
-  }
+  const chains = await Array.fromAsync(selected.filter(isChainNode), (node) =>
+    planChainBackup(vault, node, ctx.clock.now()),
+  );
+  const setNodes = selected.filter((each) => !isChainNode(each));
+  const nodes = await Array.fromAsync(setNodes, (node) => planNodeBackup(ctx, vault, node, request.dumper ?? PG_DUMP));
   return {
     network: config.network,
     vault: vault.url,
