@@ -94,7 +94,9 @@ export async function startDemo(cli: CliContext, withoutPostgres: boolean): Prom
     }
   };
   try {
-    chain = await startChainIfAnvilInstalled(cli, join(folder, GENESIS_FILE));
+    const binary = findAnvilBinary(import.meta.url);
+    if (binary !== undefined)
+      chain = await startDemoChain({ binary, genesis: join(folder, GENESIS_FILE), signal: cli.signal });
     const config = renderDemoConfig(network, recipient, geth === undefined ? undefined : chain);
     await writeFile(join(cli.cwd, DEMO_FILES.config), config + RETENTION_LINE);
     if (chain !== undefined && geth === undefined)
@@ -135,11 +137,6 @@ const withDemoConfig = (cli: CliContext, network: DemoNetwork, config: string): 
   flags: { ...cli.flags, config },
   env: { ...cli.env, ...buildSecretVariables(network) },
 });
-
-async function startChainIfAnvilInstalled({ signal }: CliContext, genesisPath: string): Promise<DemoChain | undefined> {
-  const binary = findAnvilBinary(import.meta.url);
-  return binary === undefined ? undefined : startDemoChain({ binary, genesis: genesisPath, signal });
-}
 
 async function startAvailablePostgres({ signal }: CliContext): Promise<Engine> {
   try {

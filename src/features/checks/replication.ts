@@ -1,4 +1,4 @@
-import type { ComponentConfig, SetNode } from '../../config/nodes.ts';
+import type { ComponentConfig } from '../../config/nodes.ts';
 import { type CheckFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import {
@@ -16,7 +16,6 @@ import {
   queryPrimaryReplicationStatus,
 } from '../../io/postgres/replication/primary.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
-import { type Session } from '../../io/postgres/sessions/session-port.ts';
 import { listSnapshotSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
 import type { Environment } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
@@ -125,27 +124,17 @@ const getDeclaredReplicationMode = (prepared: PreparedNode, component: string): 
 
 /** Whether a node's replication matters: its ledger compares positions, or the config declares a replication mode. */
 const needsReplicationCheck = ({ node, protocol }: PreparedNode): boolean =>
-  protocol.laws.length > 0 || declaresReplication(node);
-
-const declaresReplication = ({ components }: SetNode): boolean =>
-  Object.values(components).some(({ replication }) => replication !== undefined);
+  protocol.laws.length > 0 || Object.values(node.components).some(({ replication }) => replication !== undefined);
 
 async function inspectPrimary(source: PostgresSource, environment: Environment, shouldMeasureCommits: boolean) {
   const connection = parseConnection(source);
   await using session = await openSession(connection, { environment });
   const primary = await queryPrimaryReplicationStatus(session, connection);
-  return {
-    primary,
-    cost:
-      shouldMeasureCommits && detectReplicationMode(primary).mode === 'synchronous'
-        ? await tryMeasureCommitLatency(session)
-        : undefined,
-  };
+  const isMeasured = shouldMeasureCommits && detectReplicationMode(primary).mode === 'synchronous';
+  // A failed measurement is not worth a finding.
+  const cost = isMeasured ? await measureCommitLatencies(session).catch(ignoreError(LedgerholdError)) : undefined;
+  return { primary, cost };
 }
-
-/** Measures how long a commit takes. Undefined if the measurement fails, which is not worth a finding. */
-const tryMeasureCommitLatency = (session: Session): Promise<CommitCost | undefined> =>
-  measureCommitLatencies(session).catch(ignoreError(LedgerholdError));
 
 const toCommitLatencyFinding = (componentId: string, { local, synchronous }: CommitCost): CheckFinding =>
   toOkFinding(

@@ -35,12 +35,16 @@ export async function openAlarmBoard(ctx: ServeContext, nodes: readonly ServedNo
 }
 
 async function loadAlarmBoard(ctx: Context): Promise<AlarmBoard> {
+  const file = createStateStore<KnownAlarms>(ctx, `alarms-${ctx.config.network}.json`);
+  const before = await file.read().catch((error: unknown) => {
+    logWarning(ctx, `the same notifications may be sent again: ${getErrorMessage(error)}`);
+  });
   return createAlarmBoard({
     network: ctx.config.network,
     clock: ctx.clock,
     channels: createNotificationChannels(ctx),
     warn: (message, brief) => ctx.report({ type: 'warning', message, ...(brief && { brief }) }),
-    known: await loadPersistedAlarms(ctx),
+    known: { before: before ?? {}, file },
     tracked: createStateStore(ctx, `notified-${ctx.config.network}.json`),
   });
 }
@@ -70,16 +74,6 @@ export function watchOutages(ctx: Context, alarms: AlarmBoard, isOnce: boolean):
   const file = createStateStore<OutageState>(ctx, `outage-${network}.json`);
   const log = (line: string) => logWarning(ctx, line);
   return openOutageWatch({ network, clock: ctx.clock, file, alarms, log, isOnce, bucketAlarms });
-}
-
-async function loadPersistedAlarms(ctx: Context) {
-  const file = createStateStore<KnownAlarms>(ctx, `alarms-${ctx.config.network}.json`);
-  try {
-    return { before: (await file.read()) ?? {}, file };
-  } catch (error) {
-    logWarning(ctx, `the same notifications may be sent again: ${getErrorMessage(error)}`);
-    return { before: {}, file };
-  }
 }
 
 /** A command or a webhook may run automation, so it gets repeats only on request. */

@@ -1,12 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { getErrorMessage, ignoreError } from '../../core/errors.ts';
-import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { createSignedCheckpointStore } from '../../local/checkpoint-file.ts';
 import { KeyFileUnusable } from '../../local/key-file-signer.ts';
 import type { Checkpoints } from '../../vault/verify/checkpoint.ts';
-import { type LoadedConfig, openSigner } from '../shared/config.ts';
+import { openSigner } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { findConfigStateFolders } from '../shared/state.ts';
@@ -22,7 +21,8 @@ export async function openCheckpointsIfOwnVault(
 ): Promise<Checkpoints | undefined> {
   if (ctx.access.vault !== undefined || ctx.access.publicKey !== undefined) return undefined;
   const config = ctx.findConfig();
-  const signer = config && (await tryOpenSigner(config));
+  // If the private key is lost, earlier public keys are enough to verify.
+  const signer = config && (await openSigner(config).catch(ignoreError(KeyFileUnusable)));
   if (config === undefined || signer === undefined) return undefined;
   // A checkpoint only saves time, so one in another state folder is not looked for.
   const store = createSignedCheckpointStore(findConfigStateFolders(config).current, vault.url, signer);
@@ -42,7 +42,3 @@ async function readPackageVersion(): Promise<string> {
   const { version } = JSON.parse(await readFile(join(PACKAGE_ROOT, 'package.json'), 'utf8')) as { version: string };
   return version;
 }
-
-/** Undefined if the private key is lost: earlier public keys are enough to verify. */
-const tryOpenSigner = (config: LoadedConfig): Promise<Signer | undefined> =>
-  openSigner(config).catch(ignoreError(KeyFileUnusable));
