@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import * as z from 'zod';
+import type { MemberConsoleOptions } from '../../features/console/member-console.ts';
 import type { ConsoleService } from '../../features/console/service.ts';
 import type { VaultAccess } from '../../features/shared/context.ts';
 import { UsageError } from '../../features/shared/usage-error.ts';
@@ -10,13 +11,9 @@ import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadVaultContext } from '../context.ts';
 import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
 
-interface Options extends VaultAccess {
+interface Options extends VaultAccess, Partial<MemberConsoleOptions> {
   readonly port?: number;
-  readonly allowActions?: boolean;
   readonly offline?: boolean;
-  readonly api?: string;
-  readonly member?: string;
-  readonly remember?: string;
 }
 
 export const ConsoleStoppedJson = z.object({});

@@ -14,7 +14,7 @@ export function define(command: Command, act: HandlerFactory): void {
 }
 
 async function runInstall(cli: CliContext, _: object, versions: readonly string[]): Promise<CommandResult> {
-  const result = await installPostgres(createBaseContext(cli), { versions });
+  const result = await installPostgres(createBaseContext(cli), versions);
   const text = formatPostgresInstall(result);
   return { exit: 0, code: 'INSTALLED', data: { installed: result.installed }, schema: PostgresInstallJson, text };
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { type BeginRotationRequest, beginRotation, parseFingerprint } from '../../features/keys/begin.ts';
 import type { RotationCheck } from '../../features/keys/check-rotation.ts';
 import { RotationBeginJson, RotationStatusJson, toRotationCheckJson } from '../../features/keys/json.ts';
-import { type RotationStatusRequest, recheckNewestRotationSet } from '../../features/keys/status.ts';
+import { recheckNewestRotationSet } from '../../features/keys/status.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { KIND_EXIT_CODES, pickWorstExitCode } from '../exit-codes.ts';
@@ -22,7 +22,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .command('status')
     .description('check whether the old key may still be revoked; that ends when the node gets another key')
     .option('--node <name>', 'the node to check, if the config has several')
-    .action(act<RotationStatusRequest>(runKeyRotationStatus));
+    .action(act(runKeyRotationStatus));
 }
 
 async function runBeginKeyRotation(cli: CliContext, flags: BeginFlags): Promise<CommandResult> {
@@ -42,8 +42,8 @@ async function runBeginKeyRotation(cli: CliContext, flags: BeginFlags): Promise<
   };
 }
 
-async function runKeyRotationStatus(cli: CliContext, flags: RotationStatusRequest): Promise<CommandResult> {
-  const { node, check } = await recheckNewestRotationSet(await loadContext(cli), flags);
+async function runKeyRotationStatus(cli: CliContext, flags: Pick<BeginFlags, 'node'>): Promise<CommandResult> {
+  const { node, check } = await recheckNewestRotationSet(await loadContext(cli), flags.node);
   const schema = RotationStatusJson;
   if (check === undefined)
     return {

@@ -7,7 +7,7 @@ import { STATUS_CODES } from '../status-codes.ts';
 
 /** `verify --dumps`. */
 export async function runVerifyDumps(cli: CliContext, files: readonly string[]): Promise<CommandResult> {
-  const result = await verifyDumpFilesRestorableTogether(createBaseContext(cli), { files });
+  const result = await verifyDumpFilesRestorableTogether(createBaseContext(cli), files);
   return {
     ...STATUS_CODES[result.status],
     ...(result.status === 'proven' && { code: 'ORDERED' }),

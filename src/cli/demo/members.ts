@@ -7,13 +7,6 @@ import { runVerify } from '../commands/verify-vault.ts';
 import type { RunDemoStep } from './results.ts';
 import { DEMO_FILES, getMemberFolder, getMemberVaultFolder } from './setup.ts';
 
-/** The JSON of the delivery while a member is away and of the next one, and each member's code of `verify`. */
-interface MemberResults {
-  readonly away: object;
-  readonly whole: object;
-  readonly verified: Readonly<Record<string, string>>;
-}
-
 const FIRST = ['bank-a', 'bank-b'] as const;
 const LATE = 'bank-c';
 
@@ -29,8 +22,8 @@ export async function registerFirstMembers(cli: CliContext, runStep: RunDemoStep
   for (const member of FIRST) await registerMember(cli, runStep, member);
 }
 
-/** One member fails and later catches up. Another one joins late. Each member verifies its files. */
-export async function runCatchUpDemo(cli: CliContext, runStep: RunDemoStep): Promise<MemberResults> {
+/** One member fails and later catches up, and another joins late. Resolves to both deliveries and each `verify` code. */
+export async function runCatchUpDemo(cli: CliContext, runStep: RunDemoStep) {
   const [, failing] = FIRST;
   const folder = join(cli.cwd, getMemberFolder(failing));
   const away = join(cli.cwd, `${getMemberFolder(failing)}-away`);

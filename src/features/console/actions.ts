@@ -51,7 +51,7 @@ function createOperatorActions(base: Context): ConsoleSource['actions'] {
       createTask(`Add ${request.member}`, (ctx) => addMember(ctx, request)),
     check: ({ member }) =>
       createTask(`Check ${member}`, async (ctx) => {
-        const { status, checked } = await testMemberDestinations(ctx, { member });
+        const { status, checked } = await testMemberDestinations(ctx, member);
         if (status === 'CHECK_ASKED') return succeed('The check was started on AWS');
         if (checked.length === 0) return { severity: 'warn', message: 'It has no destination yet', details: [] };
         if (status === 'CHECKED') return succeed('The destination passed the check');

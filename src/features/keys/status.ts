@@ -8,11 +8,6 @@ import { UsageError } from '../shared/usage-error.ts';
 import { type RotationCheck, secureRotationSet } from './check-rotation.ts';
 import { readCurrentKeys } from './current-keys.ts';
 
-export interface RotationStatusRequest {
-  /** The name of the node whose key rotation is checked. Default: the config's only node. */
-  readonly node?: string;
-}
-
 export interface RotationStatus {
   readonly node: string;
   /** Undefined if no set was made for a rotation. */
@@ -20,8 +15,8 @@ export interface RotationStatus {
 }
 
 /** Checks whether the newest set of a rotation still has every key of its node, and is complete in every vault. */
-export async function recheckNewestRotationSet(ctx: Context, request: RotationStatusRequest): Promise<RotationStatus> {
-  const node = requireNamedOrOnlyNode(ctx.config, request.node);
+export async function recheckNewestRotationSet(ctx: Context, name?: string): Promise<RotationStatus> {
+  const node = requireNamedOrOnlyNode(ctx.config, name);
   if (!isSetNode(node)) throw new UsageError(`${node.name} has no keys to rotate`, 'Name a node of Canton or Splice.');
   const set = await findNewestRotationSet(await ctx.openVault(), node.name);
   return {

@@ -8,11 +8,6 @@ import { hasPassedCheck } from './member-result.ts';
 import { type OpenRegistry, openOrInitializeMemberRegistry, requireMember } from './registry.ts';
 import { storeMemberAction } from './update.ts';
 
-export interface CheckMembersRequest {
-  /** The id of the only member to check. Default: all members that have not left. */
-  readonly member?: string | undefined;
-}
-
 export interface MemberChecks {
   readonly status: 'CHECKED' | 'CHECK_FAILED' | 'NOT_CHECKED' | 'CHECK_ASKED';
   /** The members that this machine has checked, whether they passed or not. */
@@ -23,8 +18,8 @@ export interface MemberChecks {
   readonly unchecked: readonly UnreadableMember[];
 }
 
-/** Tests the members' destinations. Rejects if a member is named and cannot be reached. */
-export async function testMemberDestinations(ctx: Context, { member: id }: CheckMembersRequest): Promise<MemberChecks> {
+/** Tests one member's destination, or those of all that have not left. Rejects if a named one cannot be reached. */
+export async function testMemberDestinations(ctx: Context, id?: string): Promise<MemberChecks> {
   const registry = await openOrInitializeMemberRegistry(ctx);
   const { members, unreadable } = await selectMembersToCheck(registry, id);
   const registered = members.filter(({ destination }) => destination !== null);

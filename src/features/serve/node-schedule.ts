@@ -11,8 +11,6 @@ export interface CurrentSchedule {
   readonly schedule: Schedule;
   /** The newest slot that is due. */
   readonly slot: Date | undefined;
-  /** When these settings were stored in the vault. Undefined if they come from the config. */
-  readonly since: Date | undefined;
 }
 
 /** A backup between two scheduled ones. */
@@ -60,12 +58,12 @@ export async function readCurrentSchedule(
   log: (line: string) => void,
   recordFailure?: FailureRecorder,
 ): Promise<CurrentSchedule> {
-  if (readSchedule === undefined) return { enabled: true, schedule, slot: schedule.last(now), since: undefined };
+  if (readSchedule === undefined) return { enabled: true, schedule, slot: schedule.last(now) };
   try {
     return await readSchedule(now);
   } catch (error) {
     log(`${name}: its settings cannot be read: ${getErrorMessage(error)}`);
     recordFailure?.({ step: 'schedule', subject: name, error });
-    return { enabled: true, schedule, slot: undefined, since: undefined };
+    return { enabled: true, schedule, slot: undefined };
   }
 }

@@ -6,16 +6,14 @@ import type { Http, HttpCall } from '../../io/http.ts';
 import { RequestTimedOut } from '../../io/http-errors.ts';
 import { withRetry } from '../../io/retry.ts';
 import { startAbortTimer } from '../../local/timers.ts';
-import { type Delivery, NotificationFailed, NotificationRefused } from './notifications/channel.ts';
+import { type Channel, type Delivery, NotificationFailed, NotificationRefused } from './notifications/channel.ts';
 import type { Message } from './notifications/formats.ts';
 
 export { NotificationFailed };
 
-export interface Receiver {
-  readonly name: string;
+export interface Receiver extends Pick<Channel, 'name' | 'recipients'> {
   /** Rejects with a `LedgerholdError`; with `NotificationRefused` if sending the same again will not help. */
   readonly send: (message: Message, signal: AbortSignal, delivery?: Delivery) => Promise<void>;
-  readonly recipients?: readonly string[];
 }
 
 /** After this time a command is killed. */
@@ -104,13 +102,10 @@ async function runNotifyCommand(
   if (failure !== '') throw new NotificationFailed(`${program} failed: ${failure}`, CHECK_COMMAND);
 }
 
-export interface WebhookOptions {
-  readonly url: string;
+export interface WebhookOptions extends Omit<CallOptions, 'key'> {
   /** Reads the signing secret. Called for each notification, so that a changed secret takes effect at once. */
   readonly secret?: () => Promise<string>;
-  readonly http: Http;
   readonly clock: Clock;
-  readonly pause: (seconds: number, signal: AbortSignal) => Promise<void>;
 }
 
 /**

@@ -89,8 +89,7 @@ async function readChainSchedule(
   now: Date,
 ): Promise<CurrentSchedule> {
   const settings = await readStoredOrDefaultSettings(vault, node.name, getInitialChainSettings(node));
-  const { enabled, since } = settings;
   const slot = findLatestDueSlot(settings, timeZone, now, node.at);
   const every = createSchedule(getChainIntervalSeconds(settings), timeZone, node.at);
-  return { enabled, schedule: every, slot, since: since === null ? undefined : new Date(since) };
+  return { enabled: settings.enabled, schedule: every, slot };
 }

@@ -14,9 +14,8 @@ const MIN_READER_WAIT_SECONDS = 30;
 
 /** Lets the nodes take turns. A run that outlasts its turn goes on beside the next, so a stuck node holds up no other. */
 export interface RunQueue {
-  run<T>(work: () => Promise<T>): Promise<T>;
   /**
-   * Like `run`, but first waits for the due runs of the node's readers, so that the backups of a round fit together. A
+   * Runs `work` in its turn, but first waits for the due runs of the node's readers, so that the backups of a round fit together. A
    * reader that takes more than a quarter of the node's interval is not waited for: its earlier backup fits too.
    */
   runAfterReaders<T>(node: ServedNode, signal: AbortSignal, work: () => Promise<T>): Promise<T>;
@@ -55,7 +54,6 @@ export function createRunQueue(nodes: readonly ServedNode[], clock: Clock, pause
     }
   };
   return {
-    run,
     runAfterReaders,
     waitUntilIdle: async () => void (await settlesWithin(turnSeconds, Promise.all(turns), pause)),
   };

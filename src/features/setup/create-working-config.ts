@@ -200,7 +200,7 @@ async function offerMissingPostgres(ctx: DiscoveryContext, versions: readonly nu
   const answer = await ctx.ask?.(question).catch(ignoreError(UsageError));
   if (answer === undefined || !/^(y|$)/i.test(answer)) return missing;
   try {
-    await installPostgres(ctx, { versions: missing.map(String) });
+    await installPostgres(ctx, missing.map(String));
     return [];
   } catch (error) {
     if (!(error instanceof LedgerholdError) || ctx.signal.aborted) throw error;

@@ -8,20 +8,12 @@ import type { PostgresInstallJson } from './json.ts';
 /** The first major version that conda-forge builds with ICU. */
 export const FIRST_WITH_ICU = 17;
 
-export interface PostgresInstallRequest {
-  /** Major versions, such as `16`. */
-  readonly versions: readonly string[];
-}
-
 export interface PostgresInstall extends Json<typeof PostgresInstallJson> {
   readonly hasServerWithoutIcu: boolean;
 }
 
-/** Downloads PostgreSQL servers and client programs into the user's cache. Validates all versions first. */
-export async function installPostgres(
-  ctx: BaseContext,
-  { versions }: PostgresInstallRequest,
-): Promise<PostgresInstall> {
+/** Downloads PostgreSQL servers and client programs into the user's cache. Validates all major versions first. */
+export async function installPostgres(ctx: BaseContext, versions: readonly string[]): Promise<PostgresInstall> {
   const installed = [];
   for (const release of versions.map((version) => selectPostgresRelease(parseMajorVersion(version)))) {
     const { version, packages } = release;

@@ -12,13 +12,12 @@ import {
   verifyNoFork,
   verifyNoRollbackOrFork,
 } from '../../core/seen.ts';
-import type { Vault } from '../../core/vault.ts';
 import { readSeenFile, updateSeenFile } from '../../local/seen-file.ts';
 import { verifyChainManifestsOfOtherCopy } from '../../vault/chain/other-history.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { resolveTrustedKeys, type Trust } from '../../vault/trust.ts';
-import { type VerifyReport, withVaultFindings } from '../../vault/verify/verify.ts';
+import { type VerifyOptions, type VerifyReport, withVaultFindings } from '../../vault/verify/verify.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -45,9 +44,7 @@ export interface Baselines {
   readonly copies: readonly OtherCopy[];
 }
 
-interface VaultToCompare {
-  readonly vault: Vault;
-  readonly publicKeys: readonly string[];
+interface VaultToCompare extends Pick<VerifyOptions, 'vault' | 'publicKeys'> {
   /** If only some sets are verified, there is no history to compare. */
   readonly hasNamedSets: boolean;
 }

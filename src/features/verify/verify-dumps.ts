@@ -16,11 +16,6 @@ import {
   type DumpsVerdict,
 } from './check-dumps.ts';
 
-export interface DumpsRequest {
-  /** Files that `pg_dump` or `pg_dumpall` wrote. */
-  readonly files: readonly string[];
-}
-
 export interface DumpsResult extends DumpsVerdict {
   readonly nodes: readonly DumpedNode[];
 }
@@ -28,10 +23,10 @@ export interface DumpsResult extends DumpsVerdict {
 /** Each file is decompressed in a thread of its own. */
 const FILE_CONCURRENCY = 4;
 
-/** Checks whether dumps of a Canton network that other tools have made can be restored together. */
+/** Checks whether files that `pg_dump` or `pg_dumpall` wrote of a Canton network can be restored together. */
 export async function verifyDumpFilesRestorableTogether(
   ctx: BaseContext,
-  { files }: DumpsRequest,
+  files: readonly string[],
 ): Promise<DumpsResult> {
   const contents = await mapConcurrent(files, (file) => readNodePositionsFromDump(ctx, file), FILE_CONCURRENCY);
   const nodes = contents.flatMap((each) => each.nodes);

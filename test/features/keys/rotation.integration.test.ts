@@ -13,7 +13,7 @@ const key = `1220${'5a'.repeat(32)}`;
 test('key rotation reports revoking the old key as unsafe if the node’s keys are unreadable', async () => {
   await using deployment = await startAwsFixture();
   const ctx = await loadTestContext({ cwd: deployment.cwd });
-  const before = await recheckNewestRotationSet(ctx, {});
+  const before = await recheckNewestRotationSet(ctx);
   expect(before).toEqual({ node: 'toy-1', check: undefined });
   assertMatchesSchema(RotationStatusJson, { node: before.node });
 
@@ -25,7 +25,7 @@ test('key rotation reports revoking the old key as unsafe if the node’s keys a
   expect(begun).toMatchObject({ key, check: { set: { value: { seq: 1, reason: 'pre-revoke' } } } });
   expect(begun.check.blockers[0]).toMatchObject({ kind: 'unknown', what: expect.stringContaining('the keys of app') });
   assertMatchesSchema(RotationBeginJson, { ...toRotationCheckJson(begun.check), key: begun.key });
-  const after = await recheckNewestRotationSet(ctx, {});
+  const after = await recheckNewestRotationSet(ctx);
   expect(after.check?.blockers).toEqual(begun.check.blockers);
   assertMatchesSchema(RotationStatusJson, after.check && toRotationCheckJson(after.check));
 });

@@ -93,7 +93,7 @@ test('a consortium member’s missing folder fails both the upload and the healt
   const delivery = await runDelivery(ctx, { member });
   expect(delivery.status).toBe('MEMBER_SUSPENDED');
   assertMatchesSchema(json.DeliverJson, json.toDeliverJson(delivery));
-  const checks = await testMemberDestinations(ctx, {});
+  const checks = await testMemberDestinations(ctx);
   expect(checks).toMatchObject({ status: 'CHECK_FAILED', checked: [{ member }], started: [], unchecked: [] });
   assertMatchesSchema(json.MemberChecksJson, json.toMemberChecksJson(checks));
 });

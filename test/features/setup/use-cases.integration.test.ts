@@ -79,7 +79,7 @@ testWherePackaged('a cached PostgreSQL server is not downloaded again', async ()
   const folder = join(cwd, `postgres/server-${version}`);
   await mkdir(folder, { recursive: true });
   const ctx = createTestContext({ cwd, env: { LEDGERHOLD_CACHE: cwd, CONDA_CHANNEL_ALIAS: 'none' } });
-  const result = await installPostgres(ctx, { versions: ['16'] });
+  const result = await installPostgres(ctx, ['16']);
   expect(result).toEqual({ installed: [{ part: 'server', version, folder, kept: true }], hasServerWithoutIcu: true });
   assertMatchesSchema(json.PostgresInstallJson, { installed: result.installed });
 });

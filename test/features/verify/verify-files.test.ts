@@ -43,7 +43,7 @@ test.each([
     await writeFile(join(cwd, 'app'), renderPlainDump(buildAppFacts(['0', formatStoreOffset(offset)])));
     await writeFile(join(cwd, 'participant'), renderPlainDump(buildLedgerFacts('224')));
 
-    const result = await verifyDumpFilesRestorableTogether(ctx, { files: ['app', 'participant'] });
+    const result = await verifyDumpFilesRestorableTogether(ctx, ['app', 'participant']);
 
     expect(result.status).toBe(status);
     expect(result.nodes.map(({ reading }) => reading.role)).toEqual(['app', 'participant']);

@@ -1,19 +1,17 @@
 import { type Command, Option } from 'commander';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { ChainFilesJson, toChainFilesJson } from '../../../features/verify/chain-files-json.ts';
-import { verifyChainFiles } from '../../../features/verify/verify-chain-files.ts';
-import { HASH_RULES, type RuleChoice } from '../../../protocols/ethereum/blocks/hash-rules.ts';
+import { type ChainFilesRequest, verifyChainFiles } from '../../../features/verify/verify-chain-files.ts';
+import { HASH_RULES } from '../../../protocols/ethereum/blocks/hash-rules.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { formatChainVerificationReport } from '../../render/chain/verify.ts';
 import { createFileProgressTracker } from '../../render/chain/verify-progress.ts';
 import { STATUS_CODES } from '../../status-codes.ts';
 
-interface ChainVerifyFlags {
+interface ChainVerifyFlags extends Pick<ChainFilesRequest, 'genesis' | 'rule'> {
   readonly after?: string;
   readonly expectHead?: string;
-  readonly genesis?: string;
-  readonly rule: RuleChoice;
 }
 
 export function define(command: Command, act: HandlerFactory): void {

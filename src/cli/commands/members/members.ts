@@ -132,7 +132,7 @@ export const runAddMember = async (cli: CliContext, flags: AddFlags, [member = '
   toCommandResult(cli, await addCheckedMember(await loadContext(cli), { ...flags, member }));
 
 async function runCheckMemberDestinations(cli: CliContext, _: object, [member]: Args): Promise<CommandResult> {
-  const checks = await testMemberDestinations(await loadContext(cli), { member });
+  const checks = await testMemberDestinations(await loadContext(cli), member);
   const exits = checks.unchecked.map(({ fault }) => getExitCode(fault));
   const exit = pickWorstExitCode([checks.status === 'CHECK_FAILED' ? 1 : 0, ...exits]);
   const text = formatMemberChecks(checks, cli.clock.now(), cli.flags.verbose === true, cli.renderAdvice);

@@ -5,6 +5,7 @@ import { CHAIN_HAZARDS } from '../../../core/restore/chain-plan.ts';
 import { applyRestore, assertChoiceMatchesPlan, readPlanToApply } from '../../../features/restore/apply/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../features/restore/apply/json.ts';
 import type { ApplyResult } from '../../../features/restore/contracts/results.ts';
+import type { ApplyRequest } from '../../../features/restore/contracts/target.ts';
 import { isOwnPlan } from '../../../features/restore/ledgers/ledgers.ts';
 import { fetchLastPlan } from '../../../features/restore/run/plans.ts';
 import { LOCKED_OUT } from '../../../features/restore/shared/errors.ts';
@@ -18,16 +19,13 @@ import { renderApplyResult } from '../../render/restore/apply-result.ts';
 import { createSetAsideQuestion, SET_ASIDE_OPTION } from '../../set-aside.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 
-interface ApplyFlags extends VaultAccess, FenceFlags {
-  readonly dryRun?: boolean;
-  readonly undo?: boolean;
-  readonly replaceClaims?: boolean;
-  readonly identity?: string;
+type RequestFlags = Pick<ApplyRequest, 'dryRun' | 'undo' | 'replaceClaims' | 'identity' | 'jobs'>;
+
+interface ApplyFlags extends VaultAccess, FenceFlags, RequestFlags {
   readonly only?: string;
   readonly set?: string;
   readonly node?: string;
   readonly setAside?: boolean;
-  readonly jobs?: number;
   readonly to?: string;
   readonly binary?: string;
   readonly genesis?: string;

@@ -1,3 +1,4 @@
+import type { RdsSourceFacts } from '../../../aws/snapshots/describe.ts';
 import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
 import { type CheckFinding, catchErrorAsFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { explainWhyNotCopyable } from '../../../core/snapshots/copies.ts';
@@ -6,13 +7,7 @@ import { listSnapshotSources, type SnapshotSource } from '../../backup/snapshot-
 import type { AccountCheck } from '../check.ts';
 
 /** A database in RDS that is ready for a snapshot. */
-export interface RdsSourceInfo {
-  readonly engine: string;
-  readonly engineVersion: string;
-  readonly status: string;
-  readonly encrypted: boolean;
-  readonly logDays?: number | undefined;
-}
+export type RdsSourceInfo = Pick<RdsSourceFacts, 'engine' | 'engineVersion' | 'status' | 'encrypted' | 'logDays'>;
 
 /** Rejects if no usable snapshot can be taken. `copied`: snapshots will be copied to another account. */
 export type SourceInspector = (source: Omit<SnapshotSource, 'component'>, copied: boolean) => Promise<RdsSourceInfo>;

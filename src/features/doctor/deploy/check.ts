@@ -1,15 +1,11 @@
-import type { SetNode } from '../../../config/nodes.ts';
 import { type CheckFinding, catchErrorAsFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import type { Check } from '../../checks/check.ts';
-import type { Context } from '../../shared/context.ts';
+import type { AccountCheck, Check } from '../../checks/check.ts';
 
 /** The context of a check before the first deployment. The config need not name a vault yet. */
-export interface DeployContext extends Pick<Context, 'config'> {
-  /** Enabled nodes. */
-  readonly nodes: readonly { readonly node: SetNode }[];
+export type DeployContext = Parameters<AccountCheck['run']>[0] & {
   /** The only node to check, if one was named. */
   readonly node?: string | undefined;
-}
+};
 
 /** A check before the first deployment. It changes nothing. */
 export type DeployCheck = Pick<Check, 'id' | 'title'> & {

@@ -1,23 +1,8 @@
+import type { fetchLockModes } from '../../../aws/account-before-deploy.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import type { LockPolicy } from '../../../core/object-lock.ts';
 import type { DeployCheck } from './check.ts';
 
-/** The S3 Object Lock modes of a vault bucket that was retained from an earlier deployment. */
-export interface BucketLocks {
-  /** Whether it has Object Lock, and so versioning. */
-  readonly isEnabled: boolean;
-  /** The bucket's default mode, which applies to objects written without a lock of their own. */
-  readonly byDefault?: LockPolicy['mode'] | undefined;
-  /** The Object Lock mode of the first file that was written to the vault. */
-  readonly records?: LockPolicy['mode'] | undefined;
-}
-
-export type LockInspector = (location: {
-  readonly bucket: string;
-  readonly network: string;
-  readonly account: string;
-  readonly region: string;
-}) => Promise<BucketLocks>;
+export type LockInspector = typeof fetchLockModes;
 
 /** Fails if a retained vault cannot lock files. Warns if it locks files for longer, or more strictly, than the config says. */
 export const createRetainedObjectLockCheck = (loadLockInspector: () => Promise<LockInspector>): DeployCheck => ({

@@ -1,3 +1,4 @@
+import type { createResourceExistenceChecks } from '../../../aws/account-before-deploy.ts';
 import { getCaptureSources } from '../../../config/capture-sources.ts';
 import { getRegionIfUsedInNames } from '../../../config/named-region.ts';
 import type { Config } from '../../../config/schema.ts';
@@ -15,16 +16,10 @@ import { getComponentSecretName } from '../../../core/sets/identities-secret.ts'
 import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
 
 /** Looks up names in an AWS account. Each function rejects with a `LedgerholdError` that names AWS's error. */
-export interface AccountNames {
-  /** IAM roles are global, so this finds a role of any Region's deployment. */
-  readonly hasRole: (name: string) => Promise<boolean>;
-  /** CloudWatch dashboards are global too. */
+export type AccountNames = ReturnType<typeof createResourceExistenceChecks> & {
+  /** CloudWatch dashboards are global, like IAM roles, so this finds those of any Region's deployment. */
   readonly hasDashboard: (name: string) => Promise<boolean>;
-  /** Returns the state of a secret without reading its value. */
-  readonly secret: (name: string) => Promise<'none' | 'exists' | 'being deleted'>;
-  readonly hasKey: (alias: string) => Promise<boolean>;
-  readonly hasBackupMachine: (network: string) => Promise<boolean>;
-}
+};
 
 /** Checks that the stack's fixed names for dashboards, roles and secrets are free: else CloudFormation would fail. */
 export const createNameAvailabilityCheck = (

@@ -33,13 +33,7 @@ import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { getDatabaseRepositories } from '../../shared/pgbackrest.ts';
 
 /** What retention would do with one set. */
-export interface RetentionDecision {
-  readonly set: string;
-  readonly keep: boolean;
-  readonly reasons: readonly string[];
-  /** The ids of the set's snapshots, which are kept or deleted with it. */
-  readonly snapshots: readonly string[];
-}
+export type RetentionDecision = ReturnType<typeof toRetentionDecision>;
 
 export interface NodeBackupPlan {
   /** Contains passwords: never print or send it. */
@@ -116,11 +110,11 @@ export async function previewRetention(
   }
 }
 
-const toRetentionDecision = ({ set, keep, reasons }: RetentionPlan['sets'][number]): RetentionDecision => ({
+const toRetentionDecision = ({ set, keep, reasons }: RetentionPlan['sets'][number]) => ({
   set: set.stored.id,
   keep,
   reasons: reasons.map(describeKeepReason),
-  // Components on one volume share a snapshot.
+  // They are kept or deleted with the set. Components on one volume share a snapshot.
   snapshots: [...new Set([...set.snapshots.values()].map(({ id }) => id))],
 });
 
