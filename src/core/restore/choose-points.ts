@@ -1,6 +1,5 @@
 import { formatIsoSeconds } from '../names.ts';
-import { ServersCrossed } from './logged-servers.ts';
-import { OutsideLog, SOURCE_MARGIN_SECONDS } from './points.ts';
+import { OutsideLog, ServersCrossed, SOURCE_MARGIN_SECONDS } from './points.ts';
 
 /** Milliseconds since 1970. `to` is exclusive. */
 export interface TimeRange {

@@ -9,8 +9,7 @@ import { type BaseContext, type Context, createContext, type VaultContext } from
 import { type Recording, withRecording } from '../../shared/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 import type { ApplyResult } from '../contracts/results.ts';
-import type { SetJob } from '../contracts/set-job.ts';
-import type { ApplyRequest, Operation, RestoreTarget } from '../contracts/target.ts';
+import type { ApplyRequest, Operation, RestoreTarget, SetJob } from '../contracts/target.ts';
 import { listKindsOfPlan, RESTORE_KINDS } from '../kinds/kinds.ts';
 import { getOwnRestore, isOwnPlan } from '../ledgers/ledgers.ts';
 import { markRestored, markUndone } from '../records/adoption.ts';

@@ -15,12 +15,10 @@ import type { Recording } from '../../shared/recording.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 import type { RdsOptions } from '../kinds/rds/choices.ts';
 import type { LogSource } from './logs.ts';
-import type { PlannedSet, RunCondition, RunState, Step, StepSource } from './recovery.ts';
-import { type Inspect } from './recovery.ts';
+import type { Inspect, PlannedSet, RunCondition, RunState, Step, StepSource } from './recovery.ts';
 import type { ApplyResult } from './results.ts';
-import type { SetJob } from './set-job.ts';
 import type { KindTest, SetTest } from './set-test.ts';
-import type { RestoreTarget } from './target.ts';
+import type { RestoreTarget, SetJob } from './target.ts';
 
 /** What a plan for one backup is made from. */
 export interface Planning {

@@ -1,5 +1,10 @@
 import type { ChainHazard } from '../../../core/restore/chain-plan.ts';
-import type { RestoreStep } from '../kinds/dump/load/restore.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { Statement } from '../../../core/restore/takeover.ts';
+import type { Context } from '../../shared/context.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+import type { ApplyOptions, RestoreStep } from '../kinds/dump/load/restore.ts';
+import type { GuardContext } from '../records/entries.ts';
 import type { FenceConfirmation } from '../shared/fence-statement.ts';
 import type { AskSetAside } from '../shared/fresh-identity.ts';
 import type { AnyPlan } from '../shared/plan-file.ts';
@@ -61,4 +66,17 @@ export interface Operation<Job> {
 /** One way to restore. Each function runs its own safety checks, in the order that its target needs. */
 export interface RestoreTarget<Job> extends Operation<Job> {
   readonly undo: Operation<Job> | { readonly whyNot: string; readonly remedy: string };
+}
+
+/** What every target needs to restore a set. */
+export interface SetJob {
+  readonly ctx: Context;
+  readonly plan: RestorePlan;
+  readonly request: ApplyRequest;
+  readonly prepared: PreparedNode;
+  readonly options: ApplyOptions;
+  /** For the records that block backups during and after a restore. */
+  readonly guard: GuardContext;
+  /** Undefined if nobody has confirmed that the old node is stopped. */
+  readonly statement: Statement | undefined;
 }

@@ -18,13 +18,12 @@ import { RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
 import { createTestContext, getTestRoot, type TemporaryTarget, testSteps } from '../loop/run-list.ts';
 import { readTestedConfig } from '../loop/stored-config.ts';
 import { buildRecovery } from '../plan/build-recovery.ts';
-import { readMembersOutsidePlan } from '../plan/node/outside-members.ts';
 import { createTimedStepRunner, type DrillResult, type DrillStep, type RunStep } from '../shared/drill-steps.ts';
-import type { RestorableSet } from '../shared/planned-set.ts';
+import { type RestorableSet, requireProtocolOfValidSet } from '../shared/planned-set.ts';
 import { assertRestoredPositions, getAttestedPositions, type RestoredReading } from '../shared/reading.ts';
 import { getDataStepId } from '../shared/step-ids.ts';
-import { requireProtocolOfValidSet } from '../shared/valid-set.ts';
 import { openCandidates } from '../survey/candidates.ts';
+import { readMembersOutsidePlan } from '../survey/members.ts';
 import { runNodeSteps, STAY_HEALTHY_STEP } from './start-node.ts';
 
 /**

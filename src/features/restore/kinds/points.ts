@@ -3,10 +3,10 @@ import type { SetNode } from '../../../config/nodes.ts';
 import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { chooseRestorePoints, type RestorableLog } from '../../../core/restore/choose-points.ts';
-import { expandLostComponents } from '../../../core/restore/logged-servers.ts';
 import { listReaderSourcePairs, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import {
   assertClockSkewWithinMargin,
+  expandLostComponents,
   LogMissing,
   type Point,
   SOURCE_MARGIN_SECONDS,

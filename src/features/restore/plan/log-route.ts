@@ -1,8 +1,7 @@
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
-import { ServersCrossed } from '../../../core/restore/logged-servers.ts';
 import { listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
 import { NoSafeSet } from '../../../core/restore/objections.ts';
-import { LogMissing } from '../../../core/restore/points.ts';
+import { LogMissing, ServersCrossed } from '../../../core/restore/points.ts';
 import { getStateTime } from '../../../core/sets/ledger-time.ts';
 import { withReadCache } from '../../../vault/verify/read-cache.ts';
 import { readNodeBackupStatus } from '../../backup/node-status.ts';

@@ -1,8 +1,8 @@
 import { queryWithFallback } from '../../../core/errors.ts';
-import { expandLostComponents } from '../../../core/restore/logged-servers.ts';
 import { addTransitiveReaders } from '../../../core/restore/network-plan.ts';
 import type { PassedOver } from '../../../core/restore/objections.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { expandLostComponents } from '../../../core/restore/points.ts';
 import { getTargetForm, listPlacedComponents } from '../../../core/restore/targets.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { Context } from '../../shared/context.ts';

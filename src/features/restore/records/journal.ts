@@ -20,7 +20,6 @@ import type { Context } from '../../shared/context.ts';
 import { createStateStore } from '../../shared/state.ts';
 import { formatActorWithHostname } from '../shared/fence-statement.ts';
 import { RecoveryConflict, RecoveryRunning } from '../shared/run-errors.ts';
-import { isExecutionRunning } from './holder.ts';
 
 export type RunEntry = Pick<RestoreEntry, 'node' | 'plan' | 'at' | 'by'> & { readonly run: RunRecord };
 
@@ -135,4 +134,12 @@ export function openJournal(ctx: Context, { node, plan, run }: Pick<RunEntry, 'n
     await assertOwn();
   };
   return { record, assertOwn, save };
+}
+
+/** False also if Step Functions does not know the execution: it has only just started, or ended over 90 days ago. */
+export async function isExecutionRunning(arn: string): Promise<boolean> {
+  const [, , , region = '', account = '', , machine = ''] = arn.split(':');
+  const { createDeploymentExecutionsClient } = await import('../../../aws/executions.ts');
+  const execution = await createDeploymentExecutionsClient({ account, region }, machine).describe(arn);
+  return execution?.status === 'running';
 }

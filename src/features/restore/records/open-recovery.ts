@@ -6,8 +6,7 @@ import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import type { Context } from '../../shared/context.ts';
 import { RecoveryRunning } from '../shared/run-errors.ts';
-import { isExecutionRunning } from './holder.ts';
-import { isOpenRun, listLastRuns, openJournal, type RunEntry } from './journal.ts';
+import { isExecutionRunning, isOpenRun, listLastRuns, openJournal, type RunEntry } from './journal.ts';
 
 export const selectOpenRuns = (runs: readonly RunEntry[], nodes: readonly string[] | undefined): RunEntry[] =>
   runs.filter((each) => isOpenRun(each) && each.run.nodes.some((node) => nodes?.includes(node) ?? true));

@@ -47,7 +47,7 @@ import { protectDeliveredCopy } from '../shared/read-only.ts';
 import { RecoveryConflict } from '../shared/run-errors.ts';
 import { pauseBackups } from '../steps/backups.ts';
 import { PlanSuperseded } from '../steps/points.ts';
-import { toChangeNotes } from '../survey/noted-changes.ts';
+import { toChangeNotes } from '../survey/changes.ts';
 import { type ActionOptions, createRun } from './actions.ts';
 import { choosePlan, describeChoice, findOpenRun, type PlanRequest } from './choose-plan.ts';
 import { listClosingItems, recordProvenSets, withRecoveryHold } from './conclusion.ts';

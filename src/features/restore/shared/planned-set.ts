@@ -2,17 +2,20 @@ import { isDeepStrictEqual } from 'node:util';
 import { ignoreError } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
+import type { Finding } from '../../../core/proof.ts';
+import { explainTooOld } from '../../../core/restore/faults.ts';
+import { NoSafeSet } from '../../../core/restore/objections.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { NotADocument } from '../../../vault/documents.ts';
 import { listManifestSeqsNewestFirst, readManifest } from '../../../vault/manifests.ts';
+import { getEarliestCaptureStart } from '../../../vault/sets/catalogue.ts';
 import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { assertNotTooOld } from './age.ts';
-import { PlanOutdated } from './errors.ts';
+import { assertKnownSigner, PlanOutdated, SetNotProven, SetNotSound } from './errors.ts';
 import type { RestoreProtocol } from './reading.ts';
-import { requireProtocolOfValidSet } from './valid-set.ts';
 
 export type RestorableSet = VerifiedSet & { readonly protocol: RestoreProtocol };
 
@@ -65,3 +68,32 @@ async function readSealTime(vault: Vault, node: string, seq: number): Promise<st
   const found = await readManifest(vault, node, seq).catch(ignoreError(NotADocument));
   return found?.value.sealedAt;
 }
+
+/** Throws `NoSafeSet` if the plan's state has become too old, unless the plan accepts that. */
+export function assertNotTooOld(plan: RestorePlan, set: VerifiedSet, now: Date): void {
+  const { accepted } = plan;
+  const { protocol } = set.proof;
+  if (protocol === undefined || accepted.some(({ hazard }) => hazard === 'old')) return;
+  const why = explainTooOld(findEarliestRestorePoint(plan) ?? getEarliestCaptureStart(set), now, protocol.restore);
+  if (why !== undefined) throw new NoSafeSet(why, [], { id: set.report.set, accept: ['old'] });
+}
+
+/** Throws `SetNotSound` if a set has expired or has violations. Findings of the level `unknown` pass. */
+export function assertValidSet(set: VerifiedSet): void {
+  const { report } = set;
+  if (report.expired) throw new SetNotSound(report.set, ['retention has removed its files']);
+  assertKnownSigner(`backup ${report.set}`, report.findings);
+  const violations = listFindingTexts(set, 'violation');
+  if (violations.length > 0) throw new SetNotSound(report.set, violations);
+}
+
+/** The protocol of a valid set. Throws `SetNotSound`, or `SetNotProven` if it is unverified and that is not accepted. */
+export function requireProtocolOfValidSet(set: VerifiedSet, acceptsUnproven: boolean): RestoreProtocol {
+  assertValidSet(set);
+  const { protocol } = set.proof;
+  if (protocol !== undefined && (set.report.status === 'proven' || acceptsUnproven)) return protocol;
+  throw new SetNotProven(set.report.set, listFindingTexts(set, 'unknown'));
+}
+
+export const listFindingTexts = ({ report }: VerifiedSet, level: Finding['level']): string[] =>
+  report.findings.filter((finding) => finding.level === level).map(({ text }) => text);

@@ -1,10 +1,11 @@
 import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
 import { ProbeRefused, ProbeUnavailable } from '../../../core/probe.ts';
+import { noteUnchecked } from '../../../core/restore/outcome.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
 import { openRdsDatabase } from '../../shared/database-readers.ts';
-import { toRdsComponent } from '../../shared/rds-database.ts';
+import { findRdsTarget, toRdsComponent } from '../../shared/rds-database.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { isInUse, mayBeNode, requireNoOtherClients } from '../deployment/clients.ts';
 import { checkDeploymentDown, commandsOrPerson } from '../deployment/control.ts';
@@ -13,7 +14,6 @@ import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { assertNoChangesSincePlan } from '../survey/changes.ts';
 import { checkDeployed, getStartTime, isCantonNode, noteRestart, readPositions } from './moving.ts';
 import { getStopTimeNote } from './points.ts';
-import { checkRestoredInUse } from './restored-use.ts';
 
 export function buildStopStep(node: RecoveredNode): Step {
   const { name, protocol, control } = node;
@@ -147,6 +147,43 @@ export async function checkStarted(run: RunState, node: RecoveredNode, withApps:
   Reflect.deleteProperty(run.notes, getGapNote(node));
   const [seen] = await checkRunning(run, node, withApps);
   return seen.state === 'done' && withApps ? checkRestoredInUse(run, node) : seen;
+}
+
+/**
+ * In RDS, the old database keeps running beside the restored one. So every component, also an app of others, must be
+ * connected to its restored database, and none to the old one. A component without a login is listed as unchecked.
+ */
+async function checkRestoredInUse(run: RunState, node: RecoveredNode): Promise<StepCheck> {
+  const databases = openRestoredDatabases(run.ctx, node);
+  const problems: string[] = [];
+  for (const { component } of node.parts.filter((each) => node.prepared?.databases.has(each.component) !== true)) {
+    const id = `${node.name}/${component}`;
+    const restored = databases.find((each) => each.component === component);
+    if (restored === undefined) {
+      noteUnchecked(run.notes, `uses-${id}`, `Make sure that ${id} uses its restored database`);
+      continue;
+    }
+    const clients = (await restored.listClients()).filter(mayBeNode).map(({ text }) => text);
+    if (clients.length === 0) problems.push(`nothing is connected to the database of ${component}`);
+    const { name, writers = [] } = (await findOldWriters(run, node, component)) ?? {};
+    // Just after the renames, both names may still lead to the same server.
+    const others = writers.filter((text) => !clients.includes(text));
+    if (others.length > 0)
+      problems.push(`the old database of ${component}, ${name}, is in use by ${others.join(', ')}`);
+  }
+  return problems.length === 0 ? DONE : notDone(problems.join('; '));
+}
+
+/** An old database that does not answer has no writers. */
+async function findOldWriters({ ctx }: RunState, node: RecoveredNode, component: string) {
+  const target = findRdsTarget(findSetOf(node, component)?.plan, component);
+  if (target?.replaces?.resourceId === undefined || node.config === undefined) return undefined;
+  const name = target.replaces.keptAs;
+  // Outside the recovery's access, its silence does not count as a failure of the probe.
+  const { databaseAccess: _, ...outside } = ctx;
+  const old = openRdsDatabase(outside, toRdsComponent(node.config, component), { identifier: name });
+  const { answer } = await queryWithFallback(old.listClients, []);
+  return { name, writers: answer.filter(mayBeNode).map(({ text }) => text) };
 }
 
 /** A node has crashed if its deployment says so, if it had an event already, or if the gap is too long or comes back. */

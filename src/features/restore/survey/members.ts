@@ -1,4 +1,5 @@
 import { queryWithFallback } from '../../../core/errors.ts';
+import { findComponentRestorePoint, type RestorePlan } from '../../../core/restore/plan.ts';
 import { getReadingWithMembers } from '../../../core/sets/noted-members.ts';
 import {
   findUncomparedMembersOfRestoredSources,
@@ -11,6 +12,9 @@ import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
+import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import { listConfiguredDatabasesWithInvariants } from './parts.ts';
 
 /** A component that the plan compares. */
 export interface PlannedPart extends Pick<ReadPart, 'id' | 'role' | 'backTo'> {
@@ -43,4 +47,26 @@ export async function tryReadNewestEndReceipt(
     return end && (await readDocument(vault, end.key, EndReceipt))?.value;
   };
   return (await queryWithFallback(read, undefined)).answer;
+}
+
+/** Reads the members that a single-node plan does not cover. Their own operators must check them. */
+export function readMembersOutsidePlan(
+  vault: Vault,
+  ctx: LoadedConfig | undefined,
+  plan: RestorePlan,
+  { proof }: VerifiedSet,
+): Promise<OutsideMembers[]> {
+  const restored = plan.components.map(({ component, role }): PlannedPart => {
+    const point = findComponentRestorePoint(plan, component);
+    const end = proof.receipts.get(component)?.end?.value;
+    const backTo = {
+      at: Date.parse(point ?? end?.startedAt ?? plan.sealedAt),
+      reading: point === undefined ? getReadingWithMembers(end) : undefined,
+    };
+    return { id: `${plan.node}/${component}`, node: plan.node, role, backTo };
+  });
+  const staying = (ctx === undefined ? [] : listConfiguredDatabasesWithInvariants(ctx, [plan.node])).filter(
+    ({ id }) => !restored.some((part) => part.id === id),
+  );
+  return readOutsideMembers(vault, [...restored, ...staying], proof.protocol?.laws ?? []);
 }

@@ -11,7 +11,7 @@ import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../.
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { assertValidSet, listFindingTexts } from '../shared/valid-set.ts';
+import { assertValidSet, listFindingTexts } from '../shared/planned-set.ts';
 import { applyDefaultNode, findNewestUsableSet } from './choose-set.ts';
 
 /** The set to read a component from, and the key that decrypts it. */

@@ -3,7 +3,7 @@ import { ComponentName, NodeName } from '../../../../src/core/names.ts';
 import type { FailoverPlan } from '../../../../src/core/replication/failover-plan.ts';
 import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { listDumpAddressChanges } from '../../../../src/features/restore/kinds/dump/moves.ts';
-import { listRdsAddressChanges } from '../../../../src/features/restore/kinds/rds/moves.ts';
+import { listRdsAddressChanges } from '../../../../src/features/restore/kinds/rds/target.ts';
 import {
   recordAddressesReplacedByFailover,
   recordAddressesReplacedByRestore,

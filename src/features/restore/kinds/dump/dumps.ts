@@ -3,7 +3,7 @@ import { getDatabaseNamesByComponent, type RestorePlan } from '../../../../core/
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import type { PreviewStatus, RestoredDumps, RestoreStatus } from '../../contracts/results.ts';
-import type { SetJob } from '../../contracts/set-job.ts';
+import type { SetJob } from '../../contracts/target.ts';
 import type { DatabasePreview, RestoredDatabase, UndoneDatabase } from '../../shared/outcomes.ts';
 import { formatRemoveCommand } from '../../survey/leftover-databases.ts';
 import type { ApplyOptions } from './load/restore.ts';

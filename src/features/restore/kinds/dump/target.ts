@@ -1,4 +1,5 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { LedgerholdError, queryWithFallback } from '../../../../core/errors.ts';
+import { quoteShellArg } from '../../../../core/shell-quote.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import type {
   DatabasesPreviewed,
@@ -7,11 +8,11 @@ import type {
   UndoPreviewed,
   VolumesRestored,
 } from '../../contracts/results.ts';
-import type { SetJob } from '../../contracts/set-job.ts';
-import type { RestoreTarget } from '../../contracts/target.ts';
+import type { RestoreTarget, SetJob } from '../../contracts/target.ts';
 import { unblockBackupsIfAllUndone } from '../../records/markers.ts';
 import { recordAddressesReplacedByRestore } from '../../records/moves.ts';
 import { tryRecordRestore } from '../../records/record.ts';
+import { formatExtractComponentCommand } from '../../shared/commands.ts';
 import { listForksAfterUndo } from '../../survey/other-nodes.ts';
 import {
   addFollowUpCommands,
@@ -29,7 +30,6 @@ import { previewDatabaseRestores } from './load/preview.ts';
 import { restorePlannedDatabases } from './load/restore.ts';
 import { previewDatabaseUndo, undoDatabaseRestores } from './load/undo.ts';
 import { listDumpAddressChanges } from './moves.ts';
-import { addStockToolsRemedy } from './stock-tools.ts';
 
 /** Restores dumps into staging databases on the node's servers, and then swaps the names. */
 export const databasesTarget: RestoreTarget<SetJob> = {
@@ -127,4 +127,40 @@ async function undoDatabases({ ctx, plan, request, options, guard }: SetJob): Pr
   const isUndone = hasChanged || databases.some(({ takenBackAt }) => takenBackAt !== undefined);
   const forks = isUndone ? await listForksAfterUndo(ctx, plan) : [];
   return { kind: 'databases-undone', status: isUndone ? 'undone' : 'not-undone', plan, databases, forks };
+}
+
+/** The errors by which our loader gives up on a whole dump, and which `pg_restore` may get past. */
+const LOADER_REFUSALS = [
+  'ObjectRefused',
+  'NotReadyToRestore',
+  'UnsupportedDump',
+  'PostgresToolFailed',
+  'DatabaseNotReadable',
+];
+
+/** Adds to a refusal's remedy the commands that restore the plan's dumps with PostgreSQL's own programs. */
+function addStockToolsRemedy(error: unknown, { ctx, plan, request, options }: SetJob): unknown {
+  if (!(error instanceof LedgerholdError) || !LOADER_REFUSALS.includes(error.name)) return error;
+  const commands = plan.components.flatMap(({ component, artifact, target }) => {
+    if (target.kind !== 'database') return [];
+    const file = `${component}.dump`;
+    const name = quoteShellArg(target.database);
+    const { identity } = request;
+    return [
+      formatExtractComponentCommand(ctx, {
+        vault: options.vault,
+        set: plan.set,
+        component,
+        file,
+        encodings: artifact.encodings,
+        identity,
+      }),
+      // `createdb` fails if the name is taken, where `pg_restore` would go on and write into that database.
+      `createdb ${name} && dropdb ${name} && pg_restore --create --dbname=postgres ${file}`,
+    ];
+  });
+  const byHand = `Or rename the old databases, and restore by hand as a superuser: ${commands.map((each) => `\`${each}\``).join(', then ')}`;
+  const caution =
+    'createdb only checks that the name is free. pg_restore skips what the server refuses, even a table’s rows, so read its errors before you start the node';
+  return Object.assign(error, { remedy: `${error.remedy} ${byHand}. ${caution}.` });
 }

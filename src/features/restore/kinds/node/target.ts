@@ -11,8 +11,7 @@ import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import { createNodePorts } from '../../../shared/ledger-ports.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import type { NodePreviewed, NodeRestored } from '../../contracts/results.ts';
-import type { SetJob } from '../../contracts/set-job.ts';
-import type { RestoreTarget } from '../../contracts/target.ts';
+import type { RestoreTarget, SetJob } from '../../contracts/target.ts';
 import { verifyCurrentSet } from '../../shared/planned-set.ts';
 import {
   inspectOldNode,

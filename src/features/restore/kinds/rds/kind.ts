@@ -7,11 +7,10 @@ import type { KindTest, SetTest } from '../../contracts/set-test.ts';
 import { openFileTest } from '../file/test.ts';
 import { parseRdsChoices } from './choices.ts';
 import { findRdsLog } from './log.ts';
-import { planRdsNeeds } from './needs.ts';
+import { avoidUsedNames, planRdsNeeds } from './needs.ts';
 import { findCrossRegionSnapshotCopies } from './other-region.ts';
 import { buildRdsSteps, checkRdsUnused } from './steps.ts';
 import { rdsTarget } from './target.ts';
-import { avoidUsedNames } from './used-names.ts';
 
 export const rdsKind: RestoreKind = {
   target: 'rds',

@@ -2,7 +2,7 @@ import type { RdsSourceFacts } from '../../../../aws/snapshots/describe.ts';
 import { defineError, queryWithFallback } from '../../../../core/errors.ts';
 import { deriveBackupRestrictions } from '../../../../core/restore/backup-guard.ts';
 import { isInAccountAndRegion } from '../../../../core/restore/other-region.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { buildRestoredInstanceName, type RestorePlan } from '../../../../core/restore/plan.ts';
 import {
   isAuroraClusterTarget,
   isBusyOrReady,
@@ -14,7 +14,9 @@ import {
 } from '../../../../core/restore/rds.ts';
 import { chooseGroups } from '../../../../core/restore/rds-groups.ts';
 import { buildNewName, buildOldName, RenameBlocked } from '../../../../core/restore/rds-names.ts';
+import { findOutcome } from '../../../../core/restore/run-record.ts';
 import { formatRdsAddress, type SourceSettings } from '../../../../core/snapshots/snapshots.ts';
+import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../../shared/context.ts';
@@ -22,6 +24,7 @@ import { readMasterLogin, resolveLoginOrReason, selectLogin } from '../../../sha
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import { findSetNode } from '../../deployment/node.ts';
+import { getDataStepId } from '../../shared/step-ids.ts';
 import { listChoiceNames, listRdsComponents, parseRdsChoices, type RdsOptions } from './choices.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';
 import { describeProxyMove, queryProxies } from './proxies.ts';
@@ -70,6 +73,28 @@ export async function planRdsNeeds(
         : each,
     );
   }
+  return { ...plan, components };
+}
+
+/**
+ * A restore takes a database with its planned name for its own. That of an earlier recovery may have been used or lost
+ * again, so the plan gets other names. In a stack, every plan has its own.
+ */
+export async function avoidUsedNames(ctx: Context | undefined, plan: RestorePlan): Promise<RestorePlan> {
+  if (ctx === undefined || ctx.stack !== undefined || listRdsTargets(plan).length === 0) return plan;
+  const vault = await ctx.openVault();
+  // A run of several nodes is in the log of the first.
+  const entries = await mapConcurrent(ctx.config.nodes, ({ name }) => readRestoreLog(vault, name));
+  if (!entries.flat().some(({ run }) => run && findOutcome(run, getDataStepId(plan)))) return plan;
+  const components = plan.components.map(({ target, ...part }) => {
+    if (target.kind !== 'rds') return { ...part, target };
+    const beside = buildRestoredInstanceName(
+      { ...target.snapshot, source: target.beside },
+      `new-${plan.id?.slice(0, 6)}`,
+      sha256,
+    );
+    return { ...part, target: { ...target, beside } };
+  });
   return { ...plan, components };
 }
 

@@ -1,12 +1,19 @@
+import { LedgerholdError } from '../../../../core/errors.ts';
+import { findMoveReplacingAddress, type Move } from '../../../../core/restore/backup-guard.ts';
 import { findComponentRestorePoint, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
+import type { Facts } from '../../../../core/sets/facts.ts';
+import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
-import type { BaseContext } from '../../../shared/context.ts';
-import { findRdsTarget } from '../../../shared/rds-database.ts';
+import type { BaseContext, Context } from '../../../shared/context.ts';
+import { DatabaseSilent, DatabaseUnseen } from '../../../shared/database-access.ts';
+import { openRdsDatabase } from '../../../shared/database-readers.ts';
+import { pauseOrYield } from '../../../shared/invocation.ts';
+import type { PreparedNode } from '../../../shared/nodes.ts';
+import { findRdsTarget, readMasterLogin, toRdsComponent } from '../../../shared/rds-database.ts';
 import type { RdsPreviewed, RdsRestored } from '../../contracts/results.ts';
-import type { SetJob } from '../../contracts/set-job.ts';
-import type { RestoreTarget } from '../../contracts/target.ts';
-import { recordAddressesReplacedByRestore } from '../../records/moves.ts';
+import type { RestoreTarget, SetJob } from '../../contracts/target.ts';
+import { type PreviousAddresses, recordAddressesReplacedByRestore } from '../../records/moves.ts';
 import { tryRecordRestore } from '../../records/record.ts';
 import type { ReplacedInstanceClients, RestoredCopy, RestoredDatabase } from '../../shared/outcomes.ts';
 import {
@@ -19,18 +26,16 @@ import {
 } from '../dump/dumps.ts';
 import { previewDatabaseRestores } from '../dump/load/preview.ts';
 import { restorePlannedDatabases } from '../dump/load/restore.ts';
-import { listDumpAddressChanges } from '../dump/moves.ts';
+import { listDumpAddressChanges, listOtherAddresses } from '../dump/moves.ts';
 import { previewUndo } from '../dump/target.ts';
-import { listRdsAddressChanges } from './moves.ts';
 import {
   assertNoWriters,
   describeFailedClientQueries,
   hasWriters,
   queryClientsOfReplacedInstances,
 } from './old-clients.ts';
-import { openRdsClientWithClasses } from './plan.ts';
-import { createSnapshotPorts } from './ports.ts';
-import { previewSnapshotRestores, restoreSnapshots } from './snapshots.ts';
+import { openRdsClientWithClasses, readRdsWindow } from './plan.ts';
+import { previewSnapshotRestores, restoreSnapshots, type SnapshotRestoreOptions } from './snapshots.ts';
 import { requireUndoableRdsRestore, undoRdsRestore } from './undo.ts';
 
 /** Restores snapshots as new RDS instances first, because that leaves the databases in use alone. Dumps follow. */
@@ -101,6 +106,44 @@ async function buildSnapshotRestoreOptions({ ctx, plan, prepared, options, reque
   return { ...shared, copies, ...createSnapshotPorts(ctx, prepared, plan) };
 }
 
+/** The ports for a restore of snapshots. */
+function createSnapshotPorts(
+  ctx: Context,
+  { node }: PreparedNode,
+  plan: RestorePlan,
+): Pick<SnapshotRestoreOptions, 'invocation' | 'readPassword' | 'pause' | 'queryPositions' | 'readLogWindow'> {
+  return {
+    readLogWindow: readRdsWindow,
+    invocation: ctx.invocation,
+    pause: (seconds, signal = ctx.signal) => pauseOrYield({ ...ctx, signal }, seconds),
+    readPassword: async (secret, user) => {
+      const login = await readMasterLogin(ctx, secret);
+      if (typeof login !== 'string' && login.username === user) return login.password;
+      const why = typeof login === 'string' ? login : `it is for ${login.username}`;
+      ctx.report({
+        type: 'warning',
+        message: `${user} keeps the password of the backup, not that of ${secret}: ${why}`,
+      });
+      return undefined;
+    },
+    queryPositions: async (component): Promise<Facts | undefined> => {
+      const part = toRdsComponent(node, component);
+      const url = node.components[part.component]?.positions?.url;
+      if (url === undefined) return undefined;
+      try {
+        return await openRdsDatabase(ctx, part, { plan }).readPositions();
+      } catch (error) {
+        if (!(error instanceof LedgerholdError) || error instanceof DatabaseSilent || ctx.signal.aborted) throw error;
+        // The construct adds its login unasked, so `restore apply` must also finish outside the VPC.
+        const isOnAws = typeof url !== 'string' && url.secretsManager !== undefined;
+        if (!isOnAws && !(error instanceof DatabaseUnseen)) throw error;
+        ctx.report({ type: 'warning', message: `${component} is not read: ${error.message}` });
+        return undefined;
+      }
+    },
+  };
+}
+
 /** Resolves to the clients of the instances that the plan replaces. Rejects with `TargetInUse` if one may write. */
 async function requireNoWritersOnOldInstances({ ctx, plan, prepared }: SetJob): Promise<ReplacedInstanceClients[]> {
   const old = await queryClientsOfReplacedInstances(ctx, prepared, listRdsTargets(plan));
@@ -142,4 +185,20 @@ function hasCopiedSnapshot({ components }: RestorePlan): boolean {
       target.kind === 'rds' &&
       getRegionAndAccount(target.snapshot.arn) !== getRegionAndAccount(target.snapshot.sourceArn),
   );
+}
+
+/**
+ * Lists the RDS instances that a restore replaces, the one in use first. The set may be older than that instance, so
+ * the set's source is only one of them.
+ */
+export function listRdsAddressChanges(plan: RestorePlan, { guard, configured, captured }: PreviousAddresses): Move[] {
+  return listRdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
+    const at = formatRdsAddress({ kind: snapshot.kind, id: beside });
+    const source = formatRdsAddress({ kind: snapshot.kind, id: log?.source ?? snapshot.source });
+    const earlier = guard.moves.findLast((move) => move.component === component)?.at;
+    const named = configured.get(component);
+    const isNamedInUse = named !== undefined && findMoveReplacingAddress(guard, component, named) === undefined;
+    const replaced = [isNamedInUse ? named : undefined, earlier, captured.get(component), source];
+    return { component, at, replaces: listOtherAddresses(replaced, at) };
+  });
 }

@@ -6,7 +6,7 @@ import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import { findRdsTarget } from '../../../shared/rds-database.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import type { RdsUndone } from '../../contracts/results.ts';
-import type { SetJob } from '../../contracts/set-job.ts';
+import type { SetJob } from '../../contracts/target.ts';
 import { unblockBackupsIfAllUndone } from '../../records/markers.ts';
 import { recordRestore } from '../../records/record.ts';
 import { FenceMissing, PlanOutdated } from '../../shared/errors.ts';

@@ -1,8 +1,7 @@
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import type { ApplyResult } from '../../contracts/results.ts';
-import type { SetJob } from '../../contracts/set-job.ts';
-import type { RestoreTarget } from '../../contracts/target.ts';
+import type { RestoreTarget, SetJob } from '../../contracts/target.ts';
 import { tryRecordRestore } from '../../records/record.ts';
 import type { VolumeDatabase } from '../../shared/outcomes.ts';
 import { applyDatabases, databasesTarget } from '../dump/target.ts';

@@ -13,15 +13,19 @@ import { NoRoomForTest } from '../../../../local/test-folder.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import { listOwnFiles } from '../../../../protocols/ethereum/schema.ts';
 import { HISTORY } from '../../../../vault/chain/history.ts';
+import { readChainState } from '../../../../vault/chain/state.ts';
 import { readHeadManifest, readSealedManifest } from '../../../../vault/manifest-log.ts';
 import { NoSuchSet } from '../../../../vault/manifests.ts';
 import { openEncryption, openSigner } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
+import { refuseOptions, warnOfIgnoredOptions } from '../../../shared/usage-error.ts';
 import { openJanitor, openVault } from '../../../shared/vaults.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
+import type { CommonTestOptions, DrillRequest } from '../../contracts/drill-request.ts';
 import { type Run, TESTED } from '../../contracts/recovery.ts';
 import { createTestContext, NeedMissing, type TestOptions, testSteps } from '../../loop/run-list.ts';
 import { readTestedConfig } from '../../loop/stored-config.ts';
+import { withDrillFolder } from '../../shared/drill-folder.ts';
 import {
   createTimedStepRunner,
   type DrillResult,
@@ -41,7 +45,7 @@ import type { Job } from './job.ts';
 import { buildPlanFieldsFromHistory } from './plan.ts';
 import { isTesseraConnected } from './private-state.ts';
 import { restoreChain } from './restore.ts';
-import { type ClientSettings, findChainNode, requireGenesis } from './settings.ts';
+import { type ClientSettings, findChainNode, requireGenesis, resolveClientSettings } from './settings.ts';
 import { type FoundState, findStates, type StateSource } from './state-source.ts';
 import { listChainSteps } from './steps.ts';
 import { createStateWriter, type StateStore, type StateWriter } from './store-state.ts';
@@ -78,6 +82,36 @@ interface StateOptions {
 /** A task in Fargate has no chain in its config, so its context says whether to store state. */
 export interface StateContext extends VaultContext {
   readonly stateTask?: DrillOrder['stateTask'];
+}
+
+/** Drills a chain's restore. Unlike a set, a chain needs no protection from retention, which never removes chains. */
+export async function testChain(
+  ctx: VaultContext,
+  request: DrillRequest & { readonly node: string; readonly seq: number | undefined },
+  options: CommonTestOptions,
+): Promise<DrillResult> {
+  const { node, seq } = request;
+  const { start, healthy, stay, jobs } = request;
+  refuseOptions({ start }, `has no effect: ${node} is a chain, whose restore test starts its client anyway`);
+  warnOfIgnoredOptions(ctx, { healthy, stay, jobs }, `${node} is a chain`);
+  const readNewestChainRecord = async () => (await readChainState(options.vault, node)).last?.value;
+  const { client, ...settings } = await resolveClientSettings(
+    ctx,
+    { ...request, prefersStored: true },
+    node,
+    readNewestChainRecord,
+  );
+  const given = { mustOpen: request.identity !== undefined, isGenesisGiven: request.genesis !== undefined };
+  const chain = {
+    ...(await openStateOptions(ctx, node, options.decrypt, request.recipient)),
+    ...given,
+    client,
+    places: settings,
+  };
+  // The test checks the room itself, once it has read the history.
+  return withDrillFolder(ctx, { dir: request.dir, neededBytes: 0 }, (dir, signal) =>
+    drillChain(node, { ...options, ...chain, signal, dir, ...(seq !== undefined && { seq }) }),
+  );
 }
 
 /** The stored state that a test starts from, and where it stores its own. A vault named with `--vault` is only read. */

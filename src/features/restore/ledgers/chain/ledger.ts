@@ -3,10 +3,10 @@ import { resolveChainManifestSelector } from '../../../../vault/chain/chain-set.
 import { listVaultSubfolderNames } from '../../../../vault/manifests.ts';
 import type { OwnRestore } from '../../contracts/ledger.ts';
 import { checkRestoredChain } from './check.ts';
+import { testChain } from './drill.ts';
 import { planChainRestore } from './plan.ts';
 import { buildChainRecovery } from './steps.ts';
 import { chainTarget, requireDatadir } from './target.ts';
-import { testChain } from './test.ts';
 
 export const chainRestore: OwnRestore = {
   format: 'ledgerhold/chain-restore-plan/1',

@@ -18,8 +18,7 @@ import { FileNotWritten } from '../../../shared/new-file.ts';
 import type { Run, RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { setAside, withFolderOwner } from '../../steps/wallet.ts';
 import { requireDown } from './conditions.ts';
-import { CLOSING_ADVICE, restoreFiles, restoreSettings } from './files.ts';
-import { confirmFreshFiles } from './fresh-identity.ts';
+import { CLOSING_ADVICE, confirmFreshFiles, restoreFiles, restoreSettings } from './files.ts';
 import { getNodeId, type LightningTarget, readStoredSettings, readWallet } from './target.ts';
 
 const WITNESS_FACT = `settings.${WITNESS_NOTE}`;

@@ -1,13 +1,16 @@
 import { existsSync } from 'node:fs';
 import { readFile, rename, rm } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
-import { defineError, LedgerholdError } from '../../../../core/errors.ts';
+import { DatabaseSync } from 'node:sqlite';
+import { defineError, getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { quoteShellArg } from '../../../../core/shell-quote.ts';
 import { PLUGIN_FILE } from '../../../../protocols/lightning/options.ts';
+import { deriveNodeId } from '../../../../protocols/lightning/secret.ts';
 import { CERTIFICATES } from '../../../../protocols/lightning/settings.ts';
 import { type NodeFiles, readNodeFiles } from '../../../../protocols/node-files.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
+import { tryReadDatabaseVars } from '../../../lightning/database-vars.ts';
 import { TargetAway, WriteRefused } from '../../../lightning/errors.ts';
 import { generatePrivateKey } from '../../../lightning/identity.ts';
 import { getDatabasePath, getLastOptionValue } from '../../../lightning/plugin/lightningd-config.ts';
@@ -21,10 +24,11 @@ import { parseWallet } from '../../../lightning/wallet/address.ts';
 import { readPostgresState } from '../../../lightning/wallet/read.ts';
 import { FileExists } from '../../../shared/new-file.ts';
 import type { Run, RunState } from '../../contracts/recovery.ts';
+import { assertMaySetAside } from '../../shared/fresh-identity.ts';
 import { readPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';
-import { confirmFreshFiles } from './fresh-identity.ts';
 import {
   getArgs,
+  getNodeId,
   hasDatabase,
   isDatabaseExternal,
   type LightningTarget,
@@ -73,6 +77,47 @@ export async function restoreFiles(run: Run, target: LightningTarget): Promise<v
   if (run.root === undefined && !(await hasDatabase(run, target))) await replaceCertificates(run, target, files);
   await writeMissingFiles(run, target.folder, { hsm_secret: await readPart(run, target, 'hsm-secret') });
   run.notes['files for closing'] = String(target.isClosing);
+}
+
+/**
+ * The files that a start in an empty folder has made, once a person has agreed to set them aside. The secret is last, so
+ * that an interrupted move is found again.
+ */
+export async function confirmFreshFiles(run: Run, target: LightningTarget): Promise<string[]> {
+  // In a test, the stored config may name the live node's database.
+  if (run.root !== undefined) return [];
+  const secret = join(target.folder, 'hsm_secret');
+  const database = getDatabasePath(await readConfig(run, target));
+  const secretOwner = await findOtherOwner(run, target, secret);
+  const databaseOwner = tryReadDatabaseVars(database)?.nodeId;
+  const isOwnDatabase = databaseOwner !== undefined && databaseOwner === getNodeId(target);
+  const stranger = secretOwner ?? (isOwnDatabase ? undefined : databaseOwner);
+  if (stranger === undefined) return [];
+  const found = `${secretOwner === undefined ? database : secret} is not that of the backup, but of ${stranger}`;
+  if (!isOwnDatabase && hasChannels(database))
+    throw new FileExists(`${found}, which has channels`, 'Name an empty `folder` in the config, and run this again.');
+  await assertMaySetAside(found, run.maySetAside);
+  const data = isOwnDatabase ? [] : [join(target.folder, 'emergency.recover'), database];
+  return secretOwner === undefined ? data : [...data, secret];
+}
+
+async function findOtherOwner(run: Run, target: LightningTarget, secret: string): Promise<string | undefined> {
+  if (!existsSync(secret)) return undefined;
+  const bytes = await readFile(secret).catch((cause: unknown) => {
+    throw new FileExists(getErrorMessage(cause), 'Run this as the user of lightningd.', { cause });
+  });
+  const id = deriveNodeId(bytes) ?? 'an unknown node';
+  return id === getNodeId(target) || bytes.equals(await readPart(run, target, 'hsm-secret')) ? undefined : id;
+}
+
+function hasChannels(file: string): boolean {
+  try {
+    using database = new DatabaseSync(file, { readOnly: true });
+    return database.prepare('SELECT 1 FROM channels').get() !== undefined;
+  } catch {
+    // A person is still asked, and the file is kept.
+    return false;
+  }
 }
 
 /** An early start makes its own certificates, which no client trusts. */

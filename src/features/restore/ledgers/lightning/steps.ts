@@ -23,8 +23,15 @@ import {
   requireReplicated,
 } from './conditions.ts';
 import { buildExternalSteps, requireFitDatabase, requireNewestDatabase } from './external.ts';
-import { CLOSE_CHANNELS, CLOSING_ADVICE, checkReplica, fetchDatabase, restoreFiles, START_SCRIPT } from './files.ts';
-import { confirmFreshFiles } from './fresh-identity.ts';
+import {
+  CLOSE_CHANNELS,
+  CLOSING_ADVICE,
+  checkReplica,
+  confirmFreshFiles,
+  fetchDatabase,
+  restoreFiles,
+  START_SCRIPT,
+} from './files.ts';
 import { hasDatabase, isDatabaseExternal, type LightningTarget, openRpc } from './target.ts';
 import { buildReplicaTest } from './test-replica.ts';
 

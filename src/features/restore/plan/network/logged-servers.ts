@@ -1,13 +1,12 @@
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { Choice } from '../../../../core/restore/fit.ts';
 import { listPlannedChoices, type PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
-import { expandLostComponents } from '../../../../core/restore/logged-servers.ts';
 import {
   addTransitiveReaders,
   listAffectedPartsReadersFirst,
   type NetworkPlan,
 } from '../../../../core/restore/network-plan.ts';
-import { groupPointsByServer } from '../../../../core/restore/points.ts';
+import { expandLostComponents, groupPointsByServer } from '../../../../core/restore/points.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import { queryOrWarn } from '../../../backup/warn.ts';

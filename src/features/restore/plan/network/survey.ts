@@ -1,7 +1,6 @@
 import { createViolation } from '../../../../core/proof.ts';
-import { expandLostComponents } from '../../../../core/restore/logged-servers.ts';
 import { addTransitiveReaders } from '../../../../core/restore/network-plan.ts';
-import { addPointInTimeStates } from '../../../../core/restore/points.ts';
+import { addPointInTimeStates, expandLostComponents } from '../../../../core/restore/points.ts';
 import { VaultUnavailable } from '../../../../core/vault.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { Backup } from '../../../../vault/sets/catalogue.ts';

@@ -11,11 +11,11 @@ import { findOwnBackup } from '../../ledgers/ledgers.ts';
 import { formatPlanCommand } from '../../shared/commands.ts';
 import { writePlan } from '../../shared/plan-file.ts';
 import { listWaitItems } from '../../steps/closing.ts';
+import { readMembersOutsidePlan } from '../../survey/members.ts';
 import { findConflictsWithUnrestoredDatabases } from '../../survey/other-nodes.ts';
 import { adviseOtherNodes } from '../network/vault-nodes.ts';
 import { planRecovery } from '../planner.ts';
 import { writeNodeRunbook } from '../runbooks/node.ts';
-import { readMembersOutsidePlan } from './outside-members.ts';
 import type { PlannedNode } from './planned.ts';
 import { type NodeSurvey, surveyNode } from './survey.ts';
 

@@ -1,21 +1,27 @@
+import { LedgerholdError } from '../../../../../core/errors.ts';
 import type { ByteFilter, Clock } from '../../../../../core/ports.ts';
 import type { LeftOut } from '../../../../../core/restore/left-out.ts';
 import type { RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { LoadProgress } from '../../../../../core/restore/progress.ts';
 import { matchesRecordedReading, type Reading } from '../../../../../core/sets/positions.ts';
 import { DatabaseUnavailable } from '../../../../../io/postgres/errors.ts';
-import { queryDatabaseFacts } from '../../../../../io/postgres/restore.ts';
+import {
+  openDumpForRestore,
+  queryDatabaseFacts,
+  type RestoreOptions,
+  restoreOpenedDump,
+} from '../../../../../io/postgres/restore.ts';
 import { listUndumpedObjects } from '../../../../../io/postgres/restores/preflight.ts';
 import type { Renaming } from '../../../../../io/postgres/servers/database-server.ts';
 import { toRecordedPosition } from '../../../../../vault/manifests.ts';
 import type { VerifiedSet, VerifySetOptions } from '../../../../../vault/verify/verified-set.ts';
-import { assertNotTooOld } from '../../../shared/age.ts';
 import { FenceMissing, PlanOutdated } from '../../../shared/errors.ts';
 import { openArtifactForRestore } from '../../../shared/open-artifact.ts';
 import type { RestoredDatabase } from '../../../shared/outcomes.ts';
 import {
   acceptsUnproven,
   assertNoNewerSet,
+  assertNotTooOld,
   type RestorableSet,
   verifyPlannedSet,
 } from '../../../shared/planned-set.ts';
@@ -25,7 +31,6 @@ import {
   parseReadingOrThrow,
   type RestoredReading,
 } from '../../../shared/reading.ts';
-import { retryRefusedExtensions } from '../extensions.ts';
 import {
   assertNoClients,
   assertOwnership,
@@ -267,4 +272,31 @@ async function finishRestore(
   const applied = { component: component.component, database: target.database, keptAs, lost, leftOut };
   const since = wasSwappedByEarlierRun ? await findLastMarkTime(destination, ['replaced', 'in-place']) : undefined;
   return since === undefined ? applied : { ...applied, inPlaceSince: since };
+}
+
+/**
+ * Some extensions, such as pg_cron, can be created only under the database's real name. So after the swap, tries once
+ * more what was left out with them. `marked` is the database whose comment lists that. After a failure the list stays.
+ */
+async function retryRefusedExtensions(
+  destination: TargetDatabase,
+  marked: string,
+  openDump: () => AsyncIterable<Uint8Array>,
+  options: RestoreOptions,
+): Promise<void> {
+  const { component, target, source, server } = destination;
+  const mark = await readMark(destination, marked);
+  const before = mark?.leftOut ?? [];
+  if (!before.some(({ what, required }) => required === true && what.startsWith('EXTENSION '))) return;
+  try {
+    const dump = await openDumpForRestore(component.artifact.content, openDump());
+    try {
+      const leftOut = await restoreOpenedDump(source, target.database, dump, { ...options, retry: before });
+      await server.comment(marked, JSON.stringify({ ...mark, leftOut }));
+    } finally {
+      await dump.close();
+    }
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+  }
 }

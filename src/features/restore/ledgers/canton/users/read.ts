@@ -8,7 +8,7 @@ import type { VerifiedSet } from '../../../../../vault/verify/verified-set.ts';
 import { requireNamedOrOnlyNode, UnknownNode } from '../../../../shared/config.ts';
 import type { BaseContext } from '../../../../shared/context.ts';
 import { openDecryption } from '../../../../shared/decryption.ts';
-import { assertValidSet } from '../../../shared/valid-set.ts';
+import { assertValidSet } from '../../../shared/planned-set.ts';
 
 /** The node of the config with the participant's JSON Ledger API. Throws `UnknownNode`. */
 export function requireCantonUsersNode(config: Config, name: string | undefined): CantonUsersNode {
