@@ -1,6 +1,7 @@
 import { defineError } from '../../../core/errors.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { FenceEvidence, Statement } from '../../../core/restore/takeover.ts';
 import { CHOOSE_ANOTHER_CLASS } from '../../../core/snapshots/rds.ts';
 import type { Ownership } from '../../../io/postgres/servers/database-properties.ts';
 import { UNKNOWN_SIGNER_REMEDY } from '../../../vault/trust.ts';
@@ -17,6 +18,15 @@ export const OldNodeActive = defineError('OldNodeActive', 'refused', (node: stri
   `another node can still act with the keys of ${node}, so that two could spend the same assets: ${seen.join('; ')}`,
   'Stop it, make sure that nothing starts it again, and wait a minute. Then run this again. Nothing was restored.',
 ]);
+
+export function findFenceError(
+  node: string,
+  { state, seen, missing }: FenceEvidence,
+  statement: Statement | undefined,
+) {
+  if (state === 'active') return new OldNodeActive(node, seen);
+  return state === 'unproved' && statement === undefined ? new FenceMissing(node, missing) : undefined;
+}
 
 /** Something has changed since the plan was made. */
 export const PlanOutdated = defineError(

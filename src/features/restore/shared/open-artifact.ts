@@ -1,4 +1,5 @@
 import type { ByteFilter } from '../../../core/ports.ts';
+import { RestorePlan } from '../../../core/restore/plan.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { CUSTOM_DUMP } from '../../../io/postgres/dumps/dump.ts';
@@ -30,3 +31,6 @@ export const openArtifactForRestore = (
   artifact: Artifact,
 ): AsyncIterable<Uint8Array> =>
   openDecodedArtifactStream(vault, artifact, decrypt, { reuseBuffer: artifact.content === CUSTOM_DUMP });
+
+export const hasEncryptedArtifact = ({ components }: RestorePlan): boolean =>
+  components.some(({ artifact }) => artifact.encodings.some((each) => each === 'age' || each === 'kms-envelope-v1'));

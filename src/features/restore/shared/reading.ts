@@ -2,12 +2,14 @@ import type { Facts } from '../../../core/sets/facts.ts';
 import {
   type ComponentReading,
   evaluateInvariants,
+  getReadingIfKnown,
   matchesCapturedPositions,
   OrderViolated,
   type Reading,
 } from '../../../core/sets/positions.ts';
 import type { EndReceipt } from '../../../core/sets/receipts.ts';
 import type { SetVerification } from '../../../vault/sets/verify-set.ts';
+import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { RestoredDiffers, SetNotProven } from './errors.ts';
 
 /** The parts of a protocol that a restore needs: how to read positions, and their invariants. */
@@ -29,6 +31,14 @@ export const getAttestedPositions = (end: EndReceipt | undefined): Attested => (
   attested: end?.reading,
   attestedAfter: end?.physical?.after,
 });
+
+/** The node that a component was captured from. Undefined if its reading has no identity. */
+export function findCapturedNode({ proof }: VerifiedSet, component: string) {
+  const { start, end } = proof.receipts.get(component) ?? {};
+  const identity = getReadingIfKnown(end?.value.reading)?.identity ?? undefined;
+  if (start === undefined || end === undefined || identity === undefined) return undefined;
+  return { old: { identity, at: start.value.source.at }, endedAt: end.value.endedAt };
+}
 
 /** How a restored database's positions differ from those of its backup. Undefined if they match. */
 export function describePositionMismatch(reading: Reading | undefined, { attested, attestedAfter }: Attested) {

@@ -6,7 +6,8 @@ import { findOtherHeir, recordTakeover } from '../../../vault/takeovers.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledger-ports.ts';
-import { FenceMissing, OldNodeActive } from './errors.ts';
+import { findFenceError } from './errors.ts';
+import { findCapturedNode } from './reading.ts';
 
 interface Unpacking {
   readonly set: VerifiedSet;
@@ -25,15 +26,15 @@ export async function takeOverFromOldNode(ctx: VaultContext, unpacking: Unpackin
   const { set, component, to, statement } = unpacking;
   const { node, seq, protocol } = set.manifest.value;
   if (getSetLedger(protocol).fence === undefined) return;
-  const { state, seen, missing } = await collectOldNodeFenceEvidence(ctx, unpacking);
-  if (state === 'active') throw new OldNodeActive(node, seen);
-  if (state === 'unproved' && statement === undefined) throw new FenceMissing(node, missing);
+  const evidence = await collectOldNodeFenceEvidence(ctx, unpacking);
+  const refusal = findFenceError(node, evidence, statement);
+  if (refusal !== undefined) throw refusal;
   await recordTakeover(await ctx.openVault(), {
     node,
     seq,
     at: toInstant(ctx.clock.now()),
     to: prefixFolderWithHostname(to),
-    seen: [...seen],
+    seen: [...evidence.seen],
     ...(statement && { statement }),
   });
   ctx.report({ type: 'progress', message: `${component} has the keys of ${node}: start it only once` });
@@ -46,20 +47,11 @@ async function collectOldNodeFenceEvidence(
   const { node: name, protocol } = set.manifest.value;
   const configured = ctx.findConfig();
   const node = configured?.config.nodes.find((each) => each.name === name && each.protocol === protocol);
-  const { start, end } = set.proof.receipts.get(component) ?? {};
-  const reading = end?.value.reading;
+  const captured = findCapturedNode(set, component);
   const inspect = getSetLedger(protocol).fence?.inspectBeforeStart;
-  if (
-    configured === undefined ||
-    node === undefined ||
-    !('maxSpread' in node) ||
-    inspect === undefined ||
-    start === undefined
-  )
-    return UNPROVED;
-  if (end === undefined || reading?.status !== 'known' || reading.identity === null) return UNPROVED;
-  const heir = await findOtherHeir(await ctx.openVault(), name, end.value.endedAt, prefixFolderWithHostname(to));
-  const old: OldNode = { identity: reading.identity, at: start.value.source.at, ...(heir !== undefined && { heir }) };
+  if (!configured || !node || !('maxSpread' in node) || !inspect || !captured) return UNPROVED;
+  const heir = await findOtherHeir(await ctx.openVault(), name, captured.endedAt, prefixFolderWithHostname(to));
+  const old: OldNode = { ...captured.old, ...(heir !== undefined && { heir }) };
   return await inspect(
     node,
     old,

@@ -21,6 +21,8 @@ const STAY_OFFLINE = byHand(
   'keep the participant from connecting, with canton.participants.NAME.parameters.connect-to-synchronizers-on-startup = false',
   'if it connects without a package or key that was added since the backup, it crashes at every start',
 );
+
+const START_ALONE = byHand('start only the participant, and keep its apps stopped', 'an app would connect it');
 const CONNECT = byHand(
   'connect the participant with synchronizers.reconnect_all',
   'then turn connect-to-synchronizers-on-startup on again',
@@ -104,9 +106,7 @@ export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode
   );
   const isSplit = control?.split !== undefined || hasApps;
   const first = isSplit
-    ? start('start-nodes', `Start ${name} without its apps`, control?.split?.nodes, [
-        byHand('start only the participant, and keep its apps stopped', 'an app would connect it'),
-      ])
+    ? start('start-nodes', `Start ${name} without its apps`, control?.split?.nodes, [START_ALONE])
     : whole;
   const running = [requireRunning(node, first.id)];
   const last = isSplit ? guardSteps(running, [...catchUp, whole]) : [];
@@ -123,9 +123,7 @@ export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode
   if (!hasParticipant) return [...usual, { ...added, requires: [requireRunning(node)] }];
   // Nothing is known to be missing, so one question covers the whole detour.
   if (added.check === undefined) {
-    const alone = control?.split?.nodes ?? [
-      byHand('start only the participant, and keep its apps stopped', 'an app would connect it'),
-    ];
+    const alone = control?.split?.nodes ?? [START_ALONE];
     const { directions = [] } = added;
     return [{ ...added, directions: [STAY_OFFLINE, ...alone, ...directions, ...connect] }, ...usual];
   }

@@ -15,8 +15,10 @@ import { getTakeoversPrefix } from '../../../../vault/layout.ts';
 import { findOtherHeir } from '../../../../vault/takeovers.ts';
 import type { VerifiedSet, VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { readOrAddFinding } from '../../../../vault/verify-log.ts';
-import { FenceMissing, OldNodeActive } from '../../shared/errors.ts';
+import { findFenceError } from '../../shared/errors.ts';
+import { hasEncryptedArtifact } from '../../shared/open-artifact.ts';
 import { verifyCurrentSet } from '../../shared/planned-set.ts';
+import { findCapturedNode } from '../../shared/reading.ts';
 
 export interface RunningNodeOptions extends VerifySetOptions {
   /** Absent if nothing is encrypted. */
@@ -46,18 +48,16 @@ export interface NodeImport {
   readonly result: Readonly<Record<string, string>>;
 }
 
-interface VerifiedNodePlan {
-  readonly evidence: FenceEvidence;
-  readonly old: OldNode | undefined;
-}
-
 /** Whether the captured node, or one that has got its keys since, can still act. Changes nothing. */
 export async function inspectOldNode(
   plan: RestorePlan,
   set: VerifiedSet,
   options: { readonly vault: Vault; readonly fence?: { readonly inspect: (old: OldNode) => Promise<FenceEvidence> } },
-): Promise<VerifiedNodePlan> {
-  const captured = findCapturedNode(plan, set);
+): Promise<{ readonly evidence: FenceEvidence; readonly old: OldNode | undefined }> {
+  const [captured] = plan.components.flatMap(({ component, target }) => {
+    const found = findCapturedNode(set, component);
+    return target.kind === 'node' && found ? { ...found, to: target.at } : [];
+  });
   if (captured === undefined) return { old: undefined, evidence: UNPROVED };
   const damaged: Finding[] = [];
   const heir = await readOrAddFinding(damaged, getTakeoversPrefix(plan.node), () =>
@@ -77,26 +77,6 @@ const downgradeEvidenceForDamage = (
   seen,
   missing: [...missing, ...damaged.map(({ text }) => text)],
 });
-
-interface CapturedNode {
-  readonly old: OldNode;
-  readonly endedAt: string;
-  /** Address of the new node. */
-  readonly to: string;
-}
-
-/** Identifies the captured node by the first component whose reading has an identity. */
-function findCapturedNode({ components }: RestorePlan, { proof }: VerifiedSet): CapturedNode | undefined {
-  for (const { component, target } of components) {
-    const { start, end } = proof.receipts.get(component) ?? {};
-    const reading = end?.value.reading;
-    if (target.kind !== 'node' || start === undefined || end === undefined || reading?.status !== 'known') continue;
-    if (reading.identity === null) continue;
-    const old = { identity: reading.identity, at: start.value.source.at };
-    return { old, endedAt: end.value.endedAt, to: target.at };
-  }
-  return undefined;
-}
 
 /**
  * Restores a set into a running node. A component is read and verified completely before any of it is sent. After an
@@ -126,15 +106,12 @@ export async function restoreIntoNode(
   return { imports, fence };
 }
 
-const ENCRYPTIONS = new Set(['age', 'kms-envelope-v1']);
-
 /** For a dry run: rejects as `restoreIntoNode` would. Resolves to false if the components cannot be decrypted here. */
 export async function preflightComponentsIfDecryptable(
   plan: RestorePlan,
   options: Pick<RunningNodeOptions, 'vault' | 'decrypt' | 'preflight'>,
 ): Promise<boolean> {
-  const isEncrypted = plan.components.some(({ artifact }) => artifact.encodings.some((each) => ENCRYPTIONS.has(each)));
-  if (isEncrypted && options.decrypt === undefined) return false;
+  if (hasEncryptedArtifact(plan) && options.decrypt === undefined) return false;
   await forEachDecryptedNodeComponent(plan, options, (component, _at, bytes) => options.preflight(component, bytes));
   return true;
 }
@@ -155,9 +132,4 @@ async function forEachDecryptedNodeComponent(
       bytes.fill(0);
     }
   }
-}
-
-function findFenceError(node: string, { state, seen, missing }: FenceEvidence, statement: Statement | undefined) {
-  if (state === 'active') return new OldNodeActive(node, seen);
-  return state === 'unproved' && statement === undefined ? new FenceMissing(node, missing) : undefined;
 }

@@ -4,6 +4,7 @@ import { readSettingsIfPresent } from '../../../lightning/plugin/settings.ts';
 import { testReplica } from '../../../lightning/use-cases/replica-copy.ts';
 import type { RunState, Step } from '../../contracts/recovery.ts';
 import type { DrillStep } from '../../shared/drill-steps.ts';
+import { hasEncryptedArtifact } from '../../shared/open-artifact.ts';
 import { getNodeId, type LightningTarget } from './target.ts';
 
 /** A failure of this kind fails the test, but not the backup, which is then the only way to the funds. */
@@ -13,11 +14,9 @@ const REBUILD = { name: 'rebuild the database from the replica', kind: 'rebuild'
 export function buildReplicaTest(target: LightningTarget): Step['test'] {
   const { folder, plan, manifest } = target;
   const action = async ({ ctx, root = '' }: RunState): Promise<string> => {
-    const isEncrypted = plan.components.some(({ artifact }) =>
-      artifact.encodings.some((each) => each === 'age' || each === 'kms-envelope-v1'),
-    );
     // An unencrypted backup lacks the login to the replica, so that comes from the node's own folder.
-    const { key } = (await readSettingsIfPresent(isEncrypted ? folder : folder.slice(root.length))) ?? {};
+    const { key } =
+      (await readSettingsIfPresent(hasEncryptedArtifact(plan) ? folder : folder.slice(root.length))) ?? {};
     const settings = await readSettingsIfPresent(folder);
     if (key === undefined || settings?.replica === undefined)
       throw new TargetAway(
