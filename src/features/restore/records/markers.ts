@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
+import { ignoreError } from '../../../core/errors.ts';
 import { type ChosenPart, goesBack, listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { listComponentRestores } from '../../../core/restore/restore-log.ts';
@@ -130,12 +131,8 @@ export async function readAdjacentNetworkPlan(
   plan: RestorePlan,
   nodePlanFile: string,
 ): Promise<NetworkPlan | undefined> {
-  try {
-    const found = await readCheckablePlan(ctx, join(dirname(nodePlanFile), plan.partOf ?? ''));
-    const isOwn = found.format === 'ledgerhold/network-restore-plan/1' && found.createdAt === plan.createdAt;
-    return isOwn ? found : undefined;
-  } catch (error) {
-    if (error instanceof UsageError || error instanceof PlanUnreadable) return undefined;
-    throw error;
-  }
+  const file = join(dirname(nodePlanFile), plan.partOf ?? '');
+  const found = await readCheckablePlan(ctx, file).catch(ignoreError(UsageError, PlanUnreadable));
+  const isOwn = found?.format === 'ledgerhold/network-restore-plan/1' && found.createdAt === plan.createdAt;
+  return isOwn ? found : undefined;
 }
