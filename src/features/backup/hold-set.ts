@@ -8,11 +8,6 @@ import { getStepMemory, Yielded } from '../shared/invocation.ts';
 /** How long a set is protected: longer than any restore. If the process is killed, the hold expires by itself. */
 const HOLD_HOURS = 24;
 
-export interface UsedSet {
-  readonly node: string;
-  readonly seq: number;
-}
-
 /**
  * Protects a set from retention during `work`. Only warns if the vault is not writable, because that must not fail a
  * restore.
@@ -20,7 +15,7 @@ export interface UsedSet {
 export async function withSetProtectedFromRetention<T>(
   { actor, clock, report, isRehearsal, invocation }: BaseContext,
   vault: Vault,
-  { node, seq }: UsedSet,
+  { node, seq }: { readonly node: string; readonly seq: number },
   purpose: 'restore' | 'drill',
   work: () => Promise<T>,
 ): Promise<T> {

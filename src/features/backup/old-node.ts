@@ -3,17 +3,12 @@ import type { Vault } from '../../core/vault.ts';
 import { listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { readNewestTakeover } from '../../vault/takeovers.ts';
 
-interface OldNodeWarning {
-  readonly text: string;
-  readonly remedy: string;
-}
-
 /**
  * Warns if the config names another address than the one to which a restore last gave the node's keys: that is probably
  * the replaced node, which must not run any more. Undefined if the addresses match, or if the keys were restored into a
  * folder, from which a node can start at any address.
  */
-export async function findReplacedNodeAddressWarning(vault: Vault, node: SetNode): Promise<OldNodeWarning | undefined> {
+export async function findReplacedNodeAddressWarning(vault: Vault, node: SetNode) {
   const addresses = listNonDatabaseComponents(node).map(({ source }) => source.at);
   const takeover = addresses.length === 0 ? undefined : await readNewestTakeover(vault, node.name);
   if (takeover === undefined || !/^https?:/.test(takeover.to) || addresses.includes(takeover.to)) return undefined;

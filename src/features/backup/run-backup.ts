@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
 import type { Slot } from '../../core/names.ts';
-import type { Clock } from '../../core/ports.ts';
 import type { ExtraCause } from '../../core/sets/extra-backup.ts';
 import type { Reason } from '../../core/sets/manifest.ts';
 import type { PendingSnapshot } from '../../core/sets/volumes.ts';
@@ -22,7 +21,7 @@ import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 import { openWritableVault } from '../shared/vaults.ts';
 import { type CaptureEvent, createLocalCaptures } from './capture/captures.ts';
-import type { CapturePorts, Dumper } from './capture/database-capture.ts';
+import type { CapturePorts } from './capture/database-capture.ts';
 import { LeftStopped } from './capture/halts.ts';
 import { findErrorIfNodeHalted, restartStoppedNodesOrWarn } from './halted-nodes.ts';
 import { createComponentCaptureFactory } from './node-captures.ts';
@@ -38,15 +37,11 @@ export interface BackupRequest {
   readonly extra?: ExtraCause | undefined;
 }
 
-export interface BackupDeps extends Pick<CapturePorts, 'beforeStop'> {
-  readonly clock: Clock;
-  readonly env: Readonly<Record<string, string | undefined>>;
+export interface BackupDeps extends Pick<CapturePorts, 'clock' | 'env' | 'dumper' | 'beforeStop'> {
   readonly signal: AbortSignal;
   readonly onCapture: (component: string, event: CaptureEvent) => void;
   /** Receives warnings, such as about nodes that a killed run left stopped, or a node that a restore has replaced. */
   readonly warn?: (line: string) => void;
-  /** Produces the database dumps. Default: a dumper that runs `pg_dump`. */
-  readonly dumper?: Dumper;
   /** One more age recipient, for a restore test. Receipts do not name it. */
   readonly testRecipient?: string | undefined;
   /** Looks up a protocol; default: in the registry. The demo overrides it to capture in the wrong order. */

@@ -45,8 +45,8 @@ export function createLocalCaptures(
   const abort = new AbortController();
   const requireCaptureJob = (handle: string): Job => {
     const job = jobs.get(handle);
-    if (job === undefined) throw createUnknownHandleError(handle);
-    return job;
+    if (job !== undefined) return job;
+    throw new CaptureFailed(`this process has no capture ${handle}`, 'Run the backup again; a new attempt takes over.');
   };
   return {
     check: async (components) => {
@@ -102,6 +102,3 @@ function startCaptureJob(
   );
   return Object.assign(state, { ended });
 }
-
-const createUnknownHandleError = (handle: string): CaptureFailed =>
-  new CaptureFailed(`this process has no capture ${handle}`, 'Run the backup again; a new attempt takes over.');

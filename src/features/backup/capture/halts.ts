@@ -113,10 +113,7 @@ export async function withServiceStopped<T>(
 }
 
 /** The result of restarting a service that an earlier process left stopped. */
-export interface RestartResult {
-  readonly node: string;
-  readonly component: string;
-  readonly at: string;
+export interface RestartResult extends Pick<HaltNote, 'node' | 'component' | 'at'> {
   /** Absent if the service runs. */
   readonly error?: LedgerholdError;
 }

@@ -1,8 +1,7 @@
-import type { ChainManifest } from '../../../core/chain/chain.ts';
-import { HistoryDamaged } from '../../../core/chain/chain.ts';
+import { type ChainManifest, HistoryDamaged } from '../../../core/chain/chain.ts';
 import { type Backlog, getRecoveryPointTime, type Replacement } from '../../../core/chain/observations.ts';
 import { createViolation, type Finding } from '../../../core/proof.ts';
-import { ChainDamaged, type Lease } from '../../../core/sets/manifest.ts';
+import { ChainDamaged } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
@@ -14,7 +13,7 @@ import { type NodeBackupStatus, readNewestAttempts, readNewestDrillRecords } fro
 
 /** The state of a chain's backup, read from the vault. */
 export interface ChainBackupStatus
-  extends Pick<NodeBackupStatus, 'node' | 'running' | 'drill' | 'laterDrill' | 'damaged'> {
+  extends Pick<NodeBackupStatus, 'node' | 'running' | 'failed' | 'lastFailure' | 'drill' | 'laterDrill' | 'damaged'> {
   /** The newest manifest of the chain's history. */
   readonly last: Document<ChainManifest> | undefined;
   readonly files: number;
@@ -27,10 +26,6 @@ export interface ChainBackupStatus
   readonly recoveryPoint: string | undefined;
   /** Backed-up final blocks that the chain later replaced, oldest first. */
   readonly replaced: readonly Replacement[];
-  /** The newest attempt, if it failed after the newest manifest. */
-  readonly failed: Lease | undefined;
-  /** The newest attempt that failed after the newest manifest, even if a later attempt is running. */
-  readonly lastFailure: Lease | undefined;
 }
 
 export async function readChainBackupStatus(

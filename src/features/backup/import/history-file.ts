@@ -20,7 +20,9 @@ export async function readCanonicalHistoryEntries(
   const text = await readTextFile(file, MAX_JSON_FILE_BYTES).catch((cause: unknown) => {
     throw new UsageError(`${file} cannot be read`, 'Give the JSON file of the other service.', { cause });
   });
-  const parsed = KaleidoHistory.safeParse(parseJsonOrThrowUsageError(file, text));
+  const json = tryParseJson(text);
+  if (json === undefined) throw new UsageError(`${file} is not JSON: ${describeJsonError(text)}`, FORMAT_REMEDY);
+  const parsed = KaleidoHistory.safeParse(json);
   if (!parsed.success)
     throw new UsageError(`${file} is not a history: ${describeSchemaError(parsed.error)}`, FORMAT_REMEDY);
   const { history } = parsed.data;
@@ -29,12 +31,6 @@ export async function readCanonicalHistoryEntries(
   const ordered = entries.toSorted((a, b) => a.start_block.block - b.start_block.block);
   assertNoGaps(file, ordered);
   return { entries: ordered, leftOut: history.flatMap((each) => (each.canonical_chain ? [] : [each.file])) };
-}
-
-function parseJsonOrThrowUsageError(file: string, text: string): unknown {
-  const json = tryParseJson(text);
-  if (json === undefined) throw new UsageError(`${file} is not JSON: ${describeJsonError(text)}`, FORMAT_REMEDY);
-  return json;
 }
 
 /** Checks that the listed files are contiguous from genesis, so that a gap is found before any file is read. */

@@ -1,5 +1,5 @@
 import type { ByteFilter } from '../../../core/ports.ts';
-import { RestorePlan } from '../../../core/restore/plan.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { CUSTOM_DUMP } from '../../../io/postgres/dumps/dump.ts';

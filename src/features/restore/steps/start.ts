@@ -21,7 +21,6 @@ const STAY_OFFLINE = byHand(
   'keep the participant from connecting, with canton.participants.NAME.parameters.connect-to-synchronizers-on-startup = false',
   'if it connects without a package or key that was added since the backup, it crashes at every start',
 );
-
 const START_ALONE = byHand('start only the participant, and keep its apps stopped', 'an app would connect it');
 const CONNECT = byHand(
   'connect the participant with synchronizers.reconnect_all',

@@ -89,12 +89,10 @@ function listRoleStatementsForFileTargets(
   return components.flatMap(({ component, target }) => {
     const { roles } = receipts.get(component)?.end?.value.notes ?? {};
     if (target.kind !== 'file' || roles === undefined) return [];
-    const describeWhenToCreateRole = (createRoleSql: string) =>
-      `unless the server has it${formatPasswordHintIfLoginRole(createRoleSql)}`;
     return listManualRestoreSteps({ roles }, undefined, '').map((each) => ({
       ...each,
       component,
-      why: describeWhenToCreateRole(each.make),
+      why: `unless the server has it${formatPasswordHintIfLoginRole(each.make)}`,
       make: makeCreateRoleIdempotent(each.make),
     }));
   });

@@ -57,17 +57,6 @@ export const START_SCRIPT = 'ledgerhold-start.sh';
 /** The old folder, what is given only once, and the values that `listconfigs` hides. */
 const NOT_REPEATED = /^--(lightning-dir|network|mainnet|testnet4?|signet|regtest|rescan|recover)(=|$)|=\.{3}$/;
 
-async function restorePart(run: RunState, target: LightningTarget, part: string, name: string): Promise<void> {
-  const bytes = await readPart(run, target, part);
-  const path = join(target.folder, name);
-  await writeMissingFiles(run, target.folder, { [name]: bytes });
-  if (!bytes.equals(await readFile(path)))
-    throw new FileExists(
-      `${path} is not that of the backup; it was left as it is`,
-      'Move it to another folder, keep it, and run this again.',
-    );
-}
-
 /** Puts the secret, the config and the plugin's settings in place. */
 export async function restoreFiles(run: Run, target: LightningTarget): Promise<void> {
   // The settings come first: they name the database, and their plugin refuses an early start with the secret.
@@ -270,7 +259,14 @@ export async function prepareClosing(run: RunState, target: LightningTarget): Pr
       `${getDatabasePath(config)} exists, and an old state would lose the channels’ funds`,
       'If it is not the newest, move it away with its journal, and keep it.',
     );
-  await restorePart(run, target, 'emergency-recover', 'emergency.recover');
+  const bytes = await readPart(run, target, 'emergency-recover');
+  const path = join(target.folder, 'emergency.recover');
+  await writeMissingFiles(run, target.folder, { 'emergency.recover': bytes });
+  if (!bytes.equals(await readFile(path)))
+    throw new FileExists(
+      `${path} is not that of the backup; it was left as it is`,
+      'Move it to another folder, keep it, and run this again.',
+    );
   await setPluginLine(config, 'off');
   Reflect.deleteProperty(run.notes, 'closing');
 }

@@ -45,7 +45,11 @@ export async function planWalRestoreIfArchived(
   const parts = all.filter(({ id }) => moving.has(id));
   const others = parts.filter(({ id }) => !archived.has(id));
   const dumped = others.filter(({ id, config, component }) => lost.has(id) && config.components[component]?.postgres);
-  if (request.lost === undefined && dumped.length > 0) throw createNoArchiveError(dumped.map(({ id }) => id));
+  if (request.lost === undefined && dumped.length > 0)
+    throw new UsageError(
+      `${dumped.map(({ id }) => id).join(', ')} must go back too, but the config names no pgBackRest archive`,
+      'Write postgres.pgbackrest into the component. Or name the node with --lost: then this component comes from a backup.',
+    );
   // A network restore also uses RDS logs and backup sets.
   const { node: _, ...rest } = request;
   const planWithBackups = () => planNetworkRestore(ctx, { ...rest, lost: [...lost] });
@@ -132,9 +136,3 @@ function selectLostParts(
     throw new UsageError('no node is named', 'Name one with --node, or what is lost with --lost.');
   return configuredParts.some((part) => part.node === node) ? resolvePartIds(configuredParts, [node]) : undefined;
 }
-
-const createNoArchiveError = (partIds: readonly string[]): UsageError =>
-  new UsageError(
-    `${partIds.join(', ')} must go back too, but the config names no pgBackRest archive`,
-    'Write postgres.pgbackrest into the component. Or name the node with --lost: then this component comes from a backup.',
-  );
