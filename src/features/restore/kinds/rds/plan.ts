@@ -28,7 +28,11 @@ export async function openRdsClientWithClasses(
     return { ...target, snapshot: { ...snapshot, settings: { ...snapshot.settings, instanceClass } } };
   };
   return {
-    ...rds,
+    snapshot: (target) => rds.snapshot(target),
+    find: (target) => rds.find(target),
+    modify: (...args) => rds.modify(...args),
+    enableAutoscaling: (target) => rds.enableAutoscaling(target),
+    listProxies: (...args) => rds.listProxies(...args),
     restore: (target, tags) => rds.restore(withClass(target), tags),
     addInstance: (target, tags, reader) => {
       const chosen = reader && { ...reader, instanceClass: findClass(target) ?? reader.instanceClass };
