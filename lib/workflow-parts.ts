@@ -17,7 +17,7 @@ import {
   Wait,
   WaitTime,
 } from 'aws-cdk-lib/aws-stepfunctions';
-import type { Construct } from 'constructs';
+import { Construct } from 'constructs';
 import { KmsUnavailable } from '../src/core/kms.ts';
 import { RdsUnavailable } from '../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../src/core/vault.ts';
@@ -84,6 +84,21 @@ export function createTracedStateMachine(scope: Construct, { flow, steps, timeou
   });
   recordStateMachinePermissionReasons(stateMachine, steps);
   return stateMachine;
+}
+
+export interface WorkflowProps extends Omit<TracedProps, 'flow'> {
+  /** Creates the states in the workflow's scope. */
+  readonly buildFlow: (scope: Construct) => IChainable;
+}
+
+/** A traced state machine in a scope of its own. */
+export class Workflow extends Construct {
+  readonly stateMachine: StateMachine;
+
+  constructor(scope: Construct, id: string, { buildFlow, ...props }: WorkflowProps) {
+    super(scope, id);
+    this.stateMachine = createTracedStateMachine(this, { ...props, flow: buildFlow(this) });
+  }
 }
 
 /**

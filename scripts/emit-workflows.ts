@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { App, Stack } from 'aws-cdk-lib';
 import { buildChainAccess } from '../lib/chain/access.ts';
 import { ChainSteps } from '../lib/chain/steps.ts';
-import { ChainWorkflow } from '../lib/chain/workflow.ts';
+import { createChainWorkflow } from '../lib/chain/workflow.ts';
 import { SecondVault } from '../lib/copies/second-vault.ts';
 import { Drills } from '../lib/drills/drills.ts';
 import { Delivery } from '../lib/members/delivery.ts';
@@ -31,7 +31,7 @@ export function buildWorkflowDefinitions() {
   const deliveries = new Delivery(stack, 'Delivery', { storage, watch: backup.watch, accounts: {} });
   const tick = { enabled: false, timesADay: 4, timeZone: 'UTC' } as const;
   const chainSteps = new ChainSteps(stack, 'ChainSteps', storage, access, { tick });
-  const exported = new ChainWorkflow(stack, 'Chain', chainSteps);
+  const exported = createChainWorkflow(stack, chainSteps, 'any');
   const drills = new Drills(stack, 'Drills', { storage, watch: backup.watch, nodes: [], everyDays: 30 });
   return {
     chain: extractDefinitionWithStepNames(exported.stateMachine, chainSteps.all),

@@ -19,7 +19,7 @@ import { buildChainAccess } from './access.ts';
 import { readGenesisFileOrWarn } from './genesis.ts';
 import type { ChainNodeProps } from './nodes.ts';
 import { ChainSteps } from './steps.ts';
-import { ChainWorkflow } from './workflow.ts';
+import { createChainWorkflow } from './workflow.ts';
 
 export interface ChainBackupProps {
   readonly network: NetworkName;
@@ -58,7 +58,7 @@ export class ChainBackup extends Construct {
       deliveries,
       genesis: readGenesisFileOrWarn(this, genesis),
     });
-    this.stateMachine = new ChainWorkflow(this, 'Chain', this.steps, getChainMachineName(network, node)).stateMachine;
+    this.stateMachine = createChainWorkflow(this, this.steps, getChainMachineName(network, node)).stateMachine;
     // The schedule ticks at a fixed rate. The actual frequency is a setting in the vault, which the first step reads,
     // so it can change without a deployment.
     const scheduled = [{ run: { network, node, protocol }, everySeconds: TICK_SECONDS, at, enabled: true }];

@@ -1,18 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
-import type { IChainable, StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
-import { Construct } from 'constructs';
+import type { IChainable } from 'aws-cdk-lib/aws-stepfunctions';
+import type { Construct } from 'constructs';
 import { type BlockRange, type ChainRun, type ChainRunRequest, NodeUnavailable } from '../../src/core/chain/chain.ts';
 import type { Fence } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildEqualsCondition, createStateRefs, executionId } from '../state-ref.ts';
-import {
-  buildRunFlow,
-  createMapState,
-  createTracedStateMachine,
-  KMS_RETRY,
-  type RunFailures,
-  VAULT_RETRY,
-} from '../workflow-parts.ts';
+import { buildRunFlow, createMapState, KMS_RETRY, type RunFailures, VAULT_RETRY, Workflow } from '../workflow-parts.ts';
 import type { ChainSteps } from './steps.ts';
 
 type Steps = { readonly [Name in Exclude<keyof ChainSteps, keyof Construct | 'all'>]: ChainSteps[Name]['step'] };
@@ -42,19 +35,13 @@ const NODE_RESTART_RETRY = {
 const MAX_RUN_DURATION = Duration.hours(12);
 
 /** One chain backup run: agrees on an end block, exports the files one by one, and seals the history. */
-export class ChainWorkflow extends Construct {
-  readonly stateMachine: StateMachine;
-
-  constructor(scope: Construct, id: string, steps: ChainSteps, stateMachineName?: string) {
-    super(scope, id);
-    this.stateMachine = createTracedStateMachine(this, {
-      flow: buildChainBackupFlow(this, steps),
-      steps: steps.all,
-      timeout: MAX_RUN_DURATION,
-      stateMachineName,
-    });
-  }
-}
+export const createChainWorkflow = (scope: Construct, steps: ChainSteps, stateMachineName: string): Workflow =>
+  new Workflow(scope, 'Chain', {
+    buildFlow: (own) => buildChainBackupFlow(own, steps),
+    steps: steps.all,
+    timeout: MAX_RUN_DURATION,
+    stateMachineName,
+  });
 
 function buildChainBackupFlow(scope: Construct, steps: ChainSteps): IChainable {
   const { run: requestedRun, claimChainSlot, planRanges, failure } = runState;

@@ -1,11 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
-import { Choice, type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
-import { Construct } from 'constructs';
+import { Choice, type IChainable, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
+import type { Construct } from 'constructs';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildIsTrueCondition, createStateRefs, executionStartTime } from '../state-ref.ts';
-import { createTracedStateMachine, createWait, RDS_RETRY, VAULT_RETRY } from '../workflow-parts.ts';
+import { createWait, RDS_RETRY, VAULT_RETRY, Workflow } from '../workflow-parts.ts';
 import type { CopySnapshots } from './copy-snapshots.ts';
 import type { CopyVault } from './copy-vault.ts';
 
@@ -23,18 +23,12 @@ const MAX_RUN_DURATION = Duration.hours(1);
  * Copies objects until the second vault has all of them, then works on the snapshot copies for the rest of the hour.
  * It succeeds only if no node's copy is overdue, because an alarm counts its successful runs.
  */
-export class SecondVaultWorkflow extends Construct {
-  readonly stateMachine: StateMachine;
-
-  constructor(scope: Construct, id: string, steps: SecondVaultSteps) {
-    super(scope, id);
-    this.stateMachine = createTracedStateMachine(this, {
-      flow: buildSecondVaultCopyFlow(this, steps),
-      steps: [steps.copyVault, steps.copySnapshots],
-      timeout: MAX_RUN_DURATION,
-    });
-  }
-}
+export const createSecondVaultWorkflow = (scope: Construct, steps: SecondVaultSteps): Workflow =>
+  new Workflow(scope, 'Workflow', {
+    buildFlow: (own) => buildSecondVaultCopyFlow(own, steps),
+    steps: [steps.copyVault, steps.copySnapshots],
+    timeout: MAX_RUN_DURATION,
+  });
 
 function buildSecondVaultCopyFlow(scope: Construct, steps: SecondVaultSteps): IChainable {
   const { snapshots, lookUntil } = copyVault;

@@ -4,9 +4,10 @@ import { Construct } from 'constructs';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import type { Storage } from '../storage.ts';
+import type { Workflow } from '../workflow-parts.ts';
 import { CopySnapshots } from './copy-snapshots.ts';
 import { CopyVault } from './copy-vault.ts';
-import { SecondVaultWorkflow } from './second-vault-workflow.ts';
+import { createSecondVaultWorkflow } from './second-vault-workflow.ts';
 
 export interface SecondVaultProps {
   readonly storage: Storage;
@@ -17,14 +18,14 @@ export interface SecondVaultProps {
 export class SecondVault extends Construct {
   readonly copyVault: CopyVault;
   readonly copySnapshots: CopySnapshots;
-  readonly workflow: SecondVaultWorkflow;
+  readonly workflow: Workflow;
   readonly role: Role;
 
   constructor(scope: Construct, id: string, { storage, place }: SecondVaultProps) {
     super(scope, id);
     this.copyVault = new CopyVault(this, storage, place);
     this.copySnapshots = new CopySnapshots(this, storage, place);
-    this.workflow = new SecondVaultWorkflow(this, 'Workflow', this);
+    this.workflow = createSecondVaultWorkflow(this, this);
     this.role = scheduleHourlyExecution(this, this.workflow.stateMachine, {
       description: `Ledgerhold: second vault of ${storage.network}`,
       because: 'The schedule starts the copy.',

@@ -12,9 +12,10 @@ import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget, getAwsTarget } from '../aws-target.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
+import type { Workflow } from '../workflow-parts.ts';
 import { IsolatedNetwork } from './isolated-network.ts';
 import { DrillSteps } from './steps.ts';
-import { DrillWorkflow } from './workflow.ts';
+import { createDrillWorkflow } from './workflow.ts';
 
 export interface DrillsProps {
   readonly storage: Storage;
@@ -49,7 +50,7 @@ function buildDailyCron(index: number, count: number): string {
 export class Drills extends Construct {
   readonly network: IsolatedNetwork;
   readonly steps: DrillSteps;
-  readonly workflow: DrillWorkflow;
+  readonly workflow: Workflow;
   readonly alarms: Alarms;
 
   constructor(scope: Construct, id: string, props: DrillsProps) {
@@ -59,7 +60,7 @@ export class Drills extends Construct {
     markPartAdded(storage, 'drills');
     this.network = new IsolatedNetwork(this, 'Network', { zones: nodes.some(({ clusters }) => clusters) ? 3 : 2 });
     this.steps = new DrillSteps(this, 'Steps', { storage, network: this.network, everyDays, decrypts });
-    this.workflow = new DrillWorkflow(this, 'Workflow', this.steps, getDrillMachineName(storage.network));
+    this.workflow = createDrillWorkflow(this, this.steps, getDrillMachineName(storage.network));
     const { stateMachine } = this.workflow;
     scheduleDailyDrills(this, stateMachine, storage.network, nodes);
     this.alarms = new Alarms(this, 'Alarms', {

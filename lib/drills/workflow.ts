@@ -1,6 +1,6 @@
 import { Duration } from 'aws-cdk-lib';
-import { Choice, type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
-import { Construct } from 'constructs';
+import { Choice, type IChainable, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
+import type { Construct } from 'constructs';
 import type { DrillRequest } from '../../lambdas/drill-begin/contract.ts';
 import { MAX_DRILL_HOURS, MAX_RESTORE_HOURS } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
@@ -12,12 +12,12 @@ import {
   buildCatchAllProps,
   createFailStates,
   createMapState,
-  createTracedStateMachine,
   createWait,
   type Failure,
   KMS_RETRY,
   RDS_RETRY,
   VAULT_RETRY,
+  Workflow,
 } from '../workflow-parts.ts';
 import type { DrillSteps } from './steps.ts';
 
@@ -51,16 +51,13 @@ const FILE_CONCURRENCY = 8;
  * Opens the files of a node's newest set, restores its snapshots into the isolated network, checks both, and removes
  * the copies. Each run first removes any leftovers of earlier runs, even if no drill is due.
  */
-export class DrillWorkflow extends Construct {
-  readonly stateMachine: StateMachine;
-
-  constructor(scope: Construct, id: string, steps: DrillSteps, stateMachineName?: string) {
-    super(scope, id);
-    const flow = buildDrillFlow(this, steps);
-    const timeout = Duration.hours(MAX_DRILL_HOURS);
-    this.stateMachine = createTracedStateMachine(this, { flow, steps: steps.all, timeout, stateMachineName });
-  }
-}
+export const createDrillWorkflow = (scope: Construct, steps: DrillSteps, stateMachineName: string): Workflow =>
+  new Workflow(scope, 'Workflow', {
+    buildFlow: (own) => buildDrillFlow(own, steps),
+    steps: steps.all,
+    timeout: Duration.hours(MAX_DRILL_HOURS),
+    stateMachineName,
+  });
 
 /** Opens the set's files in the vault. A failure goes into the drill's record, and does not stop the drill. */
 function buildOpenArtifactsMapState(scope: Construct, { open }: DrillSteps) {

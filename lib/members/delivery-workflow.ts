@@ -1,11 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
-import { Choice, type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
-import { Construct } from 'constructs';
+import { Choice, type IChainable, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
+import type { Construct } from 'constructs';
 import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
-import { createMapState, createTracedStateMachine, VAULT_RETRY } from '../workflow-parts.ts';
+import { createMapState, VAULT_RETRY, Workflow } from '../workflow-parts.ts';
 import type { ListMembers } from './list-members.ts';
 import type { StartDeliveries } from './start-deliveries.ts';
 
@@ -36,19 +36,13 @@ const STEP_FUNCTIONS_RETRY = {
 const MAX_RUN_DURATION = Duration.hours(1);
 
 /** Finds the members with missing files, and starts a separate delivery for each, so that none waits for another. */
-export class DeliveryWorkflow extends Construct {
-  readonly stateMachine: StateMachine;
-
-  constructor(scope: Construct, id: string, steps: DeliverySteps, stateMachineName?: string) {
-    super(scope, id);
-    this.stateMachine = createTracedStateMachine(this, {
-      flow: buildDeliveryFanOutFlow(this, steps),
-      steps: [steps.listMembers, steps.startDeliveries],
-      timeout: MAX_RUN_DURATION,
-      stateMachineName,
-    });
-  }
-}
+export const createDeliveryWorkflow = (scope: Construct, steps: DeliverySteps, stateMachineName: string): Workflow =>
+  new Workflow(scope, 'Deliveries', {
+    buildFlow: (own) => buildDeliveryFanOutFlow(own, steps),
+    steps: [steps.listMembers, steps.startDeliveries],
+    timeout: MAX_RUN_DURATION,
+    stateMachineName,
+  });
 
 function buildDeliveryFanOutFlow(scope: Construct, steps: DeliverySteps): IChainable {
   const list = steps.listMembers.task('ListMembersBehind', { input: {}, retries: [VAULT_RETRY] });

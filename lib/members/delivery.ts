@@ -11,11 +11,12 @@ import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
 import { getStackMachineArn } from '../grants.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
+import type { Workflow } from '../workflow-parts.ts';
 import { DeliverMember } from './deliver-member.ts';
 import { createDeliveryRole, getStackDeliveryRoleArn } from './delivery-role.ts';
-import { DeliveryWorkflow } from './delivery-workflow.ts';
+import { createDeliveryWorkflow } from './delivery-workflow.ts';
 import { ListMembers } from './list-members.ts';
-import { MemberWorkflow } from './member-workflow.ts';
+import { createMemberWorkflow } from './member-workflow.ts';
 import { StartDeliveries } from './start-deliveries.ts';
 
 export interface DeliveryProps {
@@ -34,8 +35,8 @@ export class Delivery extends Construct {
   readonly listMembers: ListMembers;
   readonly startDeliveries: StartDeliveries;
   readonly deliverMember: DeliverMember;
-  readonly workflow: DeliveryWorkflow;
-  readonly ofMember: MemberWorkflow;
+  readonly workflow: Workflow;
+  readonly ofMember: Workflow;
   /** The role that members allow into their buckets. */
   readonly role: Role;
   readonly alarms: Alarms;
@@ -56,8 +57,8 @@ export class Delivery extends Construct {
       list: { members: accounts, off },
     });
     this.role = createDeliveryRole(this, storage, accounts, this.deliverMember.role);
-    this.workflow = new DeliveryWorkflow(this, 'Deliveries', this, getDeliveryDispatchMachineName(network));
-    this.ofMember = new MemberWorkflow(this, 'Member', this, getMemberDeliveryMachineName(network));
+    this.workflow = createDeliveryWorkflow(this, this, getDeliveryDispatchMachineName(network));
+    this.ofMember = createMemberWorkflow(this, this, getMemberDeliveryMachineName(network));
     scheduleHourlyExecution(this, this.workflow.stateMachine, {
       description: `Ledgerhold: deliveries of ${network}`,
       because: 'The schedule starts deliveries.',

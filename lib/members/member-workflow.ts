@@ -1,10 +1,10 @@
 import { Duration } from 'aws-cdk-lib';
-import { Choice, type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
-import { Construct } from 'constructs';
+import { Choice, type IChainable, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
+import type { Construct } from 'constructs';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
-import { createTracedStateMachine, VAULT_RETRY } from '../workflow-parts.ts';
+import { VAULT_RETRY, Workflow } from '../workflow-parts.ts';
 import type { DeliverMember } from './deliver-member.ts';
 
 export interface MemberSteps {
@@ -21,19 +21,13 @@ const runState = createStateRefs<RunState>();
 const MAX_RUN_DURATION = Duration.hours(24);
 
 /** Invokes the delivery step for one member until no file is missing, or the member's storage fails or refuses. */
-export class MemberWorkflow extends Construct {
-  readonly stateMachine: StateMachine;
-
-  constructor(scope: Construct, id: string, steps: MemberSteps, stateMachineName?: string) {
-    super(scope, id);
-    this.stateMachine = createTracedStateMachine(this, {
-      flow: buildDeliverUntilDoneLoop(this, steps),
-      steps: [steps.deliverMember],
-      timeout: MAX_RUN_DURATION,
-      stateMachineName,
-    });
-  }
-}
+export const createMemberWorkflow = (scope: Construct, steps: MemberSteps, stateMachineName: string): Workflow =>
+  new Workflow(scope, 'Member', {
+    buildFlow: (own) => buildDeliverUntilDoneLoop(own, steps),
+    steps: [steps.deliverMember],
+    timeout: MAX_RUN_DURATION,
+    stateMachineName,
+  });
 
 function buildDeliverUntilDoneLoop(scope: Construct, { deliverMember }: MemberSteps): IChainable {
   const { member, deliverMember: delivered } = runState;

@@ -1,6 +1,6 @@
 import { Duration } from 'aws-cdk-lib';
-import { Choice, type IChainable, type Map as MapState, type StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
-import { Construct } from 'constructs';
+import { Choice, type IChainable, type Map as MapState } from 'aws-cdk-lib/aws-stepfunctions';
+import type { Construct } from 'constructs';
 import { EcsUnavailable } from '../../src/core/sets/dump-task.ts';
 import { SecretsUnavailable } from '../../src/core/sets/identities-secret.ts';
 import type { Run, RunRequest, Ticket } from '../../src/core/sets/run.ts';
@@ -11,12 +11,12 @@ import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionI
 import {
   buildRunFlow,
   createMapState,
-  createTracedStateMachine,
   createWait,
   KMS_RETRY,
   RDS_RETRY,
   type RunFailures,
   VAULT_RETRY,
+  Workflow,
 } from '../workflow-parts.ts';
 import type { BackupSteps } from './backup-steps.ts';
 
@@ -64,19 +64,13 @@ const MAX_RUN_DURATION = Duration.hours(52);
  * One run: claims the slot, captures wave after wave, and seals the set. If it fails, it writes the reason to the
  * lease.
  */
-export class BackupWorkflow extends Construct {
-  readonly stateMachine: StateMachine;
-
-  constructor(scope: Construct, id: string, steps: BackupSteps, stateMachineName: string) {
-    super(scope, id);
-    this.stateMachine = createTracedStateMachine(this, {
-      flow: buildBackupFlow(this, steps),
-      steps: steps.all,
-      timeout: MAX_RUN_DURATION,
-      stateMachineName,
-    });
-  }
-}
+export const createBackupWorkflow = (scope: Construct, steps: BackupSteps, stateMachineName: string): Workflow =>
+  new Workflow(scope, 'Backup', {
+    buildFlow: (own) => buildBackupFlow(own, steps),
+    steps: steps.all,
+    timeout: MAX_RUN_DURATION,
+    stateMachineName,
+  });
 
 function buildBackupFlow(scope: Construct, steps: BackupSteps): IChainable {
   const { run: requestedRun, claimSlot, sealManifest, failure } = runState;

@@ -24,8 +24,9 @@ import { ReadBack } from '../read-back.ts';
 import { RenewLocks } from '../renew-locks.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { Storage } from '../storage.ts';
+import type { Workflow } from '../workflow-parts.ts';
 import { BackupSteps } from './backup-steps.ts';
-import { BackupWorkflow } from './backup-workflow.ts';
+import { createBackupWorkflow } from './backup-workflow.ts';
 import { DumpTasks } from './dump-tasks.ts';
 import { IdentitiesSecrets } from './identities-secrets.ts';
 import { DatabaseProbe } from './probe.ts';
@@ -96,7 +97,7 @@ export interface LedgerBackupProps {
 /** What runs the backups of a group of nodes. */
 interface Runner {
   readonly steps: BackupSteps;
-  readonly workflow: BackupWorkflow;
+  readonly workflow: Workflow;
   readonly schedules: Schedules;
 }
 
@@ -142,7 +143,7 @@ export class LedgerBackup extends Construct {
     };
     this.#createRunner = () => {
       const steps = new BackupSteps(this, 'Steps', this.storage, { ...stepProps, snapshotTags: props.snapshotTags });
-      const workflow = new BackupWorkflow(this, 'Backup', steps, getBackupMachineName(network, group));
+      const workflow = createBackupWorkflow(this, steps, getBackupMachineName(network, group));
       const { stateMachine } = workflow;
       this.#setBackupOutput(stateMachine.stateMachineArn);
       return { steps, workflow, schedules: new Schedules(this, 'Schedules', { stateMachine, nodes, timeZone }) };
@@ -217,7 +218,7 @@ export class LedgerBackup extends Construct {
     return this.#getRunner().steps;
   }
 
-  get workflow(): BackupWorkflow {
+  get workflow(): Workflow {
     return this.#getRunner().workflow;
   }
 

@@ -1,16 +1,16 @@
 import { Duration } from 'aws-cdk-lib';
-import { type Chain, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
-import { Construct } from 'constructs';
+import { type Chain, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
+import type { Construct } from 'constructs';
 import type { NodeName } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { createStateRefs } from '../state-ref.ts';
 import {
   buildCatchAllProps,
   createMapState,
-  createTracedStateMachine,
   type Failure,
   KMS_RETRY,
   VAULT_RETRY,
+  Workflow,
 } from '../workflow-parts.ts';
 import type { RetentionSteps } from './retention-steps.ts';
 
@@ -34,18 +34,12 @@ const MAX_RUN_DURATION = Duration.hours(1);
  * Removes the sets that no rule keeps, node by node. If a node's history is damaged, its sets are kept, and the other
  * nodes go on.
  */
-export class RetentionWorkflow extends Construct {
-  readonly stateMachine: StateMachine;
-
-  constructor(scope: Construct, id: string, steps: RetentionSteps) {
-    super(scope, id);
-    this.stateMachine = createTracedStateMachine(this, {
-      flow: buildPerNodeRetentionFlow(this, steps),
-      steps: steps.all,
-      timeout: MAX_RUN_DURATION,
-    });
-  }
-}
+export const createRetentionWorkflow = (scope: Construct, steps: RetentionSteps): Workflow =>
+  new Workflow(scope, 'Workflow', {
+    buildFlow: (own) => buildPerNodeRetentionFlow(own, steps),
+    steps: steps.all,
+    timeout: MAX_RUN_DURATION,
+  });
 
 function buildPerNodeRetentionFlow(scope: Construct, steps: RetentionSteps): Chain {
   const list = steps.listNodes.task('ListNodes', { input: {}, retries: [VAULT_RETRY] });
