@@ -23,11 +23,11 @@ export interface ChainStepOptions {
 
 /** The Lambdas that a chain's workflow calls, each with its own role. */
 export class ChainSteps extends Construct {
-  readonly claimChainSlot: ClaimChainSlot;
-  readonly agreeEnd: AgreeEnd;
-  readonly planRanges: PlanRanges;
-  readonly exportRange: ExportRange;
-  readonly sealChain: SealChain;
+  readonly claimChainSlot: StepLambda<typeof claimChainSlot>;
+  readonly agreeEnd: StepLambda<typeof agreeEnd>;
+  readonly planRanges: StepLambda<typeof planRanges>;
+  readonly exportRange: StepLambda<typeof exportRange>;
+  readonly sealChain: StepLambda<typeof sealChain>;
   readonly failRun: FailRun;
 
   constructor(
@@ -38,23 +38,7 @@ export class ChainSteps extends Construct {
     { tick, deliveries, genesis }: ChainStepOptions,
   ) {
     super(scope, id);
-    this.claimChainSlot = new ClaimChainSlot(this, storage, tick);
-    this.agreeEnd = new AgreeEnd(this, storage, access);
-    this.planRanges = new PlanRanges(this, storage, access);
-    this.exportRange = new ExportRange(this, storage, access, genesis);
-    this.sealChain = new SealChain(this, storage, access, deliveries, genesis);
-    this.failRun = new FailRun(this, storage);
-  }
-
-  get all() {
-    const { claimChainSlot, agreeEnd, planRanges, exportRange, sealChain, failRun } = this;
-    return [claimChainSlot, agreeEnd, planRanges, exportRange, sealChain, failRun];
-  }
-}
-
-class ClaimChainSlot extends StepLambda<typeof claimChainSlot> {
-  constructor(scope: Construct, storage: Storage, tick: ChainTick) {
-    super(scope, 'ClaimSlot', {
+    this.claimChainSlot = new StepLambda(this, 'ClaimSlot', {
       step: claimChainSlot,
       timeout: Duration.minutes(1),
       environment: { ...storage.lockingEnvironment, TICK: JSON.stringify(tick) },
@@ -64,12 +48,7 @@ class ClaimChainSlot extends StepLambda<typeof claimChainSlot> {
           writeOnce: ['format.json', 'leases/*'],
         }),
     });
-  }
-}
-
-class AgreeEnd extends StepLambda<typeof agreeEnd> {
-  constructor(scope: Construct, storage: Storage, access: ChainAccess) {
-    super(scope, 'AgreeEnd', {
+    this.agreeEnd = new StepLambda(this, 'AgreeEnd', {
       step: agreeEnd,
       // Enough to read the stored history and query the nodes in up to 40 rounds; a silent node costs 30 s.
       timeout: Duration.minutes(15),
@@ -84,12 +63,7 @@ class AgreeEnd extends StepLambda<typeof agreeEnd> {
         access.grant(role);
       },
     });
-  }
-}
-
-class PlanRanges extends StepLambda<typeof planRanges> {
-  constructor(scope: Construct, storage: Storage, access: ChainAccess) {
-    super(scope, 'PlanRanges', {
+    this.planRanges = new StepLambda(this, 'PlanRanges', {
       step: planRanges,
       timeout: Duration.minutes(1),
       environment: { ...storage.lockingEnvironment, BLOCKS_PER_FILE: String(access.blocksPerFile) },
@@ -99,12 +73,7 @@ class PlanRanges extends StepLambda<typeof planRanges> {
           writeOnce: ['leases/*'],
         }),
     });
-  }
-}
-
-class ExportRange extends StepLambda<typeof exportRange> {
-  constructor(scope: Construct, storage: Storage, access: ChainAccess, genesis?: GenesisList) {
-    super(scope, 'ExportRange', {
+    this.exportRange = new StepLambda(this, 'ExportRange', {
       step: exportRange,
       // A file of 100,001 blocks takes 30 s at 3,400 blocks a second, and 2 minutes with blocks of 12 KB.
       timeout: Duration.minutes(15),
@@ -122,12 +91,7 @@ class ExportRange extends StepLambda<typeof exportRange> {
         access.grant(role);
       },
     });
-  }
-}
-
-class SealChain extends StepLambda<typeof sealChain> {
-  constructor(scope: Construct, storage: Storage, access: ChainAccess, deliveries?: string, genesis?: GenesisList) {
-    super(scope, 'SealChain', {
+    this.sealChain = new StepLambda(this, 'SealChain', {
       step: sealChain,
       // After a change of the genesis, it checks the seals of stored files.
       timeout: Duration.minutes(15),
@@ -161,5 +125,11 @@ class SealChain extends StepLambda<typeof sealChain> {
         });
       },
     });
+    this.failRun = new FailRun(this, storage);
+  }
+
+  get all() {
+    const { claimChainSlot, agreeEnd, planRanges, exportRange, sealChain, failRun } = this;
+    return [claimChainSlot, agreeEnd, planRanges, exportRange, sealChain, failRun];
   }
 }

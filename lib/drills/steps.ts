@@ -24,33 +24,18 @@ export interface DrillStepsProps {
 
 /** The Lambdas of a drill, each with its own role. */
 export class DrillSteps extends Construct {
-  readonly begin: DrillBegin;
-  readonly clean: DrillClean;
-  readonly open: DrillOpen;
-  readonly restore: DrillRestore;
-  readonly read: DrillRead;
-  readonly check: DrillCheck;
+  readonly begin: StepLambda<typeof drillBegin>;
+  readonly clean: StepLambda<typeof drillClean>;
+  readonly open: StepLambda<typeof drillOpen>;
+  readonly restore: StepLambda<typeof drillRestore>;
+  readonly read: StepLambda<typeof drillRead>;
+  readonly check: StepLambda<typeof drillCheck>;
 
-  constructor(scope: Construct, id: string, props: DrillStepsProps) {
+  constructor(scope: Construct, id: string, { storage, network, everyDays, decrypts }: DrillStepsProps) {
     super(scope, id);
-    this.begin = new DrillBegin(this, props);
-    this.clean = new DrillClean(this, props);
-    this.open = new DrillOpen(this, props);
-    this.restore = new DrillRestore(this, props);
-    this.read = new DrillRead(this, props);
-    this.check = new DrillCheck(this, props, this.read);
-  }
-
-  /** The steps that the state machine calls directly. `read` is invoked by `check`. */
-  get all() {
-    return [this.begin, this.clean, this.open, this.restore, this.check];
-  }
-}
-
-class DrillBegin extends StepLambda<typeof drillBegin> {
-  constructor(scope: Construct, { storage, everyDays, decrypts }: DrillStepsProps) {
-    const machine = getStackMachineArn(scope, getDrillMachineName(storage.network));
-    super(scope, 'DrillBegin', {
+    const machine = getStackMachineArn(this, getDrillMachineName(storage.network));
+    const { subnetGroup, securityGroup } = network.databases;
+    this.begin = new StepLambda(this, 'DrillBegin', {
       step: drillBegin,
       timeout: Duration.minutes(1),
       environment: {
@@ -83,25 +68,15 @@ class DrillBegin extends StepLambda<typeof drillBegin> {
         });
       },
     });
-  }
-}
-
-/** Only this role can delete databases, and only copies of drills. */
-class DrillClean extends StepLambda<typeof drillClean> {
-  constructor(scope: Construct, { storage: { network } }: DrillStepsProps) {
-    super(scope, 'DrillClean', {
+    // Only this role can delete databases, and only copies of drills.
+    this.clean = new StepLambda(this, 'DrillClean', {
       step: drillClean,
       timeout: Duration.minutes(2),
-      environment: { NETWORK: network },
-      grant: (role) => allowDeletingCopies(role, network),
+      environment: { NETWORK: storage.network },
+      grant: (role) => allowDeletingCopies(role, storage.network),
     });
-  }
-}
-
-/** Reads a set's files, with no write access. Only this role can decrypt them, and only if the config allows it. */
-class DrillOpen extends StepLambda<typeof drillOpen> {
-  constructor(scope: Construct, { storage, decrypts }: DrillStepsProps) {
-    super(scope, 'DrillOpen', {
+    // Reads a set's files, with no write access. Only this role can decrypt them, and only if the config allows it.
+    this.open = new StepLambda(this, 'DrillOpen', {
       step: drillOpen,
       timeout: Duration.minutes(15),
       // 1,769 MiB gives one full vCPU.
@@ -118,13 +93,7 @@ class DrillOpen extends StepLambda<typeof drillOpen> {
         });
       },
     });
-  }
-}
-
-class DrillRestore extends StepLambda<typeof drillRestore> {
-  constructor(scope: Construct, { storage, network }: DrillStepsProps) {
-    const { subnetGroup, securityGroup } = network.databases;
-    super(scope, 'DrillRestore', {
+    this.restore = new StepLambda(this, 'DrillRestore', {
       step: drillRestore,
       timeout: Duration.minutes(2),
       environment: { ...storage.environment, SUBNET_GROUP: subnetGroup, SECURITY_GROUP: securityGroup },
@@ -133,25 +102,14 @@ class DrillRestore extends StepLambda<typeof drillRestore> {
         allowRestoringSnapshots(role, storage.network, network.databases);
       },
     });
-  }
-}
-
-/** Queries the restored databases from inside the isolated network. Has only the permissions that Lambda needs. */
-class DrillRead extends StepLambda<typeof drillRead> {
-  constructor(scope: Construct, { network }: DrillStepsProps) {
-    super(scope, 'DrillRead', {
+    // Queries the restored databases from inside the isolated network. Has only the permissions that Lambda needs.
+    this.read = new StepLambda(this, 'DrillRead', {
       step: drillRead,
       timeout: Duration.minutes(8),
       environment: {},
       vpc: network.reader,
     });
-  }
-}
-
-class DrillCheck extends StepLambda<typeof drillCheck> {
-  constructor(scope: Construct, { storage, network }: DrillStepsProps, { lambda }: DrillRead) {
-    const { subnetGroup, securityGroup } = network.databases;
-    super(scope, 'DrillCheck', {
+    this.check = new StepLambda(this, 'DrillCheck', {
       step: drillCheck,
       // Long enough to wait for the new password and then for the reader Lambda's own timeout.
       timeout: Duration.minutes(15),
@@ -161,7 +119,7 @@ class DrillCheck extends StepLambda<typeof drillCheck> {
         SIGNING_KEY: storage.signingKey.keyArn,
         SUBNET_GROUP: subnetGroup,
         SECURITY_GROUP: securityGroup,
-        DRILL_READER: lambda.functionName,
+        DRILL_READER: this.read.lambda.functionName,
       },
       grant: (role) => {
         storage.grant(role, { read: DOCUMENTS, writeOnce: ['keys/*', 'drills/*', 'evidence/*'] });
@@ -170,9 +128,14 @@ class DrillCheck extends StepLambda<typeof drillCheck> {
         addRolePermission(role, {
           because: 'It calls the Lambda in the isolated network, which reads the restored databases.',
           actions: ['lambda:InvokeFunction'],
-          resources: [lambda.functionArn],
+          resources: [this.read.lambda.functionArn],
         });
       },
     });
+  }
+
+  /** The steps that the state machine calls directly. `read` is invoked by `check`. */
+  get all() {
+    return [this.begin, this.clean, this.open, this.restore, this.check];
   }
 }

@@ -1,24 +1,25 @@
 import { Duration } from 'aws-cdk-lib';
 import { Choice, type IChainable, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
+import type { listMembers } from '../../lambdas/list-members/contract.ts';
+import type { startDeliveries } from '../../lambdas/start-deliveries/contract.ts';
 import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
+import type { StepLambda } from '../step-lambda.ts';
 import { createMapState, VAULT_RETRY, Workflow } from '../workflow-parts.ts';
-import type { ListMembers } from './list-members.ts';
-import type { StartDeliveries } from './start-deliveries.ts';
 
 export interface DeliverySteps {
-  readonly listMembers: ListMembers;
-  readonly startDeliveries: StartDeliveries;
+  readonly listMembers: StepLambda<typeof listMembers>;
+  readonly startDeliveries: StepLambda<typeof startDeliveries>;
 }
 
 interface PageState {
   readonly page: MemberId[];
 }
 
-const runState = createStateRefs<OutputsOf<ListMembers['step']>>();
+const runState = createStateRefs<OutputsOf<typeof listMembers>>();
 const pageState = createStateRefs<PageState>();
 
 /** A page starts 40 executions. In most Regions Step Functions allows a burst of 800 starts, then 150 a second. */

@@ -1,23 +1,25 @@
-import { CfnOutput } from 'aws-cdk-lib';
+import { CfnOutput, Duration } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
+import { type DeliveryList, deliverMember } from '../../lambdas/deliver-member/contract.ts';
+import { type DisabledMemberList, listMembers } from '../../lambdas/list-members/contract.ts';
+import { startDeliveries } from '../../lambdas/start-deliveries/contract.ts';
 import { getDeliveryDispatchMachineName, getMemberDeliveryMachineName } from '../../src/core/deployed-names.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
+import { MEMBER_LOG_PATTERNS } from '../../src/core/vault-folders.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
-import { getStackMachineArn } from '../grants.ts';
+import { addRolePermission, getStackMachineArn } from '../grants.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
+import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import type { Workflow } from '../workflow-parts.ts';
-import { DeliverMember } from './deliver-member.ts';
 import { createDeliveryRole, getStackDeliveryRoleArn } from './delivery-role.ts';
 import { createDeliveryWorkflow } from './delivery-workflow.ts';
-import { ListMembers } from './list-members.ts';
 import { createMemberWorkflow } from './member-workflow.ts';
-import { StartDeliveries } from './start-deliveries.ts';
 
 export interface DeliveryProps {
   readonly storage: Storage;
@@ -32,9 +34,9 @@ export interface DeliveryProps {
 
 /** Delivers missing files to every member's bucket: hourly, and after each seal. */
 export class Delivery extends Construct {
-  readonly listMembers: ListMembers;
-  readonly startDeliveries: StartDeliveries;
-  readonly deliverMember: DeliverMember;
+  readonly listMembers: StepLambda<typeof listMembers>;
+  readonly startDeliveries: StepLambda<typeof startDeliveries>;
+  readonly deliverMember: StepLambda<typeof deliverMember>;
   readonly workflow: Workflow;
   readonly ofMember: Workflow;
   /** The role that members allow into their buckets. */
@@ -48,17 +50,67 @@ export class Delivery extends Construct {
     applyAwsTarget(this, aws);
     const off = [...none];
     const memberMachine = getStackMachineArn(this, getMemberDeliveryMachineName(network));
-    this.listMembers = new ListMembers(this, storage, memberMachine, { off });
-    this.startDeliveries = new StartDeliveries(this, memberMachine);
-    const roleArn = getStackDeliveryRoleArn(this, storage);
-    this.deliverMember = new DeliverMember(this, {
-      storage,
-      deliveryRoleArn: roleArn,
-      list: { members: accounts, off },
+    this.listMembers = new StepLambda(this, 'ListMembers', {
+      step: listMembers,
+      timeout: Duration.minutes(14),
+      memoryMiB: 1024,
+      environment: { ...storage.environment, NETWORK: storage.network, MEMBER_MACHINE: memberMachine },
+      list: { off } satisfies DisabledMemberList,
+      grant: (role) => {
+        storage.grantRead(role, ['keys/*', ...MEMBER_LOG_PATTERNS, 'chain/*/manifests/*']);
+        addRolePermission(role, {
+          because: 'It lists running deliveries, so that no member gets two at the same time.',
+          actions: ['states:ListExecutions'],
+          resources: [memberMachine],
+        });
+        addRolePermission(role, {
+          because: 'It reads how many Lambdas the account may run, to leave room for backups. That has no ARN.',
+          actions: ['lambda:GetAccountSettings'],
+          resources: ['*'],
+        });
+      },
+    });
+    this.startDeliveries = new StepLambda(this, 'StartDeliveries', {
+      step: startDeliveries,
+      timeout: Duration.minutes(5),
+      environment: { MEMBER_MACHINE: memberMachine },
+      grant: (role) =>
+        addRolePermission(role, {
+          because: 'It starts the delivery to each member that lacks something.',
+          actions: ['states:StartExecution'],
+          resources: [memberMachine],
+        }),
+    });
+    const deliveryRoleArn = getStackDeliveryRoleArn(this, storage);
+    // Reads the files for members, and writes receipts. It writes to a member's bucket only through the delivery role.
+    this.deliverMember = new StepLambda(this, 'DeliverMember', {
+      step: deliverMember,
+      timeout: Duration.minutes(14),
+      memoryMiB: 1024,
+      environment: {
+        ...storage.lockingEnvironment,
+        VAULT_KEY: storage.bucketKey.keyArn,
+        SIGNING_KEY: storage.signingKey.keyArn,
+        NETWORK: storage.network,
+        DELIVERY_ROLE: deliveryRoleArn,
+      },
+      list: { members: accounts, off } satisfies DeliveryList,
+      grant: (role) => {
+        storage.grant(role, {
+          read: ['format.json', 'keys/*', 'chain/*', ...MEMBER_LOG_PATTERNS, 'begun/*'],
+          writeOnce: [...MEMBER_LOG_PATTERNS, 'keys/*', 'begun/*'],
+        });
+        storage.grantSigning(role, 'It signs receipts, and stores the public key beside them.');
+        addRolePermission(role, {
+          because: 'It assumes the role that members allow, each time limited to one bucket and prefix.',
+          actions: ['sts:AssumeRole'],
+          resources: [deliveryRoleArn],
+        });
+      },
     });
     this.role = createDeliveryRole(this, storage, accounts, this.deliverMember.role);
     this.workflow = createDeliveryWorkflow(this, this, getDeliveryDispatchMachineName(network));
-    this.ofMember = createMemberWorkflow(this, this, getMemberDeliveryMachineName(network));
+    this.ofMember = createMemberWorkflow(this, this.deliverMember, getMemberDeliveryMachineName(network));
     scheduleHourlyExecution(this, this.workflow.stateMachine, {
       description: `Ledgerhold: deliveries of ${network}`,
       because: 'The schedule starts deliveries.',

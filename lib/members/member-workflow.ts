@@ -1,17 +1,14 @@
 import { Duration } from 'aws-cdk-lib';
 import { Choice, type IChainable, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
+import type { deliverMember } from '../../lambdas/deliver-member/contract.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
+import type { StepLambda } from '../step-lambda.ts';
 import { VAULT_RETRY, Workflow } from '../workflow-parts.ts';
-import type { DeliverMember } from './deliver-member.ts';
 
-export interface MemberSteps {
-  readonly deliverMember: DeliverMember;
-}
-
-interface RunState extends OutputsOf<DeliverMember['step']> {
+interface RunState extends OutputsOf<typeof deliverMember> {
   readonly member: MemberId;
 }
 
@@ -21,17 +18,21 @@ const runState = createStateRefs<RunState>();
 const MAX_RUN_DURATION = Duration.hours(24);
 
 /** Invokes the delivery step for one member until no file is missing, or the member's storage fails or refuses. */
-export const createMemberWorkflow = (scope: Construct, steps: MemberSteps, stateMachineName: string): Workflow =>
+export const createMemberWorkflow = (
+  scope: Construct,
+  step: StepLambda<typeof deliverMember>,
+  stateMachineName: string,
+): Workflow =>
   new Workflow(scope, 'Member', {
-    buildFlow: (own) => buildDeliverUntilDoneLoop(own, steps),
-    steps: [steps.deliverMember],
+    buildFlow: (own) => buildDeliverUntilDoneLoop(own, step),
+    steps: [step],
     timeout: MAX_RUN_DURATION,
     stateMachineName,
   });
 
-function buildDeliverUntilDoneLoop(scope: Construct, { deliverMember }: MemberSteps): IChainable {
+function buildDeliverUntilDoneLoop(scope: Construct, step: StepLambda<typeof deliverMember>): IChainable {
   const { member, deliverMember: delivered } = runState;
-  const deliver = deliverMember.task('DeliverMissingFiles', { input: { member }, retries: [VAULT_RETRY] });
+  const deliver = step.task('DeliverMissingFiles', { input: { member }, retries: [VAULT_RETRY] });
   const hasMore = new Choice(scope, 'HasMoreFiles').when(buildIsTrueCondition(delivered.more), deliver);
   return deliver.next(hasMore.otherwise(new Succeed(scope, 'Done')));
 }

@@ -7,55 +7,32 @@ import { planWaves } from '../../lambdas/plan-waves/contract.ts';
 import { pollCapture } from '../../lambdas/poll-capture/contract.ts';
 import { promoteIdentities } from '../../lambdas/promote-identities/contract.ts';
 import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
-import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
 import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
-import { type DumpTasks, TASK_RECORDS } from './dump-tasks.ts';
+import { TASK_RECORDS } from './dump-tasks.ts';
 import { FailRun } from './fail-run.ts';
-import type { IdentitiesSecrets } from './identities-secrets.ts';
 import { Preflight } from './preflight.ts';
 import { allowDescribingSnapshots, buildRdsArns } from './rds-permissions.ts';
 import { StartCapture, type StartCaptureProps } from './start-capture.ts';
 
 /** The Lambdas of the backup workflow, each with its own role. */
 export class BackupSteps extends Construct {
-  readonly claimSlot: ClaimSlot;
+  readonly claimSlot: StepLambda<typeof claimSlot>;
   readonly preflight: Preflight;
-  readonly planWaves: PlanWaves;
+  readonly planWaves: StepLambda<typeof planWaves>;
   readonly startCapture: StartCapture;
-  readonly pollCapture: PollCapture;
-  readonly finishCapture: FinishCapture;
-  readonly sealManifest: SealManifest;
-  readonly promoteIdentities: PromoteIdentities;
+  readonly pollCapture: StepLambda<typeof pollCapture>;
+  readonly finishCapture: StepLambda<typeof finishCapture>;
+  readonly sealManifest: StepLambda<typeof sealManifest>;
+  readonly promoteIdentities: StepLambda<typeof promoteIdentities>;
   readonly failRun: FailRun;
 
   constructor(scope: Construct, id: string, storage: Storage, props: StartCaptureProps) {
     super(scope, id);
     const { captures, secrets, dumps, copiedElsewhere } = props;
-    this.claimSlot = new ClaimSlot(this, storage);
-    this.preflight = new Preflight(this, { network: storage.network, captures, copiedElsewhere });
-    this.planWaves = new PlanWaves(this);
-    this.startCapture = new StartCapture(this, storage, props);
-    this.pollCapture = new PollCapture(this, storage, captures, dumps);
-    this.finishCapture = new FinishCapture(this, storage, captures, dumps);
-    this.sealManifest = new SealManifest(this, storage);
-    this.promoteIdentities = new PromoteIdentities(this, storage, secrets);
-    this.failRun = new FailRun(this, storage);
-  }
-
-  get all() {
-    const { claimSlot, preflight, planWaves, startCapture, pollCapture, finishCapture } = this;
-    const { sealManifest, promoteIdentities, failRun } = this;
-    const captures = [startCapture, pollCapture, finishCapture];
-    return [claimSlot, preflight, planWaves, ...captures, sealManifest, promoteIdentities, failRun];
-  }
-}
-
-class ClaimSlot extends StepLambda<typeof claimSlot> {
-  constructor(scope: Construct, storage: Storage) {
-    super(scope, 'ClaimSlot', {
+    this.claimSlot = new StepLambda(this, 'ClaimSlot', {
       step: claimSlot,
       timeout: Duration.minutes(1),
       environment: { ...storage.lockingEnvironment, SIGNING_KEY: storage.signingKey.keyArn },
@@ -67,27 +44,15 @@ class ClaimSlot extends StepLambda<typeof claimSlot> {
         allowReadingPublicKey(role, storage);
       },
     });
-  }
-}
-
-export function allowReadingPublicKey(role: Role, { signingKey }: Storage): void {
-  addRolePermission(role, {
-    because: 'It believes an announced maintenance only if the stack’s key has signed it.',
-    actions: ['kms:GetPublicKey'],
-    resources: [signingKey.keyArn],
-  });
-}
-
-/** Pure computation, so it needs no permissions. */
-class PlanWaves extends StepLambda<typeof planWaves> {
-  constructor(scope: Construct) {
-    super(scope, 'PlanWaves', { step: planWaves, timeout: Duration.seconds(30), environment: {} });
-  }
-}
-
-class PollCapture extends StepLambda<typeof pollCapture> {
-  constructor(scope: Construct, storage: Storage, captures: CaptureSources, dumps?: DumpTasks) {
-    super(scope, 'PollCapture', {
+    this.preflight = new Preflight(this, { network: storage.network, captures, copiedElsewhere });
+    // Pure computation, so it needs no permissions.
+    this.planWaves = new StepLambda(this, 'PlanWaves', {
+      step: planWaves,
+      timeout: Duration.seconds(30),
+      environment: {},
+    });
+    this.startCapture = new StartCapture(this, storage, props);
+    this.pollCapture = new StepLambda(this, 'PollCapture', {
       step: pollCapture,
       timeout: Duration.minutes(1),
       environment: storage.environment,
@@ -96,16 +61,11 @@ class PollCapture extends StepLambda<typeof pollCapture> {
           read: ['leases/*', ...(dumps === undefined ? [] : [TASK_RECORDS])],
           writeOnce: ['leases/*'],
         });
-        allowDescribingSnapshots(role, buildRdsArns(scope, storage.network, captures));
+        allowDescribingSnapshots(role, buildRdsArns(this, storage.network, captures));
         dumps?.grantLook(role);
       },
     });
-  }
-}
-
-class FinishCapture extends StepLambda<typeof finishCapture> {
-  constructor(scope: Construct, storage: Storage, captures: CaptureSources, dumps?: DumpTasks) {
-    super(scope, 'FinishCapture', {
+    this.finishCapture = new StepLambda(this, 'FinishCapture', {
       step: finishCapture,
       timeout: Duration.minutes(1),
       environment: storage.lockingEnvironment,
@@ -119,15 +79,10 @@ class FinishCapture extends StepLambda<typeof finishCapture> {
           ],
           writeOnce: ['leases/*', 'sets/*/receipts/*', 'sets/*/runs/*.snapshot.json'],
         });
-        allowDescribingSnapshots(role, buildRdsArns(scope, storage.network, captures));
+        allowDescribingSnapshots(role, buildRdsArns(this, storage.network, captures));
       },
     });
-  }
-}
-
-class SealManifest extends StepLambda<typeof sealManifest> {
-  constructor(scope: Construct, storage: Storage) {
-    super(scope, 'SealManifest', {
+    this.sealManifest = new StepLambda(this, 'SealManifest', {
       step: sealManifest,
       timeout: Duration.minutes(5),
       environment: { ...storage.lockingEnvironment, SIGNING_KEY: storage.signingKey.keyArn },
@@ -139,13 +94,8 @@ class SealManifest extends StepLambda<typeof sealManifest> {
         storage.grantSigning(role, 'It signs manifests, and stores the public key beside them.');
       },
     });
-  }
-}
-
-/** Decides which version of a node's secret is current. It cannot read the secret or an artifact. */
-class PromoteIdentities extends StepLambda<typeof promoteIdentities> {
-  constructor(scope: Construct, storage: Storage, secrets: IdentitiesSecrets) {
-    super(scope, 'PromoteIdentities', {
+    // Decides which version of a node's secret is current. It cannot read the secret or an artifact.
+    this.promoteIdentities = new StepLambda(this, 'PromoteIdentities', {
       step: promoteIdentities,
       timeout: Duration.minutes(1),
       environment: storage.environment,
@@ -154,5 +104,21 @@ class PromoteIdentities extends StepLambda<typeof promoteIdentities> {
         secrets.grantPromote(role);
       },
     });
+    this.failRun = new FailRun(this, storage);
   }
+
+  get all() {
+    const { claimSlot, preflight, planWaves, startCapture, pollCapture, finishCapture } = this;
+    const { sealManifest, promoteIdentities, failRun } = this;
+    const captures = [startCapture, pollCapture, finishCapture];
+    return [claimSlot, preflight, planWaves, ...captures, sealManifest, promoteIdentities, failRun];
+  }
+}
+
+export function allowReadingPublicKey(role: Role, { signingKey }: Storage): void {
+  addRolePermission(role, {
+    because: 'It believes an announced maintenance only if the stack’s key has signed it.',
+    actions: ['kms:GetPublicKey'],
+    resources: [signingKey.keyArn],
+  });
 }

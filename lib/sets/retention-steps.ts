@@ -1,20 +1,59 @@
 import { Duration } from 'aws-cdk-lib';
+import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import { listNodes } from '../../lambdas/list-nodes/contract.ts';
-import type { RetainPolicy } from '../../lambdas/retain-node/contract.ts';
+import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contract.ts';
+import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
+import { ACCEPTED_LOSSES_PREFIX } from '../../src/core/sets/accepted-loss.ts';
+import { HOLD_STATEMENTS_PREFIX } from '../../src/core/sets/hold.ts';
+import { TAG } from '../../src/core/snapshots/snapshots.ts';
+import { addRolePermission, listRdsArns } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
-import { RetainNode } from './retain-node.ts';
+import { DOCUMENTS } from '../vault-documents.ts';
+import { allowReadingVersions } from '../version-grants.ts';
 
 /** The Lambdas of the retention workflow, each with its own role. */
 export class RetentionSteps extends Construct {
-  readonly listNodes: ListNodes;
-  readonly retainNode: RetainNode;
+  readonly listNodes: StepLambda<typeof listNodes>;
+  readonly retainNode: StepLambda<typeof retainNode>;
 
   constructor(scope: Construct, id: string, storage: Storage, policy: RetainPolicy) {
     super(scope, id);
-    this.listNodes = new ListNodes(this, storage);
-    this.retainNode = new RetainNode(this, storage, policy);
+    // Lists the vault's keys, and cannot read objects.
+    this.listNodes = new StepLambda(this, 'ListNodes', {
+      step: listNodes,
+      timeout: Duration.minutes(1),
+      environment: storage.environment,
+      grant: (role) => storage.grant(role, {}),
+    });
+    // Only this role can delete, and only artifacts of this network and snapshots with its name and tag.
+    this.retainNode = new StepLambda(this, 'RetainNode', {
+      step: retainNode,
+      // A deletion takes about 50 ms, so this is enough for 10,000 artifacts and snapshots. The next hour removes the
+      // rest.
+      timeout: Duration.minutes(14),
+      environment: {
+        ...storage.lockingEnvironment,
+        SIGNING_KEY: storage.signingKey.keyArn,
+        NETWORK: storage.network,
+        RETENTION: JSON.stringify(policy),
+      },
+      grant: (role) => {
+        storage.grant(role, {
+          read: DOCUMENTS,
+          writeOnce: ['keys/*', 'sets/*/tombstones/*', 'evidence/*', `${ACCEPTED_LOSSES_PREFIX}*`],
+        });
+        const holds = `${storage.network}/${HOLD_STATEMENTS_PREFIX}*`;
+        allowReadingVersions(role, storage.bucket, [holds], 'A hold that was deleted still protects its backup.');
+        storage.grantRemoval(role);
+        storage.grantSigning(
+          role,
+          'It signs tombstones, which say what was removed and why. It reads the public key to prove the manifests first.',
+        );
+        allowDeletingSnapshots(role, storage.network);
+      },
+    });
   }
 
   get all() {
@@ -22,14 +61,16 @@ export class RetentionSteps extends Construct {
   }
 }
 
-/** Lists the vault's keys, and cannot read objects. */
-class ListNodes extends StepLambda<typeof listNodes> {
-  constructor(scope: Construct, storage: Storage) {
-    super(scope, 'ListNodes', {
-      step: listNodes,
-      timeout: Duration.minutes(1),
-      environment: storage.environment,
-      grant: (role) => storage.grant(role, {}),
-    });
-  }
+function allowDeletingSnapshots(role: Role, network: string): void {
+  addRolePermission(role, {
+    because: 'It finds the network’s snapshots among all manual ones, because RDS cannot filter by tag or prefix.',
+    actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
+    resources: listRdsArns(role, ['db', 'snapshot', 'cluster', 'cluster-snapshot'], '*'),
+  });
+  addRolePermission(role, {
+    because: 'It deletes snapshots of expired sets, only those with our name and this network’s tag.',
+    actions: ['rds:DeleteDBSnapshot', 'rds:DeleteDBClusterSnapshot'],
+    resources: listRdsArns(role, ['snapshot', 'cluster-snapshot'], `${getSnapshotPrefix(network)}*`),
+    conditions: { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } },
+  });
 }
