@@ -1,6 +1,8 @@
 import { Reference, Resource, Stack, Tokenization } from 'aws-cdk-lib';
 import { type IRole, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
+import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
+import { buildViaServicePattern } from '../src/core/partitions.ts';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
 import { watchPolicyLimits } from './policy-limits.ts';
 
@@ -74,3 +76,23 @@ export const listRdsArns = (scope: Construct, kinds: readonly string[], name: st
 /** Builds a state machine's ARN from its fixed name, for use before it exists or from another stack. */
 export const getStackMachineArn = (scope: Construct, name: string): string =>
   formatArn(scope, 'states', `stateMachine:${name}`);
+
+/** The condition that a key is used only through this service, in the Region of `scope`. */
+export const buildViaServiceCondition = (scope: Construct, service: string) => ({
+  StringLike: { 'kms:ViaService': buildViaServicePattern(service, Stack.of(scope).region) },
+});
+
+export function allowKeyUseViaS3(role: Role, key: Key, actions: readonly string[], because: string): void {
+  const conditions = buildViaServiceCondition(role, 's3');
+  addRolePermission(role, { because, actions, resources: [key.keyArn], conditions });
+}
+
+export function allowReadingWithBucketKey(role: Role, key: Key): void {
+  const because = 'S3 decrypts objects with the bucket’s key, with the rights of the caller.';
+  allowKeyUseViaS3(role, key, ['kms:Decrypt'], because);
+}
+
+export function allowWritingWithBucketKey(role: Role, key: Key): void {
+  const because = 'S3 encrypts and decrypts objects with the bucket’s key, with the rights of the caller.';
+  allowKeyUseViaS3(role, key, ['kms:Decrypt', 'kms:GenerateDataKey'], because);
+}

@@ -4,11 +4,10 @@ import { Construct } from 'constructs';
 import { renewLocks } from '../lambdas/renew-locks/contract.ts';
 import type { NetworkName } from '../src/core/names.ts';
 import type { LockPolicy } from '../src/core/object-lock.ts';
-import { buildViaServicePattern } from '../src/core/partitions.ts';
 import { Alarms } from './alarms/alarms.ts';
 import type { AlarmTopics } from './alarms/topics.ts';
 import type { OwnVault } from './copies/own-vault.ts';
-import { addRolePermission } from './grants.ts';
+import { addRolePermission, allowKeyUseViaS3 } from './grants.ts';
 import { scheduleHourlyCall } from './schedule-starts.ts';
 import { StepLambda } from './step-lambda.ts';
 
@@ -69,10 +68,6 @@ function allowRenewals(role: Role, { bucket, key, prefix, lock }: RenewLocksProp
     actions: ['s3:PutObject'],
     resources: [bucket.arnForObjects(`${prefix}renewals/*`)],
   });
-  addRolePermission(role, {
-    because: 'S3 uses the bucket’s key with the rights of the caller: for that note, and possibly for a lock.',
-    actions: ['kms:GenerateDataKey', 'kms:Decrypt'],
-    resources: [key.keyArn],
-    conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('s3', Stack.of(role).region) } },
-  });
+  const because = 'S3 uses the bucket’s key with the rights of the caller: for that note, and possibly for a lock.';
+  allowKeyUseViaS3(role, key, ['kms:GenerateDataKey', 'kms:Decrypt'], because);
 }

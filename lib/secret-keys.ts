@@ -1,8 +1,6 @@
-import { Stack } from 'aws-cdk-lib';
 import { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { buildViaServicePattern } from '../src/core/partitions.ts';
-import { addRolePermission, getRecordedGrants } from './grants.ts';
+import { addRolePermission, buildViaServiceCondition, getRecordedGrants } from './grants.ts';
 
 /** Lets each role of `parts` that reads `secretArn`, or any secret, use these keys through Secrets Manager. */
 export function allowDecryptingSecrets(
@@ -21,7 +19,7 @@ export function allowDecryptingSecrets(
       because: 'Secrets Manager decrypts a secret with the rights of the caller.',
       actions: ['kms:Decrypt'],
       resources: keyArns,
-      conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('secretsmanager', Stack.of(role).region) } },
+      conditions: buildViaServiceCondition(role, 'secretsmanager'),
     });
   }
 }

@@ -6,8 +6,7 @@ import { Construct } from 'constructs';
 import type { Retained } from '../src/config/schema.ts';
 import type { NetworkName } from '../src/core/names.ts';
 import { DEFAULT_LOCK, getLockDays, type LockPolicy } from '../src/core/object-lock.ts';
-import { buildViaServicePattern } from '../src/core/partitions.ts';
-import { addRolePermission } from './grants.ts';
+import { addRolePermission, allowReadingWithBucketKey, allowWritingWithBucketKey } from './grants.ts';
 import type { ResourceProps } from './props.ts';
 import { createOrImportRetainedKey } from './retained-key.ts';
 import { avoidAccessLogAcls, createVaultBucket, importRetainedBucket, protectOwnBucket } from './vault-bucket.ts';
@@ -129,23 +128,13 @@ export class Storage extends Construct {
       resources: this.#buildObjectArns(writeOnce.filter((pattern) => getLockDays(pattern, this.lock) !== undefined)),
       conditions: this.#ownAccountCondition,
     });
-    addRolePermission(role, {
-      because: 'S3 encrypts and decrypts objects with the bucket’s key, with the rights of the caller.',
-      actions: ['kms:Decrypt', 'kms:GenerateDataKey'],
-      resources: [this.bucketKey.keyArn],
-      conditions: this.#viaS3Condition,
-    });
+    allowWritingWithBucketKey(role, this.bucketKey);
   }
 
   /** Grants a step read-only access. */
   grantRead(role: Role, read: readonly string[]): void {
     this.#grantListAndGet(role, read);
-    addRolePermission(role, {
-      because: 'S3 decrypts objects with the bucket’s key, with the rights of the caller.',
-      actions: ['kms:Decrypt'],
-      resources: [this.bucketKey.keyArn],
-      conditions: this.#viaS3Condition,
-    });
+    allowReadingWithBucketKey(role, this.bucketKey);
   }
 
   #grantListAndGet(role: Role, read: readonly string[]): void {
@@ -210,11 +199,12 @@ export class Storage extends Construct {
     return { StringEquals: { 's3:ResourceAccount': Stack.of(this).account } };
   }
 
-  get #viaS3Condition() {
-    return { StringLike: { 'kms:ViaService': buildViaServicePattern('s3', Stack.of(this).region) } };
-  }
-
   #buildObjectArns(patterns: readonly string[]): string[] {
     return patterns.map((pattern) => this.bucket.arnForObjects(`${this.network}/${pattern}`));
   }
+}
+
+/** For a role that verifies signatures, and signs nothing. */
+export function allowReadingPublicKey(role: Role, { signingKey }: Storage, because: string): void {
+  addRolePermission(role, { because, actions: ['kms:GetPublicKey'], resources: [signingKey.keyArn] });
 }

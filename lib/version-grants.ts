@@ -1,6 +1,8 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { IBucket } from 'aws-cdk-lib/aws-s3';
+import { HOLD_STATEMENTS_PREFIX } from '../src/core/sets/hold.ts';
 import { addRolePermission } from './grants.ts';
+import type { Storage } from './storage.ts';
 
 /** `objects`: patterns of keys, with the vault's prefix. `because` says what the role looks for. */
 export function allowReadingVersions(
@@ -14,4 +16,9 @@ export function allowReadingVersions(
     actions: ['s3:ListBucketVersions', 's3:GetObjectVersion'],
     resources: [bucket.bucketArn, ...objects.map((pattern) => bucket.arnForObjects(pattern))],
   });
+}
+
+export function allowReadingDeletedHolds(role: Role, { bucket, network }: Storage): void {
+  const holds = `${network}/${HOLD_STATEMENTS_PREFIX}*`;
+  allowReadingVersions(role, bucket, [holds], 'A hold that was deleted still protects its backup.');
 }

@@ -7,7 +7,7 @@ import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { addRolePermission, formatArn } from '../grants.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { allowReadingPublicKey, type Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import { allowReadingVersions } from '../version-grants.ts';
 
@@ -108,11 +108,11 @@ function allowWatchdogReads(role: Role, storage: Storage): void {
     actions: ['s3:GetLifecycleConfiguration'],
     resources: [storage.bucket.bucketArn],
   });
-  addRolePermission(role, {
-    because: 'It checks signatures with the public key from KMS, not with the one in the vault.',
-    actions: ['kms:GetPublicKey'],
-    resources: [storage.signingKey.keyArn],
-  });
+  allowReadingPublicKey(
+    role,
+    storage,
+    'It checks signatures with the public key from KMS, not with the one in the vault.',
+  );
   addRolePermission(role, {
     because:
       'It checks whether a key that backups need is scheduled for deletion. Those of nodes and snapshots are known only at run time.',

@@ -7,7 +7,6 @@ import { ALARMS, getRunbookPath } from '../../src/core/alarms/alarms.ts';
 import { buildSnapshotCopyId, getAlarmName } from '../../src/core/deployed-names.ts';
 import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
 import { NetworkName } from '../../src/core/names.ts';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import type { RdsLocation } from '../../src/core/restore/other-region.ts';
 import { TaskNetwork } from '../drills/isolated-network.ts';
 import {
@@ -17,7 +16,7 @@ import {
   allowRestoringSnapshots,
 } from '../drills/permissions.ts';
 import { createTaskWorkflow, listFilePatterns } from '../drills/task-workflow.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, allowWritingWithBucketKey } from '../grants.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import type { OwnVault } from './own-vault.ts';
 import type { WatchCopies, WatchCopiesProps } from './watch-copies.ts';
@@ -90,12 +89,7 @@ function allowTestingFiles(role: Role, { bucket, key, prefix }: OwnVault, node: 
     actions: ['s3:PutObject'],
     resources: [toArn(`${COPY_DRILLS_PREFIX}${node.node}/*`)],
   });
-  addRolePermission(role, {
-    because: 'S3 encrypts and decrypts objects with the bucket’s key, with the rights of the caller.',
-    actions: ['kms:Decrypt', 'kms:GenerateDataKey'],
-    resources: [key.keyArn],
-    conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('s3', Stack.of(role).region) } },
-  });
+  allowWritingWithBucketKey(role, key);
   addRolePermission(role, {
     because: 'It reads the age key that opens dumps and identities without the first account.',
     actions: ['secretsmanager:GetSecretValue'],

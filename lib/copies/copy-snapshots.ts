@@ -52,10 +52,10 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
           actions: ['sts:AssumeRole'],
           resources: [keeper],
         });
-        allowSecondVaultAccess(role, location, {
+        allowSecondVaultAccess(role, location, 'write', {
           because: 'It writes into the second vault where the copy of a snapshot is, and nothing else.',
           actions: ['s3:GetObject', 's3:PutObject', 's3:PutObjectRetention'],
-          keys: COPY_RECORDS_PATTERN,
+          keys: [COPY_RECORDS_PATTERN],
         });
       },
     });

@@ -37,16 +37,17 @@ export class CopyVault extends StepLambda<typeof copyVault> {
         allowSecondVaultAccess(
           role,
           location,
+          'write',
           {
             because:
               'It adds objects to the second vault, and compares existing ones. The bucket refuses to overwrite.',
             actions: ['s3:GetObject', 's3:PutObject', 's3:AbortMultipartUpload', 's3:ListMultipartUploadParts'],
-            keys: '*',
+            keys: ['*'],
           },
           {
             because: 'It locks each copy against deletion. It cannot remove or shorten a lock.',
             actions: ['s3:PutObjectRetention'],
-            keys: '*',
+            keys: ['*'],
           },
         );
       },
@@ -54,8 +55,26 @@ export class CopyVault extends StepLambda<typeof copyVault> {
   }
 }
 
-/** Permissions on the second vault's objects that match the pattern `keys`. */
-type ObjectGrant = Pick<Grant, 'because' | 'actions'> & { readonly keys: string };
+const ACCESS = {
+  read: {
+    listReason: 'It lists the second vault, to compare the sizes of the copies.',
+    keyUse: {
+      because: 'S3 decrypts objects of that bucket with a key of the other account, whose id is not known here.',
+      actions: ['kms:Decrypt'],
+    },
+  },
+  write: {
+    listReason: 'It lists the second vault to find what is missing.',
+    keyUse: {
+      because:
+        'S3 encrypts and decrypts objects of that bucket with a key of the other account, whose id is not known here.',
+      actions: ['kms:Decrypt', 'kms:GenerateDataKey'],
+    },
+  },
+};
+
+/** Permissions on the second vault's objects that match the patterns `keys`. */
+type ObjectGrant = Pick<Grant, 'because' | 'actions'> & { readonly keys: readonly string[] };
 
 /**
  * Allows a role to list the second vault and use its key, plus the given `grants` on its objects. The other account must
@@ -64,25 +83,25 @@ type ObjectGrant = Pick<Grant, 'because' | 'actions'> & { readonly keys: string 
 export function allowSecondVaultAccess(
   role: Role,
   { bucket, prefix, account, region }: SecondPlace,
+  access: keyof typeof ACCESS,
   ...grants: readonly ObjectGrant[]
 ): void {
+  const { listReason, keyUse } = ACCESS[access];
   const { partition } = Stack.of(role);
   const arn = `arn:${partition}:s3:::${bucket}`;
   // Pin the owner account: if the bucket is deleted, someone else could create one with the same name.
   const conditions = { StringEquals: { 's3:ResourceAccount': account } };
   addRolePermission(role, {
-    because: 'It lists the second vault to find what is missing.',
+    because: listReason,
     actions: ['s3:ListBucket'],
     resources: [arn],
     conditions,
   });
   for (const { because, actions, keys } of grants) {
-    addRolePermission(role, { because, actions, resources: [`${arn}/${prefix}${keys}`], conditions });
+    addRolePermission(role, { because, actions, resources: keys.map((key) => `${arn}/${prefix}${key}`), conditions });
   }
   addRolePermission(role, {
-    because:
-      'S3 encrypts and decrypts objects of that bucket with a key of the other account, whose id is not known here.',
-    actions: ['kms:Decrypt', 'kms:GenerateDataKey'],
+    ...keyUse,
     resources: [`arn:${partition}:kms:${region}:${account}:key/*`],
     conditions: {
       StringLike: {

@@ -2,8 +2,8 @@ import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { addRolePermission, listRdsArns } from '../grants.ts';
+import { addRolePermission, allowKeyUseViaS3, allowReadingWithBucketKey } from '../grants.ts';
+import { allowListingSnapshots } from '../sets/rds-permissions.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import { allowReadingVersions } from '../version-grants.ts';
 
@@ -31,28 +31,18 @@ export function allowReadingDocuments(role: Role, { bucket, key, prefix }: OwnVa
   });
   const documents = DOCUMENTS.map((pattern) => `${prefix}${pattern}`);
   allowReadingVersions(role, bucket, documents, 'It finds the records and holds that were deleted or overwritten.');
-  addRolePermission(role, {
-    because: 'S3 decrypts objects with the bucket’s key, with the rights of the caller.',
-    actions: ['kms:Decrypt'],
-    resources: [key.keyArn],
-    conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('s3', Stack.of(role).region) } },
-  });
+  allowReadingWithBucketKey(role, key);
 }
 
 export function allowRecording(role: Role, { bucket, key, prefix }: OwnVault, pattern: string, because: string): void {
   addRolePermission(role, { because, actions: ['s3:PutObject'], resources: [bucket.arnForObjects(prefix + pattern)] });
-  addRolePermission(role, {
-    because: 'S3 encrypts these records with the bucket’s key, with the rights of the caller.',
-    actions: ['kms:GenerateDataKey'],
-    resources: [key.keyArn],
-    conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('s3', Stack.of(role).region) } },
-  });
+  const keyReason = 'S3 encrypts these records with the bucket’s key, with the rights of the caller.';
+  allowKeyUseViaS3(role, key, ['kms:GenerateDataKey'], keyReason);
 }
 
 export function allowListingCopies(role: Role): void {
-  addRolePermission(role, {
-    because: 'It finds the network’s copies among all manual snapshots, because RDS cannot filter by tag or prefix.',
-    actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: listRdsArns(role, ['db', 'snapshot', 'cluster', 'cluster-snapshot'], '*'),
-  });
+  allowListingSnapshots(
+    role,
+    'It finds the network’s copies among all manual snapshots, because RDS cannot filter by tag or prefix.',
+  );
 }

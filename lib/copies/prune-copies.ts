@@ -1,6 +1,5 @@
 import { Duration, Lazy } from 'aws-cdk-lib';
 import { TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch';
-import type { Role } from 'aws-cdk-lib/aws-iam';
 import { FilterPattern, MetricFilter } from 'aws-cdk-lib/aws-logs';
 import type { Construct } from 'constructs';
 import { type CopyRetention, pruneCopies } from '../../lambdas/prune-copies/contract.ts';
@@ -10,10 +9,10 @@ import { getAlarmName, getSnapshotCopyPattern } from '../../src/core/deployed-na
 import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
 import { RELEASE_RECEIVED } from '../../src/core/sets/hold.ts';
 import { ALL_NODES, POLICY_WAITS } from '../../src/core/sets/retention-state.ts';
-import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import type { AlarmTopics } from '../alarms/topics.ts';
-import { addRolePermission, listRdsArns } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import { scheduleHourlyCall } from '../schedule-starts.ts';
+import { allowDeletingSnapshots } from '../sets/rds-permissions.ts';
 import { StepLambda } from '../step-lambda.ts';
 import {
   allowListingCopies,
@@ -47,7 +46,8 @@ export class PruneCopies extends StepLambda<typeof pruneCopies> {
           'It records the policy that it applies, in a folder that the first account cannot write.',
         );
         allowListingCopies(role);
-        allowDeletingCopies(role, network);
+        const because = 'It deletes expired copies, only those with our name and this network’s tag.';
+        allowDeletingSnapshots(role, network, getSnapshotCopyPattern(network), because);
         addRolePermission(role, {
           because: 'It removes the artifacts of expired backups. The bucket refuses to delete receipts.',
           actions: ['s3:DeleteObject'],
@@ -96,12 +96,3 @@ const LOGGED_ALARMS = [
   { name: 'HOLD_RELEASED', filterId: 'Releases', alarmId: 'ReleaseAlarm', words: RELEASE_RECEIVED },
   { name: 'POLICY_SHORTENED', filterId: 'PolicyWaits', alarmId: 'PolicyAlarm', words: POLICY_WAITS },
 ] as const;
-
-function allowDeletingCopies(role: Role, network: string): void {
-  addRolePermission(role, {
-    because: 'It deletes expired copies, only those with our name and this network’s tag.',
-    actions: ['rds:DeleteDBSnapshot', 'rds:DeleteDBClusterSnapshot'],
-    resources: listRdsArns(role, ['snapshot', 'cluster-snapshot'], getSnapshotCopyPattern(network)),
-    conditions: { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } },
-  });
-}

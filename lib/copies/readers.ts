@@ -1,13 +1,11 @@
-import { Stack } from 'aws-cdk-lib';
 import { AccountPrincipal, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { getReadBackRoleName, getReportRoleName } from '../../src/core/deployed-names.ts';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { addRolePermission } from '../grants.ts';
 import { formatRoleArn } from '../roles.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
+import { allowSecondVaultAccess } from './copy-vault.ts';
 import type { SnapshotOrigin } from './snapshot-keeper.ts';
 
 /** A role of the first account that only reads the second vault. */
@@ -34,37 +32,8 @@ export const READ_BACK_READER: Reader = {
 };
 
 /** The first account's half of the permission to read the second vault. */
-export function allowReadingSecondVault(
-  role: Role,
-  { bucket, prefix, account, region }: SecondPlace,
-  reader: Reader,
-): void {
-  const { partition } = Stack.of(role);
-  const arn = `arn:${partition}:s3:::${bucket}`;
-  const conditions = { StringEquals: { 's3:ResourceAccount': account } };
-  addRolePermission(role, {
-    because: 'It lists the second vault, to compare the sizes of the copies.',
-    actions: ['s3:ListBucket'],
-    resources: [arn],
-    conditions,
-  });
-  addRolePermission(role, {
-    because: reader.because,
-    actions: ['s3:GetObject'],
-    resources: reader.patterns.map((pattern) => `${arn}/${prefix}${pattern}`),
-    conditions,
-  });
-  addRolePermission(role, {
-    because: 'S3 decrypts objects of that bucket with a key of the other account, whose id is not known here.',
-    actions: ['kms:Decrypt'],
-    resources: [`arn:${partition}:kms:${region}:${account}:key/*`],
-    conditions: {
-      StringLike: {
-        'kms:ViaService': buildViaServicePattern('s3', region),
-        'kms:EncryptionContext:aws:s3:arn': [arn, `${arn}/*`],
-      },
-    },
-  });
+export function allowReadingSecondVault(role: Role, location: SecondPlace, { because, patterns }: Reader): void {
+  allowSecondVaultAccess(role, location, 'read', { because, actions: ['s3:GetObject'], keys: patterns });
 }
 
 /** The second account's half. The role is named in a condition, so it need not exist yet. */

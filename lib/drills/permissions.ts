@@ -1,9 +1,7 @@
-import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { DRILL_PREFIX, DRILL_TAG, type DrillNetwork } from '../../src/core/drills/copies.ts';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { addRolePermission, formatAnyKeyArn, formatArn, listRdsArns } from '../grants.ts';
+import { addRolePermission, buildViaServiceCondition, formatAnyKeyArn, formatArn, listRdsArns } from '../grants.ts';
 
 /** The drill copies of all networks share one name prefix. Only their tags distinguish them. */
 const getDrillDatabaseArnPatterns = (role: Role): string[] => listRdsArns(role, ['db', 'cluster'], `${DRILL_PREFIX}*`);
@@ -49,7 +47,7 @@ export function allowRestoringSnapshots(
 /** RDS uses a snapshot's KMS key with its caller's permissions. */
 function allowKmsKeyUseViaRds(role: Role): void {
   const keys = [formatAnyKeyArn(role)];
-  const viaRds = { StringLike: { 'kms:ViaService': buildViaServicePattern('rds', Stack.of(role).region) } };
+  const viaRds = buildViaServiceCondition(role, 'rds');
   addRolePermission(role, {
     because: 'RDS decrypts the snapshot with its key, which is known only at run time.',
     actions: ['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext'],

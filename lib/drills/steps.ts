@@ -9,7 +9,7 @@ import { drillRestore } from '../../lambdas/drill-restore/contract.ts';
 import { getDrillMachineName } from '../../src/core/deployed-names.ts';
 import { addRolePermission, getStackMachineArn } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { allowReadingPublicKey, type Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import type { IsolatedNetwork } from './isolated-network.ts';
 import { allowDeletingCopies, allowPreparingCopies, allowRestoringSnapshots } from './permissions.ts';
@@ -51,11 +51,7 @@ export class DrillSteps extends Construct {
           read: DOCUMENTS,
           writeOnce: ['holds/*'],
         });
-        addRolePermission(role, {
-          because: 'It checks the signature of the last drill with the public key from KMS.',
-          actions: ['kms:GetPublicKey'],
-          resources: [storage.signingKey.keyArn],
-        });
+        allowReadingPublicKey(role, storage, 'It checks the signature of the last drill with the public key from KMS.');
         addRolePermission(role, {
           because: 'It finds out whether another drill of the node is running.',
           actions: ['states:ListExecutions'],

@@ -15,17 +15,16 @@ import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct, type IConstruct } from 'constructs';
 import { getRecoveryMachineName, getSnapshotCopyPattern, getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { DEFAULT_LOCK } from '../../src/core/object-lock.ts';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { RESTORED_NODE_TAG } from '../../src/core/restore/rds.ts';
+import { HOLD_STATEMENTS_PREFIX } from '../../src/core/sets/hold.ts';
 import { acknowledgeWildcards } from '../acknowledge-wildcards.ts';
-import { formatAnyKeyArn, formatArn, isDefinedInApp } from '../grants.ts';
+import { buildViaServiceCondition, formatAnyKeyArn, formatArn, isDefinedInApp } from '../grants.ts';
 import { estimatePolicyCharacters, INLINE_LIMITS, watchPolicyLimits } from '../policy-limits.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { listProbeArnPatterns } from '../sets/probe.ts';
 import type { Storage } from '../storage.ts';
 import type { EcsPermissions } from './ecs-deployment.ts';
-import { listHoldObjects } from './hold-grant.ts';
 import { listMonitoringPermissions } from './monitoring.ts';
 import {
   buildStackTagPatterns,
@@ -256,9 +255,9 @@ const DESCRIBE_ACTIONS = [
 function listPermissions(storage: Storage, context: GrantContext): Record<Level, Permission[]> {
   const { logins, used, databases, hasWorkflow = false } = context;
   const { network, bucket, bucketKey, envelopeKey, signingKey } = storage;
-  const { region, stackId, stackName } = Stack.of(storage);
+  const { stackId, stackName } = Stack.of(storage);
   const arn = (service: string, resource: string) => formatArn(storage, service, resource);
-  const via = (service: string) => ({ StringLike: { 'kms:ViaService': buildViaServicePattern(service, region) } });
+  const via = (service: string) => buildViaServiceCondition(storage, service);
   const objects = bucket.arnForObjects(`${network}/*`);
   const machines = arn('states', `stateMachine:ledgerhold-${network}_*`);
   const ofWorkflow = (kind: string, suffix = '') =>
@@ -276,6 +275,15 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
   // A config file without `aws.objectLock` has the default. The day more is for a clock that is ahead.
   const lockDays = Math.max(storage.lock.recordDays, storage.lock.artifactDays, DEFAULT_LOCK.recordDays) + 1;
   const boundedLock = { NumericLessThanEqualsIfExists: { 's3:object-lock-remaining-retention-days': lockDays } };
+  const writeSigned = (...patterns: string[]): Permission[] => [
+    [['kms:Sign'], [signingKey.keyArn]],
+    [
+      ['s3:PutObject', 's3:PutObjectRetention'],
+      patterns.map((key) => bucket.arnForObjects(`${network}/${key}`)),
+      boundedLock,
+    ],
+    [['kms:GenerateDataKey'], [bucketKey.keyArn], via('s3')],
+  ];
   const areKeysKnown = (context.secretArns ?? []).length === 0 && listSecretArns(context).every(isDefinedInApp);
   const secretKeys = areKeysKnown
     ? [...new Set([...logins].flatMap(({ encryptionKey }) => encryptionKey?.keyArn ?? []))]
@@ -315,20 +323,8 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
       [['states:StartExecution'], [machines]],
       [['lambda:InvokeFunction'], listProbeArnPatterns(storage)],
     ],
-    hold: [
-      [['kms:Sign'], [signingKey.keyArn]],
-      [['s3:PutObject', 's3:PutObjectRetention'], listHoldObjects(storage), boundedLock],
-      [['kms:GenerateDataKey'], [bucketKey.keyArn], via('s3')],
-    ],
-    maintenance: [
-      [['kms:Sign'], [signingKey.keyArn]],
-      [
-        ['s3:PutObject', 's3:PutObjectRetention'],
-        ['maintenance/*', 'keys/*.pem', 'format.json'].map((key) => bucket.arnForObjects(`${network}/${key}`)),
-        boundedLock,
-      ],
-      [['kms:GenerateDataKey'], [bucketKey.keyArn], via('s3')],
-    ],
+    hold: writeSigned('holds/*', `${HOLD_STATEMENTS_PREFIX}*`, 'keys/*.pem'),
+    maintenance: writeSigned('maintenance/*', 'keys/*.pem', 'format.json'),
     restore: [
       [['states:StartExecution'], ofWorkflow('stateMachine')],
       [['states:StopExecution'], ofWorkflow('execution', ':*')],
@@ -336,9 +332,7 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
       [['kms:Decrypt'], secretKeys, via('secretsmanager')],
       [['cloudformation:GetTemplate'], [...stacks, ...usedStacks]],
       // A restore leaves signed records.
-      [['kms:Sign'], [signingKey.keyArn]],
-      [['s3:PutObject', 's3:PutObjectRetention'], [objects], boundedLock],
-      [['kms:GenerateDataKey'], [bucketKey.keyArn], via('s3')],
+      ...writeSigned('*'),
       [[...RESTORE_ACTIONS, ...TAGGING_ACTIONS], inRds([...listNetworkPatterns(network), ...snapshots]), NEVER_PUBLIC],
       // These actions name a group, but cannot change it.
       [[...RESTORE_ACTIONS, 'rds:CopyDBSnapshot'], inRds(groups.map((kind) => `${kind}:*`))],

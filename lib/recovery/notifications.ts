@@ -1,4 +1,4 @@
-import { Duration, Stack } from 'aws-cdk-lib';
+import { Duration } from 'aws-cdk-lib';
 import { EventField, Rule, RuleTargetInput } from 'aws-cdk-lib/aws-events';
 import { SfnStateMachine } from 'aws-cdk-lib/aws-events-targets';
 import { type IRole, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
@@ -6,9 +6,8 @@ import type { ITopic } from 'aws-cdk-lib/aws-sns';
 import { type Chain, type IStateMachine, JsonPath, Pass, TaskInput } from 'aws-cdk-lib/aws-stepfunctions';
 import { SnsPublish } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { buildChatMessage, buildNotification } from '../../src/core/restore/workflow-notification.ts';
-import { addRolePermission, formatArn, recordPermissionReasons } from '../grants.ts';
+import { addRolePermission, buildViaServiceCondition, formatArn, recordPermissionReasons } from '../grants.ts';
 import { createTracedStateMachine } from '../workflow-parts.ts';
 
 /** Publishes the `notification` of the state's input. */
@@ -30,7 +29,7 @@ export function grantNotification(role: IRole, topic: ITopic): void {
     because: 'SNS encrypts a message with the permissions of its publisher. The key of an imported topic is not known.',
     actions: ['kms:Decrypt', 'kms:GenerateDataKey'],
     resources: [topic.masterKey?.keyArn ?? formatArn(role, 'kms', 'key/*')],
-    conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('sns', Stack.of(role).region) } },
+    conditions: buildViaServiceCondition(role, 'sns'),
   });
 }
 

@@ -6,18 +6,18 @@ import { getReportPolicy } from '../../src/config/report-policy.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { getReportRoleName } from '../../src/core/deployed-names.ts';
 import type { PeriodUnit } from '../../src/core/report/period.ts';
-import { HOLD_STATEMENTS_PREFIX } from '../../src/core/sets/hold.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget, getAwsTarget } from '../aws-target.ts';
 import { allowReadingSecondVault, REPORT_READER } from '../copies/readers.ts';
 import { createSchedulesLast } from '../first-deployment.ts';
-import { addRolePermission, listRdsArns } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
+import { allowListingSnapshots } from '../sets/rds-permissions.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
-import { allowReadingVersions } from '../version-grants.ts';
+import { allowReadingDeletedHolds } from '../version-grants.ts';
 
 export interface ReportsProps extends ReportSettings {
   readonly storage: Storage;
@@ -54,19 +54,17 @@ export class Reports extends Construct {
       list: { policy, second } satisfies ReportSettings,
       grant: (role) => {
         storage.grant(role, { read: [...DOCUMENTS, 'reports/*'], writeOnce: ['reports/*'] });
-        const holds = `${storage.network}/${HOLD_STATEMENTS_PREFIX}*`;
-        allowReadingVersions(role, storage.bucket, [holds], 'A hold that was deleted still protects its backup.');
+        allowReadingDeletedHolds(role, storage);
         storage.grantSigning(role, 'It signs reports, and verifies the vault with the public key from KMS.');
         addRolePermission(role, {
           because: 'It asks until when the files of backups are locked.',
           actions: ['s3:GetObjectRetention'],
           resources: policy.locks ? [storage.bucket.arnForObjects(`${storage.network}/*`)] : [],
         });
-        addRolePermission(role, {
-          because: 'It checks that the kept snapshots exist. RDS cannot filter its listing by tag or prefix.',
-          actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-          resources: listRdsArns(role, ['db', 'snapshot', 'cluster', 'cluster-snapshot'], '*'),
-        });
+        allowListingSnapshots(
+          role,
+          'It checks that the kept snapshots exist. RDS cannot filter its listing by tag or prefix.',
+        );
         if (second !== undefined) allowReadingSecondVault(role, second, REPORT_READER);
       },
     });

@@ -1,5 +1,4 @@
 import { Duration } from 'aws-cdk-lib';
-import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import { claimSlot } from '../../lambdas/claim-slot/contract.ts';
 import { finishCapture } from '../../lambdas/finish-capture/contract.ts';
@@ -8,9 +7,8 @@ import { pollCapture } from '../../lambdas/poll-capture/contract.ts';
 import { promoteIdentities } from '../../lambdas/promote-identities/contract.ts';
 import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
-import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { allowReadingPublicKey, type Storage } from '../storage.ts';
 import { TASK_RECORDS } from './dump-tasks.ts';
 import { FailRun } from './fail-run.ts';
 import { Preflight } from './preflight.ts';
@@ -41,7 +39,7 @@ export class BackupSteps extends Construct {
           read: ['format.json', 'leases/*', 'sets/*/manifests/*', 'maintenance/*', 'keys/*'],
           writeOnce: ['format.json', 'leases/*'],
         });
-        allowReadingPublicKey(role, storage);
+        allowReadingPublicKey(role, storage, MAINTENANCE_REASON);
       },
     });
     this.preflight = new Preflight(this, { network: storage.network, captures, copiedElsewhere });
@@ -115,10 +113,4 @@ export class BackupSteps extends Construct {
   }
 }
 
-export function allowReadingPublicKey(role: Role, { signingKey }: Storage): void {
-  addRolePermission(role, {
-    because: 'It believes an announced maintenance only if the stack’s key has signed it.',
-    actions: ['kms:GetPublicKey'],
-    resources: [signingKey.keyArn],
-  });
-}
+export const MAINTENANCE_REASON = 'It believes an announced maintenance only if the stack’s key has signed it.';

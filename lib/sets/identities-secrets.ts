@@ -1,14 +1,13 @@
-import { RemovalPolicy, SecretValue, Stack } from 'aws-cdk-lib';
+import { RemovalPolicy, SecretValue } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
 import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { getComponentSecretName, PLACEHOLDER } from '../../src/core/sets/identities-secret.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, buildViaServiceCondition } from '../grants.ts';
 import { requireRetention } from '../require-retention.ts';
 import type { Storage } from '../storage.ts';
 
@@ -79,7 +78,7 @@ export class IdentitiesSecrets extends Construct {
       actions: ['kms:GenerateDataKey', 'kms:Decrypt'],
       resources: [this.key.keyArn],
       conditions: {
-        StringLike: { 'kms:ViaService': buildViaServicePattern('secretsmanager', Stack.of(this).region) },
+        ...buildViaServiceCondition(this, 'secretsmanager'),
         StringEquals: { 'kms:EncryptionContext:SecretARN': this.arns },
       },
     });

@@ -3,7 +3,7 @@ import type { Construct } from 'constructs';
 import { getClusterSnapshotPrefix, getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission, formatAnyKeyArn, formatArn } from '../grants.ts';
+import { addRolePermission, formatAnyKeyArn, formatArn, listRdsArns } from '../grants.ts';
 
 /** ARNs of the databases that are captured as snapshots, and of these snapshots. */
 export interface RdsResources {
@@ -97,5 +97,24 @@ export function allowDescribingKmsKeys(role: Role, { instances, clusters }: RdsR
     because: 'It refuses a database whose key other accounts cannot use. The key is known only at run time.',
     actions: ['kms:DescribeKey'],
     resources: instances.length + clusters.length === 0 ? [] : [formatAnyKeyArn(role)],
+  });
+}
+
+/** RDS cannot filter its listing by tag or prefix, so this covers all snapshots of the account. */
+export function allowListingSnapshots(role: Role, because: string): void {
+  addRolePermission(role, {
+    because,
+    actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
+    resources: listRdsArns(role, ['db', 'snapshot', 'cluster', 'cluster-snapshot'], '*'),
+  });
+}
+
+/** Only of snapshots whose name matches `pattern`, and that have the network's tag. */
+export function allowDeletingSnapshots(role: Role, network: string, pattern: string, because: string): void {
+  addRolePermission(role, {
+    because,
+    actions: ['rds:DeleteDBSnapshot', 'rds:DeleteDBClusterSnapshot'],
+    resources: listRdsArns(role, ['snapshot', 'cluster-snapshot'], pattern),
+    conditions: { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } },
   });
 }

@@ -1,17 +1,14 @@
 import { Duration } from 'aws-cdk-lib';
-import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import { listNodes } from '../../lambdas/list-nodes/contract.ts';
 import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contract.ts';
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { ACCEPTED_LOSSES_PREFIX } from '../../src/core/sets/accepted-loss.ts';
-import { HOLD_STATEMENTS_PREFIX } from '../../src/core/sets/hold.ts';
-import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission, listRdsArns } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
-import { allowReadingVersions } from '../version-grants.ts';
+import { allowReadingDeletedHolds } from '../version-grants.ts';
+import { allowDeletingSnapshots, allowListingSnapshots } from './rds-permissions.ts';
 
 /** The Lambdas of the retention workflow, each with its own role. */
 export class RetentionSteps extends Construct {
@@ -44,14 +41,18 @@ export class RetentionSteps extends Construct {
           read: DOCUMENTS,
           writeOnce: ['keys/*', 'sets/*/tombstones/*', 'evidence/*', `${ACCEPTED_LOSSES_PREFIX}*`],
         });
-        const holds = `${storage.network}/${HOLD_STATEMENTS_PREFIX}*`;
-        allowReadingVersions(role, storage.bucket, [holds], 'A hold that was deleted still protects its backup.');
+        allowReadingDeletedHolds(role, storage);
         storage.grantRemoval(role);
         storage.grantSigning(
           role,
           'It signs tombstones, which say what was removed and why. It reads the public key to prove the manifests first.',
         );
-        allowDeletingSnapshots(role, storage.network);
+        allowListingSnapshots(
+          role,
+          'It finds the network’s snapshots among all manual ones, because RDS cannot filter by tag or prefix.',
+        );
+        const because = 'It deletes snapshots of expired sets, only those with our name and this network’s tag.';
+        allowDeletingSnapshots(role, storage.network, `${getSnapshotPrefix(storage.network)}*`, because);
       },
     });
   }
@@ -59,18 +60,4 @@ export class RetentionSteps extends Construct {
   get all() {
     return [this.listNodes, this.retainNode];
   }
-}
-
-function allowDeletingSnapshots(role: Role, network: string): void {
-  addRolePermission(role, {
-    because: 'It finds the network’s snapshots among all manual ones, because RDS cannot filter by tag or prefix.',
-    actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: listRdsArns(role, ['db', 'snapshot', 'cluster', 'cluster-snapshot'], '*'),
-  });
-  addRolePermission(role, {
-    because: 'It deletes snapshots of expired sets, only those with our name and this network’s tag.',
-    actions: ['rds:DeleteDBSnapshot', 'rds:DeleteDBClusterSnapshot'],
-    resources: listRdsArns(role, ['snapshot', 'cluster-snapshot'], `${getSnapshotPrefix(network)}*`),
-    conditions: { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } },
-  });
 }

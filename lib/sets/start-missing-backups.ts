@@ -8,9 +8,9 @@ import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts
 import { toRecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
 import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { allowReadingPublicKey, type Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
-import { allowReadingPublicKey } from './backup-steps.ts';
+import { MAINTENANCE_REASON } from './backup-steps.ts';
 import { allowPreflight } from './preflight.ts';
 import type { SchedulesProps } from './schedules.ts';
 
@@ -39,7 +39,7 @@ export class StartMissingBackups extends StepLambda<typeof startMissingBackups> 
       },
       grant: (role) => {
         storage.grantRead(role, DOCUMENTS);
-        allowReadingPublicKey(role, storage);
+        allowReadingPublicKey(role, storage, MAINTENANCE_REASON);
         allowPreflight(role, { network: storage.network, captures });
         addRolePermission(role, {
           because: 'It starts the backups that are missing, and looks whether the newest one is older than this stack.',
