@@ -1,8 +1,8 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { createAwsManagedKeyCheck } from '../../src/aws/key-states.ts';
 import { createDeployedEncryption } from '../../src/aws/kms-age.ts';
-import { createAwsManagedKeyCheck } from '../../src/aws/kms-default-key.ts';
 import { openProbe } from '../../src/aws/probe.ts';
 import { createCaptureDispatcher } from '../../src/aws/sets/deployed-captures.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';

@@ -1,6 +1,6 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { createKeyInspector, fetchKeyCreationDate, findKeyUnusableReason } from '../../src/aws/key-states.ts';
+import { createKeyInspector, describeKey, findKeyUnusableReason } from '../../src/aws/key-states.ts';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { createTopologyReader } from '../../src/aws/replication-topology.ts';
 import { fetchSecretVersionOrFault } from '../../src/aws/secret-states.ts';
@@ -37,7 +37,7 @@ export const handler = serve(watchdog, run, (env, journal) => {
     readingKeys: [env.SIGNING_KEY, env.BUCKET_KEY],
     findKeyProblem: (arn) => findKeyUnusableReason(kms, arn),
     // The signing key is made with the stack.
-    readDeploymentTime: async () => (await fetchKeyCreationDate(kms, env.SIGNING_KEY)) ?? ports.clock.now(),
+    readDeploymentTime: async () => (await describeKey(kms, env.SIGNING_KEY))?.CreationDate ?? ports.clock.now(),
     inspectKey: createKeyInspector(LIMITS),
     listRetainedSets: createCachedRetainedSetsReader(ports.vault, ports.clock, { account, region }),
     secretState: (arn) => fetchSecretVersionOrFault(secrets, arn),

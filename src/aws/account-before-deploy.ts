@@ -1,16 +1,17 @@
 import { GetRoleCommand, IAMClient, type IAMClientConfig } from '@aws-sdk/client-iam';
-import { DescribeKeyCommand, KMSClient } from '@aws-sdk/client-kms';
+import { KMSClient } from '@aws-sdk/client-kms';
 import { GetObjectLockConfigurationCommand, HeadObjectCommand } from '@aws-sdk/client-s3';
-import { DescribeSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { defineError } from '../core/errors.ts';
-import { hasBackupStateMachine } from './first-stack.ts';
-import { callKms, KmsKeyUnusable } from './kms-errors.ts';
+import { hasBackupStateMachine } from './executions.ts';
+import { describeKey } from './key-states.ts';
+import { KmsKeyUnusable } from './kms-errors.ts';
 import { buildClientOptions } from './request-handler.ts';
 import { createS3BucketContext } from './s3/bucket.ts';
 import { createS3Client } from './s3/client.ts';
 import { callS3IgnoringError } from './s3/errors.ts';
-import { callSecretsManager } from './secrets-errors.ts';
+import { findSecret } from './secret-states.ts';
 
 /** IAM returned an error, so it is unknown whether the role exists. */
 export const RoleUnknown = defineError('RoleUnknown', 'external');
@@ -37,7 +38,7 @@ export function createResourceExistenceChecks(
     },
     hasKey: async (KeyId: string): Promise<boolean> => {
       try {
-        await callKms(KeyId, () => kms.send(new DescribeKeyCommand({ KeyId })));
+        await describeKey(kms, KeyId);
         return true;
       } catch (error) {
         if (error instanceof KmsKeyUnusable && error.reason === 'NotFoundException') return false;
@@ -46,8 +47,7 @@ export function createResourceExistenceChecks(
     },
     hasBackupMachine: (network: string) => hasBackupStateMachine(new SFNClient(options), network),
     secret: async (SecretId: string) => {
-      const describeSecret = () => secrets.send(new DescribeSecretCommand({ SecretId }));
-      const found = await callSecretsManager(SecretId, describeSecret, 'ResourceNotFoundException');
+      const found = await findSecret(secrets, SecretId);
       if (found === undefined) return 'none';
       return found.DeletedDate === undefined ? 'exists' : 'being deleted';
     },

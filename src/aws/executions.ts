@@ -4,12 +4,14 @@ import {
   DescribeStateMachineCommand,
   GetExecutionHistoryCommand,
   type HistoryEvent,
-  ListExecutionsCommand,
+  paginateListExecutions,
+  paginateListStateMachines,
   RedriveExecutionCommand,
   SFNClient,
   type SFNClientConfig,
   StartExecutionCommand,
 } from '@aws-sdk/client-sfn';
+import { getNamePrefix } from '../core/deployed-names.ts';
 import {
   type AwsEnvironment,
   buildStateMachineArn,
@@ -57,6 +59,19 @@ export async function fetchMachineCreationDate(stateMachineArn: string): Promise
   return creationDate ?? new Date();
 }
 
+/**
+ * Whether the network has a state machine, and so a first stack. Stacks of the first release have no key aliases.
+ * Rejects with `StepFunctionsRefused` or `StepFunctionsUnavailable`.
+ */
+export async function hasBackupStateMachine(client: SFNClient, network: string): Promise<boolean> {
+  const prefix = getNamePrefix(network);
+  return callStepFunctions(`${prefix}*`, async () => {
+    for await (const { stateMachines = [] } of paginateListStateMachines({ client }, { maxResults: 1000 }))
+      if (stateMachines.some(({ name }) => name?.startsWith(prefix))) return true;
+    return false;
+  });
+}
+
 function createExecutionsClient(client: SFNClient, machine: string): Executions {
   const callMachine = <Output>(send: () => Promise<Output>) => callStepFunctions(machine, send);
   return {
@@ -82,16 +97,9 @@ function createExecutionsClient(client: SFNClient, machine: string): Executions 
   };
 }
 
-async function listRunningExecutions(client: SFNClient, stateMachine: string): Promise<string[]> {
-  const ids: string[] = [];
-  let nextToken: string | undefined;
-  do {
-    const input = { stateMachineArn: stateMachine, statusFilter: 'RUNNING', nextToken } as const;
-    const page = await client.send(new ListExecutionsCommand(input));
-    ids.push(...(page.executions ?? []).map(({ executionArn }) => String(executionArn)));
-    nextToken = page.nextToken;
-  } while (nextToken !== undefined);
-  return ids;
+async function listRunningExecutions(client: SFNClient, stateMachineArn: string): Promise<string[]> {
+  const pages = await Array.fromAsync(paginateListExecutions({ client }, { stateMachineArn, statusFilter: 'RUNNING' }));
+  return pages.flatMap(({ executions = [] }) => executions).map(({ executionArn }) => String(executionArn));
 }
 
 /** Starts at the newest event: a long run has thousands of events, and only the last few are new. */
@@ -181,7 +189,7 @@ const PERMANENT_ERRORS = [
   'ExpiredTokenException',
 ];
 
-export async function callStepFunctions<Output>(machine: string, send: () => Promise<Output>): Promise<Output> {
+async function callStepFunctions<Output>(machine: string, send: () => Promise<Output>): Promise<Output> {
   try {
     return await send();
   } catch (error) {

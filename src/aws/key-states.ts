@@ -5,6 +5,14 @@ import { memoize } from '../io/async/memoize.ts';
 import { parseArnRegion } from './arn-client.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
+/** Rejects with `KmsKeyUnusable` or `KmsUnavailable`. */
+export const describeKey = async (client: KMSClient, KeyId: string) =>
+  (await callKms(KeyId, () => client.send(new DescribeKeyCommand({ KeyId })))).KeyMetadata;
+
+/** Returns a check for AWS managed keys, such as `aws/rds`. Other accounts can never use such a key. */
+export const createAwsManagedKeyCheck = (client: KMSClient) => async (kmsKey: string) =>
+  (await describeKey(client, kmsKey))?.KeyManager === 'AWS';
+
 /** "While the key state is Updating, you can use the keys in cryptographic operations" (UpdatePrimaryRegion, KMS). */
 const USABLE_STATES = ['Enabled', 'Updating'];
 
@@ -14,19 +22,13 @@ const USABLE_STATES = ['Enabled', 'Updating'];
  */
 export async function findKeyUnusableReason(client: KMSClient, keyArn: string): Promise<string | undefined> {
   try {
-    const { KeyMetadata } = await callKms(keyArn, () => client.send(new DescribeKeyCommand({ KeyId: keyArn })));
-    const { KeyState = 'no state', DeletionDate } = KeyMetadata ?? {};
+    const { KeyState = 'no state', DeletionDate } = (await describeKey(client, keyArn)) ?? {};
     if (USABLE_STATES.includes(KeyState)) return undefined;
     return DeletionDate === undefined ? KeyState : `${KeyState}, due ${DeletionDate.toISOString()}`;
   } catch (error) {
     if (error instanceof KmsKeyUnusable) return error.reason;
     throw error;
   }
-}
-
-export async function fetchKeyCreationDate(client: KMSClient, keyArn: string): Promise<Date | undefined> {
-  const { KeyMetadata } = await callKms(keyArn, () => client.send(new DescribeKeyCommand({ KeyId: keyArn })));
-  return KeyMetadata?.CreationDate;
 }
 
 const AWS_KEY_PATTERN = /^(?:arn:[^:]+:kms:|alias\/|mrk-|[0-9a-f]{8}-)/;
@@ -62,8 +64,5 @@ export function createKeyInspector(options: KMSClientConfig = {}): (key: string)
 
 /** Returns the ARN of the alias's target key. Undefined if the alias does not exist or access is denied. */
 export async function tryResolveKeyAliasToArn(client: KMSClient, alias: string): Promise<string | undefined> {
-  const found = await callKms(alias, () => client.send(new DescribeKeyCommand({ KeyId: alias }))).catch(
-    ignoreError(KmsKeyUnusable),
-  );
-  return found?.KeyMetadata?.Arn;
+  return (await describeKey(client, alias).catch(ignoreError(KmsKeyUnusable)))?.Arn;
 }

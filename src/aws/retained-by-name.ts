@@ -1,9 +1,9 @@
-import { DescribeKeyCommand, type KMSClient, ListResourceTagsCommand, paginateListKeys } from '@aws-sdk/client-kms';
+import { type KMSClient, ListResourceTagsCommand, paginateListKeys } from '@aws-sdk/client-kms';
 import { ListBucketsCommand } from '@aws-sdk/client-s3';
 import { getSecondVaultKeyAlias } from '../core/deployed-names.ts';
 import { getErrorMessage, ignoreError } from '../core/errors.ts';
 import { createStsClient } from './assumed-role.ts';
-import { tryResolveKeyAliasToArn } from './key-states.ts';
+import { describeKey, tryResolveKeyAliasToArn } from './key-states.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 import { createS3ClientAndVaultOptions } from './open.ts';
 import {
@@ -53,10 +53,9 @@ async function listKeysByPurpose(client: KMSClient, network: string): Promise<Re
   const found = new Map<string, string[]>();
   const pages = await callKms(`of ${network}`, () => Array.fromAsync(paginateListKeys({ client }, {})));
   for (const { KeyArn: KeyId = '' } of pages.flatMap(({ Keys = [] }) => Keys)) {
-    const describeKey = () => client.send(new DescribeKeyCommand({ KeyId }));
     // The policy of somebody else's key may refuse this.
-    const key = await callKms(KeyId, describeKey).catch(ignoreError(KmsKeyUnusable));
-    const { Description = '', KeyState } = key?.KeyMetadata ?? {};
+    const key = await describeKey(client, KeyId).catch(ignoreError(KmsKeyUnusable));
+    const { Description = '', KeyState } = key ?? {};
     if (KeyState === 'PendingDeletion' || !Description.startsWith(`Ledgerhold, network ${network}: `)) continue;
     const { Tags = [] } = await callKms(KeyId, () => client.send(new ListResourceTagsCommand({ KeyId })));
     const purpose = Tags.find(({ TagKey }) => TagKey === 'purpose')?.TagValue ?? '';

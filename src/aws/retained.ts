@@ -1,13 +1,13 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { GetBucketEncryptionCommand, GetBucketLoggingCommand } from '@aws-sdk/client-s3';
-import { ListSecretsCommand, type SecretListEntry, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { paginateListSecrets, type SecretListEntry, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { GetCallerIdentityCommand } from '@aws-sdk/client-sts';
 import { getKeyAlias } from '../core/deployed-names.ts';
 import { defineError } from '../core/errors.ts';
 import { KEY_ARN } from '../core/partitions.ts';
 import { createStsClient } from './assumed-role.ts';
-import { hasBackupStateMachine } from './first-stack.ts';
+import { hasBackupStateMachine } from './executions.ts';
 import { findKeyUnusableReason, tryResolveKeyAliasToArn } from './key-states.ts';
 import { type BucketAddress, createS3ClientAndVaultOptions } from './open.ts';
 import { buildClientOptions } from './request-handler.ts';
@@ -202,15 +202,11 @@ async function assertKeysUsable(client: KMSClient, keys: readonly string[]): Pro
 /** Lists the secrets that hold the identities of the network's nodes. Never reads a value. */
 async function listIdentitySecrets(client: SecretsManagerClient, network: string): Promise<SecretListEntry[]> {
   const prefix = `ledgerhold/${network}/`;
-  const found: SecretListEntry[] = [];
-  for (let NextToken: string | undefined; ; ) {
-    const request = { Filters: [{ Key: 'name' as const, Values: [prefix] }], IncludePlannedDeletion: true, NextToken };
-    const page = await callSecretsManager(prefix, () => client.send(new ListSecretsCommand(request)));
-    // Secrets Manager's name filter ignores case, so the exact prefix is checked again here.
-    found.push(...(page?.SecretList ?? []).filter(({ Name }) => Name?.startsWith(prefix)));
-    NextToken = page?.NextToken;
-    if (NextToken === undefined) break;
-  }
+  const request = { Filters: [{ Key: 'name' as const, Values: [prefix] }], IncludePlannedDeletion: true };
+  const pages =
+    (await callSecretsManager(prefix, () => Array.fromAsync(paginateListSecrets({ client }, request)))) ?? [];
+  // Secrets Manager's name filter ignores case, so the exact prefix is checked again here.
+  const found = pages.flatMap(({ SecretList = [] }) => SecretList).filter(({ Name }) => Name?.startsWith(prefix));
   const pendingDeletion = found.find(({ DeletedDate }) => DeletedDate !== undefined);
   if (pendingDeletion === undefined) return found;
   throw new RetainedUnusable(

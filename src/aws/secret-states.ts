@@ -10,10 +10,13 @@ export interface SecretState {
   readonly current?: string;
 }
 
+/** Undefined if there is no such secret. */
+export const findSecret = (client: SecretsManagerClient, SecretId: string) =>
+  callSecretsManager(SecretId, () => client.send(new DescribeSecretCommand({ SecretId })), 'ResourceNotFoundException');
+
 /** Rejects with `SecretUnusable` if we may not describe the secret, or with `SecretsUnavailable`. */
 export async function fetchSecretVersionOrFault(client: SecretsManagerClient, id: string): Promise<SecretState> {
-  const describeSecret = () => client.send(new DescribeSecretCommand({ SecretId: id }));
-  const found = await callSecretsManager(id, describeSecret, 'ResourceNotFoundException');
+  const found = await findSecret(client, id);
   if (found === undefined) return { fault: 'it does not exist' };
   if (found.DeletedDate !== undefined) return { fault: `it is being deleted since ${found.DeletedDate.toISOString()}` };
   const versions = Object.entries(found.VersionIdsToStages ?? {});

@@ -47,19 +47,13 @@ async function updateSnapshotSharingUnlessBusy(
   { kind, source }: CopyOrder,
   change: SharingChange,
 ): Promise<boolean> {
-  const AttributeName = 'restore';
+  const common = { AttributeName: 'restore', ...change };
   const outcome = await tryRdsCall(source.id, () =>
     kind === 'cluster'
       ? sourceRds.send(
-          new ModifyDBClusterSnapshotAttributeCommand({
-            DBClusterSnapshotIdentifier: source.id,
-            AttributeName,
-            ...change,
-          }),
+          new ModifyDBClusterSnapshotAttributeCommand({ DBClusterSnapshotIdentifier: source.id, ...common }),
         )
-      : sourceRds.send(
-          new ModifyDBSnapshotAttributeCommand({ DBSnapshotIdentifier: source.id, AttributeName, ...change }),
-        ),
+      : sourceRds.send(new ModifyDBSnapshotAttributeCommand({ DBSnapshotIdentifier: source.id, ...common })),
   );
   if (outcome === 'gone' && 'ValuesToAdd' in change) throw createSnapshotGoneError(source.id);
   return outcome !== 'busy';

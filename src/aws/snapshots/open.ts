@@ -5,7 +5,7 @@ import type { ReadLogWindow } from '../../core/restore/points.ts';
 import type { SnapshotCopies } from '../../core/restore/rds.ts';
 import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
-import { createAwsManagedKeyCheck } from '../kms-default-key.ts';
+import { createAwsManagedKeyCheck } from '../key-states.ts';
 import { buildClientOptions } from '../request-handler.ts';
 import { createRdsClient } from './client.ts';
 import type { RdsSourceFacts } from './describe.ts';

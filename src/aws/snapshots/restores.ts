@@ -11,13 +11,7 @@ import {
   type ServerlessV2ScalingConfiguration,
 } from '@aws-sdk/client-rds';
 import { DRILL_TAG } from '../../core/drills/copies.ts';
-import {
-  type FoundCopy,
-  isAuroraClusterTarget,
-  type NamedInRds,
-  type RdsTarget,
-  type SnapshotCopies,
-} from '../../core/restore/rds.ts';
+import { type FoundCopy, isAuroraClusterTarget, type RdsTarget, type SnapshotCopies } from '../../core/restore/rds.ts';
 import {
   describeRequestedSettings,
   getSourceTagsUpToLimit,
@@ -34,7 +28,7 @@ export function createSnapshotRestorer(client: RDSClient): SnapshotCopies {
   return {
     snapshot: ({ snapshot: { kind, id } }) => fetchSnapshotFacts(client, kind, id),
     find: async (target) => {
-      const find = isClusterSnapshot(target) ? findRestoredCluster : findRestoredInstance;
+      const find = target.snapshot.kind === 'cluster' ? findRestoredCluster : findRestoredInstance;
       const found = await find(client, target.beside);
       if (found !== undefined || target.replaces === undefined) return found;
       const named = await find(client, target.replaces.id);
@@ -47,8 +41,6 @@ export function createSnapshotRestorer(client: RDSClient): SnapshotCopies {
     listProxies: (kind, id) => listProxiesOfDatabase(client, kind, id),
   };
 }
-
-const isClusterSnapshot = ({ snapshot }: NamedInRds): boolean => snapshot.kind === 'cluster';
 
 async function findRestoredInstance(client: RDSClient, beside: string): Promise<FoundCopy | undefined> {
   const found = await fetchInstance(client, beside);
@@ -158,7 +150,7 @@ async function restoreWithFallback(
   target: RdsTarget,
   tags: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const restore = isClusterSnapshot(target) ? restoreCluster : restoreInstance;
+  const restore = target.snapshot.kind === 'cluster' ? restoreCluster : restoreInstance;
   const { snapshot } = target;
   try {
     await restore(client, target, tags);
