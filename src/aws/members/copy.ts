@@ -35,19 +35,15 @@ export async function copySealedObject(
   }
 }
 
-/**
- * Copies an object of the vault as deliveries do, to another key at the member. Resolves to false if the vault does not
- * have the object.
- */
+/** Copies an object of the vault as deliveries do, to another key at the member. Does nothing if the vault lacks it. */
 export async function copyVaultObjectIfPresent(
   target: MemberBucket,
   vaultBucket: S3Bucket,
   key: string,
-  { item, signal }: PutRequest,
-): Promise<boolean> {
+  request: PutRequest,
+): Promise<void> {
   const source = await statVaultObject(target, vaultBucket, key);
-  if (source !== undefined) await copyViaMultipartUpload(target, source, { item, signal });
-  return source !== undefined;
+  if (source !== undefined) await copyViaMultipartUpload(target, source, request);
 }
 
 /** Rejects with `HistoryDamaged` if the object is missing, or if its size or digest is not the sealed one. */

@@ -2,7 +2,13 @@ import { setTimeout } from 'node:timers/promises';
 import type { Deliverable, Destination, Stored } from '../../core/members/delivery.ts';
 import type { Clock } from '../../core/ports.ts';
 import { createS3BucketContext, type S3Bucket } from '../s3/bucket.ts';
-import { assertValidBucketSettings, type MemberBucket, type RetryPacing, type S3DestinationOptions } from './bucket.ts';
+import {
+  assertValidBucketSettings,
+  type MemberBucket,
+  type PutRequest,
+  type RetryPacing,
+  type S3DestinationOptions,
+} from './bucket.ts';
 import { probeMemberBucketForFaults } from './check.ts';
 import { copySealedObject } from './copy.ts';
 import { translateMemberS3Error } from './errors.ts';
@@ -39,16 +45,10 @@ export function createS3Destination(options: S3DestinationOptions, clock: Clock)
   };
 }
 
-interface PutWithBody {
-  readonly item: Deliverable;
-  readonly body: Body;
-  readonly signal: AbortSignal;
-}
-
 async function uploadOrCopyToMember(
   target: MemberBucket,
   vaultBucket: S3Bucket | undefined,
-  request: PutWithBody,
+  request: PutRequest & { readonly body: Body },
 ): Promise<Stored> {
   const { item, body, signal } = request;
   signal.throwIfAborted();

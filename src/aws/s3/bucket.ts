@@ -18,8 +18,6 @@ export interface S3VaultOptions {
   readonly account?: string;
   /** The lock for a new object; undefined for none. */
   readonly lockFor?: (key: string) => ObjectLock | undefined | Promise<ObjectLock | undefined>;
-  /** Full ARN of the encryption key. S3 would resolve an alias or key id in the writer's account. */
-  readonly kmsKey?: string;
   /** Size in bytes of part `index` (from 0) of a large object; S3 wants 5 MiB at least and 10,000 parts at most. */
   readonly partSize?: (index: number) => number;
 }

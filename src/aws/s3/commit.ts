@@ -7,13 +7,10 @@ const WRITE_ID_METADATA = 'ledgerhold-write';
 
 /** Parameters for creating an object, with this write's id in its metadata. */
 export async function getNewObjectParams(bucket: S3Bucket, key: string, writeId: string) {
-  const { lockFor, kmsKey } = bucket;
-  const lock = await lockFor?.(key);
-  const encryption = { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: kmsKey, BucketKeyEnabled: true } as const;
+  const lock = await bucket.lockFor?.(key);
   return {
     ...getObjectParams(bucket, key),
     Metadata: { [WRITE_ID_METADATA]: writeId },
-    ...(kmsKey === undefined ? {} : encryption),
     ...(lock === undefined ? {} : { ObjectLockMode: lock.mode, ObjectLockRetainUntilDate: lock.retainUntil }),
   };
 }

@@ -36,8 +36,11 @@ export function createCaptureDispatcher({ trackers, findSource }: DeployedCaptur
     },
     start: async (order) => {
       const { kind, at, start, end = kind } = requireSource(order);
-      if (start === undefined) throw createSourceUnsupportedInLambdaError(order, kind, at);
-      return `${end} ${await start(order)}`;
+      if (start !== undefined) return `${end} ${await start(order)}`;
+      throw new NotInLambda(
+        `${order.component} of ${order.node} is a ${kind} source (${at}), and no Lambda can dump it`,
+        'Back it up with `ledgerhold backup` on a machine that reaches it; its vault may be this bucket.',
+      );
     },
   };
 }
@@ -68,13 +71,3 @@ export function combineCaptureTrackers(trackersByKind: CaptureTrackers): Capture
     },
   };
 }
-
-const createSourceUnsupportedInLambdaError = (
-  { component, node }: CaptureOrder,
-  sourceKind: string,
-  sourceLocation: string,
-) =>
-  new NotInLambda(
-    `${component} of ${node} is a ${sourceKind} source (${sourceLocation}), and no Lambda can dump it`,
-    'Back it up with `ledgerhold backup` on a machine that reaches it; its vault may be this bucket.',
-  );

@@ -63,7 +63,11 @@ export function createDumpTracker(ports: DumpTrackerPorts): CaptureTracker {
     finish: async (text) => {
       const { of } = parseDumpHandle(text);
       const result = await readDumpResult(ports.vault, of);
-      if (result === undefined) throw createMissingResultError(of);
+      if (result === undefined)
+        throw new CaptureFailed(
+          `the dump of ${of.component} of ${of.node} has left no result`,
+          'Run the whole backup again.',
+        );
       const captured = requireSuccessfulCapture(of, result);
       for (const artifact of captured.artifacts) await assertArtifactStored(ports.vault, of, artifact);
       return captured;
@@ -128,7 +132,10 @@ async function fetchEcsTask(
 /** Uses a listing, because this role has no permission to read the file. */
 async function assertArtifactStored(vault: Vault, dumpRef: DumpRef, { key, size }: Artifact): Promise<void> {
   if (!key.startsWith(`${getAttemptPrefix(dumpRef.node, dumpRef.slot, dumpRef.fence)}${dumpRef.component}.dump`))
-    throw createForeignArtifactError(dumpRef, key);
+    throw new CaptureFailed(
+      `the result of ${dumpRef.component} names ${key}, which is not its own`,
+      'Verify the vault, then run again.',
+    );
   for await (const found of vault.list(key)) if (found.key === key && found.size === size) return;
   const remedy = 'Run the whole backup again, and find out who removes objects from the vault.';
   throw new CaptureFailed(
@@ -184,12 +191,3 @@ function createHeartbeatTimeoutError(
     `Look at the task in the ECS console (${task}): it must reach S3, KMS and Secrets Manager from its subnets.`,
   );
 }
-
-const createMissingResultError = ({ component, node }: DumpRef): CaptureFailed =>
-  new CaptureFailed(`the dump of ${component} of ${node} has left no result`, 'Run the whole backup again.');
-
-const createForeignArtifactError = ({ component }: DumpRef, key: string): CaptureFailed =>
-  new CaptureFailed(
-    `the result of ${component} names ${key}, which is not its own`,
-    'Verify the vault, then run again.',
-  );

@@ -24,8 +24,7 @@ function encodeVarint(value: bigint): Buffer {
 }
 
 /** Wraps a message in `UntypedVersionedMessage`, Canton's envelope for stored messages. */
-export const wrapVersionedMessage = (data: Uint8Array, version = VERSION): Buffer =>
-  encodeMessage([1, data], [2, version]);
+export const wrapVersionedMessage = (data: Uint8Array): Buffer => encodeMessage([1, data], [2, VERSION]);
 
 /** The version of every message that Ledgerhold reads or writes. */
 const VERSION = 30n;

@@ -338,12 +338,11 @@ describe('requests to S3', () => {
     expect(new Set(fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner']))).toEqual(new Set([OWNER]));
   });
 
-  test('each S3 request that creates an object sends Object Lock, KMS key and no-overwrite headers', async () => {
+  test('each S3 request that creates an object sends Object Lock and no-overwrite headers', async () => {
     const retainUntil = new Date('2030-01-01T00:00:00Z');
-    const kmsKey = 'arn:aws:kms:eu-central-1:111111111111:key/1';
     const lockFor = (key: string) =>
       key.startsWith('manifests/') ? ({ mode: 'GOVERNANCE', retainUntil } as const) : undefined;
-    const vault = createS3Vault({ ...options, kmsKey, lockFor });
+    const vault = createS3Vault({ ...options, lockFor });
     await vault.putOnce('manifests/1', hello);
     await vault.putOnce('leases/1', hello);
     await vault.writeOnce('manifests/big', large());
@@ -353,8 +352,6 @@ describe('requests to S3', () => {
       expect(headers).toMatchObject({
         'x-amz-object-lock-mode': 'GOVERNANCE',
         'x-amz-object-lock-retain-until-date': '2030-01-01T00:00:00Z',
-        'x-amz-server-side-encryption': 'aws:kms',
-        'x-amz-server-side-encryption-aws-kms-key-id': kmsKey,
       });
     }
     expect(free).not.toHaveProperty('x-amz-object-lock-mode');
