@@ -94,31 +94,29 @@ const omitUnusedPackagesPlugin: Plugin = {
   },
 };
 
+function bundleProgram(entry: string, options: BuildOptions) {
+  const entryPoints = [{ in: join(ROOT, entry), out: 'index' }];
+  return build({
+    ...ESM_BUNDLE_OPTIONS,
+    ...COMMON_JS_OPTIONS,
+    ...options,
+    entryPoints,
+    plugins: [omitUnusedPackagesPlugin],
+  });
+}
+
 /**
  * Writes a task's Dockerfile, and its program as `index.mjs`. It keeps the SDK's full credential chain, because a task
  * gets its credentials from the ECS container endpoint.
  */
 export async function bundleTaskProgram(task: string, outdir: string): Promise<void> {
-  await build({
-    ...ESM_BUNDLE_OPTIONS,
-    ...COMMON_JS_OPTIONS,
-    entryPoints: [{ in: join(ROOT, `bin/${task}-task.ts`), out: 'index' }],
-    outdir,
-    plugins: [omitUnusedPackagesPlugin],
-  });
+  await bundleProgram(`bin/${task}-task.ts`, { outdir });
   await copyFile(join(ROOT, `lib/${task}-image/Dockerfile`), join(outdir, 'Dockerfile'));
 }
 
 /** Writes the Lambda of the recovery workflow as `index.mjs`. It runs the use cases of the CLI, so it is no lean step. */
 export async function bundleRecoveryLambda(outdir: string): Promise<void> {
-  await build({
-    ...ESM_BUNDLE_OPTIONS,
-    ...COMMON_JS_OPTIONS,
-    entryPoints: [{ in: join(ROOT, 'bin/recovery-lambda.ts'), out: 'index' }],
-    outdir,
-    plugins: [omitUnusedPackagesPlugin],
-    minify: true,
-  });
+  await bundleProgram('bin/recovery-lambda.ts', { outdir, minify: true });
 }
 
 /**

@@ -1,6 +1,7 @@
 import { Reference, Resource, Stack, Tokenization } from 'aws-cdk-lib';
 import { type IRole, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
+import type { LogGroup } from 'aws-cdk-lib/aws-logs';
 import type { Construct } from 'constructs';
 import { buildViaServicePattern } from '../src/core/partitions.ts';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
@@ -95,4 +96,9 @@ export function allowReadingWithBucketKey(role: Role, key: Key): void {
 export function allowWritingWithBucketKey(role: Role, key: Key): void {
   const because = 'S3 encrypts and decrypts objects with the bucket’s key, with the rights of the caller.';
   allowKeyUseViaS3(role, key, ['kms:Decrypt', 'kms:GenerateDataKey'], because);
+}
+
+export function allowLogging(role: Role, { logGroupArn }: LogGroup): void {
+  const actions = ['logs:CreateLogStream', 'logs:PutLogEvents'];
+  addRolePermission(role, { because: 'It writes its log.', actions, resources: [logGroupArn] });
 }

@@ -11,7 +11,7 @@ import type { ErrorClass } from '../src/core/errors.ts';
 import { type AnyStep, type EnvOf, type InputOf, LAMBDA_INACTIVE_ERRORS, toCamelCase } from '../src/core/step.ts';
 import { acknowledge } from './acknowledge.ts';
 import { ensureStepBundleFolder, stageBundle } from './bundle-step.ts';
-import { addRolePermission } from './grants.ts';
+import { addRolePermission, allowLogging } from './grants.ts';
 import { allowVpcAttachment, importVpcPlacement } from './private-network.ts';
 import { PropsInvalid } from './props-invalid.ts';
 import { warnIfArnChanges } from './roles.ts';
@@ -114,11 +114,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     this.role = role;
     if (props.namedAs && props.roleName) warnIfArnChanges(role, props.roleName, props.namedAs.rolePath);
     const logGroup = new LogGroup(this, 'Logs', { retention: RetentionDays.THREE_MONTHS });
-    addRolePermission(role, {
-      because: 'It writes its log.',
-      actions: ['logs:CreateLogStream', 'logs:PutLogEvents'],
-      resources: [logGroup.logGroupArn],
-    });
+    allowLogging(role, logGroup);
     if (props.vpc !== undefined) allowVpcAttachment(role);
     addRolePermission(role, {
       because: 'It writes its part of a run’s trace. X-Ray has no narrower resource.',

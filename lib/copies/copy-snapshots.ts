@@ -12,6 +12,7 @@ import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { addRolePermission, formatArn } from '../grants.ts';
 import { formatRoleArn } from '../roles.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
+import { RDS_KINDS } from '../sets/rds-permissions.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { allowSecondVaultAccess } from './copy-vault.ts';
@@ -66,30 +67,19 @@ function allowSnapshotSharing(role: Role, network: string): void {
   const buildNetworkSnapshotArn = (kind: string) => formatArn(role, 'rds', `${kind}:${getSnapshotPrefix(network)}*`);
   // Require the tag too, because others in this account could use the same snapshot names.
   const tagged = { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } };
-  const describeReason = 'It checks whether a snapshot is still the sealed one. Names end in slot and attempt.';
-  const shareReason = 'It shares a snapshot with the second account, and ends that when the copy is complete.';
-  addRolePermission(role, {
-    because: describeReason,
-    actions: ['rds:DescribeDBSnapshots'],
-    resources: [formatArn(role, 'rds', 'db:*'), buildNetworkSnapshotArn('snapshot')],
-  });
-  addRolePermission(role, {
-    because: describeReason,
-    actions: ['rds:DescribeDBClusterSnapshots'],
-    resources: [formatArn(role, 'rds', 'cluster:*'), buildNetworkSnapshotArn('cluster-snapshot')],
-  });
-  addRolePermission(role, {
-    because: shareReason,
-    actions: ['rds:ModifyDBSnapshotAttribute'],
-    resources: [buildNetworkSnapshotArn('snapshot')],
-    conditions: tagged,
-  });
-  addRolePermission(role, {
-    because: shareReason,
-    actions: ['rds:ModifyDBClusterSnapshotAttribute'],
-    resources: [buildNetworkSnapshotArn('cluster-snapshot')],
-    conditions: tagged,
-  });
+  for (const { api, database, snapshot } of Object.values(RDS_KINDS))
+    addRolePermission(role, {
+      because: 'It checks whether a snapshot is still the sealed one. Names end in slot and attempt.',
+      actions: [`rds:Describe${api}Snapshots`],
+      resources: [formatArn(role, 'rds', `${database}:*`), buildNetworkSnapshotArn(snapshot)],
+    });
+  for (const { api, snapshot } of Object.values(RDS_KINDS))
+    addRolePermission(role, {
+      because: 'It shares a snapshot with the second account, and ends that when the copy is complete.',
+      actions: [`rds:Modify${api}SnapshotAttribute`],
+      resources: [buildNetworkSnapshotArn(snapshot)],
+      conditions: tagged,
+    });
 }
 
 /** Matches the files in the second vault that record where each snapshot copy is (`getSnapshotCopyKey`). */

@@ -1,11 +1,10 @@
 import { AccountPrincipal, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
-import type { Key } from 'aws-cdk-lib/aws-kms';
-import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { getReadBackRoleName, getReportRoleName } from '../../src/core/deployed-names.ts';
 import { formatRoleArn } from '../roles.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import { allowSecondVaultAccess } from './copy-vault.ts';
+import type { OwnVault } from './own-vault.ts';
 import type { SnapshotOrigin } from './snapshot-keeper.ts';
 
 /** A role of the first account that only reads the second vault. */
@@ -36,25 +35,34 @@ export function allowReadingSecondVault(role: Role, location: SecondPlace, { bec
   allowSecondVaultAccess(role, location, 'read', { because, actions: ['s3:GetObject'], keys: patterns });
 }
 
-/** The second account's half. The role is named in a condition, so it need not exist yet. */
-export function admitReader(
-  { bucket, key }: { readonly bucket: Bucket; readonly key: Key },
-  from: Omit<SnapshotOrigin, 'region'>,
-  prefix: string,
-  reader: Reader,
+/** What a role of the first account may do in the second vault. */
+interface Admission {
+  /** The prefix of each `Sid`. */
+  readonly name: string;
+  readonly roleName: string;
+  readonly objects: { readonly sid: string; readonly actions: string[]; readonly keys: readonly string[] };
+  /** Its actions on the bucket itself. */
+  readonly lists: string[];
+  readonly keyUse: { readonly sid: string; readonly actions: string[] };
+}
+
+/** The second account's half of a permission. The role is named in a condition, so it need not exist yet. */
+export function admitRole(
+  { bucket, key, prefix }: OwnVault,
+  from: SnapshotOrigin,
+  { name, roleName, objects, lists, keyUse }: Admission,
 ): void {
-  const role = reader.getRoleName(from.network, from.namedRegion);
-  const roleArn = formatRoleArn(bucket, from.account, role, from.rolePath);
-  const allow = (sid: string, action: string, resources: string[]) =>
+  const roleArn = formatRoleArn(bucket, from.account, roleName, from.rolePath);
+  const allow = (sid: string, actions: string[], resources: string[]) =>
     new PolicyStatement({
-      sid: `${reader.name}${sid}`,
+      sid: `${name}${sid}`,
       principals: [new AccountPrincipal(from.account)],
       conditions: { ArnEquals: { 'aws:PrincipalArn': roleArn } },
-      actions: [action],
+      actions,
       resources,
     });
-  const documents = reader.patterns.map((pattern) => bucket.arnForObjects(`${prefix}${pattern}`));
-  bucket.addToResourcePolicy(allow('ReadsDocuments', 's3:GetObject', documents));
-  bucket.addToResourcePolicy(allow('Lists', 's3:ListBucket', [bucket.bucketArn]));
-  key.addToResourcePolicy(allow('Decrypts', 'kms:Decrypt', ['*']));
+  const objectArns = objects.keys.map((pattern) => bucket.arnForObjects(`${prefix}${pattern}`));
+  bucket.addToResourcePolicy(allow(objects.sid, objects.actions, objectArns));
+  bucket.addToResourcePolicy(allow('Lists', lists, [bucket.bucketArn]));
+  key.addToResourcePolicy(allow(keyUse.sid, keyUse.actions, ['*']));
 }

@@ -1,5 +1,5 @@
 import { type App, CfnOutput, Token } from 'aws-cdk-lib';
-import { AccountPrincipal, AnyPrincipal, Effect, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
+import { AnyPrincipal, Effect, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { planCopyDrillTasks } from '../../src/config/aws/drill-tasks.ts';
@@ -24,28 +24,16 @@ import { AlarmTopics } from '../alarms/topics.ts';
 import { NetworkStack } from '../network-stack.ts';
 import { RenewLocks } from '../renew-locks.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
-import { applyRolePath, formatRoleArn } from '../roles.ts';
+import { applyRolePath } from '../roles.ts';
 import { getSecondVaultLocation, type SecondPlace } from '../second-vault-location.ts';
 import { avoidAccessLogAcls, createVaultBucket, importRetainedBucket } from '../vault-bucket.ts';
 import { CopyDrills } from './copy-drills.ts';
 import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
 import type { OwnVault } from './own-vault.ts';
 import { PruneCopies } from './prune-copies.ts';
-import { admitReader, READ_BACK_READER, REPORT_READER } from './readers.ts';
+import { admitRole, READ_BACK_READER, REPORT_READER } from './readers.ts';
 import { createSnapshotCopyRole, type SnapshotOrigin } from './snapshot-keeper.ts';
 import { WatchCopies } from './watch-copies.ts';
-
-/** A role that writes here from the first vault's account. Named in policy conditions, so it need not exist yet. */
-interface Writer {
-  /** The prefix of the `Sid` of this role's policy statements. */
-  readonly name: string;
-  readonly account: string;
-  readonly roleArn: string;
-  /** The actions that the role may perform, and on which objects. */
-  readonly objects: { readonly sid: string; readonly actions: string[]; readonly keys: string };
-  /** Its actions on the bucket itself. */
-  readonly lists: string[];
-}
 
 /**
  * The second vault: a bucket and its key in another account or Region. The owner of that account deploys it. One role
@@ -71,7 +59,6 @@ export class SecondVaultStack extends NetworkStack {
     avoidAccessLogAcls(this);
     const origin = { network, ...from, namedRegion: regionInNames, rolePath: config.aws?.rolePath };
     applyRolePath(this, origin.rolePath);
-    const buildRoleArn = (roleName: string) => formatRoleArn(this, from.account, roleName, origin.rolePath);
     const retained = config.aws?.retained?.second;
     // A retained key keeps its policy, which already names the same roles.
     this.key = createOrImportRetainedKey(this, 'BucketKey', {
@@ -87,30 +74,38 @@ export class SecondVaultStack extends NetworkStack {
       retained === undefined
         ? createVaultBucket(this, where)
         : (importRetainedBucket(this, { ...where, accessLogs: retained.accessLogs }) as Bucket);
+    const vault = { network, bucket: this.bucket, key: this.key, prefix };
     const write = ['s3:GetObject', 's3:PutObject', 's3:PutObjectRetention'];
-    allowCrossAccountWriter(this.bucket, this.key, {
+    const keyUse = { sid: 'SealsAndOpens', actions: ['kms:Decrypt', 'kms:GenerateDataKey'] };
+    admitRole(vault, origin, {
       name: 'Filler',
-      account: from.account,
-      roleArn: buildRoleArn(getSecondVaultRoleName(network, regionInNames)),
+      roleName: getSecondVaultRoleName(network, regionInNames),
       objects: {
         sid: 'AddsAndReads',
         actions: [...write, 's3:AbortMultipartUpload', 's3:ListMultipartUploadParts'],
-        keys: `${prefix}*`,
+        keys: ['*'],
       },
       lists: ['s3:ListBucket', 's3:ListBucketMultipartUploads'],
+      keyUse,
     });
-    allowCrossAccountWriter(this.bucket, this.key, {
+    admitRole(vault, origin, {
       name: 'Teller',
-      account: from.account,
-      roleArn: buildRoleArn(getSnapshotSharingRoleName(network, regionInNames)),
-      objects: { sid: 'SaysWhereCopiesLie', actions: write, keys: `${prefix}${COPY_RECORDS_PATTERN}` },
+      roleName: getSnapshotSharingRoleName(network, regionInNames),
+      objects: { sid: 'SaysWhereCopiesLie', actions: write, keys: [COPY_RECORDS_PATTERN] },
       lists: ['s3:ListBucket'],
+      keyUse,
     });
     for (const reader of [READ_BACK_READER, ...(config.aws?.reports === undefined ? [] : [REPORT_READER])])
-      admitReader(this, origin, prefix, reader);
+      admitRole(vault, origin, {
+        name: reader.name,
+        roleName: reader.getRoleName(network, regionInNames),
+        objects: { sid: 'ReadsDocuments', actions: ['s3:GetObject'], keys: reader.patterns },
+        lists: ['s3:ListBucket'],
+        keyUse: { sid: 'Decrypts', actions: ['kms:Decrypt'] },
+      });
     if (from.account !== account) restrictFirstAccount(this.bucket, prefix, from.account);
     this.keeper = createSnapshotCopyRole(this, this.key, origin);
-    this.#addOwnChecks(config, { network, bucket: this.bucket, key: this.key, prefix }, from);
+    this.#addOwnChecks(config, vault, from);
     new CfnOutput(this, 'Url', { value: this.bucket.s3UrlForObject(prefix) });
   }
 
@@ -163,25 +158,6 @@ export function createSecondVaultStack(app: App, config: Config): SecondVaultSta
   if (location === undefined || config.aws === undefined) return undefined;
   const { account, region } = config.aws;
   return new SecondVaultStack(app, config, location, { account, region });
-}
-
-/**
- * Lets one role of the first account write objects here, list the bucket and use its key. That account must allow the
- * role the same: one side alone is not enough.
- */
-function allowCrossAccountWriter(bucket: Bucket, key: Key, { name, account, roleArn, objects, lists }: Writer): void {
-  const buildAllowStatement = (sidSuffix: string, actions: string[], resources: string[]) =>
-    new PolicyStatement({
-      sid: `${name}${sidSuffix}`,
-      effect: Effect.ALLOW,
-      principals: [new AccountPrincipal(account)],
-      conditions: { ArnEquals: { 'aws:PrincipalArn': roleArn } },
-      actions,
-      resources,
-    });
-  bucket.addToResourcePolicy(buildAllowStatement(objects.sid, objects.actions, [bucket.arnForObjects(objects.keys)]));
-  bucket.addToResourcePolicy(buildAllowStatement('Lists', lists, [bucket.bucketArn]));
-  key.addToResourcePolicy(buildAllowStatement('SealsAndOpens', ['kms:Decrypt', 'kms:GenerateDataKey'], ['*']));
 }
 
 /** Nobody from the first account can delete anything here, or forge the results of this account's tests and audits. */

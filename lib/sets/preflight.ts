@@ -5,7 +5,7 @@ import { preflight, type SnapshotsByNode } from '../../lambdas/preflight/contrac
 import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
 import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
-import { allowDescribingKmsKeys, allowDescribingSources, buildRdsArns } from './rds-permissions.ts';
+import { allowDescribingKmsKeys, allowDescribingSources, buildRdsArns, hasDatabases } from './rds-permissions.ts';
 
 export interface PreflightProps {
   readonly network: string;
@@ -39,7 +39,7 @@ export function allowPreflight(role: Role, { network, captures, copiedElsewhere 
   addRolePermission(role, {
     because: 'It reads how many manual snapshots the account has and may have. RDS has no narrower resource.',
     actions: ['rds:DescribeAccountAttributes'],
-    resources: resources.instances.length + resources.clusters.length > 0 ? ['*'] : [],
+    resources: hasDatabases(resources) ? ['*'] : [],
   });
 }
 

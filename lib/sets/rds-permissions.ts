@@ -2,74 +2,66 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { getClusterSnapshotPrefix, getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
-import { TAG } from '../../src/core/snapshots/snapshots.ts';
+import { TAG, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import { addRolePermission, formatAnyKeyArn, formatArn, listRdsArns } from '../grants.ts';
 
-/** ARNs of the databases that are captured as snapshots, and of these snapshots. */
-export interface RdsResources {
-  readonly instances: readonly string[];
-  readonly clusters: readonly string[];
-  readonly instanceSnapshots: readonly string[];
-  readonly clusterSnapshots: readonly string[];
+/** The ARNs of the databases of one kind that are captured as snapshots, and of these snapshots. */
+interface KindResources {
+  /** The kind's name in the actions of RDS. */
+  readonly api: 'DB' | 'DBCluster';
+  readonly databases: readonly string[];
+  readonly snapshots: readonly string[];
 }
+
+export type RdsResources = readonly [instances: KindResources, clusters: KindResources];
+
+export const RDS_KINDS = {
+  instance: { api: 'DB', database: 'db', snapshot: 'snapshot', getPrefix: getSnapshotPrefix },
+  cluster: { api: 'DBCluster', database: 'cluster', snapshot: 'cluster-snapshot', getPrefix: getClusterSnapshotPrefix },
+} as const;
 
 export function buildRdsArns(scope: Construct, network: string, captures: CaptureSources): RdsResources {
-  const buildArn = (kind: string, name: string) => formatArn(scope, 'rds', `${kind}:${name}`);
-  const sources = Object.entries(captures).flatMap(([node, components]) =>
-    listRdsSources(components).map((rds) => ({ node, ...rds })),
+  const all = Object.entries(captures).flatMap(([node, components]) =>
+    listRdsSources(components).map((rds) => ({ node, ...toRdsRef(rds) })),
   );
-  const listSourcesByKind = (kind: 'instance' | 'cluster') =>
-    sources.flatMap((source) => (kind in source ? [{ node: source.node, id: String(Object.values(source)[1]) }] : []));
-  const prefixByKind = { instance: getSnapshotPrefix, cluster: getClusterSnapshotPrefix };
-  const buildSnapshotArns = (kind: 'instance' | 'cluster', resourceType: string) =>
-    [...new Set(listSourcesByKind(kind).map(({ node }) => `${prefixByKind[kind](network, node)}*`))].map((name) =>
-      buildArn(resourceType, name),
-    );
-  return {
-    instances: listSourcesByKind('instance').map(({ id }) => buildArn('db', id)),
-    clusters: listSourcesByKind('cluster').map(({ id }) => buildArn('cluster', id)),
-    instanceSnapshots: buildSnapshotArns('instance', 'snapshot'),
-    clusterSnapshots: buildSnapshotArns('cluster', 'cluster-snapshot'),
+  const build = (kind: keyof typeof RDS_KINDS): KindResources => {
+    const { api, database, snapshot, getPrefix } = RDS_KINDS[kind];
+    const sources = all.filter((each) => each.kind === kind);
+    const prefixes = new Set(sources.map(({ node }) => getPrefix(network, node)));
+    const databases = sources.map(({ id }) => formatArn(scope, 'rds', `${database}:${id}`));
+    return { api, databases, snapshots: [...prefixes].map((each) => formatArn(scope, 'rds', `${snapshot}:${each}*`)) };
   };
+  return [build('instance'), build('cluster')];
 }
 
-export function allowDescribingSnapshots(
-  role: Role,
-  { instances, clusters, instanceSnapshots, clusterSnapshots }: RdsResources,
-): void {
-  addRolePermission(role, {
-    because: 'It looks how far a snapshot is, and whether a predecessor’s is complete. Names end in slot and attempt.',
-    actions: ['rds:DescribeDBSnapshots'],
-    resources: [...instances, ...instanceSnapshots],
-  });
-  addRolePermission(role, {
-    because: 'It looks how far a snapshot is, and whether a predecessor’s is complete. Names end in slot and attempt.',
-    actions: ['rds:DescribeDBClusterSnapshots'],
-    resources: [...clusters, ...clusterSnapshots],
-  });
+export const hasDatabases = (resources: RdsResources): boolean =>
+  resources.some(({ databases }) => databases.length > 0);
+
+export function allowDescribingSnapshots(role: Role, resources: RdsResources): void {
+  const because =
+    'It looks how far a snapshot is, and whether a predecessor’s is complete. Names end in slot and attempt.';
+  for (const { api, databases, snapshots } of resources)
+    addRolePermission(role, {
+      because,
+      actions: [`rds:Describe${api}Snapshots`],
+      resources: [...databases, ...snapshots],
+    });
 }
 
 /** Allows taking snapshots of these databases, only with our names and tags. */
 export function allowCreatingSnapshots(role: Role, network: string, resources: RdsResources): void {
-  const { instances, clusters, instanceSnapshots, clusterSnapshots } = resources;
   const tagged = { StringEquals: { [`aws:RequestTag/${TAG.network}`]: network } };
-  const because = 'It takes snapshots of the databases in the config, with our names and tags.';
-  addRolePermission(role, {
-    because,
-    actions: ['rds:CreateDBSnapshot'],
-    resources: [...instances, ...instanceSnapshots],
-    conditions: tagged,
-  });
-  addRolePermission(role, {
-    because,
-    actions: ['rds:CreateDBClusterSnapshot'],
-    resources: [...clusters, ...clusterSnapshots],
-    conditions: tagged,
-  });
+  for (const { api, databases, snapshots } of resources)
+    addRolePermission(role, {
+      because: 'It takes snapshots of the databases in the config, with our names and tags.',
+      actions: [`rds:Create${api}Snapshot`],
+      resources: [...databases, ...snapshots],
+      conditions: tagged,
+    });
   addRolePermission(role, {
     because: 'It tags a snapshot in the call that creates it. The tags prove the order.',
     actions: ['rds:AddTagsToResource'],
-    resources: [...instanceSnapshots, ...clusterSnapshots],
+    resources: resources.flatMap(({ snapshots }) => snapshots),
     conditions: tagged,
   });
   allowDescribingSources(role, resources);
@@ -77,7 +69,10 @@ export function allowCreatingSnapshots(role: Role, network: string, resources: R
 }
 
 /** Allows describing the databases, to check before a snapshot that it is possible and useful. */
-export function allowDescribingSources(role: Role, { instances, clusters }: RdsResources): void {
+export function allowDescribingSources(
+  role: Role,
+  [{ databases: instances }, { databases: clusters }]: RdsResources,
+): void {
   addRolePermission(role, {
     because: 'It checks a database before a snapshot: its kind, state and key, and that it is no replica.',
     actions: ['rds:DescribeDBInstances'],
@@ -92,11 +87,11 @@ export function allowDescribingSources(role: Role, { instances, clusters }: RdsR
 }
 
 /** Allows describing KMS keys, to detect the default RDS key, which other accounts cannot use. */
-export function allowDescribingKmsKeys(role: Role, { instances, clusters }: RdsResources): void {
+export function allowDescribingKmsKeys(role: Role, resources: RdsResources): void {
   addRolePermission(role, {
     because: 'It refuses a database whose key other accounts cannot use. The key is known only at run time.',
     actions: ['kms:DescribeKey'],
-    resources: instances.length + clusters.length === 0 ? [] : [formatAnyKeyArn(role)],
+    resources: hasDatabases(resources) ? [formatAnyKeyArn(role)] : [],
   });
 }
 

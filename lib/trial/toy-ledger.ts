@@ -22,7 +22,7 @@ import { Trigger } from 'aws-cdk-lib/triggers';
 import { Construct } from 'constructs';
 import { buildSync } from 'esbuild';
 import { acknowledge } from '../acknowledge.ts';
-import { addRolePermission } from '../grants.ts';
+import { allowLogging } from '../grants.ts';
 import { allowVpcAttachment } from '../private-network.ts';
 import type { ComponentProps } from '../props.ts';
 import { INSTANCES_CONTEXT } from './names.ts';
@@ -125,11 +125,7 @@ export class ToyLedger extends Construct {
     buildSync({ entryPoints, outdir, bundle: true, platform: 'node', external: ['pg-native'], logLevel: 'error' });
     const role = new Role(scope, 'Role', { assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
     const logGroup = new LogGroup(scope, 'Logs', { retention: RetentionDays.ONE_WEEK });
-    addRolePermission(role, {
-      because: 'It writes its log.',
-      actions: ['logs:CreateLogStream', 'logs:PutLogEvents'],
-      resources: [logGroup.logGroupArn],
-    });
+    allowLogging(role, logGroup);
     if (placement.vpc !== undefined) allowVpcAttachment(role);
     return new Lambda(scope, 'Function', {
       role,
