@@ -38,7 +38,7 @@ export function serve<S extends AnyStep, Ports>(
       logFields = { ...logFields, ...getInputLogFields(input) };
       journal.note('started', logFields);
       const output = parseStepOutput(step, await run(input, ports));
-      journal.note('ended', { ...logFields, ...getOutputLogFields(output) });
+      journal.note('ended', { ...logFields, ...pickScalarFields(output, LOGGED_OUTPUT_FIELDS) });
       return output;
     } catch (error) {
       journal.failure('failed', logFields, error);
@@ -63,25 +63,18 @@ const LOGGED_INPUT_FIELDS = ['network', 'node', 'slot', 'fence', 'component', 'h
 /** These output fields summarize the result in the log. */
 const LOGGED_OUTPUT_FIELDS = ['outcome', 'fence', 'set', 'seq', 'verdict', 'ended', 'component'];
 
-const getInputLogFields = (input: unknown): LogFields =>
-  Object.assign(
-    {},
-    ...[input, getProperty(input, 'run'), getProperty(input, 'ticket')].map((each) =>
-      pickScalarFields(each, LOGGED_INPUT_FIELDS),
-    ),
-  );
-
-const getOutputLogFields = (output: unknown): LogFields => pickScalarFields(output, LOGGED_OUTPUT_FIELDS);
+const getInputLogFields = (input: unknown): LogFields => ({
+  ...pickScalarFields(input, LOGGED_INPUT_FIELDS),
+  ...pickScalarFields(Object(input).run, LOGGED_INPUT_FIELDS),
+  ...pickScalarFields(Object(input).ticket, LOGGED_INPUT_FIELDS),
+});
 
 function pickScalarFields(value: unknown, names: readonly string[]): Record<string, string | number | boolean> {
   return Object.fromEntries(
     names.flatMap((name) => {
-      const found = getProperty(value, name);
+      const found: unknown = Object(value)[name];
       const plain = typeof found === 'string' || typeof found === 'number' || typeof found === 'boolean';
       return plain ? [[name, found]] : [];
     }),
   );
 }
-
-const getProperty = (value: unknown, name: string): unknown =>
-  typeof value === 'object' && value !== null && name in value ? (value as Record<string, unknown>)[name] : undefined;

@@ -54,12 +54,8 @@ async function withPostgresSession<T>(
     via: [],
     tools: undefined,
   } satisfies Partial<Connection>;
-  const session = await openSession({ ...login, database, ...connectionOptions }, { environment: {} });
-  try {
-    return await work(session);
-  } finally {
-    await session.close();
-  }
+  await using session = await openSession({ ...login, database, ...connectionOptions }, { environment: {} });
+  return await work(session);
 }
 
 /** Excludes `rdsadmin`, which is internal to RDS and rejects connections. */

@@ -48,7 +48,7 @@ export async function run(
   _: InputOf<typeof listMembers>,
   ports: ListMembersPorts,
 ): Promise<OutputOf<typeof listMembers>> {
-  const { vault, clock, journal, serves, listBusyMembers } = ports;
+  const { vault, clock, journal, gauges, network, serves, listBusyMembers } = ports;
   const { members: all, unreadable } = await readMembers(vault);
   const members = all.filter(({ value }) => ports.isOff?.(value) !== true);
   const { statuses, damaged } = await readMemberSummaries(
@@ -79,7 +79,9 @@ export async function run(
       journal.note('member', { member: id, alarm: name, why: member.fault?.name ?? '' });
     }
   }
-  emitMemberAlarmGauges(ports, counts);
+  gauges.set('MembersSuspended', counts.MEMBER_SUSPENDED, { network });
+  gauges.set('MembersLagging', counts.MEMBER_LAGS, { network });
+  gauges.set('BackfillsStalled', counts.BACKFILL_STALLED, { network });
   for (const metrics of measureLaggingMembers(measured, now)) emitMemberGauges(ports, metrics);
   const served = statuses.filter(({ member }) => serves(member));
   const candidates = served.filter((status) => hasWorkDue(status, now)).map(({ member }) => member.member);
@@ -141,12 +143,6 @@ async function listStillPendingMembers(
     .filter(serves);
   const { statuses } = await readMemberSummaries(vault, members, () => {});
   return statuses.filter((status) => hasWorkDue(status, now)).map(({ member }) => member.member);
-}
-
-function emitMemberAlarmGauges({ gauges, network }: ListMembersPorts, counts: Readonly<Record<string, number>>): void {
-  gauges.set('MembersSuspended', counts['MEMBER_SUSPENDED'] ?? 0, { network });
-  gauges.set('MembersLagging', counts['MEMBER_LAGS'] ?? 0, { network });
-  gauges.set('BackfillsStalled', counts['BACKFILL_STALLED'] ?? 0, { network });
 }
 
 function emitMemberGauges({ gauges, network }: ListMembersPorts, { member, ...metrics }: MemberMetrics): void {

@@ -1,5 +1,5 @@
 import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import type { StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
+import type { LambdaSource } from '../../src/aws/sets/lambda-captures.ts';
 import { storeCandidateSecretVersion } from '../../src/aws/sets/secrets-store.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
 import {
@@ -9,29 +9,27 @@ import {
   SecretUnusable,
   type StoredSecret,
 } from '../../src/core/sets/identities-secret.ts';
-import type { Captured } from '../../src/core/sets/receipts.ts';
+
+type Take = LambdaSource['take'];
 
 /**
- * Runs a capture and also stores its bytes as a candidate version of this secret. The receipt names the version, and
+ * Runs a capture and also stores its bytes as a candidate version of a secret. The receipt names the version, and
  * `promote-identities` promotes only that one.
  */
-export async function captureWithSecretsManagerCopy(
-  secretId: string,
-  order: CaptureOrder,
-  secrets: SecretsManagerClient,
-  store: StoreBytes,
-  capture: (store: StoreBytes) => Promise<Captured>,
-): Promise<Captured> {
-  let stored: StoredSecret | undefined;
-  const captured = await capture(async (bytes, form) => {
-    const artifact = await store(bytes, form);
-    stored = await storeCandidateSecretVersion(secrets, secretId, order, bytes, artifact).catch(
-      ignorePermanentSecretError,
-    );
-    return artifact;
-  });
-  return stored === undefined ? captured : { ...captured, notes: { ...captured.notes, ...buildSecretNotes(stored) } };
-}
+export const withSecretCopy =
+  (secrets: SecretsManagerClient, getSecretId: (order: CaptureOrder) => string, take: Take): Take =>
+  async (store, order) => {
+    const secretId = getSecretId(order);
+    let stored: StoredSecret | undefined;
+    const captured = await take(async (bytes, form) => {
+      const artifact = await store(bytes, form);
+      stored = await storeCandidateSecretVersion(secrets, secretId, order, bytes, artifact).catch(
+        ignorePermanentSecretError,
+      );
+      return artifact;
+    }, order);
+    return stored === undefined ? captured : { ...captured, notes: { ...captured.notes, ...buildSecretNotes(stored) } };
+  };
 
 /**
  * The backup continues without the copy in Secrets Manager, because the vault has the bytes. The alarm

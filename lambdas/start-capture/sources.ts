@@ -1,6 +1,6 @@
 import { readSecretValue } from '../../src/aws/read-secret.ts';
 import { ENDED } from '../../src/aws/sets/deployed-captures.ts';
-import { type DeployedSource } from '../../src/aws/sets/deployed-source.ts';
+import type { DeployedSource } from '../../src/aws/sets/deployed-source.ts';
 import { createDumpTaskSource } from '../../src/aws/sets/dump-captures.ts';
 import { createLambdaSource, type StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
 import { createRdsSource } from '../../src/aws/snapshots/captures.ts';
@@ -22,10 +22,10 @@ import { addAppStatus } from '../../src/protocols/splice/app-status.ts';
 import { captureIdentities, getIdentitiesEndpoint } from '../../src/protocols/splice/identities.ts';
 import { fetchScanFacts } from '../../src/protocols/splice/scan.ts';
 import { storeAbsentIdentitiesMarker } from '../../src/vault/sets/absent-identities.ts';
-import { type CaptureDeps } from './deps.ts';
+import type { CaptureDeps } from './deps.ts';
 import { captureComponentOverHttp } from './fetched.ts';
 import { createCaptureHttp } from './outbound.ts';
-import { captureWithSecretsManagerCopy } from './secret-copy.ts';
+import { withSecretCopy } from './secret-copy.ts';
 
 export function createCaptureSourceByKind(
   source: CaptureSource | undefined,
@@ -39,26 +39,15 @@ export function createCaptureSourceByKind(
   if ('fetched' in source) return createHttpCaptureSource(source.fetched, deps);
   const { identities } = source;
   const at = getIdentitiesEndpoint(identities);
-  const captureIdentitiesWithSecretCopy = async (store: StoreBytes, order: CaptureOrder) => {
-    const secretId = getIdentitiesSecretName(order.network, order.node);
-    return captureWithSecretsManagerCopy(secretId, order, deps.secrets, store, (storeWithSecretCopy) =>
-      captureNodeIdentities(identities, deps, storeWithSecretCopy, order),
-    );
-  };
-  return createLambdaSource({ kind: 'identities', at, take: captureIdentitiesWithSecretCopy }, deps);
+  const getSecretId = ({ network, node }: CaptureOrder) => getIdentitiesSecretName(network, node);
+  const take = withSecretCopy(deps.secrets, getSecretId, (...args) => captureNodeIdentities(identities, deps, ...args));
+  return createLambdaSource({ kind: 'identities', at, take }, deps);
 }
 
 function createHttpCaptureSource(source: FetchedSource, deps: CaptureDeps): DeployedSource {
-  const captureOverHttpWithSecretCopy = async (store: StoreBytes, order: CaptureOrder) => {
-    const secretId = getComponentSecretName(order.network, order.node, order.component);
-    return captureWithSecretsManagerCopy(secretId, order, deps.secrets, store, (storeWithSecretCopy) =>
-      captureComponentOverHttp(source, deps, storeWithSecretCopy, order),
-    );
-  };
-  return {
-    ...createLambdaSource({ kind: source.protocol, at: source.at, take: captureOverHttpWithSecretCopy }, deps),
-    end: ENDED,
-  };
+  const getSecretId = ({ network, node, component }: CaptureOrder) => getComponentSecretName(network, node, component);
+  const take = withSecretCopy(deps.secrets, getSecretId, (...args) => captureComponentOverHttp(source, deps, ...args));
+  return { ...createLambdaSource({ kind: source.protocol, at: source.at, take }, deps), end: ENDED };
 }
 
 function createAbsentIdentitiesSource(source: KeptIdentities, deps: CaptureDeps): DeployedSource {

@@ -2,21 +2,20 @@ import { KMSClient } from '@aws-sdk/client-kms';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { createS3Client } from '../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
-import { createS3Versions } from '../../src/aws/s3/versions.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { readSnapshotInventory } from '../../src/aws/snapshots/inventory.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { readBundledListFile } from '../bundled-list.ts';
 import { serve } from '../serve.ts';
-import { buildVaultOptions, createVaultPorts } from '../vault-ports.ts';
+import { createVersionedVaultPorts } from '../versioned-vault-ports.ts';
 import { ReportSettings, writeReport } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(writeReport, run, (env) => {
-  const { vault, clock } = createVaultPorts(env);
+  const { vault, clock } = createVersionedVaultPorts(env);
   const { policy, second } = readBundledListFile(import.meta.dirname, ReportSettings);
   return {
-    vault: { ...vault, versions: createS3Versions(buildVaultOptions(env)) },
+    vault,
     clock,
     policy,
     second: second && createS3Vault({ ...second, client: createS3Client({ region: second.region }) }),
