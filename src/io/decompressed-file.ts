@@ -50,18 +50,12 @@ async function* streamFileWithReusedBuffer(file: string, onRead: OnRead): AsyncG
   await using handle = await openFile(file);
   const buffer = Buffer.alloc(CHUNK_BYTES);
   for (;;) {
-    const { bytesRead } = await readChunk(handle, buffer, file);
+    const { bytesRead } = await handle.read(buffer, 0, buffer.length, null).catch((cause: unknown) => {
+      throw new FileReadFailed(file, { cause });
+    });
     if (bytesRead === 0) return;
     onRead(bytesRead);
     yield buffer.subarray(0, bytesRead);
-  }
-}
-
-async function readChunk(handle: FileHandle, buffer: Buffer, file: string): Promise<{ bytesRead: number }> {
-  try {
-    return await handle.read(buffer, 0, buffer.length, null);
-  } catch (error) {
-    throw new FileReadFailed(file, { cause: error });
   }
 }
 

@@ -2,6 +2,7 @@ import type { Agent, IncomingMessage, RequestOptions, request } from 'node:http'
 import { isNativeError } from 'node:util/types';
 import { getErrorCode, LedgerholdError } from '../core/errors.ts';
 import { MAX_HTTP_RESPONSE_BYTES } from '../core/input-limits.ts';
+import { memoize } from './async/memoize.ts';
 import {
   BodyTooLarge,
   EncodedBody,
@@ -130,28 +131,22 @@ interface Client {
   readonly request: typeof request;
 }
 
-const clients = new Map<string, Promise<Client>>();
-
 /** Not imported at the top: `node:http` loads much of Node, which takes a third of a Lambda's cold start. */
-function loadHttpModule(protocol: string): Promise<Client> {
-  const known = clients.get(protocol);
-  if (known !== undefined) return known;
-  const client = protocol === 'https:' ? import('node:https') : import('node:http');
-  clients.set(protocol, client);
-  return client;
-}
+const loadHttpModule = memoize(
+  (protocol: string): Promise<Client> => (protocol === 'https:' ? import('node:https') : import('node:http')),
+);
 
 async function getOrCreateAgent(
   protocol: string,
   agents: Map<string, Agent>,
-  { keepAlive, connections, proxy }: Pick<HttpSettings, 'keepAlive' | 'connections' | 'proxy'>,
+  { keepAlive, connections, proxy }: { keepAlive: boolean; connections: number; proxy: Proxy | undefined },
 ): Promise<Agent> {
   const known = agents.get(protocol);
   if (known !== undefined) return known;
   const { Agent } = await loadHttpModule(protocol);
   const agent = new Agent({
-    ...(keepAlive !== undefined && { keepAlive }),
-    ...(connections !== undefined && { maxSockets: connections }),
+    keepAlive,
+    maxSockets: connections,
     ...(proxy && { proxyEnv: proxy.variables }),
   });
   agents.set(protocol, agent);

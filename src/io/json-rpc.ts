@@ -135,14 +135,9 @@ interface RpcResponse {
 }
 
 function parseResponses(source: ResponseSource, body: Buffer): readonly RpcResponse[] {
-  const value = parseJsonBody(source.name, body);
+  const value = tryParseJson(body.toString());
+  if (value === undefined) throw new NotJsonRpc(source.name, 'it answers 200, but not with JSON');
   return (Array.isArray(value) ? value : [value]).map((one) => parseRpcResponse(source, one));
-}
-
-function parseJsonBody(endpointName: string, body: Buffer): unknown {
-  const json = tryParseJson(body.toString());
-  if (json === undefined) throw new NotJsonRpc(endpointName, 'it answers 200, but not with JSON');
-  return json;
 }
 
 function parseRpcResponse({ name, secrets }: ResponseSource, value: unknown): RpcResponse {

@@ -7,7 +7,7 @@ import { FileUnreadable } from '../file-errors.ts';
 import { type Program, startProgram } from '../process/program.ts';
 import { type PostgresSource, parseConnection } from './connection.ts';
 import { assertNotConverted } from './dumps/converted.ts';
-import { decodeLatin1BytesAsUtf8, decodeNullableByteString, unescapeCopy } from './dumps/copy-text.ts';
+import { decodeLatin1BytesAsUtf8, parseCopyLine } from './dumps/copy-text.ts';
 import { parseCopyColumns, parseTableKey } from './dumps/table-shape.ts';
 import { queryServerVersion, requireCompatiblePgDump } from './dumps/tool.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from './errors.ts';
@@ -168,8 +168,8 @@ const parseTableName = (keywordPrefix: string, line: string): string =>
   (JSON.parse(parseTableKey(decodeLatin1BytesAsUtf8(line.slice(keywordPrefix.length)))) as string[])[1] ?? '';
 
 function parseCopyRow(line: string, columns: readonly string[]): FactRow {
-  const values = line.split('\t').map(unescapeCopy);
-  return Object.fromEntries(columns.map((name, at) => [name, decodeNullableByteString(values[at] ?? null)]));
+  const values = parseCopyLine(line);
+  return Object.fromEntries(columns.map((name, at) => [name, values[at] ?? null]));
 }
 
 /** Yields lines as byte strings (latin1: one character per byte). */

@@ -25,6 +25,10 @@ export const decodeLatin1BytesAsUtf8 = (bytes: string): string => Buffer.from(by
 export const decodeNullableByteString = (value: string | null): string | null =>
   value === null ? null : decodeLatin1BytesAsUtf8(value);
 
+/** Decodes a line of COPY's text, given as a byte string. */
+export const parseCopyLine = (line: string): (string | null)[] =>
+  line.split('\t').map((raw) => decodeNullableByteString(unescapeCopy(raw)));
+
 /** A value as it is in the dump, still escaped: the bytes from `start` to before `end`. */
 export interface Slice {
   bytes: Buffer;

@@ -1,6 +1,6 @@
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { quoteLiteral } from '../sessions/session.ts';
-import { type Session } from '../sessions/session-port.ts';
+import { type OwnedSession, quoteLiteral } from '../sessions/session.ts';
+import type { Session, SqlRow } from '../sessions/session-port.ts';
 
 /** A client's connection to a database. The server's own background processes do not count as clients. */
 export interface DatabaseClient {
@@ -25,7 +25,7 @@ const MAX_CLIENTS = 10;
 export async function listDatabaseClients(
   session: Session,
   databaseName: string,
-  connect: () => Promise<Session>,
+  connect: () => Promise<OwnedSession>,
 ): Promise<DatabaseClient[]> {
   // For other users' sessions, an ordinary user sees only database and user; everything else is null. Processes of the
   // server have no user. RDS and RDS Proxy watch a database under users of their own.
@@ -86,40 +86,34 @@ function formatWriteActivitySuffix(mayWrite: boolean, isWritingNow: boolean): st
 }
 
 /** Lists the users that cannot change any table, under any of their roles. Empty if the connection fails. */
-async function listReadOnlyUsers(connect: () => Promise<Session>): Promise<string[]> {
-  const rows = await tryWithSession(connect, (session) =>
-    session.queryRows(
-      `SELECT rolname FROM pg_roles u WHERE rolcanlogin AND NOT EXISTS (
+async function listReadOnlyUsers(connect: () => Promise<OwnedSession>): Promise<string[]> {
+  const rows = await tryQuery(
+    connect,
+    `SELECT rolname FROM pg_roles u WHERE rolcanlogin AND NOT EXISTS (
          SELECT FROM pg_roles r WHERE pg_has_role(u.oid, r.oid, 'MEMBER') AND (r.rolsuper
            OR r.oid = (SELECT datdba FROM pg_database WHERE datname = current_database())
            OR EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
              WHERE relkind IN ('r', 'p', 'v', 'f') AND nspname NOT LIKE 'pg\\_%' AND nspname <> 'information_schema'
                AND (has_table_privilege(r.oid, c.oid, 'INSERT, UPDATE, DELETE, TRUNCATE')
                  OR has_any_column_privilege(r.oid, c.oid, 'INSERT, UPDATE')))))`,
-    ),
   );
   return (rows ?? []).map(([user]) => user ?? '');
 }
 
 /** Counts the rows changed since the server's statistics were reset. Undefined if the query fails. */
-export async function countChangedRows(connect: () => Promise<Session>): Promise<number | undefined> {
-  const rows = await tryWithSession(connect, (session) =>
-    session.queryRows('SELECT coalesce(sum(n_tup_ins + n_tup_upd + n_tup_del), 0) FROM pg_stat_user_tables'),
+export async function countChangedRows(connect: () => Promise<OwnedSession>): Promise<number | undefined> {
+  const rows = await tryQuery(
+    connect,
+    'SELECT coalesce(sum(n_tup_ins + n_tup_upd + n_tup_del), 0) FROM pg_stat_user_tables',
   );
   return rows === undefined ? undefined : Number(rows[0]?.[0]);
 }
 
-async function tryWithSession<T>(
-  connect: () => Promise<Session>,
-  query: (session: Session) => Promise<T>,
-): Promise<T | undefined> {
+/** Undefined if the connection or the query fails. */
+async function tryQuery(connect: () => Promise<OwnedSession>, sql: string): Promise<SqlRow[] | undefined> {
   try {
-    const session = await connect();
-    try {
-      return await query(session);
-    } finally {
-      await session.close();
-    }
+    await using session = await connect();
+    return await session.queryRows(sql);
   } catch (error) {
     if (error instanceof CaptureFailed) return undefined;
     throw error;

@@ -3,7 +3,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { isMissingRequiredObject, type LeftOut } from '../../../core/restore/left-out.ts';
 import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
-import { decodeNullableByteString, unescapeCopy } from '../dumps/copy-text.ts';
+import { parseCopyLine } from '../dumps/copy-text.ts';
 import { parseRequiredRoles } from '../dumps/entry-sql.ts';
 import { importPglite, PLAIN_DUMP } from '../dumps/pglite-dump.ts';
 import { ObjectRefused, RestoreIncomplete, RestoreUntested, UnsupportedDump } from '../errors.ts';
@@ -190,8 +190,7 @@ function createPgliteSession(database: PGlite): Session {
     queryRows: async (query) => {
       const { blob } = await database.query(`COPY (${query}) TO '/dev/blob'`);
       const text = Buffer.from((await blob?.arrayBuffer()) ?? new ArrayBuffer(0)).toString('latin1');
-      const lines = text.split('\n').slice(0, -1);
-      return lines.map((line) => line.split('\t').map((raw) => decodeNullableByteString(unescapeCopy(raw))));
+      return text.split('\n').slice(0, -1).map(parseCopyLine);
     },
     copyIn: () => Promise.reject(new TypeError('this session only reads')),
     close: async () => {},

@@ -4,14 +4,14 @@ import pLimit from 'p-limit';
 import { waitAtMost } from '../../async/time-limit.ts';
 import type { Program } from '../../process/program.ts';
 import type { Connection } from '../connection.ts';
-import { decodeNullableByteString, unescapeCopy } from '../dumps/copy-text.ts';
+import { parseCopyLine } from '../dumps/copy-text.ts';
 import { DatabaseUnavailable, PostgresToolFailed } from '../errors.ts';
 import { createClassifiedPostgresError } from '../failures.ts';
 import { encodeRawText } from '../raw-text.ts';
 import { INVALID_CATALOG_NAME, parsePsqlError, toErrorOptions } from '../sql-state.ts';
 import { startTool, type ToolOptions } from '../tools.ts';
 import { assertReconnectsGetNewBackends } from './pooler.ts';
-import type { Session, SqlRow } from './session-port.ts';
+import type { Session } from './session-port.ts';
 import { GREETING_MINUTES, waitForAnswer } from './timeout.ts';
 
 /** No settings file, prompt or headings. The first error ends psql and shows its code. */
@@ -52,7 +52,7 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
   const enqueueQuery = (sql: string): Promise<string[]> => oneAtATime(exchange, sql);
   const session: Session = {
     run: async (command) => void (await enqueueQuery(`${command};`)),
-    queryRows: async (query) => (await enqueueQuery(`COPY (${query}) TO STDOUT;`)).map(parseRow),
+    queryRows: async (query) => (await enqueueQuery(`COPY (${query}) TO STDOUT;`)).map(parseCopyLine),
     copyIn: async (statement, rows) => void (await oneAtATime(exchange, `${statement};\n`, rows, '\\.')),
     close: async () => {
       // An idle psql ends with its input. After a signal, `runuser` and `su` wait for two seconds.
@@ -107,12 +107,6 @@ const RESTRICT_SINCE: Readonly<Record<number, number>> = { 13: 22, 14: 19, 15: 1
 
 const hasRestrict = (version: number): boolean =>
   version >= 180_000 || version % 10_000 >= (RESTRICT_SINCE[Math.floor(version / 10_000)] ?? Infinity);
-
-const parseRow = (line: string): SqlRow =>
-  line.split('\t').map((raw) => {
-    const value = unescapeCopy(raw);
-    return decodeNullableByteString(value);
-  });
 
 async function collectPsqlError(psql: Program, connection: Connection) {
   await psql.stop();

@@ -38,7 +38,7 @@ export const multichainFence: NodeFence<MultiChainNode> = {
   inspect: async (node, old, ports) => {
     const rpc = await createWalletRpc(node, ports, RPC_TIMEOUT_MS);
     const own = await readHandshakeAddresses(rpc);
-    const oldNodeObservation = await checkOldNodeIsFenced(node, old, { rpc, own }, ports);
+    const oldNodeObservation = await checkOldNodeIsFenced(node, old, rpc, own, ports);
     const others = [
       ...(await checkEarlierRestoreTargetIsFenced(node, old, rpc, ports)),
       ...(await checkStandbyIsPaused(node, ports)),
@@ -77,6 +77,9 @@ export const multichainFence: NodeFence<MultiChainNode> = {
   },
 };
 
+const openOtherNode = (node: MultiChainNode, name: string, other: OtherNodeConfig, ports: NodePorts) =>
+  createWalletRpc(copyNodeConfigWithEndpoint(node, name, other), ports, RPC_TIMEOUT_MS);
+
 function combineObservations(observations: readonly FenceObservation[]): FenceEvidence {
   const selectObservationTextsByState = (...states: FenceObservation['state'][]) =>
     observations.flatMap((each) => (states.includes(each.state) ? [each.text] : []));
@@ -95,9 +98,7 @@ async function checkStandbyIsPaused(node: MultiChainNode, ports: NodePorts): Pro
   if (node.standby === undefined || node.standby.rpc === node.rpc) return [];
   const name = formatStandbyName(node);
   try {
-    const { isPaused } = await readNodeState(
-      await createWalletRpc(copyNodeConfigWithEndpoint(node, name, node.standby), ports, RPC_TIMEOUT_MS),
-    );
+    const { isPaused } = await readNodeState(await openOtherNode(node, name, node.standby, ports));
     return [
       isPaused ? { state: 'silenced', text: `${name} is paused` } : { state: 'active', text: `${name} is not paused` },
     ];
@@ -121,9 +122,7 @@ async function queryPeersAboutOldNode(
     node.peers.map(async (peer): Promise<FenceObservation> => {
       const name = `the peer at ${peer.rpc}`;
       try {
-        const handshakes = await readHandshakeAddresses(
-          await createWalletRpc(copyNodeConfigWithEndpoint(node, name, peer), ports, RPC_TIMEOUT_MS),
-        );
+        const handshakes = await readHandshakeAddresses(await openOtherNode(node, name, peer, ports));
         const newNodeConnectionCount =
           newNodeHandshakes.identity === old.identity
             ? newNodeHandshakes.peers.filter((each) => each === handshakes.identity).length
@@ -192,11 +191,7 @@ async function checkNodeRunsWithOldKey(
   const { rpc: at } = holder;
   if ((await ignoreNodeError(ports.secret(holder.auth.password))) === undefined)
     return probeUnconfiguredNode(at, `the password for ${at} is missing, and no node asks for one there`, ports);
-  const otherRpc = await createWalletRpc(
-    copyNodeConfigWithEndpoint(node, `the node at ${at}`, holder),
-    ports,
-    RPC_TIMEOUT_MS,
-  );
+  const otherRpc = await openOtherNode(node, `the node at ${at}`, holder, ports);
   try {
     // Probe once, without retries: the node is expected to be gone.
     await otherRpc.callOnce('getinfo', []);
@@ -211,11 +206,6 @@ async function checkNodeRunsWithOldKey(
     if (error instanceof RpcRefused) return checkRefusingEndpointIsNode(at, ports);
     throw error;
   }
-}
-
-interface NewNode {
-  readonly rpc: WalletRpc;
-  readonly own: Handshakes;
 }
 
 /** Finds the node in the config that has this RPC URL, which comes from a backup set or a takeover record. */
@@ -252,7 +242,8 @@ async function isPasswordRequired(rpcUrl: string, { http, signal }: NodePorts): 
 async function checkOldNodeIsFenced(
   node: MultiChainNode,
   old: OldNode,
-  { rpc, own }: NewNode,
+  rpc: WalletRpc,
+  own: Handshakes,
   ports: NodePorts,
 ): Promise<FenceObservation> {
   if (old.at === node.rpc) {
@@ -285,11 +276,7 @@ async function checkReplacedNodeCanSend(
   rpc: WalletRpc,
   ports: NodePorts,
 ): Promise<FenceObservation | undefined> {
-  const otherRpc = await createWalletRpc(
-    copyNodeConfigWithEndpoint(node, 'the old node', replaced),
-    ports,
-    RPC_TIMEOUT_MS,
-  );
+  const otherRpc = await openOtherNode(node, 'the old node', replaced, ports);
   try {
     // Probe once, without retries: if the node is still running, its peers report it.
     await otherRpc.callOnce('getinfo', []);

@@ -1,6 +1,6 @@
-import { LedgerholdError } from '../../../core/errors.ts';
+import { ignoreNodeError } from '../../answers.ts';
 import type { NodePorts } from '../../fetched.ts';
-import { createWalletRpc, type MultiChainRpcNode, type WalletRpc } from '../rpc.ts';
+import { createWalletRpc, type MultiChainRpcNode } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { type Handshakes, readHandshakeAddresses, readNodeState } from './other-nodes.ts';
 import type { OtherNodeConfig } from './schema.ts';
@@ -21,30 +21,22 @@ export async function findOwnAddressUsedByOtherActiveNode(
   ports: NodePorts,
 ): Promise<string | undefined> {
   const twins = peers.filter((address) => address !== undefined && ownedAddresses.has(address));
-  const standby = twins.length === 0 ? undefined : await tryReadPeerState(node, node.standby, ports);
+  const standby = twins.length === 0 ? undefined : await ignoreNodeError(readPeerState(node, node.standby, ports));
   const [twin] = twins.filter((address) => standby?.isPaused !== true || address !== standby.identity);
   if (twin !== undefined) return twin;
-  const old = await tryReadPeerState(node, node.replaces, ports);
+  const old = await ignoreNodeError(readPeerState(node, node.replaces, ports));
   return old !== undefined && !old.isPaused && ownedAddresses.has(old.identity) ? old.identity : undefined;
 }
 
-/** Returns undefined if the config has no such node, or the node is unreachable. */
-async function tryReadPeerState(
+/** Returns undefined if the config has no such node. */
+async function readPeerState(
   node: MultiChainRpcNode,
   other: OtherNodeConfig | undefined,
   ports: NodePorts,
 ): Promise<{ readonly identity: string; readonly isPaused: boolean } | undefined> {
   if (other === undefined || other.rpc === node.rpc) return undefined;
-  try {
-    const rpc: WalletRpc = await createWalletRpc({ ...node, ...other }, ports, RPC_TIMEOUT_MS);
-    // Probe first without retries, so that an unreachable node fails fast.
-    await rpc.callOnce('getblockcount', []);
-    return {
-      identity: (await readHandshakeAddresses(rpc)).identity,
-      isPaused: (await readNodeState(rpc)).isPaused,
-    };
-  } catch (error) {
-    if (error instanceof LedgerholdError) return undefined;
-    throw error;
-  }
+  const rpc = await createWalletRpc({ ...node, ...other }, ports, RPC_TIMEOUT_MS);
+  // Probe first without retries, so that an unreachable node fails fast.
+  await rpc.callOnce('getblockcount', []);
+  return { identity: (await readHandshakeAddresses(rpc)).identity, isPaused: (await readNodeState(rpc)).isPaused };
 }
