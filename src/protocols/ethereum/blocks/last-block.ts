@@ -1,10 +1,5 @@
-import {
-  createEmptyBlockLayout,
-  FIELD,
-  getFieldEnd,
-  getFieldPayloadStart,
-  parseBlockOffsetsIntoLayout,
-} from './layout.ts';
+import { toHex } from './keccak.ts';
+import { FIELD, getFieldBytes, parseBlockLayout } from './layout.ts';
 import { createBlockSplitter } from './splitter.ts';
 
 /** Reads a stream of blocks and keeps the last one. */
@@ -27,13 +22,8 @@ export function createLastBlockTracker(): LastBlockTracker {
     push: splitter.push,
     getStateRoot: () => {
       if (length === 0) return undefined;
-      const layout = createEmptyBlockLayout();
-      parseBlockOffsetsIntoLayout(latest, 0, length, layout);
-      const root = latest.subarray(
-        getFieldPayloadStart(latest, layout, FIELD.stateRoot),
-        getFieldEnd(layout, FIELD.stateRoot),
-      );
-      return `0x${Buffer.from(root).toString('hex')}`;
+      const layout = parseBlockLayout(latest.subarray(0, length));
+      return toHex(getFieldBytes(latest, layout, FIELD.stateRoot));
     },
   };
 }

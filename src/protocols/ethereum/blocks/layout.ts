@@ -115,3 +115,14 @@ export const getFieldEnd = ({ fields, headerEnd }: BlockLayout, field: number): 
 /** Byte offset at which a header field's value starts, after its RLP prefix. */
 export const getFieldPayloadStart = (bytes: Uint8Array, { fields, headerEnd }: BlockLayout, field: number): number =>
   getPayloadStart(bytes, fields[field] ?? headerEnd);
+
+/** A view of a header field's value. */
+export const getFieldBytes = (bytes: Uint8Array, layout: BlockLayout, field: number): Uint8Array =>
+  bytes.subarray(getFieldPayloadStart(bytes, layout, field), getFieldEnd(layout, field));
+
+/** The layout of one whole block. Throws `RlpInvalid`. */
+export function parseBlockLayout(block: Uint8Array): BlockLayout {
+  const layout = createEmptyBlockLayout();
+  parseBlockOffsetsIntoLayout(block, 0, block.length, layout);
+  return layout;
+}

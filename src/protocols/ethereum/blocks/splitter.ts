@@ -13,7 +13,7 @@ export interface BlockSplitter {
 /** Ethereum clients reject messages above 10 MiB, so a longer block is reported as damage and not buffered. */
 export const MAX_BLOCK_BYTES = 10 * 1024 * 1024;
 
-export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES): BlockSplitter {
+export function createBlockSplitter(onBlock: OnBlock): BlockSplitter {
   /** Buffers a block whose remaining bytes have not arrived yet. */
   let pending = new Uint8Array(64 * 1024);
   let pendingLength = 0;
@@ -38,7 +38,7 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
   function continuePendingBlock(bytes: Uint8Array): number {
     let taken = 0;
     while (taken < bytes.length) {
-      const length = readBlockLength(pending, 0, pendingLength, offset, maxBytes);
+      const length = readBlockLength(pending, 0, pendingLength, offset);
       const wanted = (length ?? pendingLength + 1) - pendingLength;
       const part = bytes.subarray(taken, taken + wanted);
       appendToPendingBlock(part, length);
@@ -57,7 +57,7 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
       let at = pendingLength > 0 ? continuePendingBlock(bytes) : 0;
       if (pendingLength > 0) return;
       while (at < bytes.length) {
-        const length = readBlockLength(bytes, at, bytes.length, offset, maxBytes);
+        const length = readBlockLength(bytes, at, bytes.length, offset);
         if (length === undefined || at + length > bytes.length) return appendToPendingBlock(bytes.subarray(at), length);
         onBlock(bytes, at, at + length, offset);
         at += length;
@@ -66,7 +66,7 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
     },
     end() {
       if (pendingLength === 0) return;
-      const length = readBlockLength(pending, 0, pendingLength, offset, maxBytes);
+      const length = readBlockLength(pending, 0, pendingLength, offset);
       const missing = length === undefined ? '' : `: ${length - pendingLength} of its ${length} bytes are missing`;
       throw new ChainFileDamaged(`byte ${offset}: the file ends inside a block${missing}`);
     },
@@ -74,19 +74,13 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
 }
 
 /** Reads a block's byte length from its RLP prefix. Undefined if the prefix has not fully arrived. */
-function readBlockLength(
-  bytes: Uint8Array,
-  blockStart: number,
-  end: number,
-  streamOffset: number,
-  maxBytes: number,
-): number | undefined {
+function readBlockLength(bytes: Uint8Array, blockStart: number, end: number, streamOffset: number): number | undefined {
   if (!isList(bytes, blockStart))
     throw new ChainFileDamaged(`byte ${streamOffset}: no block begins here; the file is not RLP from here on`);
   const length = readItemLengthOrThrow(bytes, blockStart, end, streamOffset);
-  if (length === undefined || length <= maxBytes) return length;
+  if (length === undefined || length <= MAX_BLOCK_BYTES) return length;
   throw new ChainFileDamaged(
-    `byte ${streamOffset}: a block claims to have ${length} bytes, but the limit is ${maxBytes}`,
+    `byte ${streamOffset}: a block claims to have ${length} bytes, but the limit is ${MAX_BLOCK_BYTES}`,
   );
 }
 

@@ -2,14 +2,7 @@ import { basename } from 'node:path';
 import { MAX_ERA_RECORD_BYTES } from '../../../core/input-limits.ts';
 import { createByteReader } from '../../../io/compression/byte-reader.ts';
 import { isSameHash, type Keccak, toHex } from '../blocks/keccak.ts';
-import {
-  type BlockLayout,
-  createEmptyBlockLayout,
-  FIELD,
-  getFieldEnd,
-  getFieldPayloadStart,
-  parseHeaderOffsetsIntoLayout,
-} from '../blocks/layout.ts';
+import { createEmptyBlockLayout, FIELD, getFieldBytes, parseHeaderOffsetsIntoLayout } from '../blocks/layout.ts';
 import { createListRootHasher } from '../blocks/list-root.ts';
 import { getPayloadStart, readItemOffsets } from '../blocks/rlp.ts';
 import { MAX_BLOCK_BYTES } from '../blocks/splitter.ts';
@@ -118,8 +111,9 @@ function createEraRecordVerifier(keccak: Keccak) {
     if (headers.length === MAX_ERA_BLOCKS)
       throw createDamageError(record, `the archive has more than ${MAX_ERA_BLOCKS} blocks`);
     positions.headers.push(record.at);
-    const receiptsRoot = copyField(bytes, layout, FIELD.receiptsRoot);
-    const difficulty = BigInt(`0x0${Buffer.from(copyField(bytes, layout, FIELD.difficulty)).toString('hex')}`);
+    // A view would keep the whole header in memory.
+    const receiptsRoot = new Uint8Array(getFieldBytes(bytes, layout, FIELD.receiptsRoot));
+    const difficulty = BigInt(`0x0${Buffer.from(getFieldBytes(bytes, layout, FIELD.difficulty)).toString('hex')}`);
     headers.push({ number: layout.number, hash: keccak(bytes), receiptsRoot, difficulty, bytes });
   }
 
@@ -217,7 +211,3 @@ function createEraRecordVerifier(keccak: Keccak) {
     },
   };
 }
-
-/** `slice` of a Buffer would not copy, and would keep the whole header in memory. */
-const copyField = (bytes: Uint8Array, layout: BlockLayout, field: number): Uint8Array =>
-  new Uint8Array(bytes.subarray(getFieldPayloadStart(bytes, layout, field), getFieldEnd(layout, field)));

@@ -3,7 +3,7 @@ import type { Backlog } from '../../../core/chain/observations.ts';
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { type Instant, toInstant } from '../../../core/names.ts';
 import { systemRetryTiming } from '../../retry.ts';
-import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../blocks/layout.ts';
+import { parseBlockLayout } from '../blocks/layout.ts';
 import { readTimestamp, toMilliseconds } from '../blocks/timestamp.ts';
 import type { ChainNode } from './chain-node.ts';
 import type { ChainSource, NodeHead } from './chain-source.ts';
@@ -84,9 +84,8 @@ export const ignoreNodeFailure = ignoreError(LedgerholdError);
 
 /** The timestamp in a block's header, in the chain's own unit. */
 export async function readBlockTimestamp(node: ChainNode, number: number, signal?: AbortSignal): Promise<number> {
-  const layout = createEmptyBlockLayout();
   for await (const block of node.streamBlocks(number, number, signal)) {
-    parseBlockOffsetsIntoLayout(block, 0, block.length, layout);
+    const layout = parseBlockLayout(block);
     return readTimestamp(block, layout);
   }
   throw new RangeError(`${node.name} returned nothing for block ${number}`);

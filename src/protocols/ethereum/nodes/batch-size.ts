@@ -13,7 +13,7 @@ export const MAX_BATCH_ITEMS = 100;
 /** With two responses of this size in flight, memory stays far below 200 MB. */
 export const TARGET_RESPONSE_BYTES = 1 << 20;
 
-export function createBatchSizer(targetResponseBytes = TARGET_RESPONSE_BYTES): BatchSizer {
+export function createBatchSizer(): BatchSizer {
   let limit = INITIAL_ITEMS;
   let bytesPerBlock = 0;
   let everRefused = false;
@@ -23,7 +23,7 @@ export function createBatchSizer(targetResponseBytes = TARGET_RESPONSE_BYTES): B
   let responses = 0;
   return {
     getNextSize: () =>
-      Math.max(1, Math.min(limit, bytesPerBlock === 0 ? limit : Math.floor(targetResponseBytes / bytesPerBlock))),
+      Math.max(1, Math.min(limit, bytesPerBlock === 0 ? limit : Math.floor(TARGET_RESPONSE_BYTES / bytesPerBlock))),
     recordSuccess(items, bytes) {
       // The size estimate rises immediately but falls gradually, because the next blocks may be large again.
       bytesPerBlock = Math.max(bytes / items, bytesPerBlock * 0.75);

@@ -73,20 +73,18 @@ export function openChainNode(settings: ChainNodeSettings): ChainNode {
   return {
     name: settings.name,
     getVersion: () => source?.version,
-    fetchHead: async (signal = createNeverAbortedSignal()) => await fetchHeadNumber(node, signal),
-    fetchFinalized: async (signal = createNeverAbortedSignal()) => await fetchFinalizedNumber(node, signal),
-    fetchHashes: async (numbers, signal = createNeverAbortedSignal()) => await fetchBlockHashes(node, numbers, signal),
+    fetchHead: async (signal = AbortSignal.any([])) => await fetchHeadNumber(node, signal),
+    fetchFinalized: async (signal = AbortSignal.any([])) => await fetchFinalizedNumber(node, signal),
+    fetchHashes: async (numbers, signal = AbortSignal.any([])) => await fetchBlockHashes(node, numbers, signal),
     // A proxy may refuse the method with any status, so a retry is not worth a pause.
-    tryCall: (method, signal = createNeverAbortedSignal()) =>
+    tryCall: (method, signal = AbortSignal.any([])) =>
       tryCallOne({ ...node, retryTiming: { ...settings, pause: async () => {} } }, { method, params: [] }, signal),
-    async *streamBlocks(first, last, signal = createNeverAbortedSignal()) {
+    async *streamBlocks(first, last, signal = AbortSignal.any([])) {
       source ??= await openBlockSource(node, settings, first, signal);
       yield* streamBlocksInOrder(source, first, last, signal);
     },
   };
 }
-
-const createNeverAbortedSignal = (): AbortSignal => new AbortController().signal;
 
 /** Detects the node's client, then tries each RPC method on the first block until one works. */
 async function openBlockSource(

@@ -1,5 +1,5 @@
 import { hasIstanbulMixHash } from '../blocks/hash-rules.ts';
-import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../blocks/layout.ts';
+import { parseBlockLayout } from '../blocks/layout.ts';
 import { isRaftTimestamp, readTimestamp } from '../blocks/timestamp.ts';
 import { readListedValidators } from '../seals/read-seals.ts';
 import type { ChainNode } from './chain-node.ts';
@@ -17,9 +17,8 @@ export async function fetchConsensusHeader(
   number: number,
   signal?: AbortSignal,
 ): Promise<ConsensusHeader> {
-  const layout = createEmptyBlockLayout();
   for await (const block of node.streamBlocks(number, number, signal)) {
-    parseBlockOffsetsIntoLayout(block, 0, block.length, layout);
+    const layout = parseBlockLayout(block);
     return hasIstanbulMixHash(block, layout)
       ? { isFinal: true, validators: readListedValidators(block, layout, false) }
       : { isFinal: isRaftTimestamp(readTimestamp(block, layout)), validators: [] };

@@ -1,12 +1,6 @@
 import * as z from 'zod';
 import type { Keccak } from '../blocks/keccak.ts';
-import {
-  createEmptyBlockLayout,
-  FIELD,
-  getFieldEnd,
-  getFieldPayloadStart,
-  parseBlockOffsetsIntoLayout,
-} from '../blocks/layout.ts';
+import { FIELD, getFieldBytes, parseBlockLayout } from '../blocks/layout.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
 import { computeTrieRoot } from '../blocks/trie-root.ts';
 import type { Client } from '../clients.ts';
@@ -50,14 +44,10 @@ const FIELDS = [
  * this block from it. Fields that the file does not contain are not compared.
  */
 export function findGenesisDifferences(genesis: object, block: Uint8Array, keccak: Keccak): string[] {
-  const layout = createEmptyBlockLayout();
-  parseBlockOffsetsIntoLayout(block, 0, block.length, layout);
+  const layout = parseBlockLayout(block);
   // Ethereum clients treat genesis field names as case-insensitive.
   const genesisFields = new Map(Object.entries(genesis).map(([name, value]) => [name.toLowerCase(), value as unknown]));
-  const readFieldHex = (fieldIndex: number) =>
-    Buffer.from(
-      block.subarray(getFieldPayloadStart(block, layout, fieldIndex), getFieldEnd(layout, fieldIndex)),
-    ).toString('hex');
+  const readFieldHex = (fieldIndex: number) => Buffer.from(getFieldBytes(block, layout, fieldIndex)).toString('hex');
   const differing = FIELDS.flatMap(([name, at, form]) => {
     const value = genesisFields.get(name.toLowerCase());
     if (value === undefined || value === null || at >= layout.fieldCount) return [];

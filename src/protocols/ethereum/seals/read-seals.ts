@@ -10,7 +10,7 @@ import {
   VANITY_BYTES,
 } from '../blocks/hash-rules.ts';
 import { type Keccak, toHex } from '../blocks/keccak.ts';
-import { type BlockLayout, FIELD, getFieldEnd, getFieldPayloadStart } from '../blocks/layout.ts';
+import { type BlockLayout, FIELD, getFieldBytes, getFieldEnd, getFieldPayloadStart } from '../blocks/layout.ts';
 import { getPayloadStart, isList, readItemOffsets } from '../blocks/rlp.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
 import { RlpInvalid } from '../errors.ts';
@@ -145,7 +145,7 @@ function readBftSeals(
           const hash = hashHeader([first, roundAt], Buffer.concat([written, after]));
           return seals.slice(0, SEALS_PER_ROUND).some((seal) => listed.includes(recoverSigner(hash, seal) ?? ''));
         });
-  const proposer = readHeaderFieldAsHex(bytes, layout, FIELD.coinbase);
+  const proposer = toHex(getFieldBytes(bytes, layout, FIELD.coinbase));
   const vote = readVoteItem(bytes, voteAt, roundAt, proposer);
   return {
     protocol,
@@ -187,12 +187,9 @@ function readAddressList(bytes: Uint8Array, at: number, end: number): readonly s
   return lastList.addresses;
 }
 
-const readHeaderFieldAsHex = (bytes: Uint8Array, layout: BlockLayout, field: number): string =>
-  toHex(bytes.subarray(getFieldPayloadStart(bytes, layout, field), getFieldEnd(layout, field)));
-
 /** Clique and legacy IBFT store a vote in the header: the candidate in coinbase, and add or remove in the nonce. */
 function readHeaderVote(bytes: Uint8Array, layout: BlockLayout, voterAddress: string): { readonly vote?: Vote } {
-  const on = readHeaderFieldAsHex(bytes, layout, FIELD.coinbase);
+  const on = toHex(getFieldBytes(bytes, layout, FIELD.coinbase));
   if (on === ZERO_ADDRESS) return {};
   return { vote: { by: voterAddress, on, add: bytes[getFieldPayloadStart(bytes, layout, FIELD.nonce)] === 0xff } };
 }
