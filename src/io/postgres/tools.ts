@@ -89,12 +89,8 @@ async function startWithPassword<P extends Pick<Program, 'stdin'>>(
     program.stdin.write(`${password}\n`);
     return program;
   }
-  const file = await createUnlinkedPgpassFile(password);
-  try {
-    return await start({ argv, environment: { ...environment, PGPASSFILE: INHERITED_FILE }, file: file.fd });
-  } finally {
-    await file.close();
-  }
+  await using file = await createUnlinkedPgpassFile(password);
+  return await start({ argv, environment: { ...environment, PGPASSFILE: INHERITED_FILE }, file: file.fd });
 }
 
 const READ_PASSWORD = 'IFS= read -r PGPASSWORD; export PGPASSWORD; exec "$@"';

@@ -70,3 +70,8 @@ async function runKubectl(
   if (status === 0 || isDenial(stdout.toString())) return stdout.toString();
   throw new KubectlFailed(argv.join(' '), toPrintableLine(stderr.split('\n').at(-1) || `it exited with ${status}`));
 }
+
+export function ignoreForbidden(error: unknown): undefined {
+  if (isForbidden(error)) return undefined;
+  throw error;
+}

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { CannotSnapshot } from './errors.ts';
-import { isForbidden, type Kubectl } from './kubectl.ts';
+import { ignoreForbidden, type Kubectl } from './kubectl.ts';
 import { fetchVolumeClaim, findClaimOperator, type SnapshotRequest } from './snapshot.ts';
 
 const RIGHTS = ['create volumesnapshots', 'get volumesnapshots', 'get volumesnapshotcontents'];
@@ -104,9 +104,4 @@ export async function assertClaimCanBeSnapshotted(
   if (operator !== undefined)
     warn(`it belongs to ${operator}, so a restore cannot replace it`, 'Remove `volume` from the config to get dumps.');
   return risks;
-}
-
-function ignoreForbidden(error: unknown): undefined {
-  if (isForbidden(error)) return undefined;
-  throw error;
 }

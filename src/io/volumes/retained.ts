@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { isForbidden, type Kubectl } from './kubectl.ts';
+import { ignoreForbidden, type Kubectl } from './kubectl.ts';
 import { type RestoringClaim, waitUntilSnapshotReady } from './snapshot.ts';
 
 const API_VERSION = 'snapshot.storage.k8s.io/v1';
@@ -16,11 +16,9 @@ const Contents = z.object({
 
 /** The storage's ids of the cluster's snapshots that outlive their namespace. None without the right to list them. */
 export async function listSnapshotHandles(kubectl: Kubectl): Promise<Set<string>> {
-  const { items } = await kubectl.runJson(['get', 'volumesnapshotcontents'], Contents).catch((error: unknown) => {
-    // A role that was written for 0.4.0 may only get them.
-    if (isForbidden(error)) return { items: [] };
-    throw error;
-  });
+  // A role that was written for 0.4.0 may only get them.
+  const contents = await kubectl.runJson(['get', 'volumesnapshotcontents'], Contents).catch(ignoreForbidden);
+  const items = contents?.items ?? [];
   return new Set(
     items.flatMap(({ spec, status }) => (spec.deletionPolicy === 'Retain' ? (status?.snapshotHandle ?? []) : [])),
   );

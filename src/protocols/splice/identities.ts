@@ -7,6 +7,7 @@ import type { Artifact, Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { Http, HttpResponse } from '../../io/http.ts';
 import { type Auth, createTokenProvider } from '../../io/oauth.ts';
+import { readUnlessDamaged } from '../readings.ts';
 import { fetchReadiness } from './app-status.ts';
 import {
   AppNotReady,
@@ -137,13 +138,9 @@ export async function captureIdentities(
 
 /** Reads the participant's id from a stored dump. An invalid dump gives the status `unknown`. */
 export function parseIdentitiesReading(body: Uint8Array): Reading {
-  try {
-    return toIdentitiesReading(parseIdentitiesFacts(body, sha256, throwUnreadable).id);
-  } catch (error) {
-    if (error instanceof Unreadable)
-      return { status: 'unknown', reason: `the identities cannot be read: ${error.message}` };
-    throw error;
-  }
+  return readUnlessDamaged(Unreadable, () =>
+    toIdentitiesReading(parseIdentitiesFacts(body, sha256, throwUnreadable).id),
+  );
 }
 
 /** Parses the placeholder document that a set stores when its identities were not captured. */
@@ -153,7 +150,7 @@ export const parseAbsenceReading = (body: Uint8Array): Reading =>
 class Unreadable extends Error {}
 
 function throwUnreadable(why: string): never {
-  throw new Unreadable(why);
+  throw new Unreadable(`the identities cannot be read: ${why}`);
 }
 
 /** Notes for the receipt, which is public. */

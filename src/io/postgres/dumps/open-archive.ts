@@ -105,16 +105,18 @@ async function* joinPieces(pieces: AsyncGenerator<Piece, void>, head: ArchiveHea
 /** Only imported dumps are compressed inside. */
 async function* decompress(source: AsyncIterable<Buffer>, { compression }: ArchiveHead): AsyncGenerator<Buffer, void> {
   if (compression === 'none') return yield* source;
-  const copies = async function* () {
-    for await (const bytes of source) yield Buffer.from(bytes);
-  };
-  if (compression === 'lz4') return yield decompressLz4(Buffer.concat(await Array.fromAsync(copies())));
+  if (compression === 'lz4') return yield decompressLz4(Buffer.concat(await Array.fromAsync(cloneChunks(source))));
   const decoder = (compression === 'gzip' ? createInflate : createZstdDecompress)({ chunkSize: 256 * 1024 });
   try {
     // Not `compose`, which leaves the error of an incomplete block unhandled. Every error ends the loop over `decoder`.
-    yield* pipeline(Readable.from(copies(), { objectMode: false }), decoder, () => {});
+    yield* pipeline(Readable.from(cloneChunks(source), { objectMode: false }), decoder, () => {});
   } catch (cause) {
     if (!/^(?:Z|ZSTD)_/.test(getErrorCode(cause) ?? '')) throw cause;
     throw new DumpDamaged('a compressed block cannot be read', { cause });
   }
+}
+
+/** Copies each chunk, because the source's chunks are valid only until the next one. */
+export async function* cloneChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void> {
+  for await (const chunk of chunks) yield Buffer.from(chunk);
 }

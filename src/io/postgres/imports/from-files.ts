@@ -7,6 +7,7 @@ import { type ArchiveHead, readArchiveHead, type TocEntry } from '../dumps/archi
 import { INTEGER_BYTES } from '../dumps/fields.ts';
 import { readDecompressedFile } from '../dumps/file-bytes.ts';
 import { requireDataFileName } from '../dumps/folder-dump.ts';
+import { cloneChunks } from '../dumps/open-archive.ts';
 import { runParserOnBuffer } from '../dumps/parser.ts';
 import { TOC_FILE } from '../dumps/tar-dump.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
@@ -94,9 +95,4 @@ function convertHeadToCustomFormat({ minor, count, entries }: ArchiveHead, tocFi
     encodeUnknownDataOffset(hasData, header.readUInt8(HEADER.offsetBytes)),
   ]);
   return Buffer.concat([header, ...converted]);
-}
-
-/** Copies each chunk, because the source's chunks are valid only until the next one. */
-async function* cloneChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void> {
-  for await (const chunk of chunks) yield Buffer.from(chunk);
 }

@@ -3,6 +3,7 @@ import { tryParseJson } from '../../../core/json.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { TarEntry } from '../../../io/compression/pack.ts';
 import type { ContentReader } from '../../protocol.ts';
+import { readUnlessDamaged } from '../../readings.ts';
 import { buildKeyCountScopedByAddresses, ChainParameters, KEY_COUNT } from '../document.ts';
 import { extractOwnedAddresses, WALLET_PATH } from './copied-wallet.ts';
 import { REQUIRED_ENTRIES } from './files.ts';
@@ -82,22 +83,14 @@ function createStateArchiveValidator(): StateReader {
   };
 }
 
-const toUnknownReadingIfTarDamaged = (error: unknown): Reading => {
-  if (error instanceof TarDamaged) return { status: 'unknown', reason: error.message };
-  throw error;
-};
-
 export const STATE_READINGS: Readonly<Record<string, ContentReader>> = {
   [STATE_CONTENT]: Object.assign(
-    (bytes: Uint8Array): Reading => {
-      const reader = createStateArchiveValidator();
-      try {
+    (bytes: Uint8Array): Reading =>
+      readUnlessDamaged(TarDamaged, () => {
+        const reader = createStateArchiveValidator();
         reader.push(bytes);
         return reader.end();
-      } catch (error) {
-        return toUnknownReadingIfTarDamaged(error);
-      }
-    },
+      }),
     {
       stream: async (bytes: AsyncIterable<Uint8Array>): Promise<Reading> => {
         const reader = createStateArchiveValidator();
@@ -105,7 +98,8 @@ export const STATE_READINGS: Readonly<Record<string, ContentReader>> = {
           for await (const chunk of bytes) reader.push(chunk);
           return reader.end();
         } catch (error) {
-          return toUnknownReadingIfTarDamaged(error);
+          if (error instanceof TarDamaged) return { status: 'unknown', reason: error.message };
+          throw error;
         }
       },
     },
