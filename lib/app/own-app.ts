@@ -5,7 +5,6 @@ import { getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
 import { groupNodesIntoStacks } from '../../src/config/node-groups.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
-import { hasMembersWithAwsAccount } from '../members/list.ts';
 import type { Storage } from '../storage.ts';
 
 /** A construct that a config needs beside its first `LedgerBackup`. */
@@ -24,7 +23,7 @@ export function markPartAdded(storage: Storage, id: string): void {
 }
 
 export function listRequiredParts(config: Config): RequiredPart[] {
-  const hasAccounts = hasMembersWithAwsAccount(config);
+  const hasAccounts = config.members?.some((member) => 'account' in member) === true;
   const describe = (id: string, loss: string, construct: string, props: string): RequiredPart => ({
     id,
     warning: `${loss}: add \`${construct}\` with the props of \`${props}\`, or use \`createStacks\``,

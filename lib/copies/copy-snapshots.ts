@@ -10,9 +10,9 @@ import {
 } from '../../src/core/deployed-names.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { addRolePermission, formatArn } from '../grants.ts';
+import { RDS_KINDS } from '../rds-permissions.ts';
 import { formatRoleArn } from '../roles.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
-import { RDS_KINDS } from '../sets/rds-permissions.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { allowSecondVaultAccess } from './copy-vault.ts';

@@ -3,7 +3,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { addRolePermission, allowKeyUseViaS3, allowReadingWithBucketKey } from '../grants.ts';
-import { allowListingSnapshots } from '../sets/rds-permissions.ts';
+import { allowListingSnapshots } from '../rds-permissions.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import { allowReadingVersions } from '../version-grants.ts';
 

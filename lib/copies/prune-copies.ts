@@ -11,8 +11,8 @@ import { RELEASE_RECEIVED } from '../../src/core/sets/hold.ts';
 import { ALL_NODES, POLICY_WAITS } from '../../src/core/sets/retention-state.ts';
 import type { AlarmTopics } from '../alarms/topics.ts';
 import { addRolePermission } from '../grants.ts';
+import { allowDeletingSnapshots } from '../rds-permissions.ts';
 import { scheduleHourlyCall } from '../schedule-starts.ts';
-import { allowDeletingSnapshots } from '../sets/rds-permissions.ts';
 import { StepLambda } from '../step-lambda.ts';
 import {
   allowListingCopies,

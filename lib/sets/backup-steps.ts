@@ -7,12 +7,12 @@ import { pollCapture } from '../../lambdas/poll-capture/contract.ts';
 import { promoteIdentities } from '../../lambdas/promote-identities/contract.ts';
 import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
+import { allowDescribingSnapshots, buildRdsArns } from '../rds-permissions.ts';
 import { StepLambda } from '../step-lambda.ts';
 import { allowReadingPublicKey, type Storage } from '../storage.ts';
 import { TASK_RECORDS } from './dump-tasks.ts';
 import { FailRun } from './fail-run.ts';
 import { Preflight } from './preflight.ts';
-import { allowDescribingSnapshots, buildRdsArns } from './rds-permissions.ts';
 import { StartCapture, type StartCaptureProps } from './start-capture.ts';
 
 /** The Lambdas of the backup workflow, each with its own role. */

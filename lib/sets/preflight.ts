@@ -4,8 +4,8 @@ import type { Construct } from 'constructs';
 import { preflight, type SnapshotsByNode } from '../../lambdas/preflight/contract.ts';
 import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
 import { addRolePermission } from '../grants.ts';
+import { allowDescribingKmsKeys, allowDescribingSources, buildRdsArns, hasDatabases } from '../rds-permissions.ts';
 import { StepLambda } from '../step-lambda.ts';
-import { allowDescribingKmsKeys, allowDescribingSources, buildRdsArns, hasDatabases } from './rds-permissions.ts';
 
 export interface PreflightProps {
   readonly network: string;

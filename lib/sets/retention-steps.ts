@@ -4,11 +4,11 @@ import { listNodes } from '../../lambdas/list-nodes/contract.ts';
 import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contract.ts';
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { ACCEPTED_LOSSES_PREFIX } from '../../src/core/sets/accepted-loss.ts';
+import { allowDeletingSnapshots, allowListingSnapshots } from '../rds-permissions.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import { allowReadingDeletedHolds } from '../version-grants.ts';
-import { allowDeletingSnapshots, allowListingSnapshots } from './rds-permissions.ts';
 
 /** The Lambdas of the retention workflow, each with its own role. */
 export class RetentionSteps extends Construct {

@@ -12,12 +12,12 @@ import {
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
 import { requireApiRoutes } from '../api-routes.ts';
 import { addRolePermission } from '../grants.ts';
+import { allowCreatingSnapshots, allowDescribingKmsKeys, buildRdsArns } from '../rds-permissions.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import type { DumpTasks } from './dump-tasks.ts';
 import type { IdentitiesSecrets } from './identities-secrets.ts';
 import type { DatabaseProbe } from './probe.ts';
-import { allowCreatingSnapshots, allowDescribingKmsKeys, buildRdsArns } from './rds-permissions.ts';
 
 export interface StartCaptureProps {
   readonly captures: CaptureSources;

@@ -1,9 +1,9 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { getClusterSnapshotPrefix, getSnapshotPrefix } from '../../src/core/deployed-names.ts';
-import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
-import { TAG, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission, formatAnyKeyArn, formatArn, listRdsArns } from '../grants.ts';
+import { getClusterSnapshotPrefix, getSnapshotPrefix } from '../src/core/deployed-names.ts';
+import { type CaptureSources, listRdsSources } from '../src/core/snapshots/capture-sources.ts';
+import { TAG, toRdsRef } from '../src/core/snapshots/snapshots.ts';
+import { addRolePermission, formatAnyKeyArn, formatArn, listRdsArns } from './grants.ts';
 
 /** The ARNs of the databases of one kind that are captured as snapshots, and of these snapshots. */
 interface KindResources {
