@@ -44,7 +44,7 @@ export function createKubectl(
 }
 
 /** kubectl exits with 1 for every error, but prints the API server's reason code. */
-export const isForbidden = (error: unknown): boolean =>
+const isForbidden = (error: unknown): boolean =>
   error instanceof KubectlFailed && error.message.includes('(Forbidden)');
 
 /** `auth can-i` prints this, and exits with 1. */

@@ -11,7 +11,7 @@ const NEWLINE = 10;
 const ESCAPES: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 
 /** Decodes one value; null is SQL NULL. Servers write no other escapes than these. */
-export function unescapeCopy(raw: string): string | null {
+function unescapeCopy(raw: string): string | null {
   if (raw === '\\N') return null;
   return raw.includes('\\') ? raw.replace(/\\(.)/gs, (_, letter: string) => ESCAPES[letter] ?? letter) : raw;
 }
