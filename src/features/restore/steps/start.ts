@@ -1,4 +1,4 @@
-import { type Command, RestorePlan } from '../../../core/restore/plan.ts';
+import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import { getCommandsState } from '../../../core/restore/step-states.ts';
 import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../core/restore/steps.ts';
 import {

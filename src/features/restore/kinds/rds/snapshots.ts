@@ -1,4 +1,3 @@
-import { RDS } from '../../../../core/kinds/rds.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { Clock } from '../../../../core/ports.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
@@ -21,16 +20,12 @@ import {
 } from '../../../../core/restore/rds-settings.ts';
 import type { Facts } from '../../../../core/sets/facts.ts';
 import type { Reading } from '../../../../core/sets/positions.ts';
-import { BACKING_UP } from '../../../../core/snapshots/rds.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
-import type { Context } from '../../../shared/context.ts';
-import { getStepMemory, getWaitStart, type Invocation, pauseOrYield } from '../../../shared/invocation.ts';
-import type { PlannedSet } from '../../contracts/recovery.ts';
+import { getStepMemory, getWaitStart, type Invocation } from '../../../shared/invocation.ts';
 import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from '../../shared/errors.ts';
 import type { CopyPreview, RestoredCopy } from '../../shared/outcomes.ts';
 import { type RestorableSet, verifyCurrentSet } from '../../shared/planned-set.ts';
 import { assertRestoredPositions, parseReadingOrThrow, type RestoredReading } from '../../shared/reading.ts';
-import { openRdsClientInPlanRegion } from './plan.ts';
 
 export interface SnapshotRestoreOptions extends VerifySetOptions {
   readonly copies: SnapshotCopies;
@@ -293,27 +288,4 @@ async function checkRestoredPositions(
   // Missing readings are reported in `positionsUnknown`, so an unknown verdict is not an error then.
   assertRestoredPositions(plan.set, restored, protocol, positionsUnknown.length > 0);
   return { positionsUnknown, readings };
-}
-
-/** RDS takes no snapshot during its first backup of a restored database. The node runs meanwhile. */
-export async function waitForFirstBackups(ctx: Context, sets: readonly PlannedSet[]): Promise<void> {
-  const memory = getStepMemory(ctx);
-  const began = getWaitStart(ctx, 'first backups');
-  for (const { plan } of sets) {
-    for (const [component, target] of listRdsTargets(plan)) {
-      // Our own snapshot, which follows, gives the database the same status.
-      const note = `backed up ${target.beside}`;
-      if (note in memory) continue;
-      const rds = await openRdsClientInPlanRegion(plan);
-      for (let polls = 0; (await rds.find(target))?.status === BACKING_UP; polls += 1) {
-        const message = `${plan.node} runs. Its backup waits until RDS has backed up the restored ${component}, which can take hours`;
-        if (polls === 0) ctx.report({ type: 'progress', message });
-        const waited = ctx.clock.now().getTime() - began;
-        if (waited > MAX_LONG_WAIT_HOURS * 3_600_000)
-          throw new RestoreTooSlow([target.replaces?.id ?? target.beside], MAX_LONG_WAIT_HOURS);
-        await pauseOrYield(ctx, getPollSeconds(waited));
-      }
-      memory[note] = 'yes';
-    }
-  }
 }

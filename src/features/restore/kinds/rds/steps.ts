@@ -21,13 +21,13 @@ import { requireStillDone } from '../../shared/conditions.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
 import { getRenamingNote } from '../../shared/step-ids.ts';
 import { findRdsComponent } from './choices.ts';
+import { waitForFirstBackups } from './first-backup.ts';
 import { swapRdsNames } from './names.ts';
 import { assertNoWriters, hasWriters, listWriters, queryClientsOfReplacedInstances } from './old-clients.ts';
 import { type Copy, requireNoOldCopy } from './old-copy.ts';
 import { openRdsClientInPlanRegion, openRdsClientWithClasses } from './plan.ts';
 import { inspectRdsAccess } from './preview.ts';
 import { checkProxiesMoved, hasProxy } from './proxies.ts';
-import { waitForFirstBackups } from './snapshots.ts';
 
 interface Restored extends Copy {
   /** The name that it has in the end. */
