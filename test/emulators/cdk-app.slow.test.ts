@@ -214,7 +214,7 @@ describeWithEmulator('ministack', 'the life of a team’s stack, from the exampl
       example.edit("'Ledger', {", `$& env: { account: '${ACCOUNT}', region: '${REGION}' },`);
       example.edit('retention:', `secondVault: ${JSON.stringify(s3)}, $&`);
       await deleteStack();
-      await example.bootstrap(second, place);
+      await example.bootstrap(second);
       await example.runCdk('deploy', 'Ledgerhold-acme-Second', '--exclusively', '--require-approval', 'never');
       await encryptBucket(second, s3.bucket, getSecondVaultKeyAlias('acme'));
       const vault = createS3Vault({ client: first.s3, ...config.vault.s3 });

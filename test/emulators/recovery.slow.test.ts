@@ -23,7 +23,7 @@ import { createFakeRds, type FakeRds } from '../fakes/snapshots/rds.ts';
 import { holdStatus } from '../fakes/snapshots/state.ts';
 import { findGeth } from '../support/chain/geth.ts';
 import { type CliFixture, startCliFixture } from '../support/cli/fixture.ts';
-import { runStateMachine } from '../support/emulators/deployed-app.ts';
+import { bootstrapAccount, runStateMachine } from '../support/emulators/deployed-app.ts';
 import { buildRunRequest, createDatabase } from '../support/emulators/deployed-network.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
@@ -55,8 +55,8 @@ interface Second {
 }
 
 async function deploy(site: Site, config: object, ...stacks: string[]) {
-  await site.cdk(['bootstrap', `aws://${site.place.account}/${site.place.region}`], JSON.stringify(config));
-  return site.cdk(['deploy', ...stacks]);
+  await bootstrapAccount(site);
+  return site.cdk(['deploy', ...stacks], JSON.stringify(config));
 }
 
 /**

@@ -1,7 +1,7 @@
 import { GetBucketPolicyCommand, GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { getSecondVaultKeyAlias } from '../../src/core/deployed-names.ts';
-import { createCdkApp, type DeployedApp } from '../support/emulators/deployed-app.ts';
+import { bootstrapAccount, createCdkApp, type DeployedApp } from '../support/emulators/deployed-app.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
 import { encryptBucket, removeStacks, runLedgerhold } from '../support/emulators/operator.ts';
@@ -32,7 +32,7 @@ describeWithEmulator('ministack', 'a second vault whose stack is removed', (pyth
     ministack = await startMinistack(python);
     s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
     app = await createCdkApp(ministack, CONFIG);
-    await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
+    await bootstrapAccount(ministack);
     await deploy();
   });
   afterAll(async () => {

@@ -10,7 +10,7 @@ import { createKmsSigner } from '../../../src/aws/kms-signer.ts';
 import { getDeliveryDispatchMachineName, getMemberDeliveryMachineName } from '../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import { pollUntilDefined } from '../processes.ts';
-import { createCdkApp, runStateMachine } from './deployed-app.ts';
+import { bootstrapAccount, createCdkApp, runStateMachine } from './deployed-app.ts';
 import { findEmulatorBin } from './emulator.ts';
 import { type Ministack, REGION } from './ministack.ts';
 import { runLedgerhold } from './operator.ts';
@@ -59,7 +59,7 @@ export async function deployOperator(ministack: Ministack, account: string, prop
   const env = { account, region: REGION };
   const app = await createCdkApp(root, '', { props: JSON.stringify({ env, network: 'acme', ...props }) });
   await rm(join(root.home, 'ledgerhold.yaml'));
-  await app.cdk('bootstrap', `aws://${account}/${REGION}`);
+  await bootstrapAccount(root);
   await app.cdk('deploy', '--require-approval', 'never', '--app', 'node test/support/emulators/consortium-app.ts');
   const { signing, vault } = JSON.parse(await app.output('LedgerholdConfig'));
   const publicKey = join(root.home, `${account}.pem`);

@@ -1,6 +1,10 @@
 import { randomUUID } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { CloudFormationClient, CreateStackCommand, waitUntilStackCreateComplete } from '@aws-sdk/client-cloudformation';
 import { DescribeExecutionCommand, type SFNClient, StartExecutionCommand } from '@aws-sdk/client-sfn';
 import { type DeployedApp, prepareCdkApp } from '../../../scripts/emulator/cdk.ts';
+import { ROOT } from '../../../scripts/emulator/emulator.ts';
 import { pollUntilDefined } from '../processes.ts';
 import type { Ministack } from './ministack.ts';
 
@@ -20,6 +24,24 @@ export const createCdkApp = (
       LEDGERHOLD_TEST_RUN: process.env['LEDGERHOLD_TEST_RUN'],
     },
   });
+
+/** Creates the stack of `cdk bootstrap` in the connection's account and Region, without the seconds of the CLI's start. */
+export async function bootstrapAccount({ connection }: Pick<Ministack, 'connection'>): Promise<void> {
+  const client = new CloudFormationClient(connection);
+  const stack = { StackName: 'CDKToolkit' };
+  await client.send(
+    new CreateStackCommand({
+      ...stack,
+      TemplateBody: await readFile(
+        join(ROOT, 'node_modules/aws-cdk/lib/api/bootstrap/bootstrap-template.yaml'),
+        'utf8',
+      ),
+      Parameters: [{ ParameterKey: 'FileAssetsBucketKmsKeyId', ParameterValue: 'AWS_MANAGED_KEY' }],
+      Capabilities: ['CAPABILITY_NAMED_IAM'],
+    }),
+  );
+  await waitUntilStackCreateComplete({ client, maxWaitTime: 600, minDelay: 0.1, maxDelay: 1 }, stack);
+}
 
 /** How an execution ended. */
 export interface ExecutionResult {

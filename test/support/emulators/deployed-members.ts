@@ -16,7 +16,7 @@ import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { buildToyChain } from '../chain/toy-chain.ts';
 import { buildBranch } from '../chain/toy-network.ts';
 import { pollUntilDefined } from '../processes.ts';
-import { createCdkApp, type ExecutionResult, runStateMachine } from './deployed-app.ts';
+import { bootstrapAccount, createCdkApp, type ExecutionResult, runStateMachine } from './deployed-app.ts';
 import { COMMON_CONFIG } from './deployed-network.ts';
 import { ACCOUNT, REGION, startMinistack } from './ministack.ts';
 
@@ -44,7 +44,7 @@ export async function deployMembers(python: string) {
   const node = await startFakeEthereumNode({ blocks, head: 9 });
   const ministack = await startMinistack(python, { enforced: true });
   const app = await createCdkApp(ministack, renderConfig(node.url));
-  await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
+  await bootstrapAccount(ministack);
   await app.cdk('deploy', '--all', '--require-approval', 'never');
   const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
   const sfn = new SFNClient(ministack.connection);

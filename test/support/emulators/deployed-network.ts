@@ -6,7 +6,13 @@ import { createDatabase } from '../../../scripts/emulator/rds.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { RunRequest } from '../../../src/core/sets/run.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { createCdkApp, type DeployedApp, type ExecutionResult, runStateMachine } from './deployed-app.ts';
+import {
+  bootstrapAccount,
+  createCdkApp,
+  type DeployedApp,
+  type ExecutionResult,
+  runStateMachine,
+} from './deployed-app.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from './ministack.ts';
 
 export { createDatabase };
@@ -72,7 +78,7 @@ export async function deployNetwork(python: string, options: NetworkOptions = {}
   const ministack = await startMinistack(python, options);
   const config = (await options.config?.(ministack)) ?? CONFIG;
   const app = await createCdkApp(ministack, config);
-  await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
+  await bootstrapAccount(ministack);
   await app.cdk('deploy', '--require-approval', 'never');
   const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
   const { connection } = ministack;

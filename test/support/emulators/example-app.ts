@@ -7,8 +7,8 @@ import { PROGRAM } from '../../../scripts/demo-aws/prerequisites.ts';
 import { ROOT } from '../../../scripts/emulator/emulator.ts';
 import { connectInsideVpc } from '../../../scripts/emulator/rds.ts';
 import { runProgram } from '../../../src/io/process/program.ts';
-import { createCdkApp, type DeployedApp } from './deployed-app.ts';
-import { ACCOUNT, type Ministack, REGION } from './ministack.ts';
+import { bootstrapAccount, createCdkApp, type DeployedApp } from './deployed-app.ts';
+import { type Ministack } from './ministack.ts';
 import { type Component, createToyCanton, type ToyCanton } from './toy-canton.ts';
 
 const EXAMPLE_FILE = join(ROOT, 'examples/cdk-app/app.ts');
@@ -48,11 +48,11 @@ export class ExampleApp {
   }
 
   /** Prepares an account. All later calls go to it. */
-  async bootstrap(ministack: Ministack, { account, region } = { account: ACCOUNT, region: REGION }): Promise<void> {
+  async bootstrap(ministack: Ministack): Promise<void> {
     this.ministack = ministack;
     this.app = await createCdkApp(ministack, '');
     await rm(join(ministack.home, 'ledgerhold.yaml'));
-    await this.app.cdk('bootstrap', `aws://${account}/${region}`);
+    await bootstrapAccount(ministack);
   }
 
   edit(from: string, to: string): void {
