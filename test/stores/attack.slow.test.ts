@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { DeleteObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { parse, stringify } from 'yaml';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { DAY_MS } from '../../src/core/time/day.ts';
@@ -39,7 +39,7 @@ for (const name of LOCKING_SERVERS)
     describeWithPostgres('after a year of backups', () => describeAttacks(name)),
   );
 
-/** On MinIO, each test repairs what it has attacked. versitygw cannot write a deleted key again, so each starts anew. */
+/** On MinIO, each test repairs what it has attacked. versitygw cannot write a deleted key again, so each starts from a copy. */
 function describeAttacks(name: (typeof LOCKING_SERVERS)[number]): void {
   const environment = { ...process.env };
   const pages: string[] = [];
@@ -49,7 +49,6 @@ function describeAttacks(name: (typeof LOCKING_SERVERS)[number]): void {
   let folder: string;
   let daysAgo = 0;
   let lastEvent = 0;
-  const [setUp, tearDown] = name === 'MinIO' ? [beforeAll, afterAll] : [beforeEach, afterEach];
 
   const run = (home: string, ...args: string[]) =>
     runCli(args, {
@@ -89,7 +88,7 @@ function describeAttacks(name: (typeof LOCKING_SERVERS)[number]): void {
     expectSuccess(await run('old', 'status', '--check'));
   }
 
-  setUp(async () => {
+  beforeAll(async () => {
     [server, postgres] = await Promise.all([startLockingServer(name), startVolumeDatabases({})]);
     Object.assign(process.env, server.env);
     receiver = await serve(async (request, response) => {
@@ -128,7 +127,18 @@ function describeAttacks(name: (typeof LOCKING_SERVERS)[number]): void {
     expect((await run('old', 'status')).stdout).toMatch(/files locked until \S+ \(compliance\)/);
   });
 
-  tearDown(async () => {
+  if (name === 'versitygw') {
+    // `cp -a` keeps the extended attributes, which hold the locks.
+    const script = 'if [ -d "$2" ]; then rm -rf "$1"/* && cp -a "$2/." "$1"; else cp -a "$1" "$2"; fi';
+    let firstDay: number | undefined;
+    beforeEach(async () => {
+      daysAgo = firstDay ??= daysAgo;
+      for (const [index, each] of [...server.folders, join(folder, 'old')].entries())
+        await promisify(execFile)('sh', ['-c', script, 'sh', each, join(folder, `copy-${index}`)]);
+    });
+  }
+
+  afterAll(async () => {
     process.env = environment;
     await Promise.all([server.stop(), postgres.stop(), receiver[Symbol.asyncDispose]()]);
     await rm(folder, { recursive: true });
