@@ -6,6 +6,9 @@ set -eu
 only="${1:-}"
 cache="${LEDGERHOLD_CACHE:-$HOME/.cache/ledgerhold}"
 command -v python3 >/dev/null || { echo "MiniStack and Moto are not installed: Python 3 is missing" >&2; exit 1; }
+# A distribution compiles its Python with more optimization than pyenv does, and the emulators compute much.
+python=python3
+/usr/bin/python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && python=/usr/bin/python3
 
 # install NAME REQUIREMENT…: whole or not at all, so that an installation that was cut off is never taken for one.
 install() {
@@ -15,7 +18,7 @@ install() {
   [ "$(cat "$home/installed" 2>/dev/null)" = "$wanted" ] && return
   shift
   rm -rf "$home"
-  python3 -m venv "$home"
+  "$python" -m venv "$home"
   "$home/bin/pip" install --quiet --disable-pip-version-check --no-input "$@"
   printf '%s' "$wanted" > "$home/installed"
 }

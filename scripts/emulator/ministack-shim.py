@@ -26,15 +26,19 @@ A stack can add a rule to a security group, and refer to the address range of a 
 
 With EMULATOR_POSTGRES, `rds_instances.py` puts a PostgreSQL server behind each RDS instance, and `ecs_tasks.py` runs Fargate tasks.
 
-It also adds each call that IAM denies to `denials.log` in its folder.
+It also adds each call that IAM denies to `denials.log` in its folder. To be faster, it parses templates with libyaml and
+each policy once, and collects garbage less often.
 """
 
+import functools
+import gc
 import json
 import os
 import queue
 import re
 import time
 
+import yaml
 from ministack.core import iam_actions, iam_evaluator, lambda_runtime
 from ministack.core.responses import get_account_id, get_region
 from ministack.services import (
@@ -52,7 +56,7 @@ from ministack.services import (
     stepfunctions,
     tagging,
 )
-from ministack.services.cloudformation import handlers, provisioners
+from ministack.services.cloudformation import engine, handlers, provisioners
 
 MARK = "\x1f"
 LOST = "error: String(err.message || err)"
@@ -431,6 +435,15 @@ def enforce_and_record(access_key_id, action, service, region, resource_arn="*",
 
 
 iam_evaluator.enforce = enforce_and_record
+
+if yaml.__with_libyaml__:
+    engine.CfnLoader = type("CfnLoader", (yaml.CSafeLoader,), {"yaml_constructors": engine.CfnLoader.yaml_constructors})
+
+parse_policy = iam_evaluator.parse_policy_document
+parse_policy_text = functools.cache(parse_policy)
+iam_evaluator.parse_policy_document = lambda policy: (parse_policy_text if isinstance(policy, str) else parse_policy)(policy)
+
+gc.set_threshold(50_000)
 
 if "EMULATOR_POSTGRES" in os.environ:
     import rds_instances  # noqa: F401
