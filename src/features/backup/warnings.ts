@@ -43,7 +43,7 @@ export async function listNodeConfigRisks(
   const secondElsewhere = secondVault !== undefined && !(await isVaultOnThisMachine(secondVault));
   const sharesHost = isLocalNode(prepared, isLocalHost) && (await isVaultOnThisMachine(vault)) && !secondElsewhere;
   const at = vault.folder ?? 'the vault';
-  const sameHost = `${at} is on the node’s own host: both can be lost together. Move it, or add a secondVault to the config.`;
+  const sameHost = `${at} is on the node’s own host: both can be lost together. Move it, or keep a secondVault on another host.`;
   return [
     ...(getSetLedger(node.protocol).warnings?.(node) ?? []),
     ...getTopologyWarnings(prepared.components, prepared.protocol),
