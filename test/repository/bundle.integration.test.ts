@@ -108,6 +108,11 @@ describe('the CLI’s bundle', () => {
     });
     expect(status).toBe(2);
     expect(JSON.parse(stdout)).toMatchObject({ error: { name: 'UsageError' } });
+    // A step's contract reads the names of its error classes, and esbuild renames a class if its name is taken.
+    const code = globSync(join(dir, 'dist/**/*.js')).map((file) => readFileSync(file, 'utf8'));
+    const classes = code.flatMap((text) => text.match(/\w+ = class (\w+ )?extends LedgerholdError\b/g) ?? []);
+    expect(classes).toContain('CaptureFailed = class extends LedgerholdError');
+    expect(classes.filter((each) => !/^[A-Za-z]+ = class extends/.test(each))).toEqual([]);
   });
 });
 
