@@ -8,6 +8,7 @@ import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { putSigned, readDocument } from './documents.ts';
 import { CONFIGS_PREFIX, getConfigKey, parseConfigNumber } from './layout.ts';
+import { listKeys } from './listing.ts';
 import { checkTrustedSignature, resolveTrustedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
@@ -89,7 +90,7 @@ export const shareNode = (a: Pick<StoredConfig, 'nodes'>, b: Pick<StoredConfig, 
   a.nodes.some((node) => b.nodes.includes(node));
 
 async function listConfigKeysNewestFirst(vault: Vault): Promise<string[]> {
-  const keys = await Array.fromAsync(vault.list(CONFIGS_PREFIX), ({ key }) => key);
+  const keys = await listKeys(vault, CONFIGS_PREFIX);
   return keys.filter((key) => parseConfigNumber(key) !== undefined).reverse();
 }
 

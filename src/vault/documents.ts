@@ -47,6 +47,16 @@ export async function readDocument<S extends z.ZodType>(
 export const readIfIntact = <S extends z.ZodType>(vault: Vault, key: string, schema: S) =>
   readDocument(vault, key, schema).catch(ignoreError(NotADocument, UnknownFormat, ObjectTooLarge));
 
+/** Like `readIfIntact`, but also undefined unless the document has the digest by which another one cites it. */
+export async function readIfCited<S extends z.ZodType>(
+  vault: Vault,
+  cited: { readonly key: string; readonly sha256: string },
+  schema: S,
+): Promise<z.infer<S> | undefined> {
+  const document = await readIfIntact(vault, cited.key, schema);
+  return document?.sha256 === cited.sha256 ? document.value : undefined;
+}
+
 /** The kinds of documents that a signed one cites by digest. Their readers compare it. */
 const CITED_FORMAT =
   /^ledgerhold\/(receipt-(start|end)|pieces|rds-snapshot|identities-absent|chain-(record|agreement))\//;

@@ -9,18 +9,11 @@ import type { Clock, Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { memoize } from '../io/async/memoize.ts';
-import { readIfIntact } from './documents.ts';
 import { readVaultFormat } from './format.ts';
-import { getEvidenceKey, getEvidencePrefix, getTombstoneKey, parseEvidenceNumber } from './layout.ts';
+import { getEvidenceKey, getTombstoneKey, parseEvidenceNumber } from './layout.ts';
 import { NEWEST_KEYS } from './listing.ts';
 import { appendToLog, describeBlockedLog } from './numbered.ts';
-import {
-  isSignedByTrustedKey,
-  listKeyFingerprints,
-  resolveTrustedKeys,
-  storeSignerPublicKey,
-  type Trust,
-} from './trust.ts';
+import { listKeyFingerprints, readIfTrusted, resolveTrustedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
 
 export interface EvidenceReader {
   readonly vault: Vault;
@@ -41,9 +34,6 @@ export interface StoredEvidence extends Evidence {
   /** The key of the newest record, if it is damaged or not signed by a trusted key. It may have told of damage. */
   readonly unreadable?: string;
 }
-
-/** After this many unusable records, a reader goes on without one. */
-const MAX_RECORDS_TRIED = 8;
 
 /** What is known about a node's backups at `now`. Takes three requests, however many records there are. */
 export async function readEvidence(reader: EvidenceReader, node: string, now: Date): Promise<StoredEvidence> {
@@ -83,19 +73,36 @@ export async function recordResults(
 
 export const EvidenceBlocked = defineError('EvidenceBlocked', 'violation', describeBlockedLog);
 
-async function readNewestRecord({ vault, network, trust }: EvidenceReader, node: string) {
+/** After this many unusable records, a reader goes on without one. */
+const MAX_RECORDS_TRIED = 8;
+
+/** Searches a log whose keys are those of the evidence, in `folder`. `tried`: the numbers that were read, newest first. */
+export async function findNewestUsableRecord<T>(
+  { vault, name, folder = 'evidence/' }: { readonly vault: Vault; readonly name: string; readonly folder?: string },
+  read: (n: number) => Promise<T | undefined>,
+) {
   const tried: number[] = [];
-  let evidence: Evidence | undefined;
-  for await (const { key } of vault.list(getEvidencePrefix(node), '', NEWEST_KEYS)) {
-    const n = parseEvidenceNumber(node, key);
+  let found: T | undefined;
+  for await (const { key } of vault.list(`${folder}${name}/`, '', NEWEST_KEYS)) {
+    const n = parseEvidenceNumber(name, key.replace(folder, 'evidence/'));
     if (n === undefined) continue;
     tried.push(n);
-    const record = await readIfIntact(vault, key, EvidenceRecord);
-    const isInPlace =
-      record?.value.n === n && record.value.node === node && record.value.network === (network ?? record.value.network);
-    if (isInPlace && (await isSignedByTrustedKey(vault, trust, record))) evidence = record.value.evidence;
-    if (evidence !== undefined || tried.length === MAX_RECORDS_TRIED) break;
+    found = await read(n);
+    if (found !== undefined || tried.length === MAX_RECORDS_TRIED) break;
   }
+  return { tried, found };
+}
+
+async function readNewestRecord({ vault, network, trust }: EvidenceReader, node: string) {
+  const { tried, found } = await findNewestUsableRecord({ vault, name: node }, (n) =>
+    readIfTrusted(
+      { vault, trust },
+      getEvidenceKey(node, n),
+      EvidenceRecord,
+      (value) => value.n === n && value.node === node && value.network === (network ?? value.network),
+    ),
+  );
+  const evidence = found?.evidence;
   const [newest = 0] = tried;
   const known = await omitDamageOfExpiredBackups(vault, node, evidence ?? NO_EVIDENCE);
   if (tried.length === (evidence === undefined ? 0 : 1)) return { newest, evidence: known, unreadable: undefined };

@@ -9,6 +9,7 @@ import { openDecodedArtifactStream, storeArtifact } from './artifact.ts';
 import { putDocumentIfAbsent, putSigned, readDocument } from './documents.ts';
 import { initOrAssertVaultNetwork, readVaultFormat } from './format.ts';
 import { getLedgerRecordKey } from './layout.ts';
+import { listKeys } from './listing.ts';
 import { checkTrustedSignature, storeSignerPublicKey, type Trust } from './trust.ts';
 
 export const RecordUntrusted = defineError('RecordUntrusted', 'violation', (key: string, why: string) => [
@@ -86,8 +87,7 @@ export function createLedgerRecords(ledger: string, ports: RecordPorts): LedgerR
         assertStoreOfNetwork({ name: each.url, network: (await readVaultFormat(each))?.network }, network);
       for (const location of places) {
         // The record's JSON document sorts last and so is deleted last: a retry after an interruption still finds it.
-        const keys = (await Array.fromAsync(location.vault.list(getKey(name)))).map(({ key }) => key);
-        for (const key of keys) await location.janitor.remove(key);
+        for (const key of await listKeys(location.vault, getKey(name))) await location.janitor.remove(key);
       }
       return remains;
     },

@@ -3,19 +3,12 @@ import { MAX_MAINTENANCE_SECONDS, type Maintenance, MaintenanceRecord } from '..
 import { MAX_SEQ, type NetworkName, toInstant } from '../core/names.ts';
 import { isInFuture } from '../core/time/future.ts';
 import type { Vault } from '../core/vault.ts';
-import { readIfIntact } from './documents.ts';
 import type { EvidenceReader } from './evidence.ts';
 import { initOrAssertVaultNetwork } from './format.ts';
 import { getMaintenanceKey, MAINTENANCE_PREFIX, parseKeyNumber } from './layout.ts';
 import { NEWEST_KEYS } from './listing.ts';
 import { appendToLog, describeBlockedLog } from './numbered.ts';
-import {
-  isSignedByTrustedKey,
-  resolveTrustedKeys,
-  type SigningPorts,
-  storeSignerPublicKey,
-  type Trust,
-} from './trust.ts';
+import { readIfTrusted, resolveTrustedKeys, type SigningPorts, storeSignerPublicKey, type Trust } from './trust.ts';
 
 export const MaintenanceBlocked = defineError('MaintenanceBlocked', 'violation', describeBlockedLog);
 
@@ -92,12 +85,9 @@ async function readNewestRecord(reader: EvidenceReader, now: Date) {
 }
 
 /** Empty if the record is damaged, moved, forged or dated in the future. Leaves out entries that last too long. */
-async function readRecord({ vault, network, trust }: EvidenceReader, n: number, now: Date): Promise<Maintenance[]> {
-  const record = await readIfIntact(vault, getMaintenanceKey(n), MaintenanceRecord);
-  if (record === undefined) return [];
-  const { value } = record;
-  const isInPlace = value.n === n && value.network === (network ?? value.network);
-  if (!isInPlace || isInFuture(new Date(value.at), now) || !(await isSignedByTrustedKey(vault, trust, record)))
-    return [];
-  return value.nodes.filter(({ until }) => Date.parse(until) - Date.parse(value.at) <= MAX_MAINTENANCE_SECONDS * 1000);
+async function readRecord(reader: EvidenceReader, n: number, now: Date): Promise<Maintenance[]> {
+  const isValid = (value: { n: number; network: string; at: string }) =>
+    value.n === n && value.network === (reader.network ?? value.network) && !isInFuture(new Date(value.at), now);
+  const { nodes = [], at = '' } = (await readIfTrusted(reader, getMaintenanceKey(n), MaintenanceRecord, isValid)) ?? {};
+  return nodes.filter(({ until }) => Date.parse(until) - Date.parse(at) <= MAX_MAINTENANCE_SECONDS * 1000);
 }

@@ -5,10 +5,9 @@ import { MAX_SEQ, Seq, Sha256 } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { readIfIntact } from './documents.ts';
-import { EvidenceBlocked } from './evidence.ts';
+import { EvidenceBlocked, findNewestUsableRecord } from './evidence.ts';
 import { readVaultFormat } from './format.ts';
-import { getEvidenceKey, getEvidencePrefix, parseEvidenceNumber } from './layout.ts';
-import { NEWEST_KEYS } from './listing.ts';
+import { getEvidenceKey } from './layout.ts';
 import { appendToLog } from './numbered.ts';
 import { isSignedByTrustedKey, storeSignerPublicKey, type Trust } from './trust.ts';
 
@@ -32,16 +31,12 @@ export interface TaskState<State> {
   readStoreTime(): Promise<Date | undefined>;
 }
 
-/** After this many unusable records, a reader goes on without one. */
-const MAX_RECORDS_TRIED = 8;
-
 /** Reads the newest usable record once. Without one, the state is `initial`. */
 export function openTaskState<State>(place: StatePlace, schema: z.ZodType<State>, initial: State): TaskState<State> {
   const { vault, name, keys } = place;
   const signing = typeof keys === 'string' ? undefined : keys;
   const folder = typeof keys === 'string' ? keys : 'evidence/';
-  const toOwnKey = (key: string) => key.replace('evidence/', folder);
-  const getKey = (n: number) => toOwnKey(getEvidenceKey(name, n));
+  const getKey = (n: number) => getEvidenceKey(name, n).replace('evidence/', folder);
   const format = 'ledgerhold/task-state/1';
   const StateRecord = z.strictObject({
     format: z.literal(format),
@@ -60,16 +55,8 @@ export function openTaskState<State>(place: StatePlace, schema: z.ZodType<State>
   }
 
   async function readNewest(): Promise<{ readonly n: number; readonly state: State }> {
-    const tried: number[] = [];
-    let state: State | undefined;
-    for await (const { key } of vault.list(toOwnKey(getEvidencePrefix(name)), '', NEWEST_KEYS)) {
-      const n = parseEvidenceNumber(name, key.replace(folder, 'evidence/'));
-      if (n === undefined) continue;
-      tried.push(n);
-      state = await readRecord(n);
-      if (state !== undefined || tried.length === MAX_RECORDS_TRIED) break;
-    }
-    return { n: tried[0] ?? 0, state: state ?? initial };
+    const { tried, found } = await findNewestUsableRecord({ vault, name, folder }, readRecord);
+    return { n: tried[0] ?? 0, state: found ?? initial };
   }
 
   let known: Awaited<ReturnType<typeof readNewest>> | undefined;

@@ -1,9 +1,10 @@
+import type * as z from 'zod';
 import type { Sha256 } from '../core/names.ts';
 import type { Clock, Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { computeKeyFingerprint, matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../io/signatures.ts';
-import type { Document } from './documents.ts';
+import { type Document, readIfIntact } from './documents.ts';
 import { getEndorsementKey, getPublicKeyObjectKey, getSignatureKey, parseEndorsementKey } from './layout.ts';
 import { listKeys } from './listing.ts';
 
@@ -106,3 +107,15 @@ export const isSignedByTrustedKey = async (
   trust: Trust,
   document: Document<{ readonly signer: string }>,
 ): Promise<boolean> => (await checkTrustedSignature(vault, trust, document, document.value.signer)) === 'good';
+
+/** Undefined if the document is missing or damaged, is not in its place, or no trusted key has signed it. */
+export async function readIfTrusted<T extends { readonly signer: string }>(
+  { vault, trust }: { readonly vault: Vault; readonly trust: Trust },
+  key: string,
+  schema: z.ZodType<T>,
+  isInPlace = (_value: T, _digest: Sha256) => true,
+): Promise<T | undefined> {
+  const document = await readIfIntact(vault, key, schema);
+  if (document === undefined || !isInPlace(document.value, document.sha256)) return undefined;
+  return (await isSignedByTrustedKey(vault, trust, document)) ? document.value : undefined;
+}

@@ -6,10 +6,11 @@ import { Instant, MAX_SEQ, NetworkName, NodeName, Seq, Sha256 } from '../../core
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { type ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
+import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { STORAGE_ARG } from '../../protocols/ethereum/restore/storage.ts';
 import { type Document, putSigned, readDocument, readIfIntact } from '../documents.ts';
 import { getGenesisKey, getGenesisPrefix, isGenesisKey } from '../layout.ts';
+import { listKeys } from '../listing.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys, type SigningPorts } from '../trust.ts';
 import { readOrAddFinding, type VerifyContext, verifyDocumentSignature } from '../verify-log.ts';
 
@@ -39,7 +40,7 @@ const isInPlace = ({ key, value, sha256: digest }: Document<StoredGenesis>): boo
   key === getGenesisKey(value.node, value.version, digest);
 
 export async function findNewestGenesisKey(vault: Vault, node: string): Promise<string | undefined> {
-  return (await Array.fromAsync(vault.list(getGenesisPrefix(node)), ({ key }) => key)).findLast(isDocumentKey);
+  return (await listKeys(vault, getGenesisPrefix(node))).findLast(isDocumentKey);
 }
 
 /**

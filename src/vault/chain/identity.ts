@@ -9,9 +9,10 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { fetchNodeIds, fetchValidatorTest } from '../../protocols/ethereum/nodes/node-id.ts';
-import { putSigned, readIfIntact } from '../documents.ts';
+import { putSigned } from '../documents.ts';
 import { getLedgerRecordKey } from '../layout.ts';
-import { isSignedByTrustedKey, resolveTrustedKeys, type SigningPorts } from '../trust.ts';
+import { listKeys } from '../listing.ts';
+import { readIfTrusted, resolveTrustedKeys, type SigningPorts } from '../trust.ts';
 import type { SealEvidencePorts } from './seal-evidence.ts';
 
 type IdentityRecord = NodeIds | StoredNodeFile;
@@ -33,9 +34,7 @@ export const getIdentityRecordName = (record: IdentityRecord, digest = sha256(to
   `${record.node}/${String(record.version).padStart(8, '0')}_${digest}.json`;
 
 const listRecordKeys = async (vault: Vault, folder: string, node: string): Promise<string[]> =>
-  (await Array.fromAsync(vault.list(`${folder}${node}/`), ({ key }) => key)).filter((key) =>
-    /\/\d{8}_\w+\.json$/.test(key),
-  );
+  (await listKeys(vault, `${folder}${node}/`)).filter((key) => /\/\d{8}_\w+\.json$/.test(key));
 
 /** The records that are whole and signed by a trusted key, oldest first. `verify` reports the others. */
 export async function readIdentityRecords<T extends IdentityRecord>(
@@ -47,12 +46,15 @@ export async function readIdentityRecords<T extends IdentityRecord>(
   const keys = await listRecordKeys(vault, folder, node);
   if (keys.length === 0) return [];
   const trust = await resolveTrustedKeys(vault, publicKeys);
-  const records = await mapConcurrent(keys, async (key): Promise<T[]> => {
-    const stored = await readIfIntact(vault, key, schema);
-    if (stored === undefined || key !== `${folder}${getIdentityRecordName(stored.value, stored.sha256)}`) return [];
-    return (await isSignedByTrustedKey(vault, trust, stored)) ? [stored.value] : [];
-  });
-  return records.flat();
+  const records = await mapConcurrent(keys, (key) =>
+    readIfTrusted(
+      { vault, trust },
+      key,
+      schema,
+      (value, digest) => key === folder + getIdentityRecordName(value, digest),
+    ),
+  );
+  return records.filter((record) => record !== undefined);
 }
 
 export async function appendIdentityRecord<T extends IdentityRecord>(

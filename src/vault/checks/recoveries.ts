@@ -4,12 +4,11 @@ import type { RunRecord } from '../../core/restore/run-record.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readIfIntact } from '../documents.ts';
 import type { EvidenceReader } from '../evidence.ts';
 import { getRestoreKey } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';
-import { isSignedByTrustedKey } from '../trust.ts';
+import { readIfTrusted } from '../trust.ts';
 
 type RunEntry = RestoreEntry & { readonly run: RunRecord };
 
@@ -47,11 +46,7 @@ export function getStallTime({ at, run }: RunEntry): number {
 }
 
 /** Whether a record may keep an alarm waiting. */
-export async function isVerified(
-  { vault, trust }: EvidenceReader,
-  { node, n, at }: RunEntry,
-  now: Date,
-): Promise<boolean> {
-  const stored = await readIfIntact(vault, getRestoreKey(node, n), RestoreEntry);
-  return stored !== undefined && !isInFuture(new Date(at), now) && isSignedByTrustedKey(vault, trust, stored);
+export async function isVerified(reader: EvidenceReader, { node, n, at }: RunEntry, now: Date): Promise<boolean> {
+  const isPast = () => !isInFuture(new Date(at), now);
+  return (await readIfTrusted(reader, getRestoreKey(node, n), RestoreEntry, isPast)) !== undefined;
 }

@@ -3,7 +3,7 @@ import { type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { NoSuchKey, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readIfIntact } from '../documents.ts';
+import { readIfCited } from '../documents.ts';
 import { getChainFileKey } from '../layout.ts';
 import { readChunksOrAddFinding } from '../verify-chunks.ts';
 
@@ -24,11 +24,9 @@ export async function listCitedObjects(
   isExpired = false,
 ): Promise<CitedObject[]> {
   if ('records' in manifest) {
-    const files = await mapConcurrent(manifest.records, async ({ key, sha256 }) => {
-      const record = await readIfIntact(vault, key, ChainRecord);
-      if (record?.sha256 !== sha256) return [];
-      const { file } = record.value;
-      return [{ key: getChainFileKey(manifest.node, file.name), sha256: file.sha256, size: file.size }];
+    const files = await mapConcurrent(manifest.records, async (record) => {
+      const { file } = (await readIfCited(vault, record, ChainRecord)) ?? {};
+      return file ? { key: getChainFileKey(manifest.node, file.name), sha256: file.sha256, size: file.size } : [];
     });
     return [...files.flat(), ...manifest.records, manifest.agreement];
   }

@@ -7,6 +7,7 @@ import { MAX_STALL_SECONDS } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getAttemptPrefix, getSnapshotCopyKey, getTombstoneKey } from '../layout.ts';
+import { listKeys } from '../listing.ts';
 import { readManifestsNewestFirst } from '../sets/newest.ts';
 import { readLastCopyProgress } from './seen-progress.ts';
 
@@ -51,7 +52,7 @@ async function hasCompleteCopy(second: Vault, manifest: Manifest, copiesSnapshot
   const records = (copiesSnapshots ? listSnapshotReferences(manifest) : []).map(({ artifact }) =>
     getSnapshotCopyKey(manifest, parseComponentFromReferenceKey(artifact.key)),
   );
-  const stored = new Set(await Array.fromAsync(second.list(prefix), ({ key }) => key));
+  const stored = new Set(await listKeys(second, prefix));
   return [...files, ...records].every((key) => stored.has(key));
 }
 

@@ -3,6 +3,7 @@ import { Instant, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putDocumentIfAbsent, readDocument, readIfIntact } from '../documents.ts';
 import { type Attempt, getLeasesPrefix } from '../layout.ts';
+import { listKeys } from '../listing.ts';
 
 /** When a capture was first seen at a percentage. Stored with the leases, because it is not evidence for a set. */
 export const SeenProgress = z.strictObject({ format: z.literal('ledgerhold/seen/1'), at: Instant });
@@ -37,7 +38,7 @@ export const getCopyProgressName = (component: string, requestedAt: number): str
 
 /** When a copy of one of a backup's snapshots last made progress, in epoch milliseconds. Undefined if none has begun. */
 export async function readLastCopyProgress(vault: Vault, { node, slot, fence }: Attempt): Promise<number | undefined> {
-  const keys = await Array.fromAsync(vault.list(`${getLeasesPrefix(node, slot)}seen/${fence}-`), ({ key }) => key);
+  const keys = await listKeys(vault, `${getLeasesPrefix(node, slot)}seen/${fence}-`);
   const copies = Map.groupBy(
     keys.filter((key) => key.includes(COPY_MARK)),
     (key) => key.slice(0, key.lastIndexOf('/')),

@@ -6,6 +6,7 @@ import { Instant, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readIfIntact } from '../documents.ts';
 import { getTombstonesPrefix } from '../layout.ts';
+import { listKeys } from '../listing.ts';
 
 /** Says when retention first saw a gap in a node's history. It is not signed, because it only causes a notification. */
 const SeenGap = z.strictObject({ format: z.literal('ledgerhold/history-gap/1'), at: Instant, text: z.string() });
@@ -23,7 +24,7 @@ export async function recordNewGaps(vault: Vault, node: string, history: History
   const gaps = all.filter(({ cause }) => cause !== 'unproven' || notChecked.length === 0);
   if (gaps.length === 0) return;
   const prefix = getSeenGapsPrefix(node);
-  const seen = new Set(await Array.fromAsync(vault.list(prefix), ({ key }) => key));
+  const seen = new Set(await listKeys(vault, prefix));
   for (const { component, after, to, text } of gaps) {
     // A gap at the end of the history grows with each backup, so its start names it.
     const key = `${prefix}${component}-${after === undefined ? `to-${to}` : `after-${after}`}.json`;

@@ -10,7 +10,7 @@ import { applyPolicy, keepsAll, type PeriodNames, type RetentionPolicy } from '.
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readIfIntact } from '../documents.ts';
+import { readIfCited } from '../documents.ts';
 
 interface PeriodRequest {
   readonly vault: Vault;
@@ -43,11 +43,6 @@ export async function listFurtherKept(request: FurtherRequest, backups: readonly
   ]);
 }
 
-async function readEndReceipt(vault: Vault, { end }: Manifest['components'][number]): Promise<EndReceipt | undefined> {
-  const receipt = await readIfIntact(vault, end.key, EndReceipt);
-  return receipt?.sha256 === end.sha256 ? receipt.value : undefined;
-}
-
 /** Applies `monthly` and `yearly` by the time of each backup's data. */
 export async function listKeptByData(request: PeriodRequest, newestFirst: readonly WholeBackup[]) {
   const { monthly, yearly } = request.keep;
@@ -75,7 +70,7 @@ async function readDataTime({ vault, calendar }: PeriodRequest, manifest: Manife
   const getMonth = (instant: string) => calendar.formatDay(instant).slice(0, 7);
   const isImported = components.some(({ component }) => facts[`${component}.imported`] !== undefined);
   if (!isImported && Instant.safeParse(slot).success && getMonth(slot) === getMonth(sealedAt)) return sealedAt;
-  const receipts = await mapConcurrent(components, (component) => readEndReceipt(vault, component));
+  const receipts = await mapConcurrent(components, ({ end }) => readIfCited(vault, end, EndReceipt));
   const starts = receipts.flatMap((receipt) => receipt?.startedAt ?? []);
   return starts.reduce<string>((first, each) => (Date.parse(each) < Date.parse(first) ? each : first), sealedAt);
 }
@@ -85,7 +80,7 @@ async function readCapture(vault: Vault, manifest: Manifest, name: string): Prom
   const isInRds = listData(manifest, 'aws').some(({ component }) => component === name);
   if (isInRds && manifest.facts[`${name}.${PROBE_NOTE.readAt}`] === undefined) return undefined;
   const component = manifest.components.find((each) => each.component === name);
-  const receipt = component && (await readEndReceipt(vault, component));
+  const receipt = component && (await readIfCited(vault, component.end, EndReceipt));
   return receipt && { ...receipt, seq: manifest.seq };
 }
 

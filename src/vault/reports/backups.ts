@@ -1,4 +1,3 @@
-import type * as z from 'zod';
 import { ChainManifest } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
@@ -17,7 +16,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { readRecoveryPoint } from '../chain/observations.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { readIfIntact } from '../documents.ts';
+import { readIfCited } from '../documents.ts';
 import { getChainManifestKey, getManifestKey } from '../layout.ts';
 import { type BackupRow, type Inventory, takeInventory } from '../sets/inventory.ts';
 import type { Trust } from '../trust.ts';
@@ -163,9 +162,9 @@ async function readSets(
     const key = getManifestKey(node, seq);
     const sealedAt = getTime(report);
     const backup = { id: report.set, seq, key, sha256, sealedAt, dataAt: sealedAt, isExpired: report.expired };
-    const manifest = await readCited(vault, { key, sha256 }, Manifest);
+    const manifest = await readIfCited(vault, { key, sha256 }, Manifest);
     const endReceipts = await Promise.all(
-      (manifest?.components ?? []).map(({ end }) => readCited(vault, end, EndReceipt)),
+      (manifest?.components ?? []).map(({ end }) => readIfCited(vault, end, EndReceipt)),
     );
     const receipts = endReceipts.filter((each) => each !== undefined);
     if (manifest === undefined || receipts.length < endReceipts.length) return [{ ...backup, status: 'violated' }];
@@ -193,7 +192,7 @@ async function readChainRuns(
 ): Promise<ReportedBackup[]> {
   const readRun = async ({ seq, sha256 }: SeenLog['seals'][number]): Promise<ReportedBackup | undefined> => {
     const key = getChainManifestKey(node, seq);
-    const manifest = await readCited(vault, { key, sha256 }, ChainManifest);
+    const manifest = await readIfCited(vault, { key, sha256 }, ChainManifest);
     if (manifest === undefined) return undefined;
     const point = await readOrAddFinding([], key, () => readRecoveryPoint(vault, manifest));
     const times = { sealedAt: Date.parse(manifest.sealedAt), dataAt: Date.parse(point ?? manifest.sealedAt) };
@@ -216,14 +215,4 @@ async function readChainRuns(
     if (run.sealedAt < from) break;
   }
   return runs.toReversed();
-}
-
-/** Undefined if the document is missing, damaged, or not the one that was verified. */
-async function readCited<Schema extends z.ZodType>(
-  vault: Vault,
-  { key, sha256 }: Citation,
-  schema: Schema,
-): Promise<z.infer<Schema> | undefined> {
-  const document = await readIfIntact(vault, key, schema);
-  return document?.sha256 === sha256 ? document.value : undefined;
 }

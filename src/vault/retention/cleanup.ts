@@ -2,6 +2,7 @@ import type { KeptSet } from '../../core/retention/retention.ts';
 import type { Leftover } from '../../core/sets/leftovers.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
+import { listKeys } from '../listing.ts';
 import type { StoredManifest } from '../manifests.ts';
 import {
   type AttemptContents,
@@ -81,7 +82,7 @@ const getRunPrefix = ({ value }: StoredManifest): string => getAttemptPrefix(val
 async function listPossibleLeftoverKeys({ request, summary }: Inventory, isSearchComplete: boolean): Promise<string[]> {
   const { vault, node, now } = request;
   const prefix = `sets/${node}/runs/`;
-  const listAll = () => Array.fromAsync(vault.list(prefix), ({ key }) => key);
+  const listAll = () => listKeys(vault, prefix);
   if (summary === undefined) return listAll();
   const since = new Date(Math.min(now.getTime(), Date.parse(summary.at)) - 2 * DAY_MS);
   const { objects, start } = await listSlotObjectsSince(vault, prefix, since);

@@ -2,10 +2,10 @@ import { Slot } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import type { Vault } from '../../core/vault.ts';
-import { putSigned, readIfIntact } from '../documents.ts';
+import { putSigned } from '../documents.ts';
 import { initOrAssertVaultNetwork } from '../format.ts';
 import { getLedgerRecordKey } from '../layout.ts';
-import { isSignedByTrustedKey, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { readIfTrusted, storeSignerPublicKey, type Trust } from '../trust.ts';
 
 type SlotRef = Pick<SeenKeys, 'node' | 'slot'>;
 
@@ -20,15 +20,9 @@ export async function recordSeenKeys(vault: Vault, signer: Signer, seen: Omit<Se
 }
 
 /** Undefined if there is no record, or no trusted key has signed it. */
-export async function readSeenKeysIfTrusted(
-  vault: Vault,
-  trust: Trust,
-  slotRef: SlotRef,
-): Promise<SeenKeys | undefined> {
-  const key = getSeenKeysRecordKey(slotRef);
-  const found = await readIfIntact(vault, key, SeenKeys);
-  if (found === undefined || found.value.node !== slotRef.node || found.value.slot !== slotRef.slot) return undefined;
-  return (await isSignedByTrustedKey(vault, trust, found)) ? found.value : undefined;
+export function readSeenKeysIfTrusted(vault: Vault, trust: Trust, slotRef: SlotRef): Promise<SeenKeys | undefined> {
+  const isInPlace = ({ node, slot }: SeenKeys) => node === slotRef.node && slot === slotRef.slot;
+  return readIfTrusted({ vault, trust }, getSeenKeysRecordKey(slotRef), SeenKeys, isInPlace);
 }
 
 /** The newest trusted record of an earlier slot. */

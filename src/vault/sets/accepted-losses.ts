@@ -6,8 +6,9 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
-import { putSigned, readIfIntact } from '../documents.ts';
-import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { putSigned } from '../documents.ts';
+import { listKeys } from '../listing.ts';
+import { readIfTrusted, type SigningPorts, storeSignerPublicKey, type Trust } from '../trust.ts';
 
 /** Accepts the defects that a backup has now. */
 export async function acceptLoss(
@@ -32,10 +33,7 @@ export async function acceptLoss(
 
 /** Leaves out a statement that is damaged, or not signed by a trusted key. */
 export async function readAcceptedLosses(vault: Vault, node: string, trust: Trust): Promise<AcceptedLoss[]> {
-  const keys = await Array.fromAsync(vault.list(`${ACCEPTED_LOSSES_PREFIX}${node}/`), ({ key }) => key);
-  const statements = await mapConcurrent(keys, async (key) => {
-    const stored = key.endsWith('.json') ? await readIfIntact(vault, key, AcceptedLoss) : undefined;
-    return stored?.value.node === node && (await isSignedByTrustedKey(vault, trust, stored)) ? [stored.value] : [];
-  });
-  return statements.flat();
+  const keys = (await listKeys(vault, `${ACCEPTED_LOSSES_PREFIX}${node}/`)).filter((key) => key.endsWith('.json'));
+  const read = (key: string) => readIfTrusted({ vault, trust }, key, AcceptedLoss, (value) => value.node === node);
+  return (await mapConcurrent(keys, read)).filter((statement) => statement !== undefined);
 }

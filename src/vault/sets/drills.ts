@@ -2,11 +2,10 @@ import { toRestoreResults } from '../../core/evidence/drill-results.ts';
 import type { Signer } from '../../core/ports.ts';
 import { type CopyDrillRecord, DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readIfIntact } from '../documents.ts';
 import { recordResults } from '../evidence.ts';
 import { getDrillKey, getDrillsPrefix } from '../layout.ts';
 import { appendRecord, findNewestNumber, toLog } from '../numbered.ts';
-import { isSignedByTrustedKey, resolveTrustedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { readIfTrusted, resolveTrustedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
 
 /** Signs a drill's record, stores it after the newest one, and adds its outcome to the evidence. Resolves to its key. */
 export async function recordDrill(
@@ -24,25 +23,26 @@ export async function recordDrill(
   return key;
 }
 
-const findNewestDrillNumber = (vault: Vault, node: string): Promise<number> =>
-  findNewestNumber(vault, toLog(getDrillsPrefix(node)));
-
 export interface StoredDrill {
   readonly key: string;
   /** Undefined if it is damaged or of a newer format, or if no trusted key has signed it. */
   readonly record: CopyDrillRecord | undefined;
 }
 
-/** Undefined if the node has no drill. */
-export async function readNewestDrill(
-  vault: Vault,
-  node: string,
-  trust: Trust,
-): Promise<{ readonly key: string; readonly record: DrillRecord | undefined } | undefined> {
-  const n = await findNewestDrillNumber(vault, node);
-  const key = getDrillKey(node, n);
-  return n === 0 ? undefined : { key, record: await readDrillIfTrusted(vault, key, trust) };
+/** Limits the search for a passed drill. Nobody lets this many drills fail in a row. */
+const MAX_DRILLS_SEARCHED = 50;
+
+async function* readDrillsNewestFirst(vault: Vault, node: string, trust: Trust) {
+  const newest = await findNewestNumber(vault, toLog(getDrillsPrefix(node)));
+  for (let n = newest; n > Math.max(0, newest - MAX_DRILLS_SEARCHED); n -= 1) {
+    const key = getDrillKey(node, n);
+    yield { key, record: await readIfTrusted({ vault, trust }, key, DrillRecord) };
+  }
 }
+
+/** Undefined if the node has no drill. */
+export const readNewestDrill = async (vault: Vault, node: string, trust: Trust) =>
+  (await readDrillsNewestFirst(vault, node, trust).next()).value ?? undefined;
 
 /** The newest drill's record. Undefined if there is none, or no trusted key has signed it. */
 export const readNewestDrillIfTrusted = async (
@@ -51,31 +51,22 @@ export const readNewestDrillIfTrusted = async (
   trust: Trust,
 ): Promise<DrillRecord | undefined> => (await readNewestDrill(vault, node, trust))?.record;
 
-/** Limits the search for a passed drill. Nobody lets this many drills fail in a row. */
-const MAX_DRILLS_SEARCHED = 50;
-
 /** The newest drill that has restored something and passed, since only its times say how long a restore takes. */
 export async function findNewestPassedDrill(
   vault: Vault,
   node: string,
   trust: Trust,
 ): Promise<DrillRecord | undefined> {
-  const newest = await findNewestDrillNumber(vault, node);
-  for (let n = newest; n > Math.max(0, newest - MAX_DRILLS_SEARCHED); n -= 1) {
-    const drill = await readDrillIfTrusted(vault, getDrillKey(node, n), trust);
-    if (drill?.outcome === 'passed' && drill.rtoMilliseconds > 0) return drill;
-  }
+  for await (const { record } of readDrillsNewestFirst(vault, node, trust))
+    if (record?.outcome === 'passed' && record.rtoMilliseconds > 0) return record;
   return undefined;
 }
 
 /** The newest drill. But one that has failed is not cleared by later ones that could not run, or could not reach the replica. */
 export async function readDecidingDrill(vault: Vault, node: string, trust: Trust): Promise<StoredDrill | undefined> {
-  const last = await findNewestDrillNumber(vault, node);
   let newest: StoredDrill | undefined;
   let newestWithResult: StoredDrill | undefined;
-  for (let n = last; n > Math.max(0, last - MAX_DRILLS_SEARCHED); n -= 1) {
-    const key = getDrillKey(node, n);
-    const drill = { key, record: await readDrillIfTrusted(vault, key, trust) };
+  for await (const drill of readDrillsNewestFirst(vault, node, trust)) {
     newest ??= drill;
     const rebuild = drill.record?.steps.find(({ kind }) => kind === 'rebuild')?.outcome;
     if (rebuild === 'failed') return drill;
@@ -84,9 +75,4 @@ export async function readDecidingDrill(vault: Vault, node: string, trust: Trust
     if (rebuild !== 'unknown') break;
   }
   return newestWithResult?.record?.outcome === 'failed' ? newestWithResult : newest;
-}
-
-async function readDrillIfTrusted(vault: Vault, key: string, trust: Trust): Promise<DrillRecord | undefined> {
-  const drill = await readIfIntact(vault, key, DrillRecord);
-  return drill !== undefined && (await isSignedByTrustedKey(vault, trust, drill)) ? drill.value : undefined;
 }

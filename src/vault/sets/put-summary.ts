@@ -6,7 +6,7 @@ import { continuesPositions, RetentionSummary } from '../../core/sets/summary.ts
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { putSigned, readIfIntact } from '../documents.ts';
+import { putSigned, readIfCited, readIfIntact } from '../documents.ts';
 import { getManifestKey, getManifestsPrefix, getTombstonesPrefix } from '../layout.ts';
 import type { StoredManifest } from '../manifests.ts';
 import { storeSignerPublicKey } from '../trust.ts';
@@ -86,9 +86,8 @@ async function findPositionBreaks(
   const last = previous && (await readIfIntact(vault, getManifestKey(previous.node, previous.seq), Manifest));
   const compared = [...(last ? [last] : []), ...manifests.filter(({ value }) => value.seq > (previous?.seq ?? 0))];
   const readEndReceipts = async ({ value }: StoredManifest) => {
-    const endReceipts = await Promise.all(value.components.map(({ end }) => readIfIntact(vault, end.key, EndReceipt)));
-    const intact = endReceipts.filter((end, index) => end?.sha256 === value.components[index]?.end.sha256);
-    return { seq: value.seq, endReceipts: intact.flatMap((end) => end?.value ?? []) };
+    const endReceipts = await Promise.all(value.components.map(({ end }) => readIfCited(vault, end, EndReceipt)));
+    return { seq: value.seq, endReceipts: endReceipts.filter((end) => end !== undefined) };
   };
   const breaks = new Set<number>(previous?.breaks);
   let before: Awaited<ReturnType<typeof readEndReceipts>> | undefined;

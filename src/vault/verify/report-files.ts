@@ -9,6 +9,7 @@ import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../../io/signatures.ts';
 import { parseCanonicalDocument } from '../documents.ts';
 import { REPORTS_PREFIX } from '../layout.ts';
+import { listKeys } from '../listing.ts';
 import { readOrAddFinding, SIGNER_UNTRUSTED, type VerifyContext } from '../verify-log.ts';
 
 /** In the order in which they are written: a report counts once its JSON exists. */
@@ -93,7 +94,7 @@ export async function verifyStoredReports(
   { vault, network, trust }: Pick<VerifyContext, 'vault' | 'network' | 'trust'>,
   isNew: (key: string) => boolean,
 ): Promise<Finding[]> {
-  const keys = await Array.fromAsync(vault.list(REPORTS_PREFIX), ({ key }) => key);
+  const keys = await listKeys(vault, REPORTS_PREFIX);
   const stored = new Set(keys);
   const paths = new Set(keys.filter(isNew).map((key) => key.replace(/\.(html|sig|json)$/, '')));
   const verifyOne = async (path: string): Promise<Finding[]> => {
