@@ -4,11 +4,11 @@ import { ignoreViolation } from '../core/errors.ts';
 import { NetworkName } from '../core/names.ts';
 import type { Finding } from '../core/proof.ts';
 import type { Vault } from '../core/vault.ts';
-import { HISTORY } from './chain/history.ts';
+import { getManifestLog } from './chain/history.ts';
 import { putDocumentIfAbsent, readDocument } from './documents.ts';
 import { FORMAT_KEY } from './layout.ts';
 import { listFolderNames } from './listing.ts';
-import { readHeadManifest, SETS } from './manifest-log.ts';
+import { readHeadManifest } from './manifest-log.ts';
 
 /** The first object in a vault: the version of its layout, and its network. */
 const VaultFormat = z.strictObject({ format: z.literal('ledgerhold/vault/1'), network: NetworkName });
@@ -21,13 +21,11 @@ export const readVaultFormat = async (vault: Vault): Promise<z.infer<typeof Vaul
 export async function findVaultNetwork(vault: Vault): Promise<NetworkName | undefined> {
   const format = await readVaultFormat(vault);
   if (format !== undefined) return format.network;
-  for (const node of await listFolderNames(vault, 'sets')) {
-    const newest = await readHeadManifest(vault, SETS, node).catch(ignoreViolation);
-    if (newest !== undefined) return newest.value.network;
-  }
-  for (const node of await listFolderNames(vault, 'chain')) {
-    const newest = await readHeadManifest(vault, HISTORY, node).catch(ignoreViolation);
-    if (newest !== undefined) return newest.value.network;
+  for (const kind of ['sets', 'chain'] as const) {
+    for (const node of await listFolderNames(vault, kind)) {
+      const newest = await readHeadManifest(vault, getManifestLog({ kind }), node).catch(ignoreViolation);
+      if (newest !== undefined) return newest.value.network;
+    }
   }
   return undefined;
 }

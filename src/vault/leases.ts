@@ -2,7 +2,7 @@ import { toCanonicalBytes } from '../core/canonical.ts';
 import { Fence, NodeName, type Sha256, Slot, toInstant } from '../core/names.ts';
 import type { Clock } from '../core/ports.ts';
 import { Lease } from '../core/sets/manifest.ts';
-import { decideSlotClaim, LEASE_SECONDS, needsRenewal, type SlotDecision, StaleFence } from '../core/sets/slot.ts';
+import { decideSlotClaim, LEASE_SECONDS, needsRenewal, StaleFence } from '../core/sets/slot.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { type Document, NotADocument, readDocument } from './documents.ts';
@@ -69,7 +69,7 @@ export async function claimSlotLease<M extends ManifestFields>(
     if (latest?.value.state === 'held' && latest.value.holder === holder) {
       return { outcome: 'taken', fence: latest.value.fence, why: 'ours already' };
     }
-    const decision: SlotDecision = decideSlotClaim(false, latest?.value, ports.clock.now(), ports.isHolderGone);
+    const decision = decideSlotClaim(latest?.value, ports.clock.now(), ports.isHolderGone);
     if (decision.outcome === 'running') return decision;
     if (decision.outcome === 'sealed') throw createLostManifestError(node, slot);
     const newestManifest = await readHeadManifest(ports.vault, log, node);

@@ -4,8 +4,8 @@ import { Instant, NetworkName, Sha256, toInstant } from '../core/names.ts';
 import type { Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import type { NodeLog } from './audit/backups.ts';
-import { HISTORY } from './chain/history.ts';
-import { readSealedManifest, SETS } from './manifest-log.ts';
+import { getManifestLog } from './chain/history.ts';
+import { readSealedManifest } from './manifest-log.ts';
 import { appendRecord, readLog, toLog } from './numbered.ts';
 import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from './trust.ts';
 
@@ -54,8 +54,7 @@ export async function findLostKnownBackups(
 
 /** A manifest that has changed is damage, which has its own alarm. */
 async function isGone(vault: Vault, { name, kind, seq, sha256 }: KnownBackup): Promise<boolean> {
-  const reading: Promise<{ readonly sha256: string } | undefined> =
-    kind === 'chain' ? readSealedManifest(vault, HISTORY, name, seq) : readSealedManifest(vault, SETS, name, seq);
+  const reading = readSealedManifest(vault, getManifestLog({ kind }), name, seq);
   return (await reading.then((found) => found?.sha256 !== sha256, ignoreViolation)) === true;
 }
 

@@ -31,12 +31,11 @@ export async function findOtherHeir(
 /** Yields a node's takeovers, newest first. Rejects with `NotADocument` when it reaches an unreadable one. */
 async function* readTakeoversNewestFirst(vault: Vault, node: string): AsyncGenerator<Takeover, void> {
   const newest = await findNewestNumber(vault, toLog(getTakeoversPrefix(node)));
-  for (let n = newest; n > 0; n -= 1) yield await readTakeover(vault, node, n);
-}
-
-async function readTakeover(vault: Vault, node: string, n: number): Promise<Takeover> {
-  const key = getTakeoverKey(node, n);
-  const found = (await readDocument(vault, key, Takeover))?.value;
-  if (found?.node === node && found.n === n) return found;
-  throw new NotADocument(`${key} is missing or moved`, 'Compare the object with another copy of the vault.');
+  for (let n = newest; n > 0; n -= 1) {
+    const key = getTakeoverKey(node, n);
+    const found = (await readDocument(vault, key, Takeover))?.value;
+    if (found?.node !== node || found.n !== n)
+      throw new NotADocument(`${key} is missing or moved`, 'Compare the object with another copy of the vault.');
+    yield found;
+  }
 }

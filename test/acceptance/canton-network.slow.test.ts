@@ -88,7 +88,6 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
       deep: (proof, manifest) =>
         verifySetContents(proof, manifest, {
           vault,
-          lookupProtocol: getProtocol,
           decrypt: createAgeDecryption(identity),
         }),
     });

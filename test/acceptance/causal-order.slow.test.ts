@@ -88,7 +88,6 @@ nodes:
       deep: (proof, manifest) =>
         verifySetContents(proof, manifest, {
           vault,
-          lookupProtocol: getProtocol,
           decrypt: createAgeDecryption(identity),
         }),
     });

@@ -364,7 +364,7 @@ describeWithPostgres('the program of the dump task', () => {
         publicKeys: [keys.publicKey],
         lookupProtocol: getProtocol,
         depth: 'bytes' as const,
-        deep: (proof, manifest) => verifySetContents(proof, manifest, { vault, lookupProtocol: getProtocol, decrypt }),
+        deep: (proof, manifest) => verifySetContents(proof, manifest, { vault, decrypt }),
       });
       expect(sets).toMatchObject([{ status: 'proven', findings: [] }]);
       expect(sets[0]?.comparisons.length).toBeGreaterThan(0);

@@ -25,7 +25,7 @@ describe('after the clock was a year ahead', () => {
       at: FUTURE.toISOString(),
       expiresAt: inDays(365.01).toISOString(),
     } as Lease;
-    expect(decideSlotClaim(false, lease, NOW, () => false)).toEqual({ outcome: 'take', fence: 2, why: 'expired' });
+    expect(decideSlotClaim(lease, NOW, () => false)).toEqual({ outcome: 'take', fence: 2, why: 'expired' });
     expect(needsRenewal(lease, NOW)).toBe(true);
   });
 

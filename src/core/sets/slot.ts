@@ -11,17 +11,16 @@ export type SlotDecision =
   | { readonly outcome: 'take'; readonly fence: number; readonly why: 'first' | 'failed' | 'expired' | 'holder gone' };
 
 /**
- * Decides who may work on a slot. If its manifest exists, the slot is done. If a lease is valid, another run is working
+ * Decides who may work on a slot. If its lease is sealed, the slot is done. If a lease is valid, another run is working
  * on it. Otherwise this run takes it with the next fence: files of an earlier attempt stay apart and are never cited.
  * `isHolderGone` returns true only if the holder's process has certainly ended.
  */
 export function decideSlotClaim(
-  hasManifest: boolean,
   latestLease: Lease | undefined,
   now: Date,
   isHolderGone: (holder: string) => boolean,
 ): SlotDecision {
-  if (hasManifest || latestLease?.state === 'sealed') return { outcome: 'sealed' };
+  if (latestLease?.state === 'sealed') return { outcome: 'sealed' };
   if (latestLease === undefined) return { outcome: 'take', fence: 1, why: 'first' };
   const fence = latestLease.fence + 1;
   if (latestLease.state === 'failed') return { outcome: 'take', fence, why: 'failed' };

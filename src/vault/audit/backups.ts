@@ -6,12 +6,11 @@ import { ignoreError, ignoreViolation } from '../../core/errors.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { HISTORY } from '../chain/history.ts';
+import { getManifestLog } from '../chain/history.ts';
 import { listCitedObjects } from '../copies/cited-objects.ts';
 import { type Document, readDocument, UnknownFormat } from '../documents.ts';
 import { readAcceptedGaps } from '../gaps.ts';
 import { getSignatureKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
-import { type ManifestLog, SETS } from '../manifest-log.ts';
 import type { AuditRequest } from './request.ts';
 
 /** A node whose manifests are searched. */
@@ -19,9 +18,6 @@ export interface NodeLog {
   readonly name: string;
   readonly kind: 'sets' | 'chain';
 }
-
-export const getManifestLog = ({ kind }: NodeLog): ManifestLog<Manifest | ChainManifest> =>
-  kind === 'chain' ? HISTORY : SETS;
 
 /** An object that a backup needs. `isUnreadable`: a manifest that is missing or damaged. */
 export interface ExpectedFile {

@@ -8,9 +8,10 @@ import { isExtraBackup } from '../../core/sets/extra-backup.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { applyPolicy, formatRetention, keepsAll } from '../../core/sets/retention-policy.ts';
 import { createCalendar } from '../../core/time/calendar.ts';
+import { getManifestLog } from '../chain/history.ts';
 import { type BackupRow, type Inventory, takeInventory } from '../sets/inventory.ts';
 import type { Trust } from '../trust.ts';
-import { type ExpectedBackup, type ExpectedNode, getManifestLog } from './backups.ts';
+import type { ExpectedBackup, ExpectedNode } from './backups.ts';
 import { keepEarliest, type Listing } from './listing.ts';
 import type { AuditRequest } from './request.ts';
 

@@ -6,6 +6,7 @@ import type { Result } from '../../core/evidence/record.ts';
 import { toInstant } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { getManifestLog } from '../chain/history.ts';
 import { recordResults } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
 import { FORMAT_KEY, getPublicKeyObjectKey } from '../layout.ts';
@@ -13,7 +14,7 @@ import { readAcceptedUntil } from '../losses.ts';
 import { findHeadSeq } from '../manifest-log.ts';
 import { findVersions, getVersionTime, hasSameEtag } from '../versions.ts';
 import { type AuditOptions, auditVault, parseNodeLog } from './audit.ts';
-import { getManifestLog, type NodeLog } from './backups.ts';
+import type { NodeLog } from './backups.ts';
 import { type AuditState, appendAuditRecord, readAuditRecord } from './records.ts';
 import type { AuditPorts } from './request.ts';
 

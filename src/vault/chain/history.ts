@@ -1,4 +1,5 @@
 import { ChainAgreement, ChainManifest, ChainRecord, HistoryDamaged } from '../../core/chain/chain.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
@@ -9,7 +10,7 @@ import {
   getChainManifestsPrefix,
   getChainRunsPrefix,
 } from '../layout.ts';
-import { type ManifestLog, readSealedManifest } from '../manifest-log.ts';
+import { type ManifestLog, readSealedManifest, SETS } from '../manifest-log.ts';
 
 export const HISTORY: ManifestLog<ChainManifest> = {
   schema: ChainManifest,
@@ -17,6 +18,9 @@ export const HISTORY: ManifestLog<ChainManifest> = {
   getKey: getChainManifestKey,
   getRunsPrefix: getChainRunsPrefix,
 };
+
+export const getManifestLog = ({ kind }: { readonly kind: 'sets' | 'chain' }): ManifestLog<Manifest | ChainManifest> =>
+  kind === 'chain' ? HISTORY : SETS;
 
 export interface HistoryEntry {
   readonly record: Document<ChainRecord>;

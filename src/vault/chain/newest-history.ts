@@ -4,25 +4,19 @@ import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
 import { getChainManifestsPrefix } from '../layout.ts';
 import { readLogNewestFirst, toLog } from '../numbered.ts';
-import { findNewestTrustedManifest, hasManifestForSlot } from '../sets/newest.ts';
-import type { Trust } from '../trust.ts';
 
 /** Yields a chain's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
 export const readChainManifestsNewestFirst = (vault: Vault, node: string): AsyncIterable<Document<ChainManifest>> =>
   readLogNewestFirst(vault, toLog(getChainManifestsPrefix(node)), ChainManifest);
 
-/** Whether the history has a manifest for a scheduled slot. */
-export const hasChainManifestForSlot = (vault: Vault, node: string, slot: string): Promise<boolean> =>
-  hasManifestForSlot(readChainManifestsNewestFirst(vault, node), slot);
-
-/** The chain's newest manifest that a trusted key has signed, ignoring those sealed before the given time. */
-export const findNewestTrustedChainManifest = (
-  vault: Vault,
-  node: string,
-  trust: Trust,
-  earliestSealedAt: Date,
-): Promise<Document<ChainManifest> | undefined> =>
-  findNewestTrustedManifest(vault, readChainManifestsNewestFirst(vault, node), trust, earliestSealedAt);
+/** Whether the history has a manifest for a scheduled slot. Stops at older ones. */
+export async function hasChainManifestForSlot(vault: Vault, node: string, slot: string): Promise<boolean> {
+  for await (const { value } of readChainManifestsNewestFirst(vault, node)) {
+    if (value.slot === slot) return true;
+    if (Date.parse(value.sealedAt) < Date.parse(slot)) return false;
+  }
+  return false;
+}
 
 /** If the newest run stopped at the files-per-run limit, returns the slot time for a run that exports the rest. */
 export async function findCatchUpSlotIfFileLimitReached(vault: Vault, node: string): Promise<Date | undefined> {

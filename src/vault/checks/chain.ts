@@ -1,13 +1,12 @@
 import { type ChainManifest, ChainRecord, HistoryDamaged, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
-import type { Finding } from '../../core/proof.ts';
-import { createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
 import { listChainFaults } from '../../core/restore/faults.ts';
 import { ChainDamaged } from '../../core/sets/manifest.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readHistory } from '../chain/history.ts';
-import { findNewestTrustedChainManifest, readChainManifestsNewestFirst } from '../chain/newest-history.ts';
+import { readChainManifestsNewestFirst } from '../chain/newest-history.ts';
 import { readRecoveryPoint } from '../chain/observations.ts';
 import { findChainStandstill } from '../chain/standstill.ts';
 import { type ChainState, readChainState } from '../chain/state.ts';
@@ -21,7 +20,7 @@ import {
   getRecordsPrefix,
 } from '../layout.ts';
 import { findNewestNumber, toLog } from '../numbered.ts';
-import { findNewestTrustedManifest } from '../sets/newest.ts';
+import { isSignedByTrustedKey } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { verifySize } from '../verify-size.ts';
 import type { InspectorPorts, NodeBackups, VaultCheckPorts } from './ports.ts';
@@ -29,14 +28,17 @@ import type { InspectorPorts, NodeBackups, VaultCheckPorts } from './ports.ts';
 /** The name of a chain's only component in metrics. */
 export const CHAIN_COMPONENT = 'history';
 
-const EPOCH = new Date(0);
-
 /** A chain can be restored only from genesis on, so every file counts, not only the newest. */
 export async function readChainBackups(node: string, ports: InspectorPorts): Promise<NodeBackups> {
   const { vault, now } = ports;
   const trust = await ports.readTrust();
   const findings: Finding[] = [];
-  const signed = await findNewestTrustedChainManifest(vault, node, trust, EPOCH);
+  const findNewestSigned = async (accepts = (_: ChainManifest) => true) => {
+    for await (const manifest of readChainManifestsNewestFirst(vault, node))
+      if (accepts(manifest.value) && (await isSignedByTrustedKey(vault, trust, manifest))) return manifest;
+    return undefined;
+  };
+  const signed = await findNewestSigned();
   const newestSeq = await findNewestNumber(vault, toLog(getChainManifestsPrefix(node)), signed?.value.seq);
   if (newestSeq === 0) return { rejections: [] };
   if (newestSeq !== signed?.value.seq) {
@@ -56,9 +58,7 @@ export async function readChainBackups(node: string, ports: InspectorPorts): Pro
     return { newest, rejections: faults.map(({ cause, text }) => ({ cause, text: `${id}: ${text}` })) };
   const { head } = signed.value;
   const isCredible = ({ sealedAt }: ChainManifest) => !isInFuture(new Date(sealedAt), now);
-  const dated = isCredible(signed.value)
-    ? signed
-    : await findNewestTrustedManifest(vault, readChainManifestsNewestFirst(vault, node), trust, EPOCH, isCredible);
+  const dated = isCredible(signed.value) ? signed : await findNewestSigned(isCredible);
   const recoveryPoint = dated && new Date(await readRecoveryPoint(vault, dated.value));
   return {
     newest,

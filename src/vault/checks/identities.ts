@@ -9,13 +9,7 @@ import { type SetStatus, verifySetWithoutReadingArtifacts } from '../sets/status
 import type { VaultCheck } from './inspect.ts';
 import type { VaultCheckPorts } from './ports.ts';
 
-type Ports = Pick<VaultCheckPorts, 'vault' | 'network' | 'readTrust' | 'lookupProtocol'>;
-
-/** Whether a backup should have the node's identities, and no earlier one has them for the keys that it found. */
-export const lacksIdentities = async (ports: Ports, manifest: Manifest): Promise<boolean> =>
-  getIdentitiesState(manifest)?.state === 'missing' && !covers(await readLastWithIdentities(ports, manifest), manifest);
-
-async function readLastWithIdentities(ports: Ports, manifest: Manifest): Promise<SetStatus | undefined> {
+async function readLastWithIdentities(ports: VaultCheckPorts, manifest: Manifest): Promise<SetStatus | undefined> {
   const { lastIn } = getIdentitiesState(manifest) ?? {};
   if (lastIn === undefined) return undefined;
   const options = { ...ports, trust: await ports.readTrust() };

@@ -7,9 +7,9 @@ import { FILE_COPY_LAG_SECONDS } from '../../core/snapshots/copies.ts';
 import { type StoredObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
-import { HISTORY } from '../chain/history.ts';
+import { getManifestLog } from '../chain/history.ts';
 import { FORMAT_KEY, getTombstoneKey } from '../layout.ts';
-import { readSealedManifest, SETS } from '../manifest-log.ts';
+import { readSealedManifest } from '../manifest-log.ts';
 import {
   compareLog,
   getNodeLogs,
@@ -65,11 +65,8 @@ export async function inspectSecondVault(
   if (ahead !== undefined)
     return { state: ahead.state === 'forked' ? 'forked' : 'behind', error: new VaultOutdated(second.url, ahead.key) };
   const compared = chain.ours + chain.theirs > 0 ? chain : sets;
-  const readManifest = (from: Vault, seq: number) =>
-    (compared === chain
-      ? readSealedManifest(from, HISTORY, node, seq)
-      : readSealedManifest(from, SETS, node, seq)
-    ).catch(ignoreViolation);
+  const log = getManifestLog({ kind: compared === chain ? 'chain' : 'sets' });
+  const readManifest = (from: Vault, seq: number) => readSealedManifest(from, log, node, seq).catch(ignoreViolation);
   const readCopy = memoize((seq: number) => readManifest(second, seq));
   const damaged = await listDamagedKeysOfNewestCopy(second, node, compared, readCopy);
   if (damaged.length > 0) return { state: 'damaged', error: new CopyDamaged(second, damaged) };

@@ -188,9 +188,8 @@ const createRateLimitError = (message: string): TooManyActs =>
 
 /** Whether an action changed nothing. Such a version is not written. */
 function hasSameMemberState(before: Member, after: Omit<Member, 'self'>): boolean {
-  const { format, network, member, n, previous, at, by, what, self: _, ...state } = before;
-  const same = { ...state, format, network, member, n, previous, at, by, what };
-  return computeSelfDigest(same) === computeSelfDigest({ ...after, n, previous, at, by, what });
+  const { n, previous, at, by, what } = before;
+  return computeSelfDigest(before) === computeSelfDigest({ ...after, n, previous, at, by, what });
 }
 
 /** Computes the checksum stored in a version's `self` field: the SHA-256 of all its other fields. */

@@ -2,10 +2,8 @@ import type { Finding } from '../../core/proof.ts';
 import { getSetBytes } from '../../core/sets/chunks.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
-import type { Document } from '../documents.ts';
 import { getManifestKey } from '../layout.ts';
 import { listManifestSeqsNewestFirst, readManifest, type StoredManifest } from '../manifests.ts';
-import { isSignedByTrustedKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** Lazily yields a node's manifests, newest first. Adds damaged ones to `damaged`. Verifies no signature or link. */
@@ -27,41 +25,6 @@ export async function findNewestManifest(
   accepts: (manifest: Manifest) => boolean = () => true,
 ): Promise<Manifest | undefined> {
   for await (const { value } of readManifestsNewestFirst(vault, node)) if (accepts(value)) return value;
-  return undefined;
-}
-
-/** Fields of manifests of sets and of histories. */
-interface SealedManifestFields {
-  readonly slot: string;
-  readonly sealedAt: string;
-  readonly signer: string;
-}
-
-/** Whether one of the manifests, newest first, belongs to a scheduled slot. Stops at older ones. */
-export async function hasManifestForSlot(
-  manifests: AsyncIterable<Document<SealedManifestFields>>,
-  slot: string,
-): Promise<boolean> {
-  for await (const { value } of manifests) {
-    if (value.slot === slot) return true;
-    if (Date.parse(value.sealedAt) < Date.parse(slot)) return false;
-  }
-  return false;
-}
-
-/** The newest manifest that a trusted key signed and that passes `accepts`. Stops at those sealed before the cutoff. */
-export async function findNewestTrustedManifest<M extends SealedManifestFields>(
-  vault: Vault,
-  manifests: AsyncIterable<Document<M>>,
-  trust: Trust,
-  earliestSealedAt: Date,
-  accepts: (value: M) => boolean = () => true,
-): Promise<Document<M> | undefined> {
-  for await (const manifest of manifests) {
-    const { value } = manifest;
-    if (Date.parse(value.sealedAt) < earliestSealedAt.getTime()) return undefined;
-    if (accepts(value) && (await isSignedByTrustedKey(vault, trust, manifest))) return manifest;
-  }
   return undefined;
 }
 

@@ -27,10 +27,6 @@ interface ContentOptions extends BytesOptions {
   readonly decrypt?: ByteFilter;
 }
 
-interface DeepOptions extends ContentOptions {
-  readonly lookupProtocol: (name: string) => Protocol;
-}
-
 /**
  * Reads every artifact of a set to its end, reads the positions from it again and checks them. This shows what a
  * restore would bring back, whatever the receipts say. Streams; nothing is restored.
@@ -38,7 +34,7 @@ interface DeepOptions extends ContentOptions {
 export async function verifySetContents(
   verification: SetVerification,
   { key, value: manifest }: StoredManifest,
-  options: DeepOptions,
+  options: ContentOptions,
 ): Promise<{ findings: Finding[]; bytes: number }> {
   const findings: Finding[] = [];
   const reread: ComponentReading[] = [];

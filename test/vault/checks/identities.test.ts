@@ -1,10 +1,12 @@
 import { expect, test } from '@jest/globals';
+import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
 import { ComponentName } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { buildKeyNotes } from '../../../src/core/rotation/node-keys.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { lacksIdentities } from '../../../src/vault/checks/identities.ts';
+import { identitiesCheck } from '../../../src/vault/checks/identities.ts';
+import type { Inspector } from '../../../src/vault/checks/inspect.ts';
 import { findNewestManifest } from '../../../src/vault/sets/newest.ts';
 import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -58,6 +60,8 @@ test.each([
   if (isGone) vault.objects.delete('sets/toy-1/runs/once/1/identities.bin');
   const readTrust = () => resolveTrustedKeys(vault, [keys.publicKey]);
   const ports = { vault, network: 'toy-net', readTrust, lookupProtocol: () => protocol };
-  const newest = await findNewestManifest(vault, 'toy-1');
-  expect(newest && (await lacksIdentities(ports, newest))).toBe(lacks);
+  const newest = { set: { manifest: await findNewestManifest(vault, 'toy-1') } };
+  const inspector = { ...ports, readBackups: async () => ({ newest }), readEvidence: async () => NO_EVIDENCE };
+  const findings = await identitiesCheck.run({ name: 'toy-1', kind: 'sets' }, inspector as unknown as Inspector);
+  expect(findings.some(({ alarm }) => alarm === 'IDENTITIES_MISSING')).toBe(lacks);
 });
