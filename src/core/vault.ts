@@ -1,5 +1,6 @@
 import { defineError } from './errors.ts';
 import type { Sha256 } from './names.ts';
+import type { Clock } from './ports.ts';
 
 /** One object in a vault. `size` in bytes. */
 export interface StoredObject {
@@ -74,6 +75,12 @@ export interface Vault {
 
   /** Readers that compare a file with its digest, or decrypt it, report here. No store implements this. */
   readonly onFileCheck?: (check: FileCheck) => void;
+}
+
+/** What it takes to write a dated record. */
+export interface VaultPorts {
+  readonly vault: Vault;
+  readonly clock: Clock;
 }
 
 /** One version of an object, or the marker that a deletion has put over the older ones. */

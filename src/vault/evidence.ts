@@ -5,7 +5,6 @@ import { addResults } from '../core/evidence/add-results.ts';
 import { omitFutureResults } from '../core/evidence/queries.ts';
 import { type Evidence, EvidenceRecord, NO_EVIDENCE, type Result } from '../core/evidence/record.ts';
 import { MAX_SEQ, toInstant } from '../core/names.ts';
-import type { Clock, Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { memoize } from '../io/async/memoize.ts';
@@ -13,7 +12,14 @@ import { readVaultFormat } from './format.ts';
 import { getEvidenceKey, getTombstoneKey, parseEvidenceNumber } from './layout.ts';
 import { NEWEST_KEYS } from './listing.ts';
 import { appendToLog, describeBlockedLog } from './numbered.ts';
-import { listKeyFingerprints, readIfTrusted, resolveTrustedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
+import {
+  listKeyFingerprints,
+  readIfTrusted,
+  resolveTrustedKeys,
+  type SigningPorts,
+  storeSignerPublicKey,
+  type Trust,
+} from './trust.ts';
 
 export interface EvidenceReader {
   readonly vault: Vault;
@@ -22,10 +28,8 @@ export interface EvidenceReader {
   readonly trust: Trust;
 }
 
-export interface EvidenceWriter extends EvidenceReader {
+export interface EvidenceWriter extends SigningPorts, EvidenceReader {
   readonly network: string;
-  readonly signer: Signer;
-  readonly clock: Clock;
   /** The command or task, such as `verify` or `read-back`. */
   readonly by: string;
 }

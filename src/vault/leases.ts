@@ -1,9 +1,8 @@
 import { toCanonicalBytes } from '../core/canonical.ts';
 import { Fence, NodeName, type Sha256, Slot, toInstant } from '../core/names.ts';
-import type { Clock } from '../core/ports.ts';
 import { Lease } from '../core/sets/manifest.ts';
 import { decideSlotClaim, LEASE_SECONDS, needsRenewal, StaleFence } from '../core/sets/slot.ts';
-import type { Vault } from '../core/vault.ts';
+import type { Vault, VaultPorts } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { type Document, NotADocument, readDocument } from './documents.ts';
 import { type Attempt, getLeaseKey, getLeasesPrefix } from './layout.ts';
@@ -11,9 +10,7 @@ import { listNumberedKeys } from './listing.ts';
 import { findSlotManifest, type ManifestFields, type ManifestLog, readHeadManifest } from './manifest-log.ts';
 import { appendToLog, type PutRecord } from './numbered.ts';
 
-export interface LeasePorts {
-  readonly vault: Vault;
-  readonly clock: Clock;
+export interface LeasePorts extends VaultPorts {
   /** True only if the holder's process has certainly ended. */
   readonly isHolderGone: (holder: string) => boolean;
 }

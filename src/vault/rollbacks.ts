@@ -1,5 +1,4 @@
 import { formatSetId, Instant, toInstant } from '../core/names.ts';
-import type { Clock } from '../core/ports.ts';
 import { areAddressesKnownToDiffer } from '../core/restore/backup-guard.ts';
 import { findOrigin } from '../core/restore/rds.ts';
 import type { RestoreEntry } from '../core/restore/restore-log.ts';
@@ -25,7 +24,7 @@ import {
   SOURCE_COUNTER,
 } from '../core/sets/rollback.ts';
 import { isInFuture } from '../core/time/future.ts';
-import type { Vault } from '../core/vault.ts';
+import type { Vault, VaultPorts } from '../core/vault.ts';
 import { readDocument, readIfIntact } from './documents.ts';
 import { getManifestKey, getRollbacksPrefix } from './layout.ts';
 import { readManifest, readReceipts, type StoredManifest } from './manifests.ts';
@@ -55,7 +54,7 @@ export async function readGivenUpIdentities(vault: Vault, backups: readonly Mani
 
 /** Lets the last backup of earlier identities expire. Resolves to false if the node's newest backup has all of them. */
 export async function giveUpIdentities(
-  ports: RollbackPorts,
+  ports: VaultPorts,
   { value, sha256 }: StoredManifest,
   by: string,
 ): Promise<boolean> {
@@ -74,19 +73,14 @@ async function readNewestRecords(vault: Vault, node: string): Promise<Rollback[]
   return [...newestByBackup.values()];
 }
 
-interface RollbackPorts {
-  readonly vault: Vault;
-  readonly clock: Clock;
-}
-
 /** Ends the alarm for all of a node's open rollbacks, and lets their backups expire. Resolves to those rollbacks. */
-export async function acceptOpenRollbacks(ports: RollbackPorts, node: string, by: string): Promise<Rollback[]> {
+export async function acceptOpenRollbacks(ports: VaultPorts, node: string, by: string): Promise<Rollback[]> {
   const open = await readOpenRollbacks(ports.vault, node);
   for (const rollback of open) await appendRollback(ports, { ...rollback, acceptedBy: by });
   return open;
 }
 
-async function appendRollback({ vault, clock }: RollbackPorts, fields: Omit<Rollback, 'format' | 'n' | 'at'>) {
+async function appendRollback({ vault, clock }: VaultPorts, fields: Omit<Rollback, 'format' | 'n' | 'at'>) {
   const at = toInstant(clock.now());
   const build = (n: number) => Rollback.parse({ ...fields, format: 'ledgerhold/rollback/1', n, at });
   await appendRecord(vault, toLog(getRollbacksPrefix(fields.node)), build);
@@ -97,7 +91,7 @@ async function appendRollback({ vault, clock }: RollbackPorts, fields: Omit<Roll
  * before the manifest is written, so that retention never sees the backup without the record. `newestSeqBefore` is the
  * newest backup when the captures began: a run that overlapped with them may rightly be further.
  */
-export async function recordRollbacks(ports: RollbackPorts, backup: NewBackup, newestSeqBefore: number): Promise<void> {
+export async function recordRollbacks(ports: VaultPorts, backup: NewBackup, newestSeqBefore: number): Promise<void> {
   if (backup.reason === 'config-change' || newestSeqBefore === 0) return;
   await recordReplacedSources(ports, backup, newestSeqBefore);
   await recordFallenPositions(ports, backup, newestSeqBefore);
@@ -116,7 +110,7 @@ async function* readEarlierBackups(vault: Vault, node: string, newestSeq: number
   }
 }
 
-async function recordReplacedSources(ports: RollbackPorts, backup: NewBackup, newestSeqBefore: number): Promise<void> {
+async function recordReplacedSources(ports: VaultPorts, backup: NewBackup, newestSeqBefore: number): Promise<void> {
   const { node } = backup;
   const ids = getSourceIds(backup);
   if (ids.size === 0) return;
@@ -135,7 +129,7 @@ async function recordReplacedSources(ports: RollbackPorts, backup: NewBackup, ne
 
 /** A restore or failover explains a new source, and so does the return to one that was replaced by mistake. */
 async function isReplacementExplained(
-  ports: RollbackPorts,
+  ports: VaultPorts,
   { component, to }: PositionDrop,
   earlier: Manifest,
   backup: NewBackup,
@@ -152,7 +146,7 @@ type MovingEntry = Pick<RestoreEntry, 'act' | 'node' | 'at' | 'set' | 'manifest'
 
 /** The restores, undos and failovers since `time`, newest first. `seq`: the newest backup that one can be from. */
 async function listMovesSince(
-  { vault, clock }: RollbackPorts,
+  { vault, clock }: VaultPorts,
   backup: NewBackup,
   time: number,
   seq: number,
@@ -215,7 +209,7 @@ const MOVING_ACTS: readonly RestoreEntry['act'][] = ['restored', 'undone', 'move
 const isSince = (at: string, time: number, now: Date): boolean =>
   Date.parse(at) >= time && (!isInFuture(new Date(at), now) || isInFuture(new Date(time), now));
 
-async function recordFallenPositions(ports: RollbackPorts, backup: NewBackup, newestSeqBefore: number): Promise<void> {
+async function recordFallenPositions(ports: VaultPorts, backup: NewBackup, newestSeqBefore: number): Promise<void> {
   const { vault } = ports;
   const { node } = backup;
   // An imported dump may be of any age, so it says nothing about the node's present position.
@@ -294,7 +288,7 @@ async function readPositions(vault: Vault, components: Manifest['components']) {
   return positions.flat();
 }
 
-async function isTakenOverSince({ vault, clock }: RollbackPorts, node: string, time: number): Promise<boolean> {
+async function isTakenOverSince({ vault, clock }: VaultPorts, node: string, time: number): Promise<boolean> {
   const takeover = await readOrAddFinding([], node, () => readNewestTakeover(vault, node));
   return takeover !== undefined && isSince(takeover.at, time, clock.now());
 }

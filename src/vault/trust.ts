@@ -1,7 +1,7 @@
 import type * as z from 'zod';
 import type { Sha256 } from '../core/names.ts';
-import type { Clock, Signer } from '../core/ports.ts';
-import type { Vault } from '../core/vault.ts';
+import type { Signer } from '../core/ports.ts';
+import type { Vault, VaultPorts } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { computeKeyFingerprint, matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../io/signatures.ts';
 import { type Document, readIfIntact } from './documents.ts';
@@ -12,9 +12,7 @@ import { listKeys } from './listing.ts';
 export type Trust = ReadonlyMap<string, string>;
 
 /** What it takes to write a signed document. */
-export interface SigningPorts {
-  readonly vault: Vault;
-  readonly clock: Clock;
+export interface SigningPorts extends VaultPorts {
   readonly signer: Signer;
 }
 

@@ -1,15 +1,19 @@
-import type { Clock } from '../../core/ports.ts';
-import { KeyTaken, NoSuchKey, type Vault, type VaultJanitor, VaultUnavailable } from '../../core/vault.ts';
+import {
+  KeyTaken,
+  NoSuchKey,
+  type Vault,
+  type VaultJanitor,
+  type VaultPorts,
+  VaultUnavailable,
+} from '../../core/vault.ts';
 import { hashObject } from '../copies/cited-objects.ts';
 import { CopiesDiffer, copyObjectOrMarkDamaged } from '../copies/copy-object.ts';
 import { FORKS_PREFIX } from '../layout.ts';
 import { CatchUpRefused } from './branches.ts';
 import type { CatchUpPlan } from './plan.ts';
 
-export interface CatchUpPorts {
-  readonly vault: Vault;
+export interface CatchUpPorts extends VaultPorts {
   readonly janitor: Pick<VaultJanitor, 'remove'>;
-  readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly onObject: (key: string, size: number) => void;
 }

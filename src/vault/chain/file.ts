@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { ChainRecord, FileCompression } from '../../core/chain/chain.ts';
 import type { Sha256 } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Vault, WrittenObject } from '../../core/vault.ts';
 import { ArtifactDamaged } from '../artifact.ts';
 import { createDecompressor } from '../compression.ts';
 import { getChainFileKey } from '../layout.ts';
@@ -15,10 +15,7 @@ export const createDamagedChainFileError = (key: string, why: string, options?: 
   });
 
 /** Size and digest of a stored chain file. */
-export interface StoredDigest {
-  readonly size: number;
-  readonly sha256: Sha256;
-}
+export type StoredDigest = Omit<WrittenObject, 'key'>;
 
 interface OpenChainFile {
   readonly blocks: AsyncIterable<Uint8Array>;

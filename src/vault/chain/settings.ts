@@ -1,7 +1,6 @@
 import { type ChainSettings, type CurrentSettings, StoredSettings } from '../../core/chain/settings.ts';
 import { type NetworkName, NodeName, toInstant } from '../../core/names.ts';
-import type { Clock } from '../../core/ports.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Vault, VaultPorts } from '../../core/vault.ts';
 import { type Document, NotADocument, readDocument } from '../documents.ts';
 import { getSettingsKey, getSettingsPrefix } from '../layout.ts';
 import { appendToLog, findNewestNumber, readLogNewestFirst, toLog } from '../numbered.ts';
@@ -45,9 +44,7 @@ export async function readStoredOrDefaultSettings(
   return { enabled, timesADay, since: stored?.value.at ?? null };
 }
 
-interface SettingsPorts {
-  readonly vault: Vault;
-  readonly clock: Clock;
+interface SettingsPorts extends VaultPorts {
   readonly network: NetworkName;
   /** Who makes the change. */
   readonly by: string;

@@ -6,10 +6,10 @@ import { createViolation, type Finding, getWorstFindingStatus } from '../../core
 import type { Seal } from '../../core/seen.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
+import type { EvidenceReader } from '../evidence.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
 import { listDocumentNumbers } from '../numbered.ts';
 import { listObjects } from '../sets/open-log.ts';
-import type { Trust } from '../trust.ts';
 import { noteStrayChainObjects } from '../uncited.ts';
 import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
 import {
@@ -32,9 +32,7 @@ import {
   verifyRecordEvidence,
 } from './verify-evidence.ts';
 
-interface HistoryOptions extends BytesOptions {
-  readonly network: string | undefined;
-  readonly trust: Trust;
+interface HistoryOptions extends EvidenceReader, BytesOptions {
   /** `structure` does not read the files' bytes. */
   readonly depth: 'structure' | 'bytes';
   /** If false, skips the chain files and verifies everything else. */

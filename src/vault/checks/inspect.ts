@@ -15,33 +15,25 @@ import { readCopyDrillsNewestFirst } from '../copies/copy-drills.ts';
 import { readEvidence } from '../evidence.ts';
 import { readRecordedSchedule } from '../schedules.ts';
 import { readDecidingDrill, type StoredDrill } from '../sets/drills.ts';
-import type { NewestAttempt } from '../sets/newest-attempt.ts';
-import { findNewestAttemptSinceSlot } from '../sets/newest-attempt.ts';
+import { findNewestAttemptSinceSlot, type NewestAttempt } from '../sets/newest-attempt.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../trust.ts';
 import { readChainBackups } from './chain.ts';
 import { addConfirmations, addDrill } from './confirmations.ts';
 import { countAnswersAfterRecovery } from './counterparties.ts';
-import type { SourceSet } from './fit.ts';
-import { createSourceComparison, listReaderInvariants } from './fit.ts';
+import { createSourceComparison, listReaderInvariants, type SourceSet } from './fit.ts';
 import { addFailedRebuild, addLedgerCopies, type JudgedCopy, judgeLedgerCopies } from './ledger-copies.ts';
 import type {
   CheckedNode,
   ConfiguredSchedule,
   InspectorPorts,
   NodeBackups,
+  NodeSchedule,
   Rejection,
   UsableBackup,
   VaultCheckPorts,
 } from './ports.ts';
 import { readNextRun } from './schedule.ts';
-import type { Candidates, JudgedSet } from './sets.ts';
-import { getOldestTime, openCandidates, toUsableBackup } from './sets.ts';
-
-/** The schedule in force. */
-export interface NodeSchedule extends ConfiguredSchedule {
-  /** When a chain's settings were last changed in the vault. */
-  readonly changedAt?: Date;
-}
+import { type Candidates, getOldestTime, type JudgedSet, openCandidates, toUsableBackup } from './sets.ts';
 
 /** Reads what the checks need of each node, and each thing once. Make a new one for each pass over the checks. */
 export interface Inspector extends InspectorPorts {

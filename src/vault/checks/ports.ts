@@ -1,10 +1,10 @@
-import { type Setting } from '../../core/checks/remedy.ts';
+import type { Setting } from '../../core/checks/remedy.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { ChooseSetOptions } from '../../core/restore/objections.ts';
 import type { RdsLocation } from '../../core/restore/other-region.ts';
 import type { RestoreNeeds } from '../../core/restore/rds-groups.ts';
 import type { Commitments } from '../../core/sets/commitments.ts';
-import { type LedgerCopy } from '../../core/sets/ledger-copies.ts';
+import type { LedgerCopy } from '../../core/sets/ledger-copies.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
@@ -71,6 +71,12 @@ export interface ConfiguredSchedule {
   readonly addedAt?: Date | undefined;
   /** When the calling `serve` started, until it has made its first attempt for the node. */
   readonly queuedAt?: Date | undefined;
+}
+
+/** The schedule in force. */
+export interface NodeSchedule extends ConfiguredSchedule {
+  /** When a chain's settings were last changed in the vault. */
+  readonly changedAt?: Date;
 }
 
 /** A running database's position, and when it was read. */

@@ -10,12 +10,12 @@ import { isInFuture } from '../../core/time/future.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { createSchedule, toSlot } from '../../core/time/schedule.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';
-import type { CheckedNode, ConfiguredSchedule, NodeBackups } from './ports.ts';
+import type { CheckedNode, NodeBackups, NodeSchedule } from './ports.ts';
 
 /** The part of an `Inspector` that these functions need. */
 interface ScheduleReader {
   readonly now: Date;
-  readSchedule(node: CheckedNode): Promise<(ConfiguredSchedule & { readonly changedAt?: Date }) | undefined>;
+  readSchedule(node: CheckedNode): Promise<NodeSchedule | undefined>;
   readAttempt(node: CheckedNode): Promise<NewestAttempt | undefined>;
   readBackups(node: CheckedNode): Promise<NodeBackups>;
   readonly readDeploymentTime?: () => Promise<Date>;

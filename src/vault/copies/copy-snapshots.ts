@@ -1,4 +1,4 @@
-import type { Clock, Journal } from '../../core/ports.ts';
+import type { Journal } from '../../core/ports.ts';
 import {
   assertCopyMatchesOrder,
   assertCopyProgresses,
@@ -16,15 +16,13 @@ import {
 } from '../../core/snapshots/copies.ts';
 import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
 import { getPollIntervalSeconds, STALL_WARNING_SECONDS } from '../../core/snapshots/rds.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Vault, VaultPorts } from '../../core/vault.ts';
 import { type PendingCopy, readPendingCopy, writeSnapshotCopyRecord } from './pending-copy.ts';
 import { getCopyProgressName, trackStallSeconds } from './seen-progress.ts';
 
-export interface CopySnapshotsPorts {
-  readonly vault: Vault;
+export interface CopySnapshotsPorts extends VaultPorts {
   readonly second: Vault;
   readonly copier: SnapshotCopier;
-  readonly clock: Clock;
   readonly journal: Journal;
 }
 

@@ -2,8 +2,7 @@ import pLimit, { type LimitFunction } from 'p-limit';
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import { createForeignHistoryFault, createUnreadableHistoryFault } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
-import type { Clock } from '../../core/ports.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Vault, VaultPorts } from '../../core/vault.ts';
 import { HISTORY } from '../chain/history.ts';
 import type { Document } from '../documents.ts';
 import { type DestinationMarker, getChainManifestKey, getDestinationMarkerKey } from '../layout.ts';
@@ -32,9 +31,7 @@ export interface DeliverBounds {
   readonly concurrency?: number;
 }
 
-export interface DeliveryPorts {
-  readonly vault: Vault;
-  readonly clock: Clock;
+export interface DeliveryPorts extends VaultPorts {
   readonly signal: AbortSignal;
 }
 

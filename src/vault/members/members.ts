@@ -3,10 +3,9 @@ import type { LedgerholdError } from '../../core/errors.ts';
 import type { MemberDestination } from '../../core/members/destination.ts';
 import { applyMemberAction, Member, type MemberAction, MemberId, TooManyActs } from '../../core/members/members.ts';
 import { type NetworkName, type Sha256, toInstant } from '../../core/names.ts';
-import type { Clock } from '../../core/ports.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import { isInFuture } from '../../core/time/future.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Vault, VaultPorts } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from '../documents.ts';
@@ -73,9 +72,7 @@ async function requireMemberVersion(vault: Vault, id: string, key: string): Prom
   throw new NotADocument(`${key} does not follow the version before it`, remedy);
 }
 
-export interface RegistryPorts {
-  readonly vault: Vault;
-  readonly clock: Clock;
+export interface RegistryPorts extends VaultPorts {
   readonly network: NetworkName;
   /** The actor to record in the new version. */
   readonly by: string;

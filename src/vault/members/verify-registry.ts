@@ -1,12 +1,14 @@
 import { resolve } from 'node:path';
 import { toCanonicalBytes } from '../../core/canonical.ts';
+import type { DeliveryReceipt } from '../../core/members/delivery.ts';
 import { getStoreUrl, type MemberDestination } from '../../core/members/destination.ts';
 import { Member } from '../../core/members/members.ts';
+import type { ReadBack } from '../../core/members/read-back.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
-import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Document } from '../documents.ts';
+import type { EvidenceReader } from '../evidence.ts';
 import { getMemberKey, getMembersPrefix } from '../layout.ts';
 import { listDocumentNumbers } from '../numbered.ts';
 import { readLogEntry } from '../verify-log.ts';
@@ -23,7 +25,7 @@ export interface VerifiedRegistry {
  * signed: whoever may write to the vault can still append a version, or remove the newest ones.
  */
 export async function verifyMemberVersions(
-  { vault, network }: { readonly vault: Vault; readonly network: string | undefined },
+  { vault, network }: Pick<EvidenceReader, 'vault' | 'network'>,
   id: string,
 ): Promise<VerifiedRegistry> {
   const findings: Finding[] = [];
@@ -81,17 +83,10 @@ function getDestinationAddress(destination: MemberDestination, network: string, 
     : resolve(destination.path, memberPrefix);
 }
 
-interface RecordedDestination {
-  readonly network: string;
-  readonly member: string;
-  readonly since: number;
-  readonly destination: string;
-}
-
 /** Compares the destination in a signed receipt or proof with the registration that it names. */
 export function verifyDestinationMatchesRegistration(
   documentKey: string,
-  recordedDestination: RecordedDestination,
+  recordedDestination: DeliveryReceipt | ReadBack,
   { versions }: VerifiedRegistry,
 ): Finding[] {
   const { network, member, since } = recordedDestination;

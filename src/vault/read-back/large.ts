@@ -2,9 +2,8 @@ import * as z from 'zod';
 import { STALE_SECONDS } from '../../core/evidence/queries.ts';
 import { VaultRole } from '../../core/evidence/record.ts';
 import { Instant, Sha256, toInstant } from '../../core/names.ts';
-import type { Clock } from '../../core/ports.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { VaultPorts } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { CitedObject } from '../copies/cited-objects.ts';
 import type { EvidenceWriter } from '../evidence.ts';
@@ -38,10 +37,8 @@ export async function readCheckpoint(progress: ProgressLog, now: Date): Promise<
   return checkpoint !== null && getAgeSeconds(checkpoint.at, now) <= STALE_SECONDS.read ? checkpoint : undefined;
 }
 
-export interface LargeRead extends Pick<Checkpoint, 'role' | 'seq'> {
-  readonly vault: Vault;
+export interface LargeRead extends VaultPorts, Pick<Checkpoint, 'role' | 'seq'> {
   readonly progress: ProgressLog;
-  readonly clock: Clock;
   readonly signal: AbortSignal;
   /** The most that this run may read. */
   readonly maxBytes: number;

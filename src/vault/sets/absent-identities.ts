@@ -1,7 +1,7 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { formatSetId, toInstant } from '../../core/names.ts';
-import type { CaptureOrder, Clock } from '../../core/ports.ts';
+import type { CaptureOrder } from '../../core/ports.ts';
 import {
   ABSENT_CONTENT,
   ABSENT_SUFFIX,
@@ -13,17 +13,12 @@ import {
   toIdentitiesReading,
 } from '../../core/sets/absent-identities.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Vault, VaultPorts } from '../../core/vault.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from '../documents.ts';
 import { listManifestSeqsNewestFirst, readManifest } from '../manifests.ts';
 
 /** Why a capture has no node identities: an error, or the location where the operator keeps them instead. */
 type AbsenceReason = LedgerholdError | { readonly keptElsewhere: string };
-
-interface Ports {
-  readonly vault: Vault;
-  readonly clock: Clock;
-}
 
 type Order = Pick<CaptureOrder, 'network' | 'node' | 'slot' | 'fence' | 'component' | 'prefix'>;
 
@@ -35,7 +30,7 @@ export async function storeAbsentIdentitiesMarker(
   order: Order,
   reason: AbsenceReason,
   participant: string | undefined,
-  { vault, clock }: Ports,
+  { vault, clock }: VaultPorts,
 ): Promise<Captured> {
   const startedAt = toInstant(clock.now());
   const { network, node, slot, fence, component, prefix } = order;

@@ -1,9 +1,8 @@
 import { NodeName, Seq, toInstant } from '../../core/names.ts';
-import type { Clock } from '../../core/ports.ts';
 import { Hold, parseUserHolder } from '../../core/sets/hold.ts';
 import { getRollbackKind } from '../../core/sets/rollback.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Vault, VaultPorts } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { createSeqRange } from '../concurrency.ts';
 import { NotADocument, readDocument } from '../documents.ts';
@@ -22,7 +21,7 @@ interface HoldRequest {
 /** Protects a set from retention until a date. Resolves to the hold's key. */
 export async function placeRetentionHold(
   { node, seq, by, until }: HoldRequest,
-  { vault, clock }: { readonly vault: Vault; readonly clock: Clock },
+  { vault, clock }: VaultPorts,
 ): Promise<string> {
   const [at, end] = [clock.now(), until].map(toInstant);
   const what = { node: NodeName.parse(node), seq: Seq.parse(seq), by, at, until: end };

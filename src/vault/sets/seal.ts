@@ -25,7 +25,7 @@ import { OWN_RETENTION_FACT } from '../../core/sets/retention-policy.ts';
 import { formatPositionDrop, Rollback } from '../../core/sets/rollback.ts';
 import type { Run } from '../../core/sets/run.ts';
 import { sortIntoWaves } from '../../core/sets/waves.ts';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { type Vault, type VaultPorts, VaultUnavailable } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { NotADocument, parseCanonicalDocument } from '../documents.ts';
 import { forwardVault } from '../forward.ts';
@@ -133,7 +133,7 @@ async function appendManifestUnlessSlotSealed(
 
 /** A scheduled backup records a loss and is sealed. An extra one is refused, so that the last good backup stays the newest. */
 async function assertNothingLost(
-  { vault, clock }: Pick<SigningPorts, 'vault' | 'clock'>,
+  { vault, clock }: VaultPorts,
   backup: UnnumberedManifest,
   newest: Manifest | undefined,
   newestSeqAtClaim: number,

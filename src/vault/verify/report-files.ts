@@ -8,9 +8,10 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../../io/signatures.ts';
 import { parseCanonicalDocument } from '../documents.ts';
+import type { EvidenceReader } from '../evidence.ts';
 import { REPORTS_PREFIX } from '../layout.ts';
 import { listKeys } from '../listing.ts';
-import { readOrAddFinding, SIGNER_UNTRUSTED, type VerifyContext } from '../verify-log.ts';
+import { readOrAddFinding, SIGNER_UNTRUSTED } from '../verify-log.ts';
 
 /** In the order in which they are written: a report counts once its JSON exists. */
 export const REPORT_EXTENSIONS = ['html', 'sig', 'json'] as const;
@@ -91,7 +92,7 @@ const REPORT_CONCURRENCY = 4;
 
 /** Verifies the reports in a vault, skipping those of which no key passes `isNew`. */
 export async function verifyStoredReports(
-  { vault, network, trust }: Pick<VerifyContext, 'vault' | 'network' | 'trust'>,
+  { vault, network, trust }: EvidenceReader,
   isNew: (key: string) => boolean,
 ): Promise<Finding[]> {
   const keys = await listKeys(vault, REPORTS_PREFIX);

@@ -9,6 +9,7 @@ import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { HISTORY } from '../chain/history.ts';
 import { SeenProgress } from '../copies/seen-progress.ts';
 import { type Document, readDocument } from '../documents.ts';
+import type { EvidenceReader } from '../evidence.ts';
 import {
   getChainManifestKey,
   getDrillsPrefix,
@@ -22,7 +23,7 @@ import { listKeys } from '../listing.ts';
 import { findSlotManifest, SETS } from '../manifest-log.ts';
 import { readLog } from '../numbered.ts';
 import { checkTrustedSignature, type Trust, toFingerprint, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
-import { readOrAddFinding, SIGNER_UNTRUSTED, type VerifyContext } from '../verify-log.ts';
+import { readOrAddFinding, SIGNER_UNTRUSTED } from '../verify-log.ts';
 import { createDrillCopyCheck, findDrillGaps } from './verify-drill-order.ts';
 
 /** Checks that every public key matches its name, every signer's key exists, and trusted endorsements are valid. */
@@ -144,7 +145,7 @@ const findManifestInAnyLog = async (
 
 /** Verifies the signed records of restore drills, and their numbering. Reads only those whose key passes `isNew`. */
 export async function verifyDrills(
-  { vault, network, trust }: Pick<VerifyContext, 'vault' | 'network' | 'trust'>,
+  { vault, network, trust }: EvidenceReader,
   isNew: (key: string) => boolean,
 ): Promise<Finding[]> {
   const keys = await listKeys(vault, 'drills/');

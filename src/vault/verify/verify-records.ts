@@ -6,9 +6,9 @@ import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '../../core/sets/hold.ts';
 import { Artifact } from '../../core/sets/receipts.ts';
 import { getIdentityRecordName, NODE_FILES, NODE_IDS } from '../chain/identity.ts';
 import { type Document, readDocument } from '../documents.ts';
+import type { EvidenceReader } from '../evidence.ts';
 import { ledgersPrefix } from '../layout.ts';
 import { getHoldStatementName } from '../sets/hold-statements.ts';
-import type { Trust } from '../trust.ts';
 import type { BytesOptions } from '../verify-bytes.ts';
 import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
 import { listObjectSizes, verifySize } from '../verify-size.ts';
@@ -56,9 +56,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   },
 };
 
-interface Options extends BytesOptions {
-  readonly network: string | undefined;
-  readonly trust: Trust;
+interface Options extends EvidenceReader, BytesOptions {
   /** Whether the bytes of the artifacts are to be read. */
   readonly isRead: boolean;
 }
