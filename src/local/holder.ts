@@ -40,32 +40,24 @@ export function isHolderVisible(holder: string): boolean {
 
 const readMachineIds = (): string[] => [
   hostname().replaceAll('/', '_'),
-  readOrDashIfNotFound(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()),
-  readOrDashIfNotFound(() => readlinkSync('/proc/self/ns/pid')),
+  readIfFound(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()) ?? '-',
+  readIfFound(() => readlinkSync('/proc/self/ns/pid')) ?? '-',
 ];
 
 /** The start time of a process, in clock ticks since boot; undefined if there is no such process. */
 function readProcessStartTime(pid: number): string | undefined {
-  try {
-    // The second field, the command's name in brackets, may contain brackets: fields 3 and later follow the last one.
-    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
-      .replace(/^.*\) /s, '')
-      .split(' ');
-    // A zombie has ended.
-    return fields[0] === 'Z' ? undefined : fields[19];
-  } catch (error) {
-    if (isNotFoundError(error)) return undefined;
-    throw error;
-  }
+  const stat = readIfFound(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  // The second field, the command's name in brackets, may contain brackets: fields 3 and later follow the last one.
+  const fields = stat?.replace(/^.*\) /s, '').split(' ') ?? [];
+  // A zombie has ended.
+  return fields[0] === 'Z' ? undefined : fields[19];
 }
 
-function readOrDashIfNotFound(read: () => string): string {
+function readIfFound(read: () => string): string | undefined {
   try {
     return read();
   } catch (error) {
-    if (isNotFoundError(error)) return '-';
+    if (['ENOENT', 'ESRCH'].includes(getErrorCode(error) ?? '')) return undefined;
     throw error;
   }
 }
-
-const isNotFoundError = (error: unknown): boolean => ['ENOENT', 'ESRCH'].includes(getErrorCode(error) ?? '');

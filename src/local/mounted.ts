@@ -11,13 +11,10 @@ type Mounts = Readonly<Record<string, string>>;
 const getMountsPath = (stateDir: string): string => join(stateDir, 'mounts.json');
 
 /** An unreadable file counts as empty: then each vault is opened as if for the first time. */
-const readRecordedMountPoints = (stateDir: string): Promise<Mounts> =>
-  createJsonStore<Mounts>(getMountsPath(stateDir))
+const readRecordedMountPoints = async (stateDir: string): Promise<Mounts> =>
+  (await createJsonStore<Mounts>(getMountsPath(stateDir))
     .read()
-    .then(
-      (mounts) => mounts ?? {},
-      () => ({}),
-    );
+    .catch(() => undefined)) ?? {};
 
 /** Records the mount point of `vaultDir` in `stateDir`, unless both are on one disk or `stateDir` is read-only. */
 export async function recordMountPoint(stateDir: string, vaultDir: string): Promise<void> {

@@ -47,12 +47,8 @@ async function probeFileCreation(folder: string, path: string): Promise<void> {
 }
 
 async function createEmptyFile(path: string): Promise<void> {
-  const file = await open(path, 'wx', 0o600);
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, 'wx', 0o600);
+  await file.sync();
 }
 
 /** Whether the file system accepts this file name. */

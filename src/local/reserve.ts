@@ -25,15 +25,11 @@ export async function refillReserveFile(folder: string): Promise<void> {
   if (missing <= 0 || (await readFreeBytes(folder)) < 4 * RESERVE_BYTES) return;
   const first = await translateDiskErrors(folder, mkdir(dirname(path), { recursive: true, mode: 0o700 }));
   if (first !== undefined) for (const each of [first, dirname(path)]) await matchOwnerOfParent(each);
-  const file = await translateDiskErrors(folder, open(path, 'a', 0o600));
-  try {
-    await matchOwnerOfParent(path);
-    // Random bytes, because a compressing file system would reserve no space for zeros.
-    await translateDiskErrors(folder, file.appendFile(randomBytes(missing)));
-    await translateDiskErrors(folder, file.sync());
-  } finally {
-    await file.close();
-  }
+  await using file = await translateDiskErrors(folder, open(path, 'a', 0o600));
+  await matchOwnerOfParent(path);
+  // Random bytes, because a compressing file system would reserve no space for zeros.
+  await translateDiskErrors(folder, file.appendFile(randomBytes(missing)));
+  await translateDiskErrors(folder, file.sync());
 }
 
 /** Wraps a vault so that documents can be written on a full disk until the reserve is used up. */

@@ -1,5 +1,6 @@
 import { defineError } from '../core/errors.ts';
 import { NoSuchKey, type ObjectVersion, type Vault, type VaultVersions } from '../core/vault.ts';
+import { memoizeSuccesses } from '../io/async/memoize.ts';
 import { forwardVault } from './forward.ts';
 import { readSmallObject } from './get-small.ts';
 import { assertValidKey, assertValidPrefix } from './keys.ts';
@@ -49,19 +50,19 @@ export function viewVaultAsOf(vault: Vault, asOf: string, warn?: (message: strin
     warn?.(`the versions of ${vault.url} cannot be listed (${needs}): files deleted or overwritten since are missing`);
     return createCurrentReader(vault, time);
   };
-  const openReader = cacheSuccesses(chooseReader);
+  const openReader = memoizeSuccesses<void, Reader>(chooseReader);
   const { versions: _, ...readOnly } = viewVaultReadOnly(vault, asOf);
   const view: VaultAsOf = {
     ...readOnly,
     bucket: vault,
     asOf,
     get: (key, limit) => readSmallObject(view.read, key, limit),
-    stat: async (key) => (await openReader('')).stat(key),
+    stat: async (key) => (await openReader()).stat(key),
     async *read(...args) {
-      yield* (await openReader('')).read(...args);
+      yield* (await openReader()).read(...args);
     },
     async *list(...args) {
-      yield* (await openReader('')).list(...args);
+      yield* (await openReader()).list(...args);
     },
   };
   return view;
@@ -99,7 +100,7 @@ function createVersionReader(versions: VaultVersions, time: number): Reader {
     const version = history.find(({ modifiedAt }) => modifiedAt.getTime() < time);
     return version === undefined || version.isDeleteMarker ? [] : [version];
   };
-  const readPage = cacheSuccesses(async (prefix): Promise<Page> => {
+  const readPage = memoizeSuccesses(async (prefix: string): Promise<Page> => {
     const objects: ObjectVersion[] = [];
     let keys = 0;
     for await (const history of versions.list(prefix)) {
@@ -141,15 +142,4 @@ function countCommonCharacters(one: string, other: string): number {
   let count = 0;
   while (count < one.length && one[count] === other[count]) count += 1;
   return count;
-}
-
-/** Calls `load` once for each key, and again after a failure. */
-function cacheSuccesses<T>(load: (key: string) => Promise<T>): (key: string) => Promise<T> {
-  const results = new Map<string, Promise<T>>();
-  return (key) => {
-    const result = results.get(key) ?? load(key);
-    results.set(key, result);
-    result.catch(() => results.delete(key));
-    return result;
-  };
 }

@@ -6,6 +6,9 @@ const padToEightDigits = (n: number): string => String(n).padStart(8, '0');
 
 export const FORMAT_KEY = 'format.json';
 
+/** The folder of a key, ending in `/`. */
+export const getFolder = (key: string): string => key.slice(0, key.lastIndexOf('/') + 1);
+
 export const getPublicKeyObjectKey = (fingerprint: string): string => `keys/${fingerprint}.pem`;
 /** `endorser`'s signature over the bytes of `keys/<fingerprint>.pem`. */
 export const getEndorsementKey = (fingerprint: string, endorser: string): string =>

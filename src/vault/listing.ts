@@ -31,3 +31,15 @@ export const listKeys = (vault: Vault, prefix: string): Promise<string[]> =>
 /** The keys of the numbered documents under a prefix, ascending, without their signatures. */
 export const listNumberedKeys = async (vault: Vault, prefix: string): Promise<string[]> =>
   (await listKeys(vault, prefix)).filter((key) => parseKeyNumber(key) !== undefined);
+
+/** Binary search. `isReached` must be true for every item after the first one for which it is true. */
+export function findFirstIndex<T>(sorted: readonly T[], isReached: (item: T) => boolean): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isReached(sorted[middle] as T)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

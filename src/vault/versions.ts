@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto';
 import type { KeyHistory, ObjectVersion, Vault, VaultVersions } from '../core/vault.ts';
+import { computeStreamSha256 } from '../io/digest.ts';
 import { CONFIGS_PREFIX, getChainManifestsPrefix, getManifestsPrefix } from './layout.ts';
 
 export const getVersionTime = (version: ObjectVersion | undefined): number => version?.modifiedAt.getTime() || 0;
@@ -58,11 +58,8 @@ export async function isPutBack(versions: VaultVersions, { current, originals }:
   return false;
 }
 
-export async function hashVersion(versions: VaultVersions, version: ObjectVersion): Promise<string> {
-  const hash = createHash('sha256');
-  for await (const chunk of versions.read(version)) hash.update(chunk);
-  return hash.digest('hex');
-}
+export const hashVersion = (versions: VaultVersions, version: ObjectVersion): Promise<string> =>
+  computeStreamSha256(versions.read(version));
 
 /** Records that may be newer than the newest backup, and that a recovery needs. */
 const RECORD_PREFIXES = [CONFIGS_PREFIX, 'holds/', 'restores/', 'rollbacks/'];

@@ -4,7 +4,14 @@ import { findFolder, listFolders } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { listNamesInFolders } from '../copies/copy-vault.ts';
 import { readDocument } from '../documents.ts';
-import { getGenesisPrefix, getLeasesPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
+import {
+  getFolder,
+  getGenesisPrefix,
+  getLeasesPrefix,
+  getTombstoneKey,
+  getTombstonesPrefix,
+  parseKeyNumber,
+} from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import { type Branches, CatchUpRefused, type Copy, hasSameBytes } from './branches.ts';
 
@@ -17,8 +24,6 @@ export interface RecordChanges {
   /** Whether the copy continues a log of members, of restores or of a Lightning node. */
   readonly isBehind: boolean;
 }
-
-const getFolder = (key: string): string => key.slice(0, key.lastIndexOf('/') + 1);
 
 /** The number of a document or of its signature. */
 const getEntryNumber = (key: string): number | undefined => parseKeyNumber(key.replace(/-[0-9a-f]{64}\.sig$/, '.json'));

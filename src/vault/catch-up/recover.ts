@@ -7,7 +7,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { matchesKeyFingerprint, toCanonicalPem } from '../../io/signatures.ts';
 import { readStoredConfigs, type StoredConfig } from '../configs.ts';
 import { type CitedObject, listCitedObjects } from '../copies/cited-objects.ts';
-import { FORMAT_KEY, getPublicKeyObjectKey, getTombstoneKey } from '../layout.ts';
+import { FORMAT_KEY, getFolder, getPublicKeyObjectKey, getTombstoneKey } from '../layout.ts';
 import { resolveTrustedKeys } from '../trust.ts';
 import type { AnyManifest, LeftOutBackup } from './branches.ts';
 import { recoverLog, type SignedManifest } from './recover-manifests.ts';
@@ -32,7 +32,6 @@ export interface Recovery {
   readonly restartedAt: Date | undefined;
 }
 
-const getFolder = (key: string): string => key.slice(0, key.lastIndexOf('/') + 1);
 const isManifestKey = (key: string): boolean => /^(sets|chain)\/[^/]+\/manifests\/\d{8}\.json$/.test(key);
 
 /** Chooses among a bucket's versions: manifests by their signatures and links, and the files that they cite by digest. */

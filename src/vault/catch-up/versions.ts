@@ -8,6 +8,7 @@ import { viewVaultReadOnly } from '../as-of.ts';
 import { hashObject } from '../copies/cited-objects.ts';
 import { readSmallObject } from '../get-small.ts';
 import { FORKS_PREFIX, getSignatureKey } from '../layout.ts';
+import { findFirstIndex } from '../listing.ts';
 import type { Trust } from '../trust.ts';
 import { listKeyHistories } from '../versions.ts';
 
@@ -132,16 +133,4 @@ export class VersionChoice {
       return undefined;
     });
   }
-}
-
-/** Binary search. `isReached` must be true for every key after the first one for which it is true. */
-function findFirstIndex(keys: readonly string[], isReached: (key: string) => boolean): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (isReached(keys[middle] ?? '')) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }

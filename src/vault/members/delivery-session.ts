@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/input-limits.ts';
 import {
   type Cursor,
@@ -20,6 +19,7 @@ import {
 import type { Member, MemberFault } from '../../core/members/members.ts';
 import { toInstant } from '../../core/names.ts';
 import { computeStreamSha256 } from '../../io/digest.ts';
+import { tapSha256 } from '../../io/hash-stream.ts';
 import type { SigningPorts } from '../trust.ts';
 import { type DeliveryUnit, isDamageError } from './deliverables.ts';
 import { appendReceipt, type DeliveredState } from './deliveries.ts';
@@ -137,34 +137,28 @@ export class MemberDeliverySession {
 
   /** Whether the member lets us read. Stops the delivery if the store refuses even the test. */
   async probeReadAccessOrStop(): Promise<boolean> {
-    try {
-      return (await this.#destination.mayRead?.(this.#signal)) === true;
-    } catch (error) {
-      this.stop(this.#signal.aborted ? this.#signal.reason : error);
-      return false;
-    }
+    return (await this.#askOrStop(async () => this.#destination.mayRead?.(this.#signal))) === true;
   }
 
   /** Whether the member's object at this key has another digest; false if absent. A failed read stops the delivery. */
   async hasDifferentBytesAtDestination({ key, sha256 }: Pick<Deliverable, 'key' | 'sha256'>): Promise<boolean> {
-    try {
-      const existing = await this.#destination.read?.(key, this.#signal);
-      return existing !== undefined && (await computeStreamSha256(existing)) !== sha256;
-    } catch (error) {
-      this.stop(this.#signal.aborted ? this.#signal.reason : error);
-      return false;
-    }
+    return ((await this.#readOrStop(key, computeStreamSha256)) ?? sha256) !== sha256;
   }
 
   /** Reads a document from the member's store; undefined if missing or unreadable. A failed read stops the delivery. */
-  async readDocumentFromDestination(key: string): Promise<Uint8Array | undefined> {
-    try {
+  readDocumentFromDestination(key: string): Promise<Uint8Array | undefined> {
+    return this.#readOrStop(key, readStreamUntilSizeLimit);
+  }
+
+  #readOrStop<T>(key: string, consume: (bytes: AsyncIterable<Uint8Array>) => Promise<T>): Promise<T | undefined> {
+    return this.#askOrStop(async () => {
       const existing = await this.#destination.read?.(key, this.#signal);
-      return existing && (await readStreamUntilSizeLimit(existing));
-    } catch (error) {
-      this.stop(this.#signal.aborted ? this.#signal.reason : error);
-      return undefined;
-    }
+      return existing && consume(existing);
+    });
+  }
+
+  #askOrStop<T>(ask: () => Promise<T>): Promise<T | undefined> {
+    return ask().catch((error: unknown) => void this.stop(this.#signal.aborted ? this.#signal.reason : error));
   }
 
   /** Stops the delivery and discards its unrecorded objects, so that the next delivery checks again. */
@@ -210,15 +204,10 @@ export class MemberDeliverySession {
   async *#readVerifiedBytes(item: Deliverable, onError: (error: unknown) => void): AsyncGenerator<Uint8Array> {
     // These bytes were checked when they were read.
     if (item.bytes !== undefined) return yield item.bytes;
-    const hash = createHash('sha256');
-    let size = 0;
     try {
-      for await (const chunk of this.#ports.vault.read(item.key)) {
-        hash.update(chunk);
-        size += chunk.length;
-        yield chunk;
-      }
-      if (size !== item.size || hash.digest('hex') !== item.sha256) throw createChangedObjectError(item);
+      yield* tapSha256(this.#ports.vault.read(item.key), (digest, size) => {
+        if (size !== item.size || digest !== item.sha256) throw createChangedObjectError(item);
+      });
     } catch (error) {
       onError(error);
       throw error;

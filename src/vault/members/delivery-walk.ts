@@ -1,10 +1,8 @@
 import pLimit, { type LimitFunction } from 'p-limit';
-import type { ChainManifest } from '../../core/chain/chain.ts';
 import { createForeignHistoryFault, createUnreadableHistoryFault } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import type { Vault, VaultPorts } from '../../core/vault.ts';
 import { HISTORY } from '../chain/history.ts';
-import type { Document } from '../documents.ts';
 import { type DestinationMarker, getChainManifestKey, getDestinationMarkerKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
@@ -119,7 +117,11 @@ async function detectForeignHistoryByReading(
   session: MemberDeliverySession,
 ): Promise<MemberFault | undefined> {
   for (const node of await listVaultSubfolderNames(vault, 'chain')) {
-    const first = session.isSubscribed(node) ? await readFirstManifestUnlessDamaged(vault, node) : undefined;
+    if (!session.isSubscribed(node)) continue;
+    const first = await readSealedManifest(vault, HISTORY, node, 1).catch((error: unknown) => {
+      // The delivery of that chain reports the damage.
+      if (!isDamageError(error)) throw error;
+    });
     if (first === undefined) continue;
     if (await session.hasDifferentBytesAtDestination(first)) return createForeignHistoryFault(session.url, first.key);
     const fault = await detectSignedManifestOnlyAtMember(vault, session, node);
@@ -157,19 +159,6 @@ async function detectForeignHistoryByWriting(
     return createUnreadableHistoryFault(url);
   }
   return undefined;
-}
-
-/** Also undefined if the manifest is damaged; the delivery of that chain reports the damage. */
-async function readFirstManifestUnlessDamaged(
-  vault: Vault,
-  node: string,
-): Promise<Document<ChainManifest> | undefined> {
-  try {
-    return await readSealedManifest(vault, HISTORY, node, 1);
-  } catch (error) {
-    if (isDamageError(error)) return undefined;
-    throw error;
-  }
 }
 
 /**

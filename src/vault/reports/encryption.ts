@@ -1,3 +1,4 @@
+import { ignoreError } from '../../core/errors.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { getKindOfId, listData } from '../../core/kinds/kinds.ts';
 import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
@@ -84,10 +85,5 @@ async function readListedProtections(vault: Vault, artifact: Artifact): Promise<
     isChunked(artifact)
       ? [...new Set((await readChunkList(vault, artifact)).map(getProtection))]
       : [(await readSnapshotReference(vault, artifact)).kmsKey === null ? 'plain' : 'AWS KMS'];
-  try {
-    return (await readOrAddFinding([], artifact.key, read)) ?? ['unknown'];
-  } catch (error) {
-    if (error instanceof ArtifactDamaged) return ['unknown'];
-    throw error;
-  }
+  return (await readOrAddFinding([], artifact.key, read).catch(ignoreError(ArtifactDamaged))) ?? ['unknown'];
 }

@@ -12,6 +12,7 @@ import {
   getReadBacksPrefix,
   getTombstonesPrefix,
 } from '../layout.ts';
+import { findFirstIndex } from '../listing.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 
 /** A one-time listing of all documents that a full verification reads. */
@@ -60,26 +61,9 @@ export async function createCachedDocumentListing(vault: Vault): Promise<Listing
 const LISTED = /^(leases|drills|members|deliveries|proofs|chain)\/|^sets\/[^/]+\/(manifests|tombstones)\//;
 
 function withCachedListing(vault: Vault, objects: readonly StoredObject[]): Vault {
-  /** The first object whose key is not before `key`. */
-  const findLowerBound = (key: string): number => {
-    let low = 0;
-    let high = objects.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((objects[middle]?.key ?? '') < key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  };
   async function* list(prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
-    for (let at = findLowerBound(startAfter > prefix ? startAfter : prefix); at < objects.length; at += 1) {
-      const object = objects[at];
-      if (object?.key.startsWith(prefix) !== true) {
-        if ((object?.key ?? '') > prefix) return;
-        continue;
-      }
-      if (object.key > startAfter) yield object;
-    }
+    const start = findFirstIndex(objects, ({ key }) => key >= prefix && key > startAfter);
+    for (let at = start; objects[at]?.key.startsWith(prefix); at += 1) yield objects[at] as StoredObject;
   }
   return {
     ...forwardVault(vault),

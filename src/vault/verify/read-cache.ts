@@ -1,4 +1,5 @@
 import type { StoredObject, Vault } from '../../core/vault.ts';
+import { memoizeSuccesses } from '../../io/async/memoize.ts';
 import { forwardVault } from '../forward.ts';
 
 /**
@@ -6,7 +7,7 @@ import { forwardVault } from '../forward.ts';
  * use: later changes are not seen.
  */
 export function withReadCache(vault: Vault): Vault {
-  const read = new Map<string, Promise<Uint8Array | undefined>>();
+  const getOnce = memoizeSuccesses((key: string) => vault.get(key));
   let keys: readonly StoredObject[] | undefined;
   return {
     ...forwardVault(vault),
@@ -14,14 +15,6 @@ export function withReadCache(vault: Vault): Vault {
       if (prefix !== 'keys/' || range.length > 0) yield* vault.list(prefix, ...range);
       else yield* (keys ??= await Array.fromAsync(vault.list(prefix)));
     },
-    get: (key, limit) => {
-      if (limit !== undefined) return vault.get(key, limit);
-      const known = read.get(key);
-      if (known !== undefined) return known;
-      const found = vault.get(key);
-      read.set(key, found);
-      found.catch(() => read.delete(key));
-      return found;
-    },
+    get: (key, limit) => (limit === undefined ? getOnce(key) : vault.get(key, limit)),
   };
 }

@@ -1,10 +1,8 @@
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { parseKeyNumber } from '../layout.ts';
+import { getFolder, parseKeyNumber } from '../layout.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-
-const getFolder = (key: string): string => key.slice(0, key.lastIndexOf('/'));
 
 /** Finds removed drill records. `keys` is the listing of `drills/`. Nothing shows that the newest was removed. */
 export function findDrillGaps(keys: readonly string[]): Finding[] {
