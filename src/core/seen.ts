@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Seq, Sha256 } from './names.ts';
-import { createViolation, type Finding } from './proof.ts';
+import { createNote, createUnknownFinding, createViolation, type Finding } from './proof.ts';
 
 /** One manifest: its number and digest. */
 export const Seal = z.strictObject({ seq: Seq, sha256: Sha256 });
@@ -132,7 +132,7 @@ function compareManifestLog(remoteLocation: string, remoteLog: SeenLog, local: S
   if (local === undefined || localSeq >= first)
     return createLagNoteIfBehind(remoteLog.node, localSeq, remoteLocation, remoteSeq);
   const text = `${remoteLocation} knows manifests ${first} to ${remoteSeq} of ${remoteLog.node}, but this vault ends with ${localSeq}: compare again when it has caught up`;
-  return [{ level: 'unknown', code: 'COMPARISON_OUT_OF_REACH', about: `${getLogName(remoteLog)}/manifests/`, text }];
+  return [createUnknownFinding('COMPARISON_OUT_OF_REACH', `${getLogName(remoteLog)}/manifests/`, text)];
 }
 
 function findFork(remoteLog: SeenLog, local: SeenLog | undefined, remoteDescription: string): Finding[] {
@@ -147,5 +147,5 @@ function findFork(remoteLog: SeenLog, local: SeenLog | undefined, remoteDescript
 function createLagNoteIfBehind(node: string, localSeq: number, remoteLocation: string, remoteSeq: number): Finding[] {
   if (localSeq === remoteSeq) return [];
   const text = `${node} ends with manifest ${localSeq} here, but with ${remoteSeq} at ${remoteLocation}: ${localSeq < remoteSeq ? 'this vault' : 'that one'} is behind`;
-  return [{ level: 'note', code: 'HISTORY_LAGS', about: `chain/${node}/manifests/`, text }];
+  return [createNote('HISTORY_LAGS', `chain/${node}/manifests/`, text)];
 }

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { assertStoreOfNetwork } from '../core/deletion-gate.ts';
 import { ignoreViolation } from '../core/errors.ts';
 import { NetworkName } from '../core/names.ts';
-import type { Finding } from '../core/proof.ts';
+import { createUnknownFinding, type Finding } from '../core/proof.ts';
 import type { Vault } from '../core/vault.ts';
 import { getManifestLog } from './chain/history.ts';
 import { putDocumentIfAbsent, readDocument } from './documents.ts';
@@ -36,7 +36,7 @@ export async function findNewerFormatMarkers(vault: Vault): Promise<Finding[]> {
   for await (const { key } of vault.list('format-')) {
     if (!isNewerFormatMarkerKey(key)) continue;
     const text = `${key} says that this vault continues in a newer format, which this version does not read: use a newer version of ledgerhold`;
-    newer.push({ level: 'unknown', code: 'FORMAT_UNKNOWN', about: key, text });
+    newer.push(createUnknownFinding('FORMAT_UNKNOWN', key, text));
   }
   return newer;
 }

@@ -1,5 +1,5 @@
 import { formatCount } from '../core/format-count.ts';
-import type { Finding } from '../core/proof.ts';
+import { createNote, type Finding } from '../core/proof.ts';
 import type { Vault } from '../core/vault.ts';
 import { FOLDER_KEY_PATTERN, findFolder } from '../core/vault-folders.ts';
 import { isNewerFormatMarkerKey } from './format.ts';
@@ -116,5 +116,5 @@ function summarizeKeysInOneNote(code: string, about: string, keys: readonly stri
   if (keys.length === 0) return [];
   const more = keys.length > MAX_KEYS_SHOWN ? ` and ${keys.length - MAX_KEYS_SHOWN} more` : '';
   const text = `${formatCount(keys.length, 'object')} ${description} (${keys.slice(0, MAX_KEYS_SHOWN).join(', ')}${more})`;
-  return [{ level: 'note', code, about, text }];
+  return [createNote(code, about, text)];
 }

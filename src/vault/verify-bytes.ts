@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Finding } from '../core/proof.ts';
+import { createViolation, type Finding } from '../core/proof.ts';
 import type { Artifact } from '../core/sets/receipts.ts';
 import type { Vault } from '../core/vault.ts';
 
@@ -23,5 +23,5 @@ export async function verifyStoredSha256(
   const text = `the bytes of ${key} have changed since they were stored`;
   const isWhole = hash.digest('hex') === sha256;
   options.vault.onFileCheck?.(isWhole ? { file: key, outcome: 'whole' } : { file: key, outcome: 'damaged', text });
-  return isWhole ? [] : [{ level: 'violation', code: 'BYTES_CHANGED', about: key, text }];
+  return isWhole ? [] : [createViolation('BYTES_CHANGED', key, text)];
 }

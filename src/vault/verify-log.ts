@@ -1,7 +1,7 @@
 import type * as z from 'zod';
 import type { KnownLog } from '../core/checkpoint.ts';
 import { tryParseJson } from '../core/json.ts';
-import { createViolation, type Finding } from '../core/proof.ts';
+import { createUnknownFinding, createViolation, type Finding } from '../core/proof.ts';
 import { ChainDamaged, type Tombstone } from '../core/sets/manifest.ts';
 import { ObjectTooLarge, type Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
@@ -125,16 +125,11 @@ async function verifyStoredEntry(context: VerifyContext, seq: number): Promise<U
 
 function addLinkCheckToEntry(
   context: VerifyContext,
-  unlinkedEntry: UnlinkedEntry,
+  { own, ofTombstone, ...entry }: UnlinkedEntry,
   before: PreviousManifestDigest | undefined,
 ): LogEntry {
-  const { seq, manifest, tombstone, own, ofTombstone } = unlinkedEntry;
-  return {
-    seq,
-    manifest,
-    tombstone,
-    findings: [...own, ...verifyManifestLink(context, manifest, seq, before), ...ofTombstone],
-  };
+  const ofLink = verifyManifestLink(context, entry.manifest, entry.seq, before);
+  return { ...entry, findings: [...own, ...ofLink, ...ofTombstone] };
 }
 
 /** Fields that say where a manifest belongs. */
@@ -240,7 +235,7 @@ export async function verifyDocumentSignature(
     return [createViolation('SIGNATURE_WRONG', key, `the signature of ${key} does not match its bytes`)];
   if (trust.size > 0) return [createViolation(SIGNER_UNTRUSTED, key, `${key} is signed by an unknown key, ${signer}`)];
   const text = `${key}: no public key was given, so its signature cannot be verified`;
-  return [{ level: 'unknown', code: 'NO_PUBLIC_KEY', about: key, text }];
+  return [createUnknownFinding('NO_PUBLIC_KEY', key, text)];
 }
 
 export async function findTombstonesAfter(vault: Vault, node: string, head: number): Promise<Finding[]> {
@@ -275,7 +270,7 @@ export async function readOrAddFinding<T>(
     if (error instanceof NotADocument || error instanceof ChainDamaged || error instanceof ObjectTooLarge) {
       findings.push(createViolation('DOCUMENT_DAMAGED', about, error.message));
     } else if (error instanceof UnknownFormat) {
-      findings.push({ level: 'unknown', code: 'FORMAT_UNKNOWN', about, text: error.message });
+      findings.push(createUnknownFinding('FORMAT_UNKNOWN', about, error.message));
     } else throw error;
     return undefined;
   }

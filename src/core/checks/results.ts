@@ -57,21 +57,12 @@ export interface CheckResult {
 }
 
 export const toOkFinding = (text: string): CheckFinding<never> => ({ level: 'ok', text });
-export const toWarnFinding = <R extends Remedy>(text: string, remedy: R): CheckFinding<R> => ({
-  level: 'warn',
-  text,
-  remedy,
-});
-export const toFailFinding = <R extends Remedy>(text: string, remedy: R): CheckFinding<R> => ({
-  level: 'fail',
-  text,
-  remedy,
-});
-export const toUnknownFinding = <R extends Remedy>(text: string, remedy: R): CheckFinding<R> => ({
-  level: 'unknown',
-  text,
-  remedy,
-});
+const defineFinding =
+  (level: Severity) =>
+  <R extends Remedy>(text: string, remedy: R): CheckFinding<R> => ({ level, text, remedy });
+export const toWarnFinding = defineFinding('warn');
+export const toFailFinding = defineFinding('fail');
+export const toUnknownFinding = defineFinding('unknown');
 
 /** Listed as "not checked". `doctor` shows it as a warning. */
 export const toSkippedFinding = <R extends Remedy>(text: string, remedy: R): CheckFinding<R> => ({

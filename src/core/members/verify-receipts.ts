@@ -1,6 +1,6 @@
 import type { BlockRef } from '../chain/chain.ts';
 import type { Instant, Sha256 } from '../names.ts';
-import { createViolation, type Finding } from '../proof.ts';
+import { createUnknownFinding, createViolation, type Finding } from '../proof.ts';
 import {
   addDeliveryTotals,
   type Cursor,
@@ -113,7 +113,7 @@ function verifyDeliveredObjects(
 const createUnlistedObjectsFindings = (receiptKey: string, keys: readonly string[]): Finding[] => {
   if (keys.length === 0) return [];
   const text = `${receiptKey} lists files that no manifest here has: removed, or not copied yet (${abbreviateKeys(keys)})`;
-  return [{ level: 'unknown', code: 'DELIVERED_UNKNOWN', about: receiptKey, text }];
+  return [createUnknownFinding('DELIVERED_UNKNOWN', receiptKey, text)];
 };
 
 const abbreviateKeys = ([first = '', ...more]: readonly string[]): string =>

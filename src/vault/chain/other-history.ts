@@ -1,6 +1,6 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import { ForeignVault } from '../../core/deletion-gate.ts';
-import type { Finding } from '../../core/proof.ts';
+import { createUnknownFinding, type Finding } from '../../core/proof.ts';
 import type { Seal, SeenLog } from '../../core/seen.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -59,5 +59,5 @@ function collapseIntoOneUnknownFinding({ url }: Vault, node: string, warnings: r
   if (first === undefined) return [];
   const more = warnings.length > 1 ? ` (and ${warnings.length - 1} more)` : '';
   const text = `${node} at ${url} could not be verified, so it was not compared: ${first.text}${more}`;
-  return [{ level: 'unknown', code: 'OTHER_UNPROVEN', about: url, text }];
+  return [createUnknownFinding('OTHER_UNPROVEN', url, text)];
 }

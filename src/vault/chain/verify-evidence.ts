@@ -7,7 +7,7 @@ import {
   hasBftBlocks,
 } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
+import { createNote, createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readDocument } from '../documents.ts';
 import { readOrAddFinding } from '../verify-log.ts';
@@ -90,7 +90,7 @@ export function noteOmittedValidators(
   );
   if (gone.size === 0) return [];
   const text = `from ${manifestKey} on, no answer of ${[...gone].join(', ')} is recorded: ask the operator why`;
-  return [{ level: 'note', code: 'VALIDATOR_LEFT_OUT', about: manifestKey, text }];
+  return [createNote('VALIDATOR_LEFT_OUT', manifestKey, text)];
 }
 
 /** Notes a manifest that takes committed blocks out of the chain. `orphaned`: the records that it marks. */
@@ -99,5 +99,5 @@ export function noteReplacedFinalBlocks({ node, seq }: ChainManifest, orphaned: 
   if (last === undefined) return [];
   const about = formatSetId(node, seq);
   const text = `with ${about}, final blocks up to ${last.end.number} were replaced; ${formatSetId(node, seq - 1)} has the earlier branch`;
-  return [{ level: 'note', code: 'BLOCKS_REPLACED', about, text }];
+  return [createNote('BLOCKS_REPLACED', about, text)];
 }

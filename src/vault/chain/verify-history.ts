@@ -2,7 +2,7 @@ import { type BlockRef, type ChainAgreement, type ChainManifest, ChainRecord } f
 import type { KnownLog } from '../../core/checkpoint.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { Seq } from '../../core/names.ts';
-import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
+import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Seal } from '../../core/seen.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
@@ -312,5 +312,5 @@ function noteIfAllChainFilesMissing(
   )
     return [];
   const text = `no chain file of ${node} is here. If this copy takes no chain files, run \`verify --no-chain-files\``;
-  return [{ level: 'note', code: 'NO_CHAIN_FILES', about: getChainPrefix(node), text }];
+  return [createNote('NO_CHAIN_FILES', getChainPrefix(node), text)];
 }

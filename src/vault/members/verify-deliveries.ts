@@ -10,6 +10,8 @@ import {
 } from '../../core/members/verify-receipts.ts';
 import {
   createCappedFindingCollector,
+  createNote,
+  createUnknownFinding,
   createViolation,
   type Finding,
   type FindingCollector,
@@ -152,7 +154,7 @@ async function notePrefilledDestination(
   if ((await vault.stat(getDestinationMarkerKey(member, hashDestinationUrl(destination), 'begun'))) !== undefined)
     return [];
   const text = `${destination} had files before ${about}, which the operator may not read: it was not checked whether they are from another vault`;
-  return [{ level: 'note', code: 'PLACE_UNCHECKED', about, text }];
+  return [createNote('PLACE_UNCHECKED', about, text)];
 }
 
 async function verifyReadBacks(
@@ -188,7 +190,7 @@ async function verifyReadBacks(
   if (highestReceipt <= receipts) return;
   const about = getDeliveryReceiptKey(member, highestReceipt);
   const text = `a read-back mentions ${about}, but the newest receipt is ${receipts}: removed, or not copied yet`;
-  found.add([{ level: 'unknown', code: 'RECEIPTS_MISSING', about, text }]);
+  found.add([createUnknownFinding('RECEIPTS_MISSING', about, text)]);
 }
 
 /** Reports damage that the newest read-back found at the member. The copy's current state is not known here. */
@@ -202,5 +204,5 @@ function reportDamageFromLastReadBack(
   if ((newestReceipt?.value.since ?? 0) > lastReadBack.since) return [];
   const about = getReadBackKey(lastReadBack.member, lastReadBack.seq);
   const text = `${about} says ${fault.name} about ${fault.key} at ${lastReadBack.destination}, and no later read-back found it repaired`;
-  return [{ level: 'unknown', code: 'MEMBER_COPY_DAMAGED', about, text }];
+  return [createUnknownFinding('MEMBER_COPY_DAMAGED', about, text)];
 }

@@ -5,7 +5,7 @@ import { getStoreUrl, type MemberDestination } from '../../core/members/destinat
 import { Member } from '../../core/members/members.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
 import { getMemberPrefix } from '../../core/names.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
+import { createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Document } from '../documents.ts';
 import type { EvidenceReader } from '../evidence.ts';
@@ -94,7 +94,7 @@ export function verifyDestinationMatchesRegistration(
   const registered = versions.get(since);
   if (registered === undefined) {
     const text = `${documentKey} names ${about}, which is not here: removed, or not copied yet`;
-    return [{ level: 'unknown', code: 'REGISTRY_MISSING', about, text }];
+    return [createUnknownFinding('REGISTRY_MISSING', about, text)];
   }
   const { destination } = registered;
   const address = destination === null ? 'nothing' : getDestinationAddress(destination, network, member);

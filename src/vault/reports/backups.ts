@@ -3,7 +3,7 @@ import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { RecoveryPoint } from '../../core/report/loss.ts';
 import type { FormatTime, Period } from '../../core/report/period.ts';
-import type { Basis, Citation, ReportPolicy } from '../../core/report/report.ts';
+import { type Basis, buildRow, type Citation, type ReportPolicy, type RowParts } from '../../core/report/report.ts';
 import type { Fact } from '../../core/restore/faults.ts';
 import type { SeenLog } from '../../core/seen.ts';
 import { getStateTime } from '../../core/sets/ledger-time.ts';
@@ -70,6 +70,10 @@ export interface ReportFacts {
 
 export const findPolicyNode = ({ policy }: ReportFacts, { node }: ReportedNode) =>
   policy?.nodes.find((each) => each.node === node);
+
+/** One row for each node. */
+export const buildNodeRows = (nodes: readonly ReportedNode[], judge: (node: ReportedNode) => Promise<RowParts>) =>
+  mapConcurrent(nodes, async (node) => buildRow(node.node, await judge(node)), 1);
 
 /** The rows of the backups that the vault should have, oldest first. */
 export const listKeptRows = ({ inventory }: ReportedNode): BackupRow[] =>

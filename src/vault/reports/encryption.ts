@@ -1,7 +1,7 @@
 import { ignoreError } from '../../core/errors.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { getKindOfId, listData } from '../../core/kinds/kinds.ts';
-import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
+import { buildControl, type Control, type RowParts } from '../../core/report/report.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
@@ -11,7 +11,14 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { ArtifactDamaged, readChunkList } from '../artifact.ts';
 import { readSnapshotReference } from '../sets/snapshot-reference.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { citeEnds, getBasis, type ReportedBackup, type ReportedNode, type ReportFacts } from './backups.ts';
+import {
+  buildNodeRows,
+  citeEnds,
+  getBasis,
+  type ReportedBackup,
+  type ReportedNode,
+  type ReportFacts,
+} from './backups.ts';
 
 const HEADING = {
   id: 'encryption',
@@ -24,8 +31,7 @@ const HEADING = {
 type Protection = 'age' | 'AWS KMS' | 'plain' | 'unknown' | 'expired';
 
 export async function assessEncryption({ vault, nodes }: ReportFacts): Promise<Control> {
-  const rows = await mapConcurrent(nodes, async (node) => buildRow(node.node, await judgeEncryption(vault, node)), 1);
-  return buildControl(HEADING, rows);
+  return buildControl(HEADING, await buildNodeRows(nodes, (node) => judgeEncryption(vault, node)));
 }
 
 async function judgeEncryption(vault: Vault, { isChain, inPeriod, before }: ReportedNode): Promise<RowParts> {

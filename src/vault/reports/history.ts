@@ -3,12 +3,11 @@ import { BOUNDARY_WORDS, formatSpan } from '../../core/history/describe.ts';
 import { assessHistory } from '../../core/history/gaps.ts';
 import { getHistoryUnit } from '../../core/history/range.ts';
 import type { History } from '../../core/history/stretches.ts';
-import { buildControl, buildRow, type Control, OPTIONAL_CONTROLS, type RowParts } from '../../core/report/report.ts';
+import { buildControl, type Control, OPTIONAL_CONTROLS, type RowParts } from '../../core/report/report.ts';
 import { formatPeriod } from '../../core/sets/retention-policy.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type createHistoryReader, hasHistory } from '../history/read.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { citeEnds, findPolicyNode, type ReportedNode, type ReportFacts } from './backups.ts';
+import { buildNodeRows, citeEnds, findPolicyNode, type ReportedNode, type ReportFacts } from './backups.ts';
 
 const HEADING = {
   id: 'history',
@@ -37,7 +36,7 @@ export async function assessLedgerHistory(
     return judgeHistory(node, history);
   };
   const nodes = facts.nodes.filter((node) => findPeriod(node) !== undefined);
-  const rows = await mapConcurrent(nodes, async (node) => buildRow(node.node, await judge(node)), 1);
+  const rows = await buildNodeRows(nodes, judge);
   return rows.length === 0 ? undefined : buildControl(HEADING, rows);
 }
 

@@ -3,7 +3,6 @@ import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
 import {
   buildControl,
-  buildRow,
   type Control,
   OPTIONAL_CONTROLS,
   type ReportPolicy,
@@ -17,7 +16,7 @@ import { readIfIntact } from '../documents.ts';
 import { getChainManifestKey } from '../layout.ts';
 import { readBackupLock } from '../locks.ts';
 import { type BackupRow, withLocks } from '../sets/inventory.ts';
-import { citeEnds, listKeptRows, type ReportedNode, type ReportFacts } from './backups.ts';
+import { buildNodeRows, citeEnds, listKeptRows, type ReportedNode, type ReportFacts } from './backups.ts';
 
 type Locks = NonNullable<ReportPolicy['locks']>;
 
@@ -30,11 +29,7 @@ export async function assessLocks(facts: ReportFacts): Promise<Control | undefin
   if (locks === undefined) return undefined;
   const which = locks.renew ? 'each kept backup' : `each kept backup of the last ${formatCount(locks.days, 'day')}`;
   const criterion = `When this report is made, the store says that all files of ${which} are locked. Snapshots and pgBackRest’s backups cannot be locked, and are not counted. Of a chain, it is asked about the first and the last such run.`;
-  const rows = await mapConcurrent(
-    facts.nodes,
-    async (node) => buildRow(node.node, await judge(facts, node, locks)),
-    1,
-  );
+  const rows = await buildNodeRows(facts.nodes, (node) => judge(facts, node, locks));
   return buildControl({ id: 'locks', title: OPTIONAL_CONTROLS.locks, criterion }, rows);
 }
 

@@ -1,21 +1,20 @@
 import { formatCount } from '../../core/format-count.ts';
-import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
+import { buildControl, type Control, type RowParts } from '../../core/report/report.ts';
 import { DrillRecord, findDecidingStep } from '../../core/sets/drill.ts';
 import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Document } from '../documents.ts';
 import { getDrillsPrefix } from '../layout.ts';
 import { readLog } from '../numbered.ts';
 import { verifyDocumentSignature } from '../verify-log.ts';
-import { listProblems, type ReportedNode, type ReportFacts } from './backups.ts';
+import { buildNodeRows, listProblems, type ReportedNode, type ReportFacts } from './backups.ts';
 
 export async function assessRestoreTests(facts: ReportFacts): Promise<Control> {
   const days = facts.policy?.restoreTestDays;
   const when = days === undefined ? 'in the period' : `within ${formatCount(days, 'day')} before the end of the period`;
   const criterion = `Each node was restored in a test ${when}, and its last test passed.`;
-  const rows = await mapConcurrent(facts.nodes, async (node) => buildRow(node.node, await judgeTests(facts, node)), 1);
+  const rows = await buildNodeRows(facts.nodes, (node) => judgeTests(facts, node));
   return buildControl({ id: 'restore-tests', title: 'Restores are tested', criterion }, rows);
 }
 

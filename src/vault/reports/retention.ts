@@ -1,6 +1,6 @@
 import { formatCount } from '../../core/format-count.ts';
 import { parseSetSeq } from '../../core/names.ts';
-import { buildControl, buildRow, type Control, OPTIONAL_CONTROLS, type RowParts } from '../../core/report/report.ts';
+import { buildControl, type Control, OPTIONAL_CONTROLS, type RowParts } from '../../core/report/report.ts';
 import { isExtraBackup } from '../../core/sets/extra-backup.ts';
 import {
   applyPolicy,
@@ -17,6 +17,7 @@ import { listKeptByData } from '../policy/further-kept.ts';
 import type { BackupRow } from '../sets/inventory.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import {
+  buildNodeRows,
   citeEnds,
   explainUncheckedRows,
   findPolicyNode,
@@ -42,7 +43,7 @@ export async function assessRetention(facts: ReportFacts): Promise<Control | und
     if (keep !== undefined) return judgeRetention(facts, node, keep);
     return { result: 'not-applicable', basis: 'recorded', text: 'The config has no retention for it.' };
   };
-  return buildControl(HEADING, await mapConcurrent(nodes, async (node) => buildRow(node.node, await judge(node)), 1));
+  return buildControl(HEADING, await buildNodeRows(nodes, judge));
 }
 
 /** A backup that a signed manifest shows. Without a row, it has expired. */

@@ -1,7 +1,7 @@
 import { formatCount } from '../../core/format-count.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { formatSetId, parseSetSeq } from '../../core/names.ts';
-import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
+import { buildControl, type Control, type RowParts } from '../../core/report/report.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -10,6 +10,7 @@ import { readSnapshotCopyRecord } from '../copies/usable-copy.ts';
 import { verifyStoredSets } from '../sets/status.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import {
+  buildNodeRows,
   citeEnds,
   getBasis,
   type ReportedBackup,
@@ -43,10 +44,7 @@ export async function assessSecondCopy(facts: ReportFacts): Promise<Control> {
       return { result: 'unknown', text: 'The second vault is unreachable.', details: [error.message], evidence };
     }
   };
-  return buildControl(
-    HEADING,
-    await mapConcurrent(facts.nodes, async (node) => buildRow(node.node, await judge(node)), 1),
-  );
+  return buildControl(HEADING, await buildNodeRows(facts.nodes, judge));
 }
 
 async function judgeCopies(facts: ReportFacts, second: Vault, node: ReportedNode): Promise<RowParts> {

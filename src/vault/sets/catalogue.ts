@@ -1,7 +1,7 @@
 import { NO_EVIDENCE } from '../../core/evidence/record.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { formatSetId } from '../../core/names.ts';
-import type { Finding } from '../../core/proof.ts';
+import { createUnknownFinding, type Finding } from '../../core/proof.ts';
 import type { BackupFacts, NotChecked } from '../../core/restore/faults.ts';
 import type { Candidate } from '../../core/restore/objections.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
@@ -57,12 +57,7 @@ const UNVERIFIED: NotChecked = { notChecked: 'its documents and files were not v
 const UNSEEN: NotChecked = { notChecked: 'its data outside the vault was not looked for' };
 export const NO_HISTORY: NotChecked = { notChecked: 'the node’s history was not read' };
 
-const UNREADABLE: Finding = {
-  level: 'unknown',
-  code: 'MANIFEST_UNREAD',
-  about: '',
-  text: 'its manifest cannot be read',
-};
+const UNREADABLE = createUnknownFinding('MANIFEST_UNREAD', '', 'its manifest cannot be read');
 
 /** What a manifest and the evidence show, without any request. All else is not checked. */
 function describeManifest(seq: number, manifest: Manifest | undefined, evidence: StoredEvidence): BackupFacts {

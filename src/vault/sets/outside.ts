@@ -3,7 +3,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { type BackupData, getKindOfId, listData } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import { ComponentName } from '../../core/names.ts';
-import type { Finding } from '../../core/proof.ts';
+import { createUnknownFinding, type Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { getLocation, listWithRetained, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
@@ -49,12 +49,10 @@ function findRdsProblem(manifest: Manifest, { component, key }: BackupData, avai
   return available.has(id) ? undefined : RDS.outside.describeLoss(id, component);
 }
 
-export const toUnseenInRds = (referenceKey: string, reason: string): Finding => ({
-  level: 'unknown',
-  code: RDS.outside.unseenCode,
-  about: referenceKey,
-  text: `cannot check whether its snapshots in RDS still exist: ${reason}`,
-});
+export function toUnseenInRds(referenceKey: string, reason: string): Finding {
+  const text = `cannot check whether its snapshots in RDS still exist: ${reason}`;
+  return createUnknownFinding(RDS.outside.unseenCode, referenceKey, text);
+}
 
 /** Checks that a backup's volume snapshots and pgBackRest backups still exist. */
 export async function findPhysicalProblems(manifest: Manifest, places: readonly PlaceListing[]): Promise<Finding[]> {
@@ -73,7 +71,7 @@ function findPhysicalProblem(id: string, names: string, listings: readonly Place
   if (listing === undefined) {
     const reason = listings.find((each) => typeof each === 'string') ?? `the config does not name ${getLocation(id)}`;
     const text = `cannot check whether ${id}, which has ${names}, still exists: ${reason}`;
-    return { level: 'unknown', code: outside.unseenCode, about: id, text };
+    return createUnknownFinding(outside.unseenCode, id, text);
   }
   const found = listing.snapshots.find((each) => each.id === id);
   return found?.isReady === true ? undefined : outside.describeLoss(id, names, found !== undefined);

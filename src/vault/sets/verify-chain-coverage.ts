@@ -1,6 +1,6 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
-import { createViolation, type Finding, type ReceiptPair } from '../../core/proof.ts';
+import { createNote, createUnknownFinding, createViolation, type Finding, type ReceiptPair } from '../../core/proof.ts';
 import { type ChainCoverage, parseChainCoverageNotes } from '../../core/sets/following.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readDocument } from '../documents.ts';
@@ -41,7 +41,7 @@ async function verifyChainManifestCitedByComponent(
   if (findings.length > 0) return findings;
   if (stored === undefined) {
     const text = `${component} was taken after ${formatSetId(chain, seq)}, which is not in this vault`;
-    return [{ level: 'unknown', code: 'CHAIN_ABSENT', about: key, text }];
+    return [createUnknownFinding('CHAIN_ABSENT', key, text)];
   }
   const { head } = stored.value;
   if (stored.sha256 !== manifest || head?.number !== block || head.hash !== hash) {
@@ -49,5 +49,5 @@ async function verifyChainManifestCitedByComponent(
     return [createViolation('CHAIN_NOT_FOLLOWED', key, text)];
   }
   const text = `${component} was taken after ${formatSetId(chain, seq)} had finished: it covers blocks 0 to ${block} (${hash}) of ${chain}`;
-  return [{ level: 'note', code: 'PAYLOADS_COVERED', about: component, text }];
+  return [createNote('PAYLOADS_COVERED', component, text)];
 }

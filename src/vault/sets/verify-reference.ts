@@ -1,4 +1,4 @@
-import { createViolation, type Finding } from '../../core/proof.ts';
+import { createNote, createViolation, type Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { SnapshotCopy } from '../../core/snapshots/copies.ts';
@@ -45,5 +45,5 @@ async function verifySnapshotCopyRecord(
     return [createViolation('COPY_FOREIGN', key, `${key} is about another backup: ${other.join(', ')}`)];
   const [, , , region, account] = copy.arn.split(':');
   const text = `the copy of ${capture.component}’s snapshot is ${copy.arn}, in account ${account} and Region ${region}`;
-  return [{ level: 'note', code: 'SNAPSHOT_COPIED', about: capture.component, text }];
+  return [createNote('SNAPSHOT_COPIED', capture.component, text)];
 }

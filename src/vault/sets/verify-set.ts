@@ -2,7 +2,14 @@ import { toCanonicalBytes } from '../../core/canonical.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
-import { createViolation, type Finding, type ReceiptPair, verifyCaptureOrder } from '../../core/proof.ts';
+import {
+  createNote,
+  createUnknownFinding,
+  createViolation,
+  type Finding,
+  type ReceiptPair,
+  verifyCaptureOrder,
+} from '../../core/proof.ts';
 import { describeAbsentIdentities, findIdentitiesAbsence } from '../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import {
@@ -66,17 +73,19 @@ export async function verifyBackupContents(
   findings.push(...(await verifyChainManifestsCitedByReceipts(vault, receipts)));
   const { laws, sameIdentity } = protocol;
   const verdict = evaluateInvariants({ laws, sameIdentity, readings, order: planned?.order ?? [] });
-  if (verdict.status === 'violated') {
-    findings.push(...verdict.violations.map((text) => createViolation('POSITIONS_VIOLATED', key, text)));
-  } else if (verdict.status === 'unknown') {
-    findings.push(
-      ...verdict.reasons.map((text): Finding => ({ level: 'unknown', code: 'POSITIONS_UNKNOWN', about: key, text })),
-    );
-  }
+  findings.push(...toVerdictFindings(verdict, key));
   if (Buffer.compare(toStableVerdictBytes(verdict), toStableVerdictBytes(manifest.verdict)) !== 0) {
     findings.push(createViolation('VERDICT_WRONG', key, `${key} has a verdict that does not match its receipts`));
   }
   return { protocol, findings, comparisons: verdict.comparisons, artifacts, receipts };
+}
+
+export function toVerdictFindings(verdict: Verdict, key: string): Finding[] {
+  if (verdict.status === 'violated')
+    return verdict.violations.map((text) => createViolation('POSITIONS_VIOLATED', key, text));
+  return verdict.status === 'unknown'
+    ? verdict.reasons.map((text) => createUnknownFinding('POSITIONS_UNKNOWN', key, text))
+    : [];
 }
 
 /**
@@ -98,19 +107,15 @@ function verifySharedSnapshots(plan: WavePlan, receipts: Receipts): Finding[] {
   });
 }
 
-const notePositionsInSnapshot = ({ component }: ComponentReading): Finding => ({
-  level: 'note',
-  code: 'POSITIONS_IN_SNAPSHOT',
-  about: component,
-  text: `${component} is in a snapshot: it was taken in order, but its positions can be read only after a restore`,
-});
+const notePositionsInSnapshot = ({ component }: ComponentReading): Finding =>
+  createNote(
+    'POSITIONS_IN_SNAPSHOT',
+    component,
+    `${component} is in a snapshot: it was taken in order, but its positions can be read only after a restore`,
+  );
 
-const noteOrderOnly = ({ component }: ComponentReading): Finding => ({
-  level: 'note',
-  code: 'ORDER_ONLY',
-  about: component,
-  text: describeOrderOnly(component),
-});
+const noteOrderOnly = ({ component }: ComponentReading): Finding =>
+  createNote('ORDER_ONLY', component, describeOrderOnly(component));
 
 /** Reports absent components. Absent node identities are a note; an absent database is a violation. */
 function reportAbsentComponents(
@@ -126,7 +131,7 @@ function reportAbsentComponents(
       return [createViolation('COMPONENT_MISSING', key, `${key} has no ${component}; only identities may be absent`)];
     }
     const why = absence === undefined ? 'none' : describeAbsentIdentities(absence);
-    return [{ level: 'note', code: 'IDENTITIES_ABSENT', about: component, text: `${component}: ${why}` }];
+    return [createNote('IDENTITIES_ABSENT', component, `${component}: ${why}`)];
   });
 }
 
@@ -198,7 +203,7 @@ function getProtocolOrAddFinding(
     return getProtocol(protocol);
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    findings.push({ level: 'unknown', code: 'PROTOCOL_UNKNOWN', about: key, text: error.message });
+    findings.push(createUnknownFinding('PROTOCOL_UNKNOWN', key, error.message));
     return undefined;
   }
 }

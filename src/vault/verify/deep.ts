@@ -18,7 +18,7 @@ import type { ContentReader, Protocol } from '../../protocols/protocol.ts';
 import { openDecodedArtifactStream, tapStream } from '../artifact.ts';
 import { type StoredManifest, toRecordedPosition } from '../manifests.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
-import type { SetVerification } from '../sets/verify-set.ts';
+import { type SetVerification, toVerdictFindings } from '../sets/verify-set.ts';
 import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 
@@ -75,12 +75,7 @@ export async function verifySetContents(
   if (verification.protocol === undefined) return { findings, bytes };
   const { laws, sameIdentity } = verification.protocol;
   const verdict = evaluateInvariants({ laws, sameIdentity, readings: reread, order: manifest.order });
-  if (verdict.status === 'violated') {
-    findings.push(...verdict.violations.map((text) => createViolation('POSITIONS_VIOLATED', key, text)));
-  } else if (verdict.status === 'unknown') {
-    findings.push(...verdict.reasons.map((text) => createUnknownFinding('POSITIONS_UNKNOWN', key, text)));
-  }
-  return { findings, bytes };
+  return { findings: [...findings, ...toVerdictFindings(verdict, key)], bytes };
 }
 
 /**

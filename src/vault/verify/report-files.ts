@@ -1,6 +1,6 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { Signer } from '../../core/ports.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
+import { createNote, createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
 import { formatReportHtml } from '../../core/report/html.ts';
 import { type Report, ReportDocument } from '../../core/report/report.ts';
 import { ObjectTooLarge, type Vault } from '../../core/vault.ts';
@@ -81,7 +81,7 @@ export async function verifyReportFiles(
     fail('SIGNATURE_WRONG', `the signature of ${about} does not match its bytes`);
   else if (trustedFingerprints.size === 0) {
     const text = `${about}: no public key was given, so its signer cannot be verified`;
-    findings.push({ level: 'unknown', code: 'NO_PUBLIC_KEY', about, text });
+    findings.push(createUnknownFinding('NO_PUBLIC_KEY', about, text));
   } else if (!trustedFingerprints.has(signer.fingerprint))
     fail(SIGNER_UNTRUSTED, `${about} is signed by an unknown key, ${signer.fingerprint}`);
   return { document, findings };
@@ -101,7 +101,7 @@ export async function verifyStoredReports(
   const verifyOne = async (path: string): Promise<Finding[]> => {
     if (!stored.has(`${path}.json`)) {
       const text = `${path} is not a complete report, so do not rely on it: it is being written or copied, or was interrupted`;
-      return [{ level: 'note', code: 'OBJECT_UNCITED', about: path, text }];
+      return [createNote('OBJECT_UNCITED', path, text)];
     }
     const [html, sig, json] = await Promise.all(REPORT_EXTENSIONS.map((each) => readStored(vault, `${path}.${each}`)));
     const { document, findings } = await verifyReportFiles(path, { html, sig, json }, new Set(trust.keys()));

@@ -1,5 +1,5 @@
 import { formatSetId } from '../../core/names.ts';
-import { createNote, createViolation, type Finding } from '../../core/proof.ts';
+import { createNote, createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -131,7 +131,7 @@ async function verifySealedLeaseHasManifest(
   );
   if (manifest !== undefined || damage.length > 0) return [];
   const text = `${key} says that the backup for ${slot} finished, but its manifest is missing: removed, or not copied yet`;
-  return [{ level: 'unknown', code: 'SET_MISSING', about: key, text }];
+  return [createUnknownFinding('SET_MISSING', key, text)];
 }
 
 /** Searches both manifest logs, because a lease does not say whether its node has sets or a chain. */
@@ -191,7 +191,7 @@ async function verifyTrustedSignature(
     `a restore test or a recovery was signed by the unknown key ${value.signer}. If that was your own rehearsal, delete ` +
     'signing-key.pem on its machine, and add this fingerprint to `signing.earlier` in the config, or to --public-key. ' +
     'If not, find out who can write to the vault.';
-  return [wrong, { level: 'note', code: SIGNER_UNTRUSTED, about: getPublicKeyObjectKey(value.signer), text }];
+  return [wrong, createNote(SIGNER_UNTRUSTED, getPublicKeyObjectKey(value.signer), text)];
 }
 
 async function verifySetNamedByDrillRecord(
@@ -232,7 +232,7 @@ async function verifyCitedManifest(vault: Vault, key: string, named: NamedSet, c
   const digests = manifests.flatMap((bytes) => (bytes === undefined ? [] : [sha256(bytes)]));
   if (digests.length === 0) {
     const text = `${key} names the manifest of ${set}, which is missing: removed, or not copied yet`;
-    return [{ level: 'unknown', code: 'SET_MISSING', about: key, text }];
+    return [createUnknownFinding('SET_MISSING', key, text)];
   }
   if (digests.some((digest) => digest === manifest)) return [];
   return [createViolation(code, key, `${key} is about another manifest of ${set} than the one here`)];

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { Sha256 } from '../../core/names.ts';
-import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
+import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '../../core/sets/hold.ts';
 import { Artifact } from '../../core/sets/receipts.ts';
@@ -94,7 +94,7 @@ export async function verifyLedgerRecords(options: Options): Promise<{ findings:
   for (const key of sizes.keys()) {
     if (named.has(key) || /\.(json|sig)$/.test(key)) continue;
     const text = `no record names ${key}: the command that stored it was interrupted, or has not ended yet`;
-    findings.push({ level: 'note', code: 'OBJECT_UNCITED', about: key, text });
+    findings.push(createNote('OBJECT_UNCITED', key, text));
   }
   return { findings, unread: options.isRead ? 0 : named.size };
 }

@@ -4,7 +4,13 @@ import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { formatSetId, type NetworkName, NodeName, Seq } from '../../core/names.ts';
-import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
+import {
+  createNote,
+  createUnknownFinding,
+  createViolation,
+  type Finding,
+  getWorstFindingStatus,
+} from '../../core/proof.ts';
 import type { SeenLog } from '../../core/seen.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -300,7 +306,7 @@ async function verifyAuxiliaryObjects(options: VerifyOptions, found: VerifyState
 
 async function buildNothingToVerifyFinding(vault: Vault): Promise<Finding> {
   const text = `there is no backup here to verify${await describeNestedVaults(vault)}`;
-  return { level: 'unknown', code: 'NOTHING_TO_PROVE', about: vault.url, text };
+  return createUnknownFinding('NOTHING_TO_PROVE', vault.url, text);
 }
 
 function verifyExpectedManifestPresent({ expectHead }: VerifyOptions, { trails }: VerifyState): Finding[] {
