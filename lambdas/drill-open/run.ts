@@ -11,7 +11,7 @@ import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
 import { type SetVerification, verifyBackupContents } from '../../src/vault/sets/verify-set.ts';
 import { verifyArtifactPositions } from '../../src/vault/verify/deep.ts';
 import { verifyArtifactWithoutDecrypting } from '../../src/vault/verify/verify-artifacts.ts';
-import { listArtifactsWithTheirChunks } from '../../src/vault/verify-chunks.ts';
+import { listArtifactsWithTheirChunks } from '../../src/vault/verify-files.ts';
 import { toStepResultOrRethrow } from '../drill-results.ts';
 import type { drillOpen } from './contract.ts';
 

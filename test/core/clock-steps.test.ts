@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import { findLatestDueSlot } from '../../src/core/chain/settings.ts';
+import { isRetryDue, scheduleNextRetry } from '../../src/core/members/members.ts';
 import {
   findNextReadBackPosition,
   isReadBackDue,
   type ReadBack,
   toEpochDay,
 } from '../../src/core/members/read-back.ts';
-import { isRetryDue, scheduleNextRetry } from '../../src/core/members/retry.ts';
 import { verifyReadBackFollowsPrevious } from '../../src/core/members/verify-receipts.ts';
 import { decideRetention } from '../../src/core/retention/retention.ts';
 import type { Lease } from '../../src/core/sets/manifest.ts';

@@ -1,7 +1,6 @@
 import { readNotes } from '../sets/notes.ts';
-import type { Recovery } from './facts.ts';
+import { isLongPause, type Recovery } from './facts.ts';
 import type { Link } from './links.ts';
-import { isLongPause } from './period.ts';
 
 export type BoundaryCause = 'recovery' | 'identity' | 'migration' | 'rollback' | 'database' | 'synchronizer';
 

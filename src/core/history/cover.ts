@@ -1,4 +1,5 @@
 import { getRecipients } from '../evidence/recipients.ts';
+import { isLongPause, selectBackupsInPeriod } from './facts.ts';
 import {
   formatLinkId,
   type Hole,
@@ -10,7 +11,6 @@ import {
   mergeGoodSpans,
   type ProvenLink,
 } from './links.ts';
-import { isLongPause, selectBackupsInPeriod } from './period.ts';
 import { subtractSpans } from './range.ts';
 import type { HistoryReason } from './reasons.ts';
 import { type History, listLinks, type Stretch, type Timeline } from './stretches.ts';

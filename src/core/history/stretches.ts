@@ -2,9 +2,8 @@ import { explainUnchecked, getIfChecked } from '../restore/faults.ts';
 import { readNotes } from '../sets/notes.ts';
 import { findPruningWindowHours } from '../sets/pruning-windows.ts';
 import { type Boundary, findBoundaries } from './boundaries.ts';
-import type { HistoryBackup, HistoryFacts } from './facts.ts';
+import { type HistoryBackup, type HistoryFacts, selectBackupsInPeriod } from './facts.ts';
 import { isProven, type Link, type ProvenLink } from './links.ts';
-import { selectBackupsInPeriod } from './period.ts';
 import { getHistoryUnit, type HistoryUnit } from './range.ts';
 
 /** Consecutive backups in which a position always means the same transaction. */

@@ -4,7 +4,6 @@ import { Instant, NetworkName, Sha256, toInstant } from '../names.ts';
 import { isInFuture } from '../time/future.ts';
 import { preserveEmptiedFault } from './check-reports.ts';
 import { MemberDestination } from './destination.ts';
-import { isRetryDue, scheduleImmediateRetry, scheduleNextRetry } from './retry.ts';
 
 /** The id of a consortium member. Lower-case letters, digits and hyphens, at most 40. */
 export const MemberId = z
@@ -330,3 +329,28 @@ export const isDestinationCheckDue = (member: Member, now: Date): boolean =>
 
 const isStaleDate = (date: Date, now: Date): boolean =>
   now.getTime() - date.getTime() >= WEEK_MS || isInFuture(date, now);
+
+/** Failures in a row at a member, and the time of the next try. */
+type Retry = NonNullable<Member['retry']>;
+
+/**
+ * One minute after the first failure, doubled each time. The maximum is a little less than an hour, because deliveries
+ * run every hour and would otherwise skip every second one.
+ */
+const computeBackoffSeconds = (failures: number): number => Math.min(60 * 2 ** (failures - 1), 50 * 60);
+
+/** A retry that is further away than its backoff was scheduled under a wrong clock, and is due now. */
+export const isRetryDue = ({ at, failures }: Retry, now: Date): boolean =>
+  Date.parse(at) <= now.getTime() || isInFuture(new Date(Date.parse(at) - computeBackoffSeconds(failures) * 1000), now);
+
+export function scheduleNextRetry(previousRetry: Retry | null, now: Date): Retry {
+  const failures = (previousRetry?.failures ?? 0) + 1;
+  return {
+    failures,
+    at: toInstant(new Date(now.getTime() + computeBackoffSeconds(failures) * 1000)),
+  };
+}
+
+/** Cancels the backoff so that the next delivery retries. Used when a user requests a check. */
+const scheduleImmediateRetry = (retry: Retry | null, now: Date): Retry | null =>
+  retry === null || Date.parse(retry.at) <= now.getTime() ? retry : { ...retry, at: toInstant(now) };

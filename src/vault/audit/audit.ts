@@ -2,17 +2,21 @@
 
 import { type Audit, type AuditProgress, isFileLoss, joinRanges, type Loss, listOpenLosses } from '../../core/audit.ts';
 import { createFirstOccurrenceFilter } from '../../core/checks/results.ts';
+import { ignoreViolation } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
+import { formatUserHolder, HOLD_STATEMENTS_PREFIX } from '../../core/sets/hold.ts';
 import { formatRetention } from '../../core/sets/retention-policy.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault, VaultVersions } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getManifestLog } from '../chain/history.ts';
-import { FORKS_PREFIX } from '../layout.ts';
+import { FORKS_PREFIX, getHoldsPrefix } from '../layout.ts';
 import { listFolderNames } from '../listing.ts';
+import { readHoldStatements } from '../sets/hold-statements.ts';
+import { readPlainHolds } from '../sets/holds.ts';
+import { listUserHolds } from '../sets/user-holds.ts';
 import { findVersions, getVersionTime, listKeyHistories } from '../versions.ts';
 import { type ExpectedNode, type NodeLog, readExpectedNode } from './backups.ts';
-import { findIncompleteHolds } from './holds.ts';
 import { type JudgedNode, judgeNode } from './judge.ts';
 import { continueListing, keepEarliest, type Listing, MAX_LOSSES } from './listing.ts';
 import { compareTallies, locateInLog } from './logs.ts';
@@ -169,4 +173,22 @@ async function findLossesOfNodes(listing: Listing, hasVersions: boolean): Promis
     .map((node): Loss => ({ code: 'VAULT_EMPTIED', key: getManifestLog(node).getPrefix(node.name), node: node.name }));
   const found = [...holds.flat(), ...emptied].filter((loss) => !isExplained(loss));
   return [...open.filter(({ code }) => code === 'VAULT_EMPTIED'), ...found];
+}
+
+/** Finds the users' holds that are in force, and lack one of their two records. */
+async function findIncompleteHolds({ vault, trust, clock }: AuditRequest, expected: ExpectedNode) {
+  const { name: node, backups } = expected;
+  const now = clock.now();
+  const toLoss = (key: string, seq?: number): Loss => ({ code: 'HOLD_INCOMPLETE', key, node, seq });
+  const statements = await readHoldStatements(vault, node, trust).catch(ignoreViolation);
+  const plain = await readPlainHolds(vault, node, now).catch(ignoreViolation);
+  const plainKey = `${getHoldsPrefix(node)}*.json`;
+  const getStatementKey = (id: string) => `${HOLD_STATEMENTS_PREFIX}${node}/hold-${id}.json`;
+  if (statements === undefined || plain === undefined) return [toLoss(statements ? plainKey : getStatementKey('*'))];
+  const manifests = backups.flatMap(({ manifest }) => manifest ?? []);
+  return listUserHolds({ statements, plain }, manifests, now).flatMap(({ id, seq }) => {
+    if (!statements.some((each) => each.id === id && each.isEarlierVersion !== true))
+      return toLoss(getStatementKey(id), seq);
+    return plain.some(({ by }) => by === formatUserHolder(id)) ? [] : toLoss(plainKey, seq);
+  });
 }

@@ -1,6 +1,6 @@
+import * as z from 'zod';
 import { ChainManifest, type ChainRecord } from '../../core/chain/chain.ts';
-import { ChainSummary } from '../../core/chain/summary.ts';
-import type { Sha256 } from '../../core/names.ts';
+import { Seq, Sha256 } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -36,6 +36,27 @@ export interface ListedChainState extends ChainState {
   /** Of all stored records, also those that no manifest cites. */
   readonly recordKeys: readonly string[];
 }
+
+const RecordRef = z.strictObject({ key: z.string(), sha256: Sha256 });
+
+/** The totals of a chain's history up to one manifest, so that readers need not add up all runs. */
+const ChainSummary = z.strictObject({
+  format: z.literal('ledgerhold/chain-summary/1'),
+  /** Digest of the manifest. */
+  manifest: Sha256,
+  /** The number and the stored size of the files that are part of the chain. */
+  files: z.int().min(0),
+  bytes: z.int().min(0),
+  orphaned: z.int().min(0),
+  /** The first and the last record that are part of the chain; null if there is none. */
+  first: RecordRef.nullable(),
+  last: RecordRef.nullable(),
+  /** Numbers of the manifests that orphan records. */
+  reorganisations: z.array(Seq),
+  /** Digest of the keys and sizes of the manifests, their signatures and the records so far. */
+  listing: Sha256,
+  signer: Sha256,
+});
 
 /** A shorter history gets no summaries, and is always read whole. */
 export const FIRST_SUMMARIZED_RUN = 32;

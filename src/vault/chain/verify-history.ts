@@ -11,7 +11,7 @@ import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
 import { listDocumentNumbers } from '../numbered.ts';
 import { listObjects } from '../sets/open-log.ts';
 import { noteStrayChainObjects } from '../uncited.ts';
-import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
+import { type BytesOptions, verifySize, verifyStoredSha256 } from '../verify-files.ts';
 import {
   type CheckpointBaseline,
   mapSlotsToSeqs,
@@ -21,7 +21,6 @@ import {
   verifyManifestLink,
   verifyManifestOrigin,
 } from '../verify-log.ts';
-import { verifySize } from '../verify-size.ts';
 import { verifyGenesisVersions } from './genesis.ts';
 import { HISTORY } from './history.ts';
 import { buildManifestObjectList, fillObjectSizes } from './shared-objects.ts';

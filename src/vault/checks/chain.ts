@@ -21,8 +21,8 @@ import {
 } from '../layout.ts';
 import { findNewestNumber, toLog } from '../numbered.ts';
 import { isSignedByTrustedKey } from '../trust.ts';
+import { verifySize } from '../verify-files.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { verifySize } from '../verify-size.ts';
 import type { InspectorPorts, NodeBackups, VaultCheckPorts } from './ports.ts';
 
 /** The name of a chain's only component in metrics. */

@@ -3,7 +3,7 @@ import { getAgeSeconds } from '../../core/time/age.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { readSettingsSince } from '../chain/settings.ts';
-import { findFirstAttemptTime } from '../sets/first-attempt.ts';
+import { findFirstAttemptTime } from '../sets/newest-attempt.ts';
 import type { Inspector } from './inspect.ts';
 import type { CheckedNode, ConfiguredSchedule, NodeBackups } from './ports.ts';
 import { getOldestTime } from './sets.ts';

@@ -1,10 +1,14 @@
-import type { AlarmName } from '../../core/alarms/alarms.ts';
-import { getRunbookPath } from '../../core/alarms/alarms.ts';
+import { type AlarmName, getRunbookPath } from '../../core/alarms/alarms.ts';
 import { describeReplacedFinalBlocks, describeSplit, SPLIT_REMEDY } from '../../core/chain/observations.ts';
 import { isPassingError } from '../../core/checks/grace.ts';
 import { advise, DEPLOY } from '../../core/checks/remedy.ts';
-import type { CheckFinding } from '../../core/checks/results.ts';
-import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  toFailFinding,
+  toOkFinding,
+  toUnknownFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import type { Finding } from '../../core/proof.ts';
 import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
 import { describeOpenRun } from '../../core/restore/open-step.ts';
@@ -19,17 +23,15 @@ import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
 import { findLastFailure } from '../sets/newest-attempt.ts';
 import { commitmentsCheck } from './commitments.ts';
 import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
-import { historyGapCheck } from './history.ts';
 import { identitiesCheck } from './identities.ts';
-import type { Inspector, VaultCheck } from './inspect.ts';
-import { getLossSeconds, NOT_SEEN_FROM_AWS } from './inspect.ts';
+import { getLossSeconds, type Inspector, NOT_SEEN_FROM_AWS, type VaultCheck } from './inspect.ts';
 import { toCopyFindings } from './ledger-copies.ts';
 import { readLossClock } from './loss-clock.ts';
 import type { CheckedNode, Rejection } from './ports.ts';
 import { probeFailureCheck } from './probe.ts';
 import { findLastRecovery, isOpen } from './recoveries.ts';
 import { restoreNeedsCheck } from './restore-needs.ts';
-import { retentionWaitCheck } from './retention.ts';
+import { historyGapCheck, retentionWaitCheck } from './retention.ts';
 import type { CheckJob } from './run.ts';
 import { scheduleCheck } from './schedule.ts';
 import { schemaCheck } from './schema.ts';

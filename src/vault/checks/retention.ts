@@ -3,8 +3,10 @@ import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { VaultRole } from '../../core/evidence/record.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
+import { readNotes } from '../../core/sets/notes.ts';
 import { formatRetention } from '../../core/sets/retention-policy.ts';
 import { LONGEST_WAIT_MS } from '../../core/sets/retention-state.ts';
+import { readNewGaps } from '../history/new-gaps.ts';
 import { listPolicyWaits, openRetentionLog, type RetentionLog } from '../policy/state.ts';
 import type { VaultCheck } from './inspect.ts';
 
@@ -50,3 +52,26 @@ async function checkReadBack(log: RetentionLog, node: string, role: VaultRole): 
   const remedy = advise`Raise ${setting('readBack.perDay')}, and resolve any failure of the read-back that \`ledgerhold status\` shows.${DEPLOY}`;
   return [{ ...toWarnFinding(text, remedy), alarm: 'READ_BACK_OVERDUE', code: role }];
 }
+
+/** Retention finds the gaps, so that this check does not read every kept backup. */
+export const historyGapCheck: VaultCheck = {
+  id: 'history-gap',
+  title: 'new gap in the history',
+  needs: 'vault',
+  alarm: 'HISTORY_GAP',
+  appliesTo: ({ kind }) => kind === 'sets',
+  run: async (node, inspector) => {
+    const { newest } = await inspector.readBackups(node);
+    const manifest = newest?.set?.manifest;
+    const hasRange = manifest?.components.some(
+      ({ component }) => readNotes(manifest, component).historyEnd !== undefined,
+    );
+    if (hasRange !== true) return [];
+    const remedy = `Run \`ledgerhold history --node ${node.name}\`, and look for these transactions in another copy of the backups.`;
+    return (await readNewGaps(inspector.vault, node.name, inspector.now)).map((text) => ({
+      ...toWarnFinding(`${node.name}: ${text}`, remedy),
+      alarm: 'HISTORY_GAP',
+      code: text,
+    }));
+  },
+};

@@ -9,7 +9,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
 import type { EvidenceReader } from '../evidence.ts';
 import { readMaintenance } from '../maintenance.ts';
-import { findFirstAttemptTime } from '../sets/first-attempt.ts';
+import { findFirstAttemptTime } from '../sets/newest-attempt.ts';
 import type { Trust } from '../trust.ts';
 import type { Inspector } from './inspect.ts';
 import { type LossClock, readLossClock } from './loss-clock.ts';

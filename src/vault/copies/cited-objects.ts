@@ -5,7 +5,7 @@ import { NoSuchKey, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readIfCited } from '../documents.ts';
 import { getChainFileKey } from '../layout.ts';
-import { readChunksOrAddFinding } from '../verify-chunks.ts';
+import { readChunksOrAddFinding } from '../verify-files.ts';
 
 /** An object that must be in a vault before the manifest that cites it. Manifests give no size for documents. */
 export interface CitedObject {

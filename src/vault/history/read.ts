@@ -1,5 +1,4 @@
-import type { HistoryFacts } from '../../core/history/facts.ts';
-import { selectBackupsInPeriod } from '../../core/history/period.ts';
+import { type HistoryFacts, selectBackupsInPeriod } from '../../core/history/facts.ts';
 import { getHistoryUnit, hasPruned } from '../../core/history/range.ts';
 import { buildHistory, type History } from '../../core/history/stretches.ts';
 import { listData } from '../../core/kinds/kinds.ts';

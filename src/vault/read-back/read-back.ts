@@ -1,6 +1,5 @@
 import { LedgerholdError } from '../../core/errors.ts';
-import type { RepositoryContents } from '../../core/evidence/due.ts';
-import { getBytesReadToday, isRepositoryReadDue } from '../../core/evidence/due.ts';
+import { getBytesReadToday, isRepositoryReadDue, type RepositoryContents } from '../../core/evidence/due.ts';
 import type { Evidence, Result, VaultRole } from '../../core/evidence/record.ts';
 import { isLossAccepted } from '../../core/sets/accepted-loss.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
@@ -12,9 +11,17 @@ import { compareLog, getNodeLogs, isBehindOrForked } from '../members/compare-lo
 import { readAcceptedLosses } from '../sets/accepted-losses.ts';
 import { hasCopyExpired, listEndedDamage } from '../sets/stored.ts';
 import { BYTES_PER_CHECKPOINT, hashLargeBackup, openProgressLog, type ProgressLog, readCheckpoint } from './large.ts';
-import { listNeedsOfRetention, orderReads, sortByUrgency } from './order.ts';
 import { putBackFile, type RepairedVault } from './put-back.ts';
-import { listDueChainFiles, listDueCopies, listDueSets, type ReadUnit, type UnitSource } from './units.ts';
+import {
+  listDueChainFiles,
+  listDueCopies,
+  listDueSets,
+  listNeedsOfRetention,
+  orderReads,
+  type ReadUnit,
+  sortByUrgency,
+  type UnitSource,
+} from './units.ts';
 
 /** Reads the data that a node's kept backups have in pgBackRest. */
 export interface RepositoryReader {

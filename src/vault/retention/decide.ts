@@ -1,6 +1,7 @@
 import { listDeletionRefusals, type StoredBackup } from '../../core/deletion-gate.ts';
 import { getRecipients } from '../../core/evidence/recipients.ts';
 import { SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
+import { listOnlyCopies } from '../../core/history/cover.ts';
 import { hasOpenLoss } from '../../core/inventory.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIfChecked, listFaults } from '../../core/restore/faults.ts';
@@ -13,18 +14,47 @@ import {
 } from '../../core/retention/retention.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { listIdentities } from '../../core/sets/node-identities.ts';
-import { findPruningWindowHours } from '../../core/sets/pruning-windows.ts';
-import { OWN_RETENTION_FACT } from '../../core/sets/retention-policy.ts';
-import { wasLocationListed } from '../../core/sets/volumes.ts';
+import { findPruningWindowHours, type PruningWindows } from '../../core/sets/pruning-windows.ts';
+import { OWN_RETENTION_FACT, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
+import { type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
+import type { ManagedSnapshot } from '../../core/snapshots/janitor.ts';
 import { createCalendar } from '../../core/time/calendar.ts';
+import { DAY_MS } from '../../core/time/day.ts';
+import type { Vault } from '../../core/vault.ts';
 import { keepIfWaiting, planHistory, type RetainedHistory, withHistory } from '../history/retain.ts';
 import { listFurtherKept } from '../policy/further-kept.ts';
 import { readGivenUpIdentities } from '../rollbacks.ts';
-import type { BackupRow, Inventory } from '../sets/inventory.ts';
+import type { BackupRow, Inventory, InventoryRequest } from '../sets/inventory.ts';
 import { loadCitedReceipts } from '../sets/verify-set.ts';
 import type { LiveSet } from './candidates.ts';
-import { hasAlarmLasted, listNeededRanges, withoutDefects } from './damaged.ts';
-import type { RetentionRequest } from './request.ts';
+
+/** With `inspected`, damaged sets expire too, as far as the gate allows. */
+export interface RetentionRequest extends Pick<InventoryRequest, 'inspected' | 'fileResults' | 'repositoryResults'> {
+  readonly vault: Vault;
+  /** Given if `vault` is the second vault. There a set goes only once it has expired in the first, and by `keep`. */
+  readonly firstVault?: Vault;
+  readonly network: string;
+  readonly node: string;
+  readonly keep: RetentionPolicy;
+  /** False if `keep` is the network's policy. */
+  readonly isOwnPolicy?: boolean;
+  readonly timeZone: string;
+  /** PEM. Only manifests signed by these keys count, so nobody can make us delete sets with a forged manifest. */
+  readonly publicKeys: readonly string[];
+  readonly now: Date;
+  /** The node's snapshots in RDS. Absent if RDS cannot be reached; then sets with snapshots are kept. */
+  readonly snapshots?: readonly ManagedSnapshot[];
+  /** The node's snapshots of volumes. Absent if the config names no such volume; then sets with them are kept. */
+  readonly volumes?: VolumeListing;
+  /** The longest gap between kept sets that a protocol allows. Retention makes no gap longer than that. */
+  readonly maxGapHours?: (protocol: string) => number | undefined;
+  /** For a preview: the number of a set whose holds and pin count as released. */
+  readonly released?: number | undefined;
+  /** The config's own limits. The shorter one counts. */
+  readonly pruningWindows?: PruningWindows | undefined;
+  /** The age up to which a standstill keeps backups. Default: `maxGapHours`. */
+  readonly maxSetAgeHours?: number | undefined;
+}
 
 type Decision = KeptSet<LiveSet>;
 
@@ -227,4 +257,29 @@ async function findSetThatRestoreChooses({ request, inventory, intact }: Basis):
     if (findings.length === 0) return row;
   }
   return undefined;
+}
+
+/** The ranges of the history for which a damaged backup must stay, because a component that has them is whole. */
+function listNeededRanges({ facts, cover }: RetainedHistory, seq: number): KeepReason[] {
+  if (cover === undefined) return listOnlyCopies(facts).get(seq) ?? [];
+  const reasons = [...(cover.kept.get(seq) ?? []), cover.waiting.get(seq) ?? []].flat();
+  return reasons.filter(({ code }) => ['history-range', 'history-range-unknown', 'history-unread'].includes(code));
+}
+
+const withoutDefects = (row: BackupRow): BackupRow => ({
+  ...row,
+  isWhole: true,
+  defects: [],
+  components: row.components.map((each) => ({ ...each, isWhole: true })),
+});
+
+/** A loss raises its alarm at least this long, even if the policy has no use for the backup. */
+const LEAST_ALARM_MS = 7 * DAY_MS;
+
+function hasAlarmLasted({ seq }: BackupRow, { evidence, request }: Inventory): boolean {
+  const records = [
+    ...evidence.damage.filter((each) => each.vault === 'first' && each.seq === seq),
+    ...evidence.failures.filter(({ name }) => name === SNAPSHOT_MISSING),
+  ];
+  return records.length > 0 && records.every(({ at }) => request.now.getTime() - Date.parse(at) >= LEAST_ALARM_MS);
 }

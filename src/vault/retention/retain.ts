@@ -28,8 +28,7 @@ import { resolveTrustedKeys } from '../trust.ts';
 import { SIGNER_UNTRUSTED } from '../verify-log.ts';
 import { type LiveSet, toLiveSet } from './candidates.ts';
 import { type Cleanup, isSummaryStale, planCleanup } from './cleanup.ts';
-import { decideBackups } from './decide.ts';
-import type { RetentionRequest } from './request.ts';
+import { decideBackups, type RetentionRequest } from './decide.ts';
 
 export type { RetentionRequest };
 

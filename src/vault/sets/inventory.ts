@@ -10,23 +10,23 @@ import { type AcceptedLoss, isLossAccepted } from '../../core/sets/accepted-loss
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
-import type { StoredLock, Vault } from '../../core/vault.ts';
+import type { StoredLock, StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readEvidence, type StoredEvidence } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
+import { forwardVault } from '../forward.ts';
 import type { InspectedFiles } from '../inspect-files.ts';
-import { getSnapshotCopyKey } from '../layout.ts';
+import { getSnapshotCopyKey, getTombstoneKey, getTombstonesPrefix } from '../layout.ts';
 import { readBackupLock } from '../locks.ts';
 import type { StoredSet } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
-import { readChunksOrAddFinding } from '../verify-chunks.ts';
+import { readChunksOrAddFinding } from '../verify-files.ts';
 import { type LogEntry, type VerifiedLog, verifyLogEntry, withoutAcceptedGaps } from '../verify-log.ts';
 import { readAcceptedLosses } from './accepted-losses.ts';
 import { type Catalogue, openCatalogue } from './catalogue.ts';
 import { readHoldStatements } from './hold-statements.ts';
 import { isRestoreHold, readHolders, readPlainHolds } from './holds.ts';
 import { listOpenSeqs } from './kept.ts';
-import { withListedTombstones } from './listed-tombstones.ts';
 import { listSetObjects, type SetObjects, verifyOpenLog } from './open-log.ts';
 import { lookUpOutside, type OutsideListings, toUnseenInRds } from './outside.ts';
 import { isCopyExpected } from './stored.ts';
@@ -144,6 +144,31 @@ async function readLog(request: InventoryRequest, network: string | undefined, s
   const seqs = named?.toSorted((a, b) => a - b) ?? (await listOpenSeqs(request.vault, node, summary));
   const entries = await mapConcurrent(seqs, (seq) => verifyLogEntry({ ...context, slots: new Map() }, seq, undefined));
   return withoutAcceptedGaps(context, { entries, findings: [] });
+}
+
+/** With their signatures, the tombstones of this many backups fill less than one page of a listing. */
+const LISTED_BEFORE_SUMMARY = 200;
+
+/** Wraps a vault so that one listing says which recent backups have a tombstone. Later ones are not seen. */
+async function withListedTombstones(vault: Vault, node: string, summary?: RetentionSummary): Promise<Vault> {
+  const { seq = 0, open = [] } = summary ?? {};
+  const first = open.find((each) => each > seq - LISTED_BEFORE_SUMMARY) ?? seq + 1;
+  const after = getTombstoneKey(node, first - 1);
+  const end = `${getTombstonesPrefix(node)}summaries/`;
+  const listed = new Map<string, StoredObject>();
+  for await (const object of vault.list(getTombstonesPrefix(node), after)) {
+    if (object.key > end) break;
+    listed.set(object.key, object);
+  }
+  const isAbsent = (key: string) => key > after && key < end && key.endsWith('.json') && !listed.has(key);
+  return {
+    ...forwardVault(vault),
+    get: async (key, limit) => (isAbsent(key) ? undefined : vault.get(key, limit)),
+    async *list(prefix, from = '', expected) {
+      const isListed = prefix === getTombstonesPrefix(node) && from >= after;
+      yield* isListed ? [...listed.values()].filter(({ key }) => key > from) : vault.list(prefix, from, expected);
+    },
+  };
 }
 
 function addFreshResults(onRecord: StoredEvidence, { fileResults = [], repositoryResults, now }: InventoryRequest) {

@@ -2,6 +2,7 @@ import { GRACE_MS } from '../../core/checks/grace.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import { isInFuture } from '../../core/time/future.ts';
+import { toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getLeasesPrefix, parseKeyNumber } from '../layout.ts';
 import { readLease } from '../leases.ts';
@@ -77,4 +78,22 @@ export async function findLastFailure(
     lease = key === undefined ? undefined : (await readOrAddFinding([], key, () => readLease(vault, key)))?.value;
   }
   return attempt.lease?.state === 'failed' && !isResolved(attempt.lease) ? attempt.lease : undefined;
+}
+
+/** When the first attempt at a slot after this time began. Undefined if there is none. Rejects with `NotADocument`. */
+export async function findFirstAttemptTime(
+  vault: Vault,
+  node: string,
+  after: Date,
+  now: Date,
+): Promise<Date | undefined> {
+  const prefix = getLeasesPrefix(node);
+  for await (const { key } of vault.list(prefix, `${prefix}${toSlot(after)}/~`)) {
+    // Slots that people have named do not sort by time.
+    if (!/^\d{4}-\d\d-\d\dT/.test(key.slice(prefix.length)) || parseKeyNumber(key) === undefined) continue;
+    const lease = await readLease(vault, key);
+    // A date in the future must not prolong a wait.
+    if (lease !== undefined) return isInFuture(new Date(lease.value.at), now) ? after : new Date(lease.value.at);
+  }
+  return undefined;
 }

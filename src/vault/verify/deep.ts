@@ -19,8 +19,7 @@ import { openDecodedArtifactStream, tapStream } from '../artifact.ts';
 import { type StoredManifest, toRecordedPosition } from '../manifests.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, toVerdictFindings } from '../sets/verify-set.ts';
-import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
-import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
+import { type BytesOptions, listArtifactsWithTheirChunks, verifyStoredSha256 } from '../verify-files.ts';
 
 interface ContentOptions extends BytesOptions {
   /** Decrypts artifacts. Absent if nothing is encrypted. */

@@ -5,7 +5,7 @@ import type { FileCheck, Vault } from '../../core/vault.ts';
 import { getAttemptPrefix } from '../layout.ts';
 import { readKeptSetsNewestFirst } from '../sets/kept.ts';
 import { readUndeletedSets } from '../sets/stored.ts';
-import { readChunksOrAddFinding } from '../verify-chunks.ts';
+import { readChunksOrAddFinding } from '../verify-files.ts';
 
 const CHAIN_FILE = /^chain\/[^/]+\/[^/]+-block-(\d+)-(\d+)(?:-\d+)?\.rlp[^/]*$/;
 

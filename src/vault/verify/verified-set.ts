@@ -11,7 +11,7 @@ import { type SetStatus, verifyStoredSets } from '../sets/status.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import type { SetVerification } from '../sets/verify-set.ts';
 import { resolveTrustedKeys } from '../trust.ts';
-import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
+import { listArtifactsWithTheirChunks } from '../verify-files.ts';
 import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
 
 /** A set whose documents have been verified. The bytes of its artifacts are checked when they are read. */

@@ -2,7 +2,7 @@ import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Artifact, Encoding } from '../../core/sets/receipts.ts';
 import type { Vault } from '../../core/vault.ts';
 import { ArtifactDamaged, openDecodedArtifactStream } from '../artifact.ts';
-import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
+import { type BytesOptions, verifyStoredSha256 } from '../verify-files.ts';
 
 /** Whether an encoding can be undone without an identity. */
 const isCompression = (encoding: Encoding): boolean => encoding === 'gzip' || encoding === 'zstd';

@@ -13,6 +13,7 @@ import type { EvidenceReader } from '../evidence.ts';
 import {
   getChainManifestKey,
   getDrillsPrefix,
+  getFolder,
   getManifestKey,
   getPublicKeyObjectKey,
   parseEndorsementKey,
@@ -24,7 +25,6 @@ import { findSlotManifest, SETS } from '../manifest-log.ts';
 import { readLog } from '../numbered.ts';
 import { checkTrustedSignature, type Trust, toFingerprint, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
 import { readOrAddFinding, SIGNER_UNTRUSTED } from '../verify-log.ts';
-import { createDrillCopyCheck, findDrillGaps } from './verify-drill-order.ts';
 
 /** Checks that every public key matches its name, every signer's key exists, and trusted endorsements are valid. */
 export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: ReadonlySet<string>): Promise<Finding[]> {
@@ -164,6 +164,39 @@ export async function verifyDrills(
     },
   );
   return [...findDrillGaps(keys), ...results.flat()];
+}
+
+/** Finds removed drill records. `keys` is the listing of `drills/`. Nothing shows that the newest was removed. */
+function findDrillGaps(keys: readonly string[]): Finding[] {
+  const records = keys.filter((key) => parseKeyNumber(key) !== undefined);
+  return records.flatMap((key, at) => {
+    const before = records[at - 1] ?? '';
+    const previous = getFolder(before) === getFolder(key) ? (parseKeyNumber(before) ?? 0) : 0;
+    if (parseKeyNumber(key) === previous + 1) return [];
+    return [createViolation('LINK_MISSING', key, `the restore test record before ${key} is missing`)];
+  });
+}
+
+/**
+ * Returns a check that a record is not a copy of an earlier one, which could hide a failed drill. A record does not
+ * contain its number, but its signature's key has its digest, so the listing shows where else it may be.
+ */
+function createDrillCopyCheck(vault: Vault, keys: readonly string[]) {
+  const signatures = keys.flatMap((key) => {
+    const [, stem, digest] = /^(.+)-([0-9a-f]{64})\.sig$/.exec(key) ?? [];
+    return digest === undefined ? [] : [{ record: `${stem}.json`, digest }];
+  });
+  const byDigest = Map.groupBy(signatures, ({ digest }) => digest);
+  return async (drill: { readonly key: string; readonly sha256: string }): Promise<Finding[]> => {
+    for (const { record } of byDigest.get(drill.sha256) ?? []) {
+      if (record >= drill.key) continue;
+      // A drill that lost its number to another one leaves only a signature there.
+      const bytes = await readOrAddFinding([], record, () => vault.get(record));
+      if (bytes !== undefined && sha256(bytes) === drill.sha256)
+        return [createViolation('DRILL_WRONG', drill.key, `${drill.key} is a copy of ${record}`)];
+    }
+    return [];
+  };
 }
 
 /**

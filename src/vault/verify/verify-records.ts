@@ -9,9 +9,8 @@ import { type Document, readDocument } from '../documents.ts';
 import type { EvidenceReader } from '../evidence.ts';
 import { ledgersPrefix } from '../layout.ts';
 import { getHoldStatementName } from '../sets/hold-statements.ts';
-import type { BytesOptions } from '../verify-bytes.ts';
+import { type BytesOptions, listObjectSizes, verifySize } from '../verify-files.ts';
 import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
-import { listObjectSizes, verifySize } from '../verify-size.ts';
 import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
 
 /** The verified fields of a record from `LedgerRecords`. A record with an artifact is signed. */

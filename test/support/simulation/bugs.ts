@@ -14,7 +14,7 @@ import { compareLog } from '../../../src/vault/members/compare-logs.ts';
 import { detectSignedManifestOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
 import { acceptOpenRollbacks, recordRollbacks } from '../../../src/vault/rollbacks.ts';
 import { readHolders } from '../../../src/vault/sets/holds.ts';
-import { verifySize } from '../../../src/vault/verify-size.ts';
+import { verifySize } from '../../../src/vault/verify-files.ts';
 import { replaceFunction } from './replace-function.ts';
 
 /** Bugs that the simulation must catch. Each function injects one, and returns a function that removes it. */

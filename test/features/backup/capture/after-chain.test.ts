@@ -3,7 +3,7 @@ import type { CaptureOrder } from '../../../../src/core/ports.ts';
 import { parseChainCoverageNotes } from '../../../../src/core/sets/following.ts';
 import type { Captured } from '../../../../src/core/sets/receipts.ts';
 import { ChainNotSealed, withChainHeadNote } from '../../../../src/features/backup/capture/after-chain.ts';
-import { verifyChainManifestsCitedByReceipts } from '../../../../src/vault/sets/verify-chain-coverage.ts';
+import { verifyChainManifestsCitedByReceipts } from '../../../../src/vault/sets/verify-set.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { CHAIN_NODE, createHistoryFixture } from '../../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { createViolation, type Finding } from '../core/proof.ts';
 import type { ChunkList } from '../core/sets/chunks.ts';
 import type { Artifact } from '../core/sets/receipts.ts';
@@ -50,4 +51,44 @@ function verifyTotalSize({ key, plain }: Artifact, chunks: ChunkList['pieces']):
   return [
     createViolation('PLAIN_WRONG', key, `the chunks in ${key} hold ${total} bytes, but its receipt says ${plain.size}`),
   ];
+}
+
+/** The sizes of all objects under a prefix. One listing replaces a request for each. */
+export async function listObjectSizes(vault: Vault, prefix: string): Promise<ReadonlyMap<string, number>> {
+  const sizes = new Map<string, number>();
+  for await (const { key, size } of vault.list(prefix)) sizes.set(key, size);
+  return sizes;
+}
+
+export function verifySize(
+  { key, size }: Pick<Artifact, 'key' | 'size'>,
+  sizes: ReadonlyMap<string, number>,
+): Finding[] {
+  const found = sizes.get(key);
+  if (found === size) return [];
+  const text = found === undefined ? `${key} is missing` : `${key} has ${found} bytes, but ${size} were stored`;
+  return [createViolation(found === undefined ? 'ARTIFACT_MISSING' : 'ARTIFACT_CUT', key, text)];
+}
+
+export interface BytesOptions {
+  readonly vault: Vault;
+  readonly signal?: AbortSignal;
+  readonly onBytes?: (count: number, about: string) => void;
+}
+
+/** Reads a stored artifact as a stream and compares its digest. */
+export async function verifyStoredSha256(
+  { key, sha256 }: Pick<Artifact, 'key' | 'sha256'>,
+  options: BytesOptions,
+): Promise<Finding[]> {
+  const hash = createHash('sha256');
+  for await (const chunk of options.vault.read(key, undefined, { reuseBuffer: true })) {
+    options.signal?.throwIfAborted();
+    hash.update(chunk);
+    options.onBytes?.(chunk.length, key);
+  }
+  const text = `the bytes of ${key} have changed since they were stored`;
+  const isWhole = hash.digest('hex') === sha256;
+  options.vault.onFileCheck?.(isWhole ? { file: key, outcome: 'whole' } : { file: key, outcome: 'damaged', text });
+  return isWhole ? [] : [createViolation('BYTES_CHANGED', key, text)];
 }
