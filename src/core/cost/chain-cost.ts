@@ -1,6 +1,6 @@
 import type { AllowedMachine } from '../allowed-asl.ts';
 import { TICK_SECONDS } from '../chain/settings.ts';
-import { countMonthlyRuns, formatRounded, MONTH_SECONDS, sum } from './month.ts';
+import { countMonthlyRuns, formatRounded, GIGABYTE, MONTH_SECONDS, sum } from './month.ts';
 import type { CostLine, Prices } from './prices.ts';
 import { simulateEnteredStates } from './run-calls.ts';
 
@@ -30,7 +30,6 @@ export const CHAIN_RUNS = 'Runs over chains';
 
 const CALL_GIBIBYTES = 0.5;
 const EXPORT_GIBIBYTES = 1769 / 1024;
-const GIGABYTE = 1e9;
 
 /** Lists the states that one execution enters. Most executions find that no slot is due, and end immediately. */
 export const listChainRunStates = (definition: AllowedMachine, isSlotDue: boolean, fileCount: number) => [

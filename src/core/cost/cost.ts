@@ -2,9 +2,8 @@ import type { AllowedMachine } from '../allowed-asl.ts';
 import type { DrillTaskSize } from '../drills/task.ts';
 import { getPollIntervalSeconds } from '../snapshots/rds.ts';
 import { CHAIN_RUNS, type ChainLoad, estimateChainCosts } from './chain-cost.ts';
-import { countMonthlyRuns, formatRounded, MONTH_SECONDS, sum } from './month.ts';
-import type { Prices } from './prices.ts';
-import { type CostLine } from './prices.ts';
+import { countMonthlyRuns, formatRounded, GIGABYTE, MONTH_SECONDS, sum } from './month.ts';
+import type { CostLine, Prices } from './prices.ts';
 import { estimateReadBackCosts } from './read-back-cost.ts';
 import { type BackupShape, countVaultRequests, listStatesEnteredByBackup } from './run-calls.ts';
 
@@ -87,7 +86,6 @@ export const COST_ASSUMPTIONS = {
 } as const;
 
 const LAMBDA_GIBIBYTES = 0.5;
-const GIGABYTE = 1e9;
 
 /** The deployed workflows. `chain`: needed only for chains. */
 export interface Definitions {

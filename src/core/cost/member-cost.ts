@@ -9,7 +9,7 @@ import {
   POLL_REQUESTS,
   type Requests,
 } from './member-calls.ts';
-import { formatRounded } from './month.ts';
+import { formatRounded, GIGABYTE, sum } from './month.ts';
 import type { Prices } from './prices.ts';
 
 /** The inputs of a member's cost estimate. */
@@ -58,17 +58,13 @@ export interface MemberCost {
 const POLLS_PER_MONTH = 720;
 const MONTH_DAYS = 30;
 const LAMBDA_GIBIBYTES = 1;
-const GIGABYTE = 1e9;
 
 /** Estimates what deliveries to one member cost the network and the member, each at the prices of its Region. */
 export function estimateMemberCost(load: MemberLoad, vaultPrices: Prices, memberPrices: Prices): MemberCost {
   const lines = [...estimateCostsPaidByNetwork(load, vaultPrices), ...estimateCostsPaidByMember(load, memberPrices)];
   const sumPayerCosts = (payer: Payer) => {
     const own = lines.filter((line) => line.payer === payer);
-    return {
-      backfill: own.reduce((sum, { backfill }) => sum + backfill, 0),
-      month: own.reduce((sum, { month }) => sum + month, 0),
-    };
+    return { backfill: sum(own, ({ backfill }) => backfill), month: sum(own, ({ month }) => month) };
   };
   return { member: load.member, lines, sums: { network: sumPayerCosts('network'), member: sumPayerCosts('member') } };
 }
@@ -82,6 +78,9 @@ const computeTotals = (
   month: runsAMonth * measureDelivery(run),
 });
 
+const describeTotals = ({ backfill, month }: Dollars, unit: string): string =>
+  `${formatRounded(backfill)} ${unit}, and ${formatRounded(month)} a month`;
+
 /** Counts the monthly turns that only read delivered files back for verification: one per day. */
 const countMonthlyReadBacks = ({ reads }: MemberLoad): number => (reads ? MONTH_DAYS : 0);
 
@@ -92,36 +91,20 @@ function estimateCostsPaidByNetwork(load: MemberLoad, prices: Prices): MemberCos
   );
   const pollCost = onAws ? POLLS_PER_MONTH * computeS3RequestCost(POLL_REQUESTS, prices) : 0;
   const signed = computeTotals(load, countDeliveryReceipts);
-  const month = signed.month + countMonthlyReadBacks(load);
+  const signatures = { ...signed, month: signed.month + countMonthlyReadBacks(load) };
   const perSignature = prices.kmsPer10000Signatures / 10_000;
   const each = `${formatRounded(runsAMonth)} runs a month that add ${formatRounded(run.objects)} each${onAws ? ', and an hourly poll' : ''}`;
   const sent = computeTotals(load, ({ bytes }) => bytes / GIGABYTE);
-  const perGigabyte = prices.transferPerGigabyteToAnotherRegion;
+  const transfer = `to its Region: ${sent.backfill.toFixed(1)} GB, and ${sent.month.toFixed(1)} GB a month`;
   return [
     createNetworkCostLine('Requests to the vault', `${formatRounded(history.objects)} objects; ${each}`, {
       backfill: requests.backfill,
       month: requests.month + pollCost,
     }),
     ...(onAws ? estimateOrchestrationCosts(load, prices) : []),
-    createNetworkCostLine(
-      'Signatures',
-      `${formatRounded(signed.backfill)} receipts, and ${formatRounded(month)} a month`,
-      {
-        backfill: signed.backfill * perSignature,
-        month: month * perSignature,
-      },
-    ),
+    createNetworkCostLine('Signatures', describeTotals(signatures, 'receipts'), signatures, perSignature),
     ...(elsewhere
-      ? [
-          createNetworkCostLine(
-            'Transfer',
-            `to its Region: ${sent.backfill.toFixed(1)} GB, and ${sent.month.toFixed(1)} GB a month`,
-            {
-              backfill: sent.backfill * perGigabyte,
-              month: sent.month * perGigabyte,
-            },
-          ),
-        ]
+      ? [createNetworkCostLine('Transfer', transfer, sent, prices.transferPerGigabyteToAnotherRegion)]
       : []),
   ];
 }
@@ -142,23 +125,10 @@ function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCos
     (turns[kind] / 1e6) * prices.lambdaPerMillionCalls +
     seconds[kind] * LAMBDA_GIBIBYTES * prices.lambdaPerGibibyteSecond;
   const perTransition = prices.stepFunctionsPer1000Transitions / 1000;
+  const lambda = { backfill: estimateLambdaCost('backfill'), month: estimateLambdaCost('month') };
   return [
-    createNetworkCostLine(
-      'Step Functions',
-      `${formatRounded(transitions.backfill)} transitions, and ${formatRounded(transitions.month)} a month`,
-      {
-        backfill: transitions.backfill * perTransition,
-        month: transitions.month * perTransition,
-      },
-    ),
-    createNetworkCostLine(
-      'Lambda',
-      `${formatRounded(turns.backfill)} turns, and ${formatRounded(turns.month)} a month`,
-      {
-        backfill: estimateLambdaCost('backfill'),
-        month: estimateLambdaCost('month'),
-      },
-    ),
+    createNetworkCostLine('Step Functions', describeTotals(transitions, 'transitions'), transitions, perTransition),
+    createNetworkCostLine('Lambda', describeTotals(turns, 'turns'), lambda),
   ];
 }
 
@@ -166,13 +136,7 @@ function estimateCostsPaidByMember(load: MemberLoad, prices: Prices): MemberCost
   const { history, run, runsAMonth, ownKey, reads, elsewhere } = load;
   const put = computeTotals(load, ({ objects }) => objects);
   const held = (history.bytes + run.bytes * runsAMonth) / GIGABYTE;
-  const createMemberCostLine = (what: string, how: string, backfill: number, month: number): MemberCostLine => ({
-    payer: 'member',
-    what,
-    how,
-    backfill,
-    month,
-  });
+
   // S3 copies a file in three requests: it begins an upload, copies, and ends the upload.
   const requests = computeTotals(load, ({ objects, files }) => objects + 2 * files);
   const perPut = prices.s3Per1000Writes / 1000;
@@ -183,29 +147,40 @@ function estimateCostsPaidByMember(load: MemberLoad, prices: Prices): MemberCost
     createMemberCostLine(
       'Objects put',
       `${formatRounded(put.backfill)}, and ${formatRounded(put.month)} a month`,
-      requests.backfill * perPut,
-      requests.month * perPut,
+      requests,
+      perPut,
     ),
     createMemberCostLine(
       'Storage',
       `${held.toFixed(1)} GB at the end of the month`,
-      0,
-      held * prices.s3PerGigabyteMonth,
+      monthly(held),
+      prices.s3PerGigabyteMonth,
     ),
     ...(ownKey
-      ? [createMemberCostLine('Key', 'its own key; an S3 Bucket Key keeps the calls few', 0, prices.kmsPerKeyMonth)]
+      ? [
+          createMemberCostLine(
+            'Key',
+            'its own key; an S3 Bucket Key keeps the calls few',
+            monthly(prices.kmsPerKeyMonth),
+          ),
+        ]
       : []),
-    ...(reads ? [createMemberCostLine('Reading back', how, 0, (MONTH_DAYS / READ_BACK_DAYS) * aWeek)] : []),
+    ...(reads ? [createMemberCostLine('Reading back', how, monthly((MONTH_DAYS / READ_BACK_DAYS) * aWeek))] : []),
   ];
 }
 
-const createNetworkCostLine = (label: string, calculation: string, { backfill, month }: Dollars): MemberCostLine => ({
-  payer: 'network',
-  what: label,
-  how: calculation,
-  backfill,
-  month,
-});
+const defineCostLine =
+  (payer: Payer) =>
+  (what: string, how: string, amounts: Dollars, price = 1): MemberCostLine => ({
+    payer,
+    what,
+    how,
+    backfill: amounts.backfill * price,
+    month: amounts.month * price,
+  });
+const createNetworkCostLine = defineCostLine('network');
+const createMemberCostLine = defineCostLine('member');
+const monthly = (month: number): Dollars => ({ backfill: 0, month });
 
 const computeS3RequestCost = (requestCounts: Requests, prices: Prices): number =>
   (requestCounts.reads / 1000) * prices.s3Per1000Reads + (requestCounts.writes / 1000) * prices.s3Per1000Writes;

@@ -1,6 +1,8 @@
 /** Cost estimates use a month of 30 days. */
 export const MONTH_SECONDS = 30 * 86_400;
 
+export const GIGABYTE = 1e9;
+
 export const countMonthlyRuns = ({ everySeconds }: { readonly everySeconds: number }): number =>
   MONTH_SECONDS / everySeconds;
 

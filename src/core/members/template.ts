@@ -100,14 +100,10 @@ export const toMemberAccess = (
   location: TemplateLocation,
   newKeyArnPlaceholder: string,
 ): MemberAccess => ({
-  network: spec.network,
-  member: spec.member,
-  operatorAccount: spec.operatorAccount,
-  operatorRegion: spec.operatorRegion,
-  operatorRolePath: spec.operatorRolePath,
+  ...spec,
   bucket: getMemberBucketName(spec, location),
   keyArn: spec.key === 'new' ? newKeyArnPlaceholder : spec.key,
-  reads: spec.reads,
+
   partition: location.partition,
 });
 
