@@ -21,11 +21,11 @@ export async function assertFileSystemSupportsVault(path: string): Promise<void>
   const found = await ignoreMissing(path, lstat(unfinished));
   const folder = found?.isDirectory() === true ? unfinished : await findNearestExistingPath(path);
   const getProbePath = (name: string) => join(folder, `${PROBE_PREFIX}${name}-${randomUUID()}`);
-  await probeFileCreation(folder, getProbePath('try'));
+  await translateDiskErrors(folder, createAndRemoveFile(getProbePath('try')));
   const timed = getProbePath('2026-11-21T08:00:00Z');
-  if (!(await canCreateFile(timed))) throw createNoColonsError(folder);
+  if (!(await succeeds(createAndRemoveFile(timed)))) throw createNoColonsError(folder);
   const long = getProbePath('long').padEnd(folder.length + 1 + MAX_NAME_LENGTH, 'x');
-  if (!(await canCreateFile(long))) throw createShortNamesError(folder);
+  if (!(await succeeds(createAndRemoveFile(long)))) throw createShortNamesError(folder);
   await assertHardLinksWork(folder, getProbePath('one'), getProbePath('other'));
 }
 
@@ -41,18 +41,12 @@ async function assertFolderOrMissing(path: string): Promise<void> {
   if (!target.isDirectory()) throw new VaultUnfit(`${path} is a file, not a folder`, 'Name a folder.');
 }
 
-async function probeFileCreation(folder: string, path: string): Promise<void> {
-  await translateDiskErrors(folder, createEmptyFile(path));
-  await translateDiskErrors(folder, unlink(path));
-}
-
 async function createEmptyFile(path: string): Promise<void> {
   await using file = await open(path, 'wx', 0o600);
   await file.sync();
 }
 
-/** Whether the file system accepts this file name. */
-const canCreateFile = (path: string): Promise<boolean> => succeeds(createEmptyFile(path).then(() => unlink(path)));
+const createAndRemoveFile = (path: string): Promise<void> => createEmptyFile(path).then(() => unlink(path));
 
 /** Checks that hard links work and never replace an existing file, which a vault relies on to write each file once. */
 async function assertHardLinksWork(folder: string, probeFilePath: string, probeLinkPath: string): Promise<void> {

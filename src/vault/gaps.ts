@@ -12,7 +12,8 @@ import { type Document, putSigned, readIfIntact } from './documents.ts';
 import type { EvidenceReader } from './evidence.ts';
 import { getManifestKey, getManifestsPrefix, getTombstonesPrefix, parseKeyNumber } from './layout.ts';
 import { listKeys } from './listing.ts';
-import { toLog } from './numbered.ts';
+import { listManifestSeqs } from './manifests.ts';
+import { findFirstNumber, toLog } from './numbered.ts';
 import { checkTrustedSignature, type SigningPorts, storeSignerPublicKey } from './trust.ts';
 
 /** Beside the tombstones, which every reader of manifests may read. Earlier releases skip keys there that are not numbered. */
@@ -20,7 +21,7 @@ const getGapsPrefix = (node: string): string => `${getTombstonesPrefix(node)}gap
 
 /** The gaps in a node's manifests, oldest first, whether or not they are accepted. */
 export async function listGaps(vault: Vault, node: string): Promise<Gap[]> {
-  const seqs = (await listKeys(vault, getManifestsPrefix(node))).flatMap((key) => parseKeyNumber(key) ?? []);
+  const seqs = await listManifestSeqs(vault, node);
   return seqs.flatMap((seq, index) => {
     const from = (seqs[index - 1] ?? 0) + 1;
     return from < seq ? [{ node, from, to: seq - 1 }] : [];
@@ -44,14 +45,6 @@ export async function acceptGap({ vault, signer, clock }: SigningPorts, gap: Gap
   });
   const key = `${getGapsPrefix(gap.node)}${sha256(toCanonicalBytes(record)).slice(0, 16)}.json`;
   await putSigned(vault, signer, key, record);
-}
-
-async function findFirstNumber(vault: Vault, prefix: string, after?: string): Promise<number | undefined> {
-  for await (const { key } of vault.list(prefix, after)) {
-    const number = parseKeyNumber(key);
-    if (number !== undefined) return number;
-  }
-  return undefined;
 }
 
 /** The acceptances that a trusted key has signed. A reader without keys verifies no manifest either, and takes any signer. */

@@ -69,6 +69,13 @@ export const getRecordsPrefix = (node: string, fileNamePrefix = ''): string =>
   `${getChainPrefix(node)}records/${fileNamePrefix}`;
 export const getRecordKey = (node: string, chainFileName: string): string =>
   `${getRecordsPrefix(node, chainFileName)}.json`;
+
+/** The first and the last block in the name of a chain's file, or of its record. Undefined for any other key. */
+export function parseBlockRange(key: string): readonly [from: number, to: number] | undefined {
+  const [, from, to] = /-block-(\d+)-(\d+)(?:-\d+)?\.rlp[^/]*$/.exec(key) ?? [];
+  return from === undefined ? undefined : [Number(from), Number(to)];
+}
+
 export const getChainManifestsPrefix = (node: string): string => `${getChainPrefix(node)}manifests/`;
 export const getChainManifestKey = (node: string, seq: number): string =>
   `${getChainManifestsPrefix(node)}${padToEightDigits(seq)}.json`;

@@ -89,6 +89,15 @@ export async function listDocumentNumbers(vault: Vault, prefix: string): Promise
   return numbers;
 }
 
+/** The lowest number under a prefix, or after one of its keys. */
+export async function findFirstNumber(vault: Vault, prefix: string, after?: string): Promise<number | undefined> {
+  for await (const { key } of vault.list(prefix, after)) {
+    const number = parseKeyNumber(key);
+    if (number !== undefined) return number;
+  }
+  return undefined;
+}
+
 /** A page of a listing has 1,000 keys: room for this many documents with their signatures. */
 const DOCUMENTS_PER_PAGE = 256;
 

@@ -11,7 +11,7 @@ import { findAcceptedGap, toAcceptedGapNote } from './gaps.ts';
 import { getManifestKey, getManifestsPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from './layout.ts';
 import { type ManifestFields, type ManifestLog, SETS } from './manifest-log.ts';
 import { readTombstone, type StoredManifest } from './manifests.ts';
-import { listDocumentNumbers } from './numbered.ts';
+import { listDocumentNumbers, type NumberedKeys } from './numbered.ts';
 import { checkTrustedSignature, type Trust } from './trust.ts';
 
 /** One number of a log: its manifest, if it could be read, and what is wrong with it. */
@@ -256,6 +256,16 @@ export async function readLogEntry<T>(vault: Vault, key: string, schema: z.ZodTy
   if (document === undefined && findings.length === 0)
     findings.push(createViolation(code, key, `${key} is missing, but newer ${newer} exist`));
   return { key, document, findings };
+}
+
+/** Reads every entry of an unsigned log, oldest first, each with the one before it. */
+export async function readLogEntries<T>(vault: Vault, log: NumberedKeys, schema: z.ZodType<T>, newer: string) {
+  const numbers = await listDocumentNumbers(vault, log.prefix);
+  const read = await mapConcurrent(numbers, async (n) => ({
+    n,
+    ...(await readLogEntry(vault, log.keyOf(n), schema, 'LINK_MISSING', newer)),
+  }));
+  return read.map((entry, at) => ({ ...entry, before: read[at - 1]?.document }));
 }
 
 /** Reads a document, and adds a finding if it cannot be read. Throws other errors, such as an unreachable vault. */

@@ -48,23 +48,8 @@ export function createFolderDestination(
   options: FolderOptions = {},
 ): Destination {
   const { wasSound = false, timer = systemTimer, files } = options;
-  const destination = createFolderDestinationWithoutTimeout(path, { network, member, wasSound }, files);
-  return withIdleTimeout(destination, { timer, stuck: getStuckCalls(path) });
-}
-
-interface MemberFolderInfo {
-  readonly network: string;
-  readonly member: string;
-  readonly wasSound: boolean;
-}
-
-function createFolderDestinationWithoutTimeout(
-  path: string,
-  info: MemberFolderInfo,
-  files: SealedFiles | undefined,
-): Destination {
   let known: Promise<void> | undefined;
-  const memberPrefix = getMemberPrefix(info.network, info.member);
+  const memberPrefix = getMemberPrefix(network, member);
   const tree = createFolderTree(`${path}/${memberPrefix}`, () =>
     assertFolderSafe(path, memberPrefix, known !== undefined),
   );
@@ -82,7 +67,7 @@ function createFolderDestinationWithoutTimeout(
     return known;
   };
   let swept: Promise<void> | undefined;
-  return {
+  const destination: Destination = {
     url: vault.url,
     put: async (item, body, signal) => {
       await assertCanaryOnce();
@@ -96,8 +81,9 @@ function createFolderDestinationWithoutTimeout(
         : translateMemberStreamErrors(vault.read(key));
     },
     mayRead: async () => true,
-    check: () => checkMemberFolder(path, tree, info),
+    check: () => checkMemberFolder(path, tree, `Files of ${network} for ${member} go here.\n`, wasSound),
   };
+  return withIdleTimeout(destination, { timer, stuck: getStuckCalls(path) });
 }
 
 /** Removes what killed deliveries have left. A failure is ignored: the write that follows reports a faulty disk. */
@@ -125,12 +111,13 @@ async function assertFolderSafe(path: string, memberPrefix: string, existedBefor
 async function checkMemberFolder(
   path: string,
   tree: FolderTree,
-  { network, member, wasSound }: MemberFolderInfo,
+  canary: string,
+  wasSound: boolean,
 ): Promise<MemberFault[]> {
   const stats = await lstat(path).catch(() => undefined);
   if (stats?.isDirectory() !== true) return [createMissingFolderFault(path)];
   const vault = createTreeVault(tree);
-  const canaryText = Buffer.from(`Files of ${network} for ${member} go here.\n`);
+  const canaryText = Buffer.from(canary);
   try {
     await tree.guard();
     // If an earlier check left a canary, a folder without one is a different folder.

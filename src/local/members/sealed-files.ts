@@ -51,21 +51,18 @@ export class SealedFiles {
   }
 
   async #verifyDigest({ key, sha256 }: Deliverable): Promise<string> {
-    const { file, stats } = await openObject(this.#tree, key);
-    try {
-      const hash = createHash('sha256');
-      await withPooledBuffer(async (block) => {
-        for (;;) {
-          const { bytesRead } = await translateDiskErrors(this.#tree.root, file.read(block, 0, block.length));
-          if (bytesRead === 0) return;
-          hash.update(block.subarray(0, bytesRead));
-        }
-      });
-      if (hash.digest('hex') !== sha256) throw createChangedObjectError({ key });
-      return formatFileStamp(stats);
-    } finally {
-      await file.close();
-    }
+    const { file: opened, stats } = await openObject(this.#tree, key);
+    await using file = opened;
+    const hash = createHash('sha256');
+    await withPooledBuffer(async (block) => {
+      for (;;) {
+        const { bytesRead } = await translateDiskErrors(this.#tree.root, file.read(block, 0, block.length));
+        if (bytesRead === 0) return;
+        hash.update(block.subarray(0, bytesRead));
+      }
+    });
+    if (hash.digest('hex') !== sha256) throw createChangedObjectError({ key });
+    return formatFileStamp(stats);
   }
 }
 

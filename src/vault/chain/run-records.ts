@@ -2,7 +2,7 @@ import { type BlockRef, type ChainAgreement, ChainRecord } from '../../core/chai
 import { StaleFence } from '../../core/sets/slot.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, readDocument } from '../documents.ts';
-import { type Attempt, getRecordsPrefix } from '../layout.ts';
+import { type Attempt, getRecordsPrefix, parseBlockRange } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { HISTORY, readAgreement } from './history.ts';
 import { hasChainManifestForSlot } from './newest-history.ts';
@@ -48,17 +48,14 @@ export async function listUnsealedRecordsContinuingBase(
 
 const formatBlockRef = (end: BlockRef | null): string => (end === null ? 'nothing' : `${end.number} ${end.hash}`);
 
-/** A chain file's name says which blocks it has. */
-const RANGE = /-block-(\d+)-(\d+)(?:-\d+)?\.rlp[^/]*$/;
-
 /** Records after the base that no manifest cites, by their first block. This slot's records come first. */
 async function listUncitedRecords(vault: Vault, agreement: ChainAgreement): Promise<Document<ChainRecord>[]> {
   const { node, slot, base, evidence } = agreement;
   const sealed = new Map<string, boolean>([[slot, false]]);
   const found: Document<ChainRecord>[] = [];
   for await (const { key } of vault.list(getRecordsPrefix(node), await findListingStartKey(vault, agreement))) {
-    const [, start, end] = RANGE.exec(key) ?? [];
-    if (start === undefined || Number(start) <= (base?.number ?? -1) || Number(end) > evidence.end.number) continue;
+    const [start, end = 0] = parseBlockRange(key) ?? [];
+    if (start === undefined || start <= (base?.number ?? -1) || end > evidence.end.number) continue;
     const record = await readDocument(vault, key, ChainRecord);
     if (record === undefined) continue;
     const { slot: from } = record.value;

@@ -11,6 +11,7 @@ import {
   getChainManifestsPrefix,
   getLeasesPrefix,
   getRecordsPrefix,
+  parseBlockRange,
   parseKeyNumber,
 } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
@@ -110,10 +111,10 @@ const listHistoryDocuments = async (vault: Vault, node: string): Promise<History
 /** The manifests up to this one with their signatures, and the records that end at or before its last block. */
 function selectDocumentsUpTo({ manifests, records }: HistoryListing, { node, seq, head }: ChainManifest) {
   const lastKey = getChainManifestKey(node, seq);
-  const getEndBlock = (key: string) => Number(/-block-\d+-(\d+)(?:-\d+)?\.rlp[^/]*$/.exec(key)?.[1] ?? 0);
+
   return [
     ...manifests.filter(({ key }) => key <= lastKey),
-    ...records.filter(({ key }) => getEndBlock(key) <= (head?.number ?? -1)),
+    ...records.filter(({ key }) => (parseBlockRange(key)?.[1] ?? 0) <= (head?.number ?? -1)),
   ];
 }
 

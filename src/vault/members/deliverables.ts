@@ -10,15 +10,9 @@ import { readStoredGenesis } from '../chain/genesis.ts';
 import { HISTORY } from '../chain/history.ts';
 import { readDocument } from '../documents.ts';
 import { InvalidKey } from '../keys.ts';
-import {
-  FORMAT_KEY,
-  getChainFileKey,
-  getPublicKeyObjectKey,
-  getSignatureKey,
-  parseEndorsementKey,
-  parseKeyNumber,
-} from '../layout.ts';
+import { FORMAT_KEY, getChainFileKey, getPublicKeyObjectKey, getSignatureKey, parseEndorsementKey } from '../layout.ts';
 import { readSealedManifest, readSealedManifestWithSignature } from '../manifest-log.ts';
+import { findFirstNumber } from '../numbered.ts';
 import { isChainKey } from '../uncited.ts';
 
 /**
@@ -105,13 +99,10 @@ export async function assertManifestUnchanged(
 async function endsBeforeSeq(vault: Vault, node: string, seq: number): Promise<boolean> {
   const key = HISTORY.getKey(node, seq);
   // The listing includes manifest `seq`, which may have been sealed after we tried to read it.
-  for await (const existing of vault.list(HISTORY.getPrefix(node), HISTORY.getKey(node, seq - 1))) {
-    if (parseKeyNumber(existing.key) === undefined) continue;
-    // Manifest `seq` may have been sealed meanwhile, together with a later manifest.
-    if ((await vault.stat(key)) !== undefined) return false;
-    throw createDamagedError(key);
-  }
-  return true;
+  if ((await findFirstNumber(vault, HISTORY.getPrefix(node), HISTORY.getKey(node, seq - 1))) === undefined) return true;
+  // Manifest `seq` may have been sealed meanwhile, together with a later manifest.
+  if ((await vault.stat(key)) !== undefined) return false;
+  throw createDamagedError(key);
 }
 
 /** Whether an error means damaged objects, and so concerns one chain or one member and not the whole vault. */

@@ -114,46 +114,24 @@ const sumBlockProgress = (chains: readonly ChainLag[]) => ({
 /** About ten small reads for each member: `npm run bench -- list-members` measures 10,000 of them. */
 const STATUS_CONCURRENCY = 32;
 
-/** `damaged` has the members that cannot be read; they do not stop the others. */
-interface StatusList<S> {
-  readonly statuses: readonly S[];
-  readonly damaged: readonly UnreadableMember[];
-}
+/** Reads many members. `damaged` has those that cannot be read. `onDamage`: see `readChainHeads`. */
+const inspectEach =
+  <S>(inspect: (vault: Vault, member: Member, heads: ChainHeads) => Promise<S>) =>
+  async (vault: Vault, members: readonly Member[], onDamage?: (node: string, error: unknown) => void) => {
+    const heads = members.length === 0 ? new Map() : await readChainHeads(vault, onDamage);
+    const damaged: UnreadableMember[] = [];
+    const tryInspect = (member: Member): Promise<S | undefined> =>
+      inspect(vault, member, heads).catch((error: unknown) => {
+        if (!isDamageError(error)) throw error;
+        damaged.push({ id: member.member, fault: error });
+        return undefined;
+      });
+    const found = await mapConcurrent(members, tryInspect, STATUS_CONCURRENCY);
+    return { statuses: found.filter((status) => status !== undefined), damaged };
+  };
 
-type OnDamage = (node: string, error: unknown) => void;
-
-/** The status of many members. `onDamage`: see `readChainHeads`. */
-export const readMemberStatuses = (
-  vault: Vault,
-  members: readonly Member[],
-  onDamage?: OnDamage,
-): Promise<StatusList<MemberStatus>> =>
-  mapMembersCollectingDamaged(readMemberStatusWithEstimate, vault, members, onDamage);
-
-/** Like `readMemberStatuses`, without the estimates. */
-export const readMemberSummaries = (
-  vault: Vault,
-  members: readonly Member[],
-  onDamage?: OnDamage,
-): Promise<StatusList<MemberSummary>> => mapMembersCollectingDamaged(readMemberSummary, vault, members, onDamage);
-
-async function mapMembersCollectingDamaged<S>(
-  inspect: (vault: Vault, member: Member, heads: ChainHeads) => Promise<S>,
-  vault: Vault,
-  members: readonly Member[],
-  onDamage?: OnDamage,
-): Promise<StatusList<S>> {
-  const heads = members.length === 0 ? new Map() : await readChainHeads(vault, onDamage);
-  const damaged: UnreadableMember[] = [];
-  const tryInspect = (member: Member): Promise<S | undefined> =>
-    inspect(vault, member, heads).catch((error: unknown) => {
-      if (!isDamageError(error)) throw error;
-      damaged.push({ id: member.member, fault: error });
-      return undefined;
-    });
-  const found = await mapConcurrent(members, tryInspect, STATUS_CONCURRENCY);
-  return { statuses: found.filter((status) => status !== undefined), damaged };
-}
+export const readMemberStatuses = inspectEach(readMemberStatusWithEstimate);
+export const readMemberSummaries = inspectEach(readMemberSummary);
 
 async function readChainLag(
   vault: Vault,

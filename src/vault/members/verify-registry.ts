@@ -6,12 +6,11 @@ import { Member } from '../../core/members/members.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Document } from '../documents.ts';
 import type { EvidenceReader } from '../evidence.ts';
 import { getMemberKey, getMembersPrefix } from '../layout.ts';
-import { listDocumentNumbers } from '../numbered.ts';
-import { readLogEntry } from '../verify-log.ts';
+import { toLog } from '../numbered.ts';
+import { readLogEntries } from '../verify-log.ts';
 import { computeSelfDigest } from './members.ts';
 
 /** The versions of one member, by number, and what is wrong with them. */
@@ -30,21 +29,15 @@ export async function verifyMemberVersions(
 ): Promise<VerifiedRegistry> {
   const findings: Finding[] = [];
   const versions = new Map<number, Member>();
-  const read = await mapConcurrent(await listDocumentNumbers(vault, getMembersPrefix(id)), async (n) => ({
-    n,
-    ...(await readLogEntry(vault, getMemberKey(id, n), Member, 'LINK_MISSING', 'ones')),
-  }));
-  let before: Document<Member> | undefined;
-  for (const { n, key, findings: own, document } of read) {
+  const entries = await readLogEntries(vault, toLog(getMembersPrefix(id)), Member, 'ones');
+  for (const { n, key, findings: own, document, before } of entries) {
     findings.push(...own);
-    if (document !== undefined) {
-      const { value } = document;
-      const isOwn = value.member === id && value.n === n && value.network === (network ?? value.network);
-      if (isOwn) versions.set(n, value);
-      else findings.push(createViolation('LINK_FOREIGN', key, `${key} holds version ${value.n} of ${value.member}`));
-      findings.push(...(isOwn ? verifyRegistryVersion(document, n === 1 ? null : before) : []));
-    }
-    before = document;
+    if (document === undefined) continue;
+    const { value } = document;
+    if (value.member === id && value.n === n && value.network === (network ?? value.network)) {
+      versions.set(n, value);
+      findings.push(...verifyRegistryVersion(document, n === 1 ? null : before));
+    } else findings.push(createViolation('LINK_FOREIGN', key, `${key} holds version ${value.n} of ${value.member}`));
   }
   return { versions, findings };
 }

@@ -11,7 +11,7 @@ import { HISTORY } from '../chain/history.ts';
 import { createSeqRange, mapLazilyInGrowingBatches } from '../concurrency.ts';
 import { type CitedObject, listCitedObjects } from '../copies/cited-objects.ts';
 import { readDocument, readIfIntact } from '../documents.ts';
-import { getSignatureKey } from '../layout.ts';
+import { getSignatureKey, parseBlockRange } from '../layout.ts';
 import { findHeadSeq, type ManifestLog, SETS } from '../manifest-log.ts';
 import { openRetentionLog } from '../policy/state.ts';
 import { listKeptSeqs } from '../sets/kept.ts';
@@ -72,9 +72,6 @@ export function toUnitIfDue(source: UnitSource, seq: number, role: VaultRole): R
   return [{ extent: { seq }, seq, role, isDamaged, listFiles }];
 }
 
-/** The name of a record has the blocks of its file. */
-const RECORD_BLOCKS = /-block-(\d+)-(\d+)(?:-\d+)?\.rlp[^/]*$/;
-
 /**
  * The files of a chain that are due or damaged, newest first, and the keys of the manifests that are damaged in both
  * vaults. Goes back through the manifests only as far as anything is due.
@@ -104,9 +101,8 @@ export async function listDueChainFiles(source: UnitSource): Promise<{ units: Re
     carried.push(...[...manifest.documents, value.agreement].map((each) => ({ ...each, seq })));
     const records = value.records.filter((each) => !orphaned.has(each.sha256));
     for (const record of records.toReversed()) {
-      const [, from, to] = RECORD_BLOCKS.exec(record.key) ?? [];
-      if (from === undefined) continue;
-      const blocks = [Number(from), Number(to)] as const;
+      const blocks = parseBlockRange(record.key);
+      if (blocks === undefined) continue;
       for (const role of listRoles(source, seq)) {
         const documents = carried.filter((each) => listRoles(source, each.seq).includes(role));
         const keys = [record.key, toChainFileKey(record.key), ...documents.map(({ key }) => key)];

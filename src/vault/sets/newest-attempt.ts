@@ -1,5 +1,4 @@
 import { GRACE_MS } from '../../core/checks/grace.ts';
-import type { Finding } from '../../core/proof.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { toSlot } from '../../core/time/schedule.ts';
@@ -12,9 +11,9 @@ import { readOrAddFinding } from '../verify-log.ts';
 export interface NewestAttempt {
   /** Undefined if there is no attempt. */
   readonly slot: string | undefined;
-  /** The newest lease. Undefined if there is none, or it cannot be read; then there is a finding. */
+  /** The newest lease. Undefined if there is none, or it cannot be read. */
   readonly lease: Lease | undefined;
-  readonly findings: readonly Finding[];
+
   /** The keys of the leases before the newest, oldest first. */
   readonly earlierKeys: readonly string[];
 }
@@ -29,7 +28,6 @@ export async function findNewestAttemptSinceSlot(
   earliestSlot: string,
   now: Date,
 ): Promise<NewestAttempt> {
-  const findings: Finding[] = [];
   const versions: { key: string; slot: string }[] = [];
   for await (const { key } of vault.list(getLeasesPrefix(node), `${getLeasesPrefix(node)}${earliestSlot}`)) {
     const [slot = ''] = key.slice(getLeasesPrefix(node).length).split('/');
@@ -38,10 +36,10 @@ export async function findNewestAttemptSinceSlot(
   }
   const newest = versions.pop();
   const earlierKeys = versions.map(({ key }) => key);
-  if (newest === undefined) return { slot: undefined, lease: undefined, findings, earlierKeys };
+  if (newest === undefined) return { slot: undefined, lease: undefined, earlierKeys };
   const { key, slot } = newest;
-  const lease = await readOrAddFinding(findings, key, () => readLease(vault, key));
-  return { slot, lease: lease?.value, findings, earlierKeys };
+  const lease = await readOrAddFinding([], key, () => readLease(vault, key));
+  return { slot, lease: lease?.value, earlierKeys };
 }
 
 interface FailureSearch {

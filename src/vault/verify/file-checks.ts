@@ -63,7 +63,7 @@ async function toSetResults(vault: Vault, role: VaultRole, node: string, checks:
       const read: Result[] =
         isRead && damage.length === 0 ? [{ kind: 'read', vault: role, seq: value.seq, files }] : [];
       // Oldest first: of backups with the same recipients, the newest has the last word.
-      results.unshift(...read, ...damage, ...(await toKeyResults(value, own)));
+      results.unshift(...read, ...damage, ...toKeyResults(value, own));
     }
     if (unmatched.size === 0) break;
   }
@@ -77,7 +77,7 @@ export async function listBackupFiles(vault: Vault, { components }: Manifest): P
   return [...artifacts, ...chunks.flat()].map(({ key }) => key);
 }
 
-async function toKeyResults(manifest: Manifest, checks: readonly FileCheck[]): Promise<Result[]> {
+function toKeyResults(manifest: Manifest, checks: readonly FileCheck[]): Result[] {
   const { seq } = manifest;
   const opening = checks.find((check) => check.outcome === 'opened');
   // A file whose header is damaged seems to have other recipients. Then the key opens the others.

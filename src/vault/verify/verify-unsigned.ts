@@ -3,11 +3,10 @@ import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Document } from '../documents.ts';
+import { listKeys } from '../listing.ts';
 import { NODE_RECORD_SCHEMAS, type NodeRecord } from '../node-records.ts';
-import { listDocumentNumbers, toLog } from '../numbered.ts';
-import { readLogEntry } from '../verify-log.ts';
-
-type RecordKind = readonly [folder: string, schema: z.ZodType<NodeRecord>];
+import { toLog } from '../numbered.ts';
+import { readLogEntries } from '../verify-log.ts';
 
 /**
  * Checks that the numbered records of each node are readable, stored under the right key, and numbered
@@ -15,38 +14,21 @@ type RecordKind = readonly [folder: string, schema: z.ZodType<NodeRecord>];
  */
 export async function verifyUnsignedRecords(vault: Vault, network: string | undefined): Promise<Finding[]> {
   const found = await Promise.all(
-    Object.entries(NODE_RECORD_SCHEMAS).map((kind) => verifyRecordKind(vault, network, kind)),
+    Object.entries(NODE_RECORD_SCHEMAS).map(([folder, schema]) => verifyFolder(vault, network, folder, schema)),
   );
   return found.flat();
 }
 
-async function verifyRecordKind(vault: Vault, network: string | undefined, kind: RecordKind): Promise<Finding[]> {
-  const nodes = new Set<string>();
-  for await (const { key } of vault.list(`${kind[0]}/`)) nodes.add(key.split('/')[1] ?? '');
-  const found = await mapConcurrent(nodes, (node) => verifyNumberedRecordsOfNode(vault, network, kind, node));
+async function verifyFolder(vault: Vault, network: string | undefined, folder: string, schema: z.ZodType<NodeRecord>) {
+  const nodes = new Set((await listKeys(vault, `${folder}/`)).map((key) => key.split('/')[1] ?? ''));
+  const found = await mapConcurrent(nodes, async (node) => {
+    const entries = await readLogEntries(vault, toLog(`${folder}/${node}/`), schema, 'versions');
+    return entries.flatMap(({ n, findings, document, before }) => [
+      ...findings,
+      ...(document === undefined ? [] : verifyRecordPlace(document, { node, n, network }, before)),
+    ]);
+  });
   return found.flat();
-}
-
-async function verifyNumberedRecordsOfNode(
-  vault: Vault,
-  network: string | undefined,
-  [folder, schema]: RecordKind,
-  node: string,
-): Promise<Finding[]> {
-  const findings: Finding[] = [];
-  const log = toLog(`${folder}/${node}/`);
-  const numbers = await listDocumentNumbers(vault, log.prefix);
-  const read = await mapConcurrent(numbers, async (n) => ({
-    n,
-    ...(await readLogEntry(vault, log.keyOf(n), schema, 'LINK_MISSING', 'versions')),
-  }));
-  let before: Document<NodeRecord> | undefined;
-  for (const { n, findings: own, document } of read) {
-    findings.push(...own);
-    if (document !== undefined) findings.push(...verifyRecordPlace(document, { node, n, network }, before));
-    before = document;
-  }
-  return findings;
 }
 
 function verifyRecordPlace(
