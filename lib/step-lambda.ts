@@ -37,6 +37,9 @@ export interface StepLambdaProps<S extends AnyStep> {
   readonly memoryMiB?: number;
 }
 
+/** Any step of a construct. An inferred type would put the steps' schemas, and zod, into the published declarations. */
+export type StepOf<Steps> = Extract<Steps[Exclude<keyof Steps, 'all'>], { readonly step: AnyStep }>;
+
 /** When and how often to retry. */
 export interface StepRetryPolicy {
   readonly interval: Duration;

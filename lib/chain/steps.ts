@@ -8,7 +8,7 @@ import { sealChain } from '../../lambdas/seal-chain/contract.ts';
 import type { ChainTick } from '../../src/core/chain/settings.ts';
 import { addRolePermission } from '../grants.ts';
 import { FailRun } from '../sets/fail-run.ts';
-import { StepLambda } from '../step-lambda.ts';
+import { StepLambda, type StepOf } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import type { ChainAccess } from './access.ts';
 
@@ -128,7 +128,7 @@ export class ChainSteps extends Construct {
     this.failRun = new FailRun(this, storage);
   }
 
-  get all() {
+  get all(): StepOf<ChainSteps>[] {
     const { claimChainSlot, agreeEnd, planRanges, exportRange, sealChain, failRun } = this;
     return [claimChainSlot, agreeEnd, planRanges, exportRange, sealChain, failRun];
   }

@@ -3,6 +3,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
+import type { StepOf } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import type { Workflow } from '../workflow-parts.ts';
 import { CopySnapshots } from './copy-snapshots.ts';
@@ -33,7 +34,7 @@ export class SecondVault extends Construct {
     new CfnOutput(this, 'Arn', { value: this.workflow.stateMachine.stateMachineArn });
   }
 
-  get all() {
+  get all(): StepOf<SecondVault>[] {
     return [this.copyVault, this.copySnapshots];
   }
 }

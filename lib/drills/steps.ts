@@ -8,7 +8,7 @@ import { drillRead } from '../../lambdas/drill-read/contract.ts';
 import { drillRestore } from '../../lambdas/drill-restore/contract.ts';
 import { getDrillMachineName } from '../../src/core/deployed-names.ts';
 import { addRolePermission, getStackMachineArn } from '../grants.ts';
-import { StepLambda } from '../step-lambda.ts';
+import { StepLambda, type StepOf } from '../step-lambda.ts';
 import { allowReadingPublicKey, type Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import type { IsolatedNetwork } from './isolated-network.ts';
@@ -131,7 +131,7 @@ export class DrillSteps extends Construct {
   }
 
   /** The steps that the state machine calls directly. `read` is invoked by `check`. */
-  get all() {
+  get all(): StepOf<DrillSteps>[] {
     return [this.begin, this.clean, this.open, this.restore, this.check];
   }
 }

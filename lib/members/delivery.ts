@@ -14,7 +14,7 @@ import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
 import { addRolePermission, getStackMachineArn } from '../grants.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
-import { StepLambda } from '../step-lambda.ts';
+import { StepLambda, type StepOf } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import type { Workflow } from '../workflow-parts.ts';
 import { createDeliveryRole, getStackDeliveryRoleArn } from './delivery-role.ts';
@@ -120,7 +120,7 @@ export class Delivery extends Construct {
     new CfnOutput(this, 'RoleArn', { value: this.role.roleArn });
   }
 
-  get all() {
+  get all(): StepOf<Delivery>[] {
     return [this.listMembers, this.startDeliveries, this.deliverMember];
   }
 }

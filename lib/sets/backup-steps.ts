@@ -8,7 +8,7 @@ import { promoteIdentities } from '../../lambdas/promote-identities/contract.ts'
 import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
 import { allowDescribingSnapshots, buildRdsArns } from '../rds-permissions.ts';
-import { StepLambda } from '../step-lambda.ts';
+import { StepLambda, type StepOf } from '../step-lambda.ts';
 import { allowReadingPublicKey, type Storage } from '../storage.ts';
 import { TASK_RECORDS } from './dump-tasks.ts';
 import { FailRun } from './fail-run.ts';
@@ -105,7 +105,7 @@ export class BackupSteps extends Construct {
     this.failRun = new FailRun(this, storage);
   }
 
-  get all() {
+  get all(): StepOf<BackupSteps>[] {
     const { claimSlot, preflight, planWaves, startCapture, pollCapture, finishCapture } = this;
     const { sealManifest, promoteIdentities, failRun } = this;
     const captures = [startCapture, pollCapture, finishCapture];

@@ -5,7 +5,7 @@ import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contrac
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { ACCEPTED_LOSSES_PREFIX } from '../../src/core/sets/accepted-loss.ts';
 import { allowDeletingSnapshots, allowListingSnapshots } from '../rds-permissions.ts';
-import { StepLambda } from '../step-lambda.ts';
+import { StepLambda, type StepOf } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import { allowReadingDeletedHolds } from '../version-grants.ts';
@@ -57,7 +57,7 @@ export class RetentionSteps extends Construct {
     });
   }
 
-  get all() {
+  get all(): StepOf<RetentionSteps>[] {
     return [this.listNodes, this.retainNode];
   }
 }
