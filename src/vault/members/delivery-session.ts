@@ -158,7 +158,9 @@ export class MemberDeliverySession {
   }
 
   #askOrStop<T>(ask: () => Promise<T>): Promise<T | undefined> {
-    return ask().catch((error: unknown) => void this.stop(this.#signal.aborted ? this.#signal.reason : error));
+    return ask().catch((error: unknown): undefined => {
+      this.stop(this.#signal.aborted ? this.#signal.reason : error);
+    });
   }
 
   /** Stops the delivery and discards its unrecorded objects, so that the next delivery checks again. */
