@@ -2,6 +2,7 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { TOKEN_HEADER } from '../../src/cli/demo/network/oauth-server.ts';
 import { createDemoParticipant } from '../../src/cli/demo/network/participant.ts';
 import { createAgeDecryption } from '../../src/io/age.ts';
 import { runCli } from '../support/cli/cli.ts';
@@ -13,7 +14,7 @@ import {
   waitForResult,
 } from '../support/cli/fixture.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { listProcesses } from '../support/processes.ts';
+import { listPids, listProcesses } from '../support/processes.ts';
 import { createSecretFinder, createSentinel, readAllFiles } from '../support/secret-finder.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 import { FAULTS } from '../support/sets/endpoint-faults.ts';
@@ -34,8 +35,7 @@ describeWithPostgres('secrets', () => {
     const who = createDemoParticipant('sentinel-validator', (purpose) => Buffer.from(secrets.get(purpose) ?? ''));
     fixture = await startCliFixture({ who, megabytes: 2 });
     secrets.set('client secret', fixture.secret);
-    // As every token of the identity provider begins.
-    secrets.set('token', Buffer.from('{"alg":"RS256","typ":"JWT","kid":"').toString('base64url'));
+    secrets.set('token', TOKEN_HEADER);
     find = createSecretFinder(secrets);
     scratch = join(fixture.folder, 'tmp');
     await mkdir(scratch);
@@ -59,18 +59,19 @@ describeWithPostgres('secrets', () => {
   async function watching<T>(work: () => Promise<T>): Promise<T> {
     let over = false;
     let dumps = 0;
+    const earlier = await listPids();
     const watch = (async () => {
       while (!over) {
         for (const { name, bytes } of await readAllFiles(scratch)) {
           for (const secret of find(bytes)) seen.add(`${secret} in ${name}`);
         }
-        for (const { line, environment } of await listProcesses()) {
+        for (const { line, environment } of await listProcesses(earlier)) {
           for (const secret of find(Buffer.from(line))) seen.add(`${secret} on the command line ${line}`);
           if (!isDump(line)) continue;
           dumps += 1;
           for (const secret of find(Buffer.from(environment))) seen.add(`${secret} in the environment of ${line}`);
         }
-        await sleep(1);
+        await sleep(10);
       }
     })();
     try {

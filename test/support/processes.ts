@@ -8,9 +8,12 @@ export interface ProcessInfo {
   readonly environment: string;
 }
 
-/** Lists this machine's processes from `/proc`. One that exits meanwhile is left out. */
-export async function listProcesses(): Promise<ProcessInfo[]> {
-  const pids = (await readdir('/proc').catch(() => [])).filter((name) => /^\d+$/.test(name));
+export const listPids = async (): Promise<string[]> =>
+  (await readdir('/proc').catch(() => [])).filter((name) => /^\d+$/.test(name));
+
+/** Lists this machine's processes from `/proc`, except the ignored. One that exits meanwhile is left out. */
+export async function listProcesses(ignoredPids: readonly string[] = []): Promise<ProcessInfo[]> {
+  const pids = (await listPids()).filter((pid) => !ignoredPids.includes(pid));
   const read = (pid: string, name: string) => readFile(`/proc/${pid}/${name}`, 'latin1').catch(() => '');
   const all = pids.map(async (pid) => {
     const [line, environment] = await Promise.all([read(pid, 'cmdline'), read(pid, 'environ')]);

@@ -25,7 +25,7 @@ interface Client {
 }
 
 export async function startOAuthServer(options: OAuthOptions): Promise<OAuthServer> {
-  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const expiryByToken = new Map<string, number>();
   const issueToken = () => {
     const seconds = Math.floor(options.now().getTime() / 1000);
@@ -87,8 +87,12 @@ function isEqualInConstantTime(a: string, b: string): boolean {
   return left.length === right.length && timingSafeEqual(left, right);
 }
 
+const encodeBase64UrlJson = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
+
+/** Every token begins with it. */
+export const TOKEN_HEADER = encodeBase64UrlJson({ alg: 'ES256', typ: 'JWT' });
+
 function signJwt(key: KeyObject, claims: object): string {
-  const encodeBase64UrlJson = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
-  const signed = `${encodeBase64UrlJson({ alg: 'RS256', typ: 'JWT' })}.${encodeBase64UrlJson(claims)}`;
-  return `${signed}.${sign('sha256', Buffer.from(signed), key).toString('base64url')}`;
+  const signed = `${TOKEN_HEADER}.${encodeBase64UrlJson(claims)}`;
+  return `${signed}.${sign('sha256', Buffer.from(signed), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url')}`;
 }
