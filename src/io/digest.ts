@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto';
+import { createHash, hash as hashOnce } from 'node:crypto';
 import type { Digest } from '../core/canonical.ts';
 import type { Sha256 } from '../core/names.ts';
 
-export const sha256: Digest = (bytes) => createHash('sha256').update(bytes).digest('hex') as Sha256;
+export const sha256: Digest = (bytes) => hashOnce('sha256', bytes) as Sha256;
 
 export async function computeStreamSha256(bytes: AsyncIterable<Uint8Array>): Promise<Sha256> {
   const hash = createHash('sha256');

@@ -1,6 +1,6 @@
 import { type BackupGuard, deriveBackupRestrictions } from '../../core/restore/backup-guard.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
+import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readIfIntact } from '../documents.ts';
 import { getRestoreKey, getRestoresPrefix, parseKeyNumber } from '../layout.ts';
@@ -17,15 +17,15 @@ const knownEntries = new WeakMap<Vault, Map<string, RestoreEntry>>();
 export async function readRestoreLog(vault: Vault, node: string): Promise<RestoreEntry[]> {
   const known = knownEntries.get(vault) ?? new Map<string, RestoreEntry>();
   knownEntries.set(vault, known);
-  const readEntry = async ({ key, size, modifiedAt }: StoredObject): Promise<RestoreEntry[]> => {
-    if (parseKeyNumber(key) === undefined) return [];
-    const version = `${key} ${size} ${modifiedAt.getTime()}`;
-    const entry = known.get(version) ?? (await readIfIntact(vault, key, RestoreEntry))?.value;
-    if (entry === undefined || getRestoreKey(entry.node, entry.n) !== key) return [];
-    known.set(version, entry);
-    return [entry];
-  };
-  return (await mapConcurrent(await Array.fromAsync(vault.list(getRestoresPrefix(node))), readEntry)).flat();
+  const listed: { key: string; version: string }[] = [];
+  for await (const { key, size, modifiedAt } of vault.list(getRestoresPrefix(node)))
+    if (parseKeyNumber(key) !== undefined) listed.push({ key, version: `${key} ${size} ${modifiedAt.getTime()}` });
+  const unread = listed.filter(({ version }) => !known.has(version));
+  await mapConcurrent(unread, async ({ key, version }) => {
+    const entry = (await readIfIntact(vault, key, RestoreEntry))?.value;
+    if (entry !== undefined && getRestoreKey(entry.node, entry.n) === key) known.set(version, entry);
+  });
+  return listed.map(({ version }) => known.get(version)).filter((entry) => entry !== undefined);
 }
 
 /** `known`: the restore log, if the caller has just read it. */

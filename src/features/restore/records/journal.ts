@@ -9,6 +9,7 @@ import { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import type { RunRecord } from '../../../core/restore/run-record.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { memoizeSuccesses } from '../../../io/async/memoize.ts';
 import { createLeaseHolderId } from '../../../local/holder.ts';
 import { readIfIntact } from '../../../vault/documents.ts';
 import { getRestoreKey } from '../../../vault/layout.ts';
@@ -28,11 +29,13 @@ export const isOpenRun = ({ run }: RunEntry): boolean => run.state === 'running'
 /** Has the record while the vault takes none: the signing key or the permission to write may be lost too. */
 const openLocalStore = (ctx: Context, node: string) => createStateStore<RunEntry>(ctx, `recovery-${node}.json`);
 
+const isRunEntry = (entry: RestoreEntry): entry is RestoreEntry & RunEntry => entry.run !== undefined;
+
 /** The records that count, oldest first. */
 async function readRunEntries(vault: Vault, node: string): Promise<(RestoreEntry & RunEntry)[]> {
   const entries: (RestoreEntry & RunEntry)[] = [];
-  for (const { run, ...entry } of await readRestoreLog(vault, node))
-    if (run !== undefined && run.turn > (entries.at(-1)?.run.turn ?? 0)) entries.push({ ...entry, run });
+  for (const entry of await readRestoreLog(vault, node))
+    if (isRunEntry(entry) && entry.run.turn > (entries.at(-1)?.run.turn ?? 0)) entries.push(entry);
   return entries;
 }
 
@@ -92,6 +95,7 @@ export function openJournal(ctx: Context, { node, plan, run }: Pick<RunEntry, 'n
     holder: invocation?.execution ?? createLeaseHolderId(),
   };
   const local = openLocalStore(ctx, node);
+  const getSigner = memoizeSuccesses(openSigner);
   let hasWarned = false;
   const readOwnLastRun = async (): Promise<RunEntry | undefined> => {
     const read = () => readLastRun(ctx, node);
@@ -123,7 +127,7 @@ export function openJournal(ctx: Context, { node, plan, run }: Pick<RunEntry, 'n
     };
     try {
       const about = { network: NetworkName.parse(ctx.config.network), act: 'run', user: ctx.actor } as const;
-      await appendRestoreEntry(await ctx.openVault(), await openSigner(ctx), { ...entry, ...about });
+      await appendRestoreEntry(await ctx.openVault(), await getSigner(ctx), { ...entry, ...about });
     } catch (error) {
       if (!(error instanceof LedgerholdError) || invocation !== undefined) throw error;
       if (!hasWarned)
