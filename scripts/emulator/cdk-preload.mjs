@@ -1,5 +1,6 @@
 // Loaded into the CDK CLI, and into the app that it runs, when they deploy to an emulator.
 import fs from 'node:fs';
+import './tls-preload.mjs';
 
 // The CLI polls CloudFormation every 5 seconds and has no option for that. The emulator needs a fraction of a second.
 const { setTimeout } = globalThis;

@@ -6,6 +6,7 @@ import { type Emulator, type StartOptions, startEmulator } from './emulator.ts';
 import { getNetworkEnvironment, setRdsTiming } from './rds.ts';
 
 const SHIM = join(import.meta.dirname, 'ministack-shim.py');
+const NODE_OPTIONS = `--import=${new URL('./tls-preload.mjs', import.meta.url).href}`;
 export const ACCOUNT = '111111111111';
 export const REGION = 'eu-central-1';
 
@@ -57,7 +58,7 @@ export async function startMinistack(
       GATEWAY_PORT: String(gatewayPort),
       // Otherwise it listens on every interface for devices.
       IOT_MTLS_ENABLED: 'false',
-      ...(enforced ? { AUTH: 'true', USE_SSL: '1', ...createCertificate(home) } : {}),
+      ...(enforced ? { AUTH: 'true', USE_SSL: '1', NODE_OPTIONS, ...createCertificate(home) } : {}),
       // The workflows' waits are made for an RDS that takes minutes.
       ...(postgres !== undefined && {
         EMULATOR_POSTGRES: postgres,
@@ -77,14 +78,16 @@ export async function startMinistack(
     ...credentials,
     AWS_ENDPOINT_URL: endpoint,
     AWS_EC2_METADATA_DISABLED: 'true',
-    ...(enforced ? { AWS_CA_BUNDLE: trust, NODE_EXTRA_CA_CERTS: trust } : {}),
+    ...(enforced ? { AWS_CA_BUNDLE: trust, NODE_EXTRA_CA_CERTS: trust, NODE_OPTIONS } : {}),
     ...(postgres !== undefined && getNetworkEnvironment(emulator.home)),
   };
   const connection = {
     endpoint,
     region: REGION,
     credentials: { accessKeyId: ACCOUNT, secretAccessKey: credentials.AWS_SECRET_ACCESS_KEY },
-    requestHandler: enforced ? { httpsAgent: new Agent({ ca: await readFile(trust), keepAlive: true }) } : {},
+    requestHandler: enforced
+      ? { httpsAgent: new Agent({ ca: await readFile(trust), keepAlive: true, ecdhCurve: 'X25519' }) }
+      : {},
   };
   return { ...emulator, endpoint, env, connection };
 }

@@ -3,6 +3,7 @@
 import { ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
+import './tls-preload.mjs';
 
 const { EMULATOR_ROUTES, EMULATOR_SECURITY_GROUPS = '' } = process.env;
 const isMemberOf = (groups) => EMULATOR_SECURITY_GROUPS.split(',').some((own) => groups.includes(own));
