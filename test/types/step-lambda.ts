@@ -1,6 +1,6 @@
 /**
  * What must not compile. `tsc --noEmit` reads this file and complains of each `@ts-expect-error` under which nothing is
- * wrong; `step-lambda.integration.test.ts` takes them away and counts what the compiler then says.
+ * wrong.
  */
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
