@@ -9,7 +9,7 @@ const RELATIVE_IMPORT = /(?:from |import ?\(?)'(\.[^']+\.ts)'/g;
 const CHANGES_SANDBOX = [
   /@own-sandbox/,
   /jest\.(mock\(|resetModules|isolateModules|useFakeTimers)/,
-  /\((globalThis|Date|performance),/,
+  /(?<!overrideFunction)\((globalThis|Date|performance),/,
   /(globalThis|\.prototype)\.\w+ = /,
 ];
 

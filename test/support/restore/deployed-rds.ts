@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { jest } from '@jest/globals';
 import { createCaptureTrackers } from '../../../lambdas/capture-trackers.ts';
 import { createCaptureSourceByKind } from '../../../lambdas/start-capture/sources.ts';
 import { createCaptureDispatcher } from '../../../src/aws/sets/deployed-captures.ts';
@@ -19,6 +18,7 @@ import { type Handlers, holdStatus } from '../../fakes/snapshots/state.ts';
 import { runCli } from '../cli/cli.ts';
 import { useRealTime } from '../clock.ts';
 import { serve } from '../loopback.ts';
+import { overrideFunction } from '../override.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
 
 // The AWS SDK repeats a refused call if the date of the response is far from the system's clock.
@@ -84,7 +84,7 @@ export async function deployToFakeRds(nodes: string) {
   const realTimeout = setTimeout;
   const skipPollDelay = (work: () => void, milliseconds = 0) =>
     realTimeout(work, [4000, 15_000].includes(milliseconds) ? 0 : milliseconds);
-  const timeouts = jest.spyOn(globalThis, 'setTimeout').mockImplementation(skipPollDelay as typeof setTimeout);
+  const restoreTimeout = overrideFunction(globalThis, 'setTimeout', skipPollDelay);
   let runs = 0;
   return {
     folder,
@@ -125,7 +125,7 @@ export async function deployToFakeRds(nodes: string) {
     /** The parameters of all calls of one kind. */
     listCalls: (action: string) => rds.log.filter((call) => call.action === action).map(({ params }) => params),
     [Symbol.asyncDispose]: async (): Promise<void> => {
-      timeouts.mockRestore();
+      restoreTimeout();
       process.env = environment;
       await server[Symbol.asyncDispose]();
       await otherServices[Symbol.asyncDispose]();

@@ -1,8 +1,8 @@
-import { jest } from '@jest/globals';
 import { ProbeUnavailable } from '../../../src/core/probe.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
 import type { runSteps } from '../../../src/features/restore/loop/loop.ts';
 import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
+import { overrideFunction } from '../override.ts';
 import type { WorkflowStack } from './recovery-workflow.ts';
 import { mockSource, replaceExports } from './replace-exports.ts';
 
@@ -44,6 +44,8 @@ const { SECRET } = await import('./rds-stack.ts');
 const { canton } = await import('../../../src/protocols/canton/canton.ts');
 
 export class RdsParticipant {
+  /** The CLI measures its time limits with the monotonic clock. */
+  readonly #restoreClock = overrideFunction(performance, 'now', () => Date.now());
   readonly stack: WorkflowStack;
   isProbeFailing = false;
   /** Another program that may write is connected to the first database. */
@@ -70,8 +72,6 @@ export class RdsParticipant {
     const positions = `positions: { url: { secretsManager: '${SECRET}' }, databaseName: participant }`;
     await stack.editConfig('protocol: canton,', `protocol: canton, ${probe},`);
     await stack.editConfig('rds: ledger,', `rds: ledger, ${positions},`);
-    // The CLI measures its time limits with the monotonic clock.
-    jest.spyOn(performance, 'now').mockImplementation(() => Date.now());
     current = new RdsParticipant(stack);
     current.start();
     return current;
@@ -165,7 +165,7 @@ export class RdsParticipant {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    jest.spyOn(performance, 'now').mockRestore();
+    this.#restoreClock();
     return this.stack[Symbol.asyncDispose]();
   }
 }

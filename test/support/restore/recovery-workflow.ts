@@ -1,4 +1,3 @@
-import { jest } from '@jest/globals';
 import { createDeploymentExecutionsClient } from '../../../src/aws/executions.ts';
 import { getRecoveryMachineName } from '../../../src/core/deployed-names.ts';
 import type { Clock } from '../../../src/core/ports.ts';
@@ -6,6 +5,7 @@ import { advanceRecovery, type WorkflowReport } from '../../../src/core/restore/
 import { parseStepInput, parseStepOutput } from '../../../src/core/step.ts';
 import { invokeRecovery } from '../../../src/features/restore/run/workflow/invoke.ts';
 import type { FakeExecution } from '../../fakes/aws/step-functions.ts';
+import { overrideFunction } from '../override.ts';
 import { startStack } from './rds-stack.ts';
 
 const MACHINE = getRecoveryMachineName('acme');
@@ -17,7 +17,7 @@ export async function startWorkflowStack(options?: Parameters<typeof startStack>
   await stack.editConfig('region: eu-central-1 }', 'region: eu-central-1, recoveryWorkflow: true }');
   let ahead = 0;
   const realNow = Date.now;
-  const time = jest.spyOn(Date, 'now').mockImplementation(() => realNow() + ahead);
+  const restoreTime = overrideFunction(Date, 'now', () => realNow() + ahead);
   const pass = (seconds: number): void => void (ahead += 1000 * seconds);
   const lambda = {
     /** With 0, an invocation yields at every step and poll. */
@@ -81,7 +81,7 @@ export async function startWorkflowStack(options?: Parameters<typeof startStack>
     return run.promise;
   };
   const dispose = async (): Promise<void> => {
-    time.mockRestore();
+    restoreTime();
     await stack[Symbol.asyncDispose]();
   };
   return { ...stack, lambda, execute, pass, [Symbol.asyncDispose]: dispose };
