@@ -11,6 +11,7 @@ import { createAllStacks } from '../../lib/stacks/all-stacks.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { listCdkItems, listOutputItems } from '../../scripts/public-interface.ts';
 import { parseConfig } from '../../src/config/parse.ts';
+import type { Config } from '../../src/config/schema.ts';
 import { RELEASED, RELEASES, readReleasedItems } from '../support/released.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -47,6 +48,20 @@ function listLostOutputs(release: string, example: string, assembly: CloudAssemb
   return readReleasedItems(`output ${example}`, [release]).filter((item) => !present.includes(item));
 }
 
+const assemblies = new Map<string, CloudAssembly>();
+
+/** Several releases have the same example. */
+function synthesizeOnce(config: Config, written: Parameters<typeof createAllStacks>[2]): CloudAssembly {
+  const key = JSON.stringify([config, written]);
+  const known = assemblies.get(key);
+  if (known !== undefined) return known;
+  const app = newApp();
+  createAllStacks(app, config, written);
+  const assembly = app.synth();
+  assemblies.set(key, assembly);
+  return assembly;
+}
+
 const examples = RELEASES.flatMap((release) => {
   const resources = readLines(release, 'resources.txt');
   const byExample = Map.groupBy(resources, (line) => line.split(' ')[0] ?? '');
@@ -66,9 +81,7 @@ test.each([
     const file = join(RELEASED, release, `examples/${example}.yaml`);
     const { aws, ...rest } = parseConfig(file, readFileSync(file, 'utf8'));
     const config = { ...rest, ...(aws && { aws: { ...aws, ...(drills && { drills }) } }) };
-    const app = newApp();
-    createAllStacks(app, config, parse(readFileSync(file, 'utf8')));
-    const assembly = app.synth();
+    const assembly = synthesizeOnce(config, parse(readFileSync(file, 'utf8')));
     const now = resourcesOf(assembly);
     expect(listLostOutputs(release, example, assembly)).toEqual([]);
     expect(lines.map((line) => line.slice(example.length + 1)).filter((line) => !now.has(line))).toEqual([]);
