@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { availableParallelism } from 'node:os';
+import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
 
 // Workers and the programs that tests start inherit these.
@@ -16,6 +16,12 @@ process.env.LEDGERHOLD_STAY = '0';
 process.env.GOGC ??= '300';
 // Dozens of tests start `node`, each time with the same hundreds of modules.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
+// To start a program, a worker copies its page tables, which takes a seventh of the time with huge pages.
+process.env.GLIBC_TUNABLES =
+  'glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=134217728';
+
+// One more than there are cores, because many tests wait for a disk or another process.
+const maxWorkers = availableParallelism() + 1;
 
 const shared = {
   // It names Jest's caches, which the projects of a checkout share.
@@ -74,11 +80,9 @@ export default {
   testSequencer: '<rootDir>/test/runner/sequencer.js',
   globalSetup: '<rootDir>/test/runner/global-setup.js',
   globalTeardown: '<rootDir>/test/runner/global-teardown.js',
-  // One more than there are cores, because many tests wait for a disk or another process.
-  maxWorkers: availableParallelism() + 1,
-  // A new worker loads everything again. But Jest never frees the ES modules of a finished file, and a large worker
-  // is slow to collect garbage and to fork.
-  workerIdleMemoryLimit: '1000MB',
+  maxWorkers,
+  // A new worker loads everything again. But Jest never frees the ES modules of a finished file.
+  workerIdleMemoryLimit: totalmem() / maxWorkers > 6e9 ? '2000MB' : '1000MB',
   // A worker with nothing left to do can take a second to exit, and after 500 ms Jest would report it as a leak.
   workerGracefulExitTimeout: 30_000,
   // One limit for all, and only for what hangs: a machine that has others to do takes its time.

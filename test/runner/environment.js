@@ -12,6 +12,9 @@ import './watch-thread-pool.js';
 /** If set, each test file adds a line with its CPU seconds to this file. Linux only. */
 const CPU_LOG = process.env.LEDGERHOLD_CPU_LOG;
 
+// jest.config.js sets it for the workers. The programs that tests start, and whose memory they measure, go without.
+delete process.env.GLIBC_TUNABLES;
+
 const STACK_FRAMES = 15;
 
 /** Of this process and its ended children: fields 14 to 17 in proc_pid_stat(5), in hundredths of a second. */
@@ -42,8 +45,8 @@ class Sandbox extends TestEnvironment {
     this.#file = relative(projectConfig.rootDir, testPath);
     this.#cpuAtStart = CPU_LOG ? readCpuSeconds() : 0;
     Object.assign(this.global, projectConfig.globals);
-    // The slow and model tests keep the real order in which the threads answer.
-    switchQuickReads(projectConfig.globals.TEST_CLOCK !== 'real');
+    // The others keep the real order in which the threads answer, as the built program does.
+    switchQuickReads(['unit', 'smoke', 'integration', 'slow'].includes(projectConfig.displayName.name));
     return this;
   }
 

@@ -36,3 +36,23 @@ for (const [name, readBlocking] of Object.entries(BLOCKING_READS)) {
     return readBlocking(path, options);
   };
 }
+
+/** How a folder vault opens an object, which never waits for a pipe. It uses only the methods below. */
+const VAULT_READ = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
+
+const { open: openInPool } = fs.promises;
+fs.promises.open = async (path, flags, mode) => {
+  if (!isOn || flags !== VAULT_READ) return openInPool(path, flags, mode);
+  await nextTurn();
+  const descriptor = fs.openSync(path, flags);
+  const close = async () => fs.closeSync(descriptor);
+  return {
+    stat: async () => fs.fstatSync(descriptor),
+    async read(buffer, offset, length, position = null) {
+      await nextTurn();
+      return { buffer, bytesRead: fs.readSync(descriptor, buffer, offset, length, position) };
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+};

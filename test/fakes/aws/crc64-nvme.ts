@@ -11,8 +11,8 @@ const TABLE = Uint32Array.from({ length: 512 }, (_, at) => {
 export function computeCrc64Base64(body: Uint8Array): string {
   let high = -1;
   let low = -1;
-  for (const byte of body) {
-    const at = ((low ^ byte) & 0xff) * 2;
+  for (let index = 0; index < body.length; index += 1) {
+    const at = ((low ^ (body[index] ?? 0)) & 0xff) * 2;
     low = ((low >>> 8) | (high << 24)) ^ (TABLE[at + 1] ?? 0);
     high = (high >>> 8) ^ (TABLE[at] ?? 0);
   }
