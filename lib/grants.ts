@@ -84,7 +84,7 @@ export const buildViaServiceCondition = (scope: Construct, service: string) => (
 });
 
 export function allowKeyUseViaS3(role: Role, key: Key, actions: readonly string[], because: string): void {
-  const conditions = buildViaServiceCondition(role, 's3');
+  const conditions = buildViaServiceCondition(key, 's3');
   addRolePermission(role, { because, actions, resources: [key.keyArn], conditions });
 }
 
