@@ -76,7 +76,7 @@ export function writeCdkTypes(): void {
 const simplifyInferredTypes = (text: string): string =>
   text
     .replaceAll(/ & import\("zod"\)\.\$brand<"\w+">/g, '')
-    .replaceAll(/^((?:export )?declare const \w+: )\{\n +new \(message: [^]*?^\};$/gm, '$1ErrorConstructor;');
+    .replaceAll(/\{\n( *) {4}new \(.*\n(?:\1 {4}.*\n)*?\1 {4}stackTraceLimit: number;\n\1\}/g, 'ErrorConstructor');
 
 function declareStandIn(imported: Imported, file: string, isExported: boolean): string {
   const { alias, isType, module } = imported;
