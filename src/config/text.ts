@@ -22,3 +22,7 @@ export function findTabIndent(text: string): { readonly message: string; readonl
   if (found === null) return [];
   return [{ message: 'this line is indented with a tab: use spaces', pos: [found.index + found[0].indexOf('\t')] }];
 }
+
+/** Whether these rules could change or refuse a value that is written without escapes. */
+export const isMisreadUnescaped = (value: string): boolean =>
+  ODD_SPACE.test(value) || value.includes('\t') || findTypographicQuotes(value).length > 0;

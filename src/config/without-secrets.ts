@@ -1,4 +1,4 @@
-import { stringify } from 'yaml';
+import { formatConfig } from './format.ts';
 import { parseWithSourceMap } from './source-map.ts';
 
 /** A placeholder, so that a config that still has it is refused with its line. */
@@ -75,8 +75,6 @@ export function removeSecrets(
   ]);
   return { text: formatConfig(Object.fromEntries(sections)), omitted };
 }
-
-export const formatConfig = (root: object): string => stringify(root, { aliasDuplicateObjects: false, lineWidth: 0 });
 
 /** Whoever knows a receiver's address can use it. A placeholder would hold up a restore, so the receiver is left out. */
 function omitPlainReceivers(notify: Record<string, { readonly url?: unknown }>, omitted: string[]): object {

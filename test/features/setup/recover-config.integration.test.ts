@@ -4,17 +4,20 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
 import { formatRecoveredConfig } from '../../../src/cli/render/setup.ts';
-import { NetworkName } from '../../../src/core/names.ts';
+import { parseWithSourceMap } from '../../../src/config/source-map.ts';
+import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
 import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts';
 import { writeExampleProject } from '../../../src/features/setup/create-config.ts';
 import { RecoveredConfigJson } from '../../../src/features/setup/json.ts';
 import { type RecoverRequest, recoverConfig } from '../../../src/features/setup/recover-config.ts';
+import { openSigner } from '../../../src/features/shared/config.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { formatRecoveryPage } from '../../../src/features/shared/recovery-page.ts';
 import { formatVaultLocation, parseVaultLocation } from '../../../src/features/shared/vaults.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { storeConfig } from '../../../src/vault/configs.ts';
 import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import { createTestContext, loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
@@ -201,6 +204,34 @@ test('a stored config is shown before it is written, with what has changed, and 
   await store('bank', 'notify: { slack: { url: "https://chat.example.com/hooks/a1b2c3d4e5f6g7h8" } }');
   expect((await recover()).review).toContain('notify.slack.url: https://chat.example.com/hooks/…g7h8');
   expect(JSON.stringify(events)).not.toContain('a1b2c3d4');
+});
+
+test.each([
+  '<<: { notify: { command: [unseen] } }',
+  '"<<": { notify: { command: [unseen] } }',
+  'notify: !!omap [command: [unseen]]',
+])('a command that the review does not show is not taken over: %s', async (line) => {
+  await store();
+  const ctx = await loadTestContext({ cwd: at('old') });
+  await rm(at('disk/backups/acme/configs'), { recursive: true });
+  await storeConfig(await ctx.openVault(), await openSigner(ctx), {
+    network: ctx.config.network,
+    storedAt: toInstant(new Date()),
+    nodes: [NodeName.parse('bank')],
+    text: `${ctx.configText}${line}`,
+    omitted: [],
+  });
+  const { file, review } = await recover();
+  expect(String(review)).not.toContain('unseen');
+  const { root: written } = parseWithSourceMap(file, await readFile(file, 'utf8'));
+  expect(written).toHaveProperty('network', 'acme');
+  expect(written).not.toHaveProperty('notify.command');
+});
+
+test.each(['mail a\u00a0b', '«mail»'])('the command %s comes back unchanged', async (command) => {
+  await store('bank', `notify: { command: ["${command}"] }`);
+  await recover();
+  expect((await loadRecovered()).notify?.command).toEqual([command]);
 });
 
 test.each([undefined, 'other.txt'])('with the key %s, a config comes back without its commands', async (key) => {
