@@ -15,9 +15,12 @@ import { listObjects, readObject, toStoredObject } from './read.ts';
 /** It is separate from `createS3Vault`, so that the Lambdas that need no versions stay small. */
 export function createS3Versions(options: S3VaultOptions): VaultVersions {
   const bucket = createS3BucketContext(options);
-  let isListable: boolean | undefined;
+  let support: VersionSupport | undefined;
   return {
-    canList: async () => (isListable ??= await canListVersions(bucket)) === true,
+    canList: async () => {
+      if (support !== 'listed' && support !== 'unsupported') support = await probeVersionSupport(bucket);
+      return support === 'listed' || support === 'empty';
+    },
     list: (...args) => listHistories(bucket, ...args),
     // The current version is read without its id, which would need s3:GetObjectVersion.
     read: ({ key, id, etag, isCurrent }, range) => readObject(bucket, key, range, isCurrent ? { etag } : { id }),
@@ -29,19 +32,23 @@ export function createS3Versions(options: S3VaultOptions): VaultVersions {
 /** A server that denies or lacks the request answers with one of these. */
 const REFUSALS: readonly (number | undefined)[] = [400, 403, 404, 405, 501];
 
-/** Undefined if it is denied, which may change. */
-async function canListVersions(bucket: S3Bucket): Promise<boolean | undefined> {
+/** `denied` may change, and an `empty` vault does not show what its server supports. */
+type VersionSupport = 'listed' | 'unsupported' | 'denied' | 'empty';
+
+async function probeVersionSupport(bucket: S3Bucket, hasObjects = false): Promise<VersionSupport> {
   const request = new ListObjectVersionsCommand({ ...bucket.at, Prefix: bucket.prefix, MaxKeys: 1 });
   try {
     const { Versions = [], DeleteMarkers = [] } = await bucket.client.send(request);
-    if (Versions.length + DeleteMarkers.length > 0) return true;
+    if (Versions.length + DeleteMarkers.length > 0) return 'listed';
   } catch (error) {
-    if (getHttpStatus(error) === 403 || hasErrorName(error, 'ExpiredToken', 'NoSuchBucket')) return undefined;
-    if (REFUSALS.includes(getHttpStatus(error))) return false;
+    if (getHttpStatus(error) === 403 || hasErrorName(error, 'ExpiredToken', 'NoSuchBucket')) return 'denied';
+    if (REFUSALS.includes(getHttpStatus(error))) return 'unsupported';
     throw translateS3Error(bucket, error);
   }
   // A server that ignores the request's kind lists no version of the objects that it has.
-  return (await listObjects(bucket, '', '', 1).next()).done === true;
+  if (hasObjects) return 'unsupported';
+  // The first object may arrive between the two listings.
+  return (await listObjects(bucket, '', '', 1).next()).done === true ? 'empty' : probeVersionSupport(bucket, true);
 }
 
 export async function* listHistories(bucket: S3Bucket, prefix: string, startAfter = '', expected?: number) {

@@ -2,6 +2,7 @@ import type { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { testCompatibilityIfNotAws } from '../../../src/aws/s3/compatibility.ts';
+import { createS3Versions } from '../../../src/aws/s3/versions.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import type { S3Request, S3Response } from '../../fakes/aws/s3-memory.ts';
 
@@ -39,6 +40,16 @@ test('an S3-compatible server’s features are tested only once; later checks ju
   expect(fake.log.slice(first).map(({ operation }) => operation)).toEqual(['ListObjectsV2']);
   expect(await tried(true)).toBe(true);
   expect(fake.memory.objects.size).toBe(3);
+});
+
+test('a server that ignores the request for versions is recognized, even if the vault was empty at first', async () => {
+  otherwise((request, s3) =>
+    request.operation === 'ListObjectVersions' ? { status: 200, body: '<ListBucketResult/>' } : s3(request),
+  );
+  const versions = createS3Versions({ client, bucket: 'vault', prefix: 'acme' });
+  expect(await versions.canList()).toBe(true);
+  await tried();
+  expect(await versions.canList()).toBe(false);
 });
 
 test.each([
