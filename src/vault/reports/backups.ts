@@ -1,5 +1,5 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
-import { formatSetId } from '../../core/names.ts';
+import { formatSetId, Instant } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { RecoveryPoint } from '../../core/report/loss.ts';
 import type { FormatTime, Period } from '../../core/report/period.ts';
@@ -93,6 +93,19 @@ export const explainUncheckedRows = (rows: readonly BackupRow[]): string[] =>
   rows
     .flatMap(({ stored, isWhole }) => (typeof isWhole === 'object' ? `${stored.id}: ${isWhole.notChecked}` : []))
     .slice(-1);
+
+/** A backup without its manifest has no row, and nothing says whether it should be kept or locked. One cause is enough. */
+export function explainMissingManifests({ verified }: ReportFacts, { node, inventory }: ReportedNode): string[] {
+  const undated = verified.sets.filter(({ set, sealedAt }) => sealedAt === undefined && set.startsWith(`${node}/`));
+  // The newest manifest leaves no gap in the numbers, so only its lease shows the loss.
+  const newestSlot = inventory?.rows.at(-1)?.manifest.slot ?? '';
+  const newer = verified.findings.filter(({ code, about }) => {
+    const [folder, name, slot = ''] = about.split('/');
+    const isOlder = slot < newestSlot && Instant.safeParse(newestSlot).success;
+    return code === 'SET_MISSING' && folder === 'leases' && name === node && !isOlder;
+  });
+  return [...undated.map(({ set }) => `${set} has no readable manifest`), ...newer.map(({ text }) => text)].slice(-1);
+}
 
 export const getBasis = (backups: readonly ReportedBackup[]): Basis =>
   backups.every(({ status }) => status === 'proven') ? 'verified' : 'unknown';

@@ -16,7 +16,14 @@ import { readIfIntact } from '../documents.ts';
 import { getChainManifestKey } from '../layout.ts';
 import { readBackupLock } from '../locks.ts';
 import { type BackupRow, withLocks } from '../sets/inventory.ts';
-import { buildNodeRows, citeEnds, listKeptRows, type ReportedNode, type ReportFacts } from './backups.ts';
+import {
+  buildNodeRows,
+  citeEnds,
+  explainMissingManifests,
+  listKeptRows,
+  type ReportedNode,
+  type ReportFacts,
+} from './backups.ts';
 
 type Locks = NonNullable<ReportPolicy['locks']>;
 
@@ -67,7 +74,9 @@ function askAboutChain({ vault, now }: ReportFacts, node: ReportedNode, sinceMs:
 async function judge(facts: ReportFacts, node: ReportedNode, { days, renew }: Locks): Promise<RowParts> {
   const sinceMs = renew ? -Infinity : facts.now - days * DAY_MS + RUN_MS;
   const answers = await (node.isChain ? askAboutChain(facts, node, sinceMs) : askAboutBackups(node, sinceMs));
-  if (answers.length === 0) return { result: 'not-applicable', basis: 'recorded', text: 'No backup is that recent.' };
+  const unlisted = node.isChain ? [] : explainMissingManifests(facts, node);
+  if (answers.length + unlisted.length === 0)
+    return { result: 'not-applicable', basis: 'recorded', text: 'No backup is that recent.' };
   const locks = answers.flatMap(({ lock }) => (typeof lock === 'object' ? lock : []));
   const byState = Object.groupBy(answers, ({ lock }) => (typeof lock === 'object' ? 'locked' : lock));
   const { none = [], missing = [], outside = [], unknown = [] } = byState;
@@ -76,13 +85,14 @@ async function judge(facts: ReportFacts, node: ReportedNode, { days, renew }: Lo
   const ifAllAnswer = locks.length === 0 ? 'not-applicable' : 'met';
   const cannot = outside.length === 0 ? '' : ` ${outside.length} cannot be locked: their data is outside the vault.`;
   return {
-    result: unlocked > 0 ? 'not-met' : unknown.length > 0 ? 'unknown' : ifAllAnswer,
+    result: unlocked > 0 ? 'not-met' : unknown.length + unlisted.length > 0 ? 'unknown' : ifAllAnswer,
     basis: 'recorded',
     text: `${locks.length} of ${formatCount(answers.length, node.isChain ? 'run' : 'backup')} locked${describeLocks(facts, locks)}.${cannot}`,
     details: [
       ...(unknown.length === 0
         ? []
         : [`The store gives no answer for ${unknown.length}: it may deny s3:GetObjectRetention`]),
+      ...unlisted,
       ...missing.map(({ id }) => `${id} is missing in whole or in part`),
       ...none.map(({ id }) => `${id} has a file without a lock`),
       ...(older > 0 ? [`Not counted: ${older} older kept, whose locks the config does not renew`] : []),

@@ -19,6 +19,7 @@ import { readOrAddFinding } from '../verify-log.ts';
 import {
   buildNodeRows,
   citeEnds,
+  explainMissingManifests,
   explainUncheckedRows,
   findPolicyNode,
   isIntact,
@@ -72,14 +73,7 @@ async function judgeRetention(facts: ReportFacts, node: ReportedNode, keep: Rete
   );
   const breaches = absent.flat().filter(({ isBreach }) => isBreach);
   const earlier = absent.flat().length - breaches.length;
-  // Without its manifest, nothing says whether the policy keeps a backup.
-  const undated = verified.sets.filter(
-    ({ set, sealedAt }) => sealedAt === undefined && set.startsWith(`${node.node}/`),
-  );
-  const unknown = [
-    ...explainUncheckedRows(rows),
-    ...undated.slice(-1).map(({ set }) => `${set} has no readable manifest`),
-  ];
+  const unknown = [...explainUncheckedRows(rows), ...explainMissingManifests(facts, node)];
   const intact = rows.filter((row) => isIntact(row) === true);
   const since = intact[0] === undefined ? '' : `, the oldest of ${formatTime(intact[0].manifest.sealedAt)}`;
   return {

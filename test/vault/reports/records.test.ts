@@ -175,6 +175,17 @@ const LOCKED = {
   readLock: async () => ({ mode: 'compliance', until: new Date(8e15) }),
 } as unknown as VaultVersions;
 
+test.each([2, 3])('retention and locks are unknown if manifest %i of three is missing', async (seq) => {
+  const { vault, report } = await createDay([0, 4, 8]);
+  const options = {
+    ...withNode({ retention: { keepLast: 3 } }, { assessesRetention: true, locks: { days: 14, renew: true } }),
+    vault: { ...forwardVault(vault), versions: LOCKED },
+  };
+  expect(listResults(await report(options))).toMatchObject({ retention: 'met', locks: 'met' });
+  await vault.remove(`sets/toy-1/manifests/0000000${seq}.json`);
+  expect(listResults(await report(options))).toMatchObject({ retention: 'unknown', locks: 'unknown' });
+});
+
 const listOwnSnapshots = async (manifest: Manifest) =>
   new Set(listData(manifest, 'aws').map(({ key }) => getRdsSnapshotId(manifest, key)));
 const deny = () => Promise.reject(new SnapshotsUnavailable('AccessDenied', 'Allow it.'));
