@@ -87,6 +87,11 @@ function keepLongPauses(history: History, keep: Keep): void {
     if (older === undefined || !isLongPause(older, newer)) continue;
     for (const { manifest } of [older, newer]) keep(manifest.seq, { code: 'history-long-pause' });
   }
+  // The newest backup before the period ends it. Without that one, an earlier pause would extend the period again.
+  const oldest = newestFirst.at(-1);
+  const [end, ...earlier] = selectBackupsInPeriod({ ...history, period: 'forever' }).slice(newestFirst.length);
+  if (oldest !== undefined && end !== undefined && earlier.some((each) => isLongPause(each, oldest)))
+    keep(end.manifest.seq, { code: 'history-long-pause' });
 }
 
 /** Keeps the backups that connect a stretch, and returns the good ones among them, oldest first. */

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { assessHistory } from '../../core/history/gaps.ts';
-import type { History } from '../../core/history/stretches.ts';
+import { type History, listLinks } from '../../core/history/stretches.ts';
 import { Instant, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readIfIntact } from '../documents.ts';
@@ -35,9 +35,17 @@ export async function recordNewGaps(vault: Vault, node: string, history: History
       .filter((each) => each.startsWith(markerPrefix))
       .map((each) => each.slice(markerPrefix.length));
     if (starts.some((start) => /^\d+$/.test(start) && BigInt(start) <= (after ?? 0n))) continue;
+    // It grows once more when the good backup before it expires, but only by positions from before the period.
+    if (starts.length > 0 && isAtStartOfPeriod(history, component, after)) continue;
     if (!seen.has(key)) await vault.putOnce(key, toCanonicalBytes(gap));
     if (after !== undefined && to !== undefined) await vault.putOnce(`${markerPrefix}${after}`, new Uint8Array());
   }
+}
+
+function isAtStartOfPeriod({ period, timelines }: History, component: string, after = 0n): boolean {
+  const links = timelines.filter((each) => each.component === component).flatMap(listLinks);
+  const good = links.flatMap(({ isInPeriod, state, span }) => (isInPeriod && state === 'good' && span) || []);
+  return typeof period === 'number' && good.every(({ to }) => to > after);
 }
 
 /** Describes the gaps that were first seen in the last `NEW_GAP_HOURS`. */

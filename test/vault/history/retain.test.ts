@@ -193,6 +193,34 @@ test.each([
   expect(await readNewGaps(node.vault, 'bank', now)).toHaveLength(count);
 });
 
+test('a gap is not new when the good backup before it leaves the period', async () => {
+  const node = await backUpDaily([
+    [0, 10],
+    [5, 20],
+    [15, 30],
+  ]);
+  const now = new Date(node.time.ms);
+  const keep = { keepLast: 1, history: (2.5 * DAY_MS) / 1000 };
+  await node.vault.remove(node.getDumpKey(2));
+  await node.prune(keep);
+  await node.add([[25, 40]]);
+  expect((await node.prune(keep)).kept).not.toContain(1);
+  await recordNewGaps(node.vault, 'bank', await node.readFacts(keep.history), now);
+  expect(await readNewGaps(node.vault, 'bank', now)).toEqual([expect.stringMatching(/^offsets 11 to 15 /)]);
+});
+
+test('a long pause before the period does not turn expired backups into a gap', async () => {
+  const node = await backUpDaily([[0, 10]]);
+  const keep = { keepLast: 1, monthly: 12, history: (1.5 * DAY_MS) / 1000 };
+  node.time.ms += 150 * DAY_MS;
+  for (let bound = 5; bound < 120; bound += 10) {
+    await node.add([[bound, bound + 15]]);
+    await node.prune(keep);
+    expect(listHistoryGaps(await node.readFacts(keep.history)).map(({ text }) => text)).toEqual([]);
+  }
+  expect((await node.prune(keep)).kept).toEqual([1, 11, 12, 13]);
+});
+
 test('planning with history makes no more requests than without', async () => {
   const { vault, time } = await backUpDaily(STEADY);
   const request = { vault, network: NETWORK, node: 'bank', timeZone: 'UTC', publicKeys: [keys.publicKey] };
