@@ -164,7 +164,9 @@ async function emptySecondVault(sim: Sim): Promise<void> {
   for (const each of had) sim.harmed.add(each);
   for (const key of second.listKeys('')) second.delete(key);
   await checkReaders(sim);
-  await expectCall(sim, () => had.every((each) => sim.judgeFiles(second, each) === 'whole'));
+  // Data outside the vault is deleted with the original.
+  const isOver = (each: Made) => sim.judgeFiles(second, each) === 'whole' || (!hasDumps(sim) && sim.isExpired(each));
+  await expectCall(sim, () => had.every(isOver));
 }
 
 function changeKey(sim: Sim, key: string): void {

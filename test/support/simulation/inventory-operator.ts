@@ -124,7 +124,7 @@ const verifyAll = (sim: Sim) => run(sim, 'verify --all', (ctx) => verifyBackups(
 
 /** A file is changed if it is there, but with other bytes. */
 async function removeChangedCopies(sim: Sim): Promise<void> {
-  for (const { key, bytes } of sim.made.flatMap(({ parts, manifest }) => [...parts, manifest]))
+  for (const { key, bytes } of sim.listOwn().flatMap(({ parts, manifest }) => [...parts, manifest]))
     if (Buffer.compare(sim.second.get(key)?.bytes ?? bytes, bytes) !== 0 && sim.second.delete(key))
       sim.log(`${key} is removed from the second vault`);
 }

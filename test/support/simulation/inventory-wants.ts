@@ -81,9 +81,12 @@ export function watchWants(sim: InventorySimulation): () => void {
     for (const { store, whole, withHistory } of before) {
       // Data outside the vault is deleted with the original.
       const own = store === sim.second && sim.variant.kind === 'dumps' ? sim.secondPolicy : undefined;
+      // The newer data exists, although the second vault gets its reference only with the next copy.
+      const isReplaced = (each: Made) => store === sim.second && sim.variant.kind !== 'dumps' && sim.isExpired(each);
       for (const want of listWants(sim, own ? [own] : [sim.policy, sim.earlierPolicy])) {
         const had = want.backups.filter((each) => (want.isHistory ? withHistory : whole).has(each));
         if (had.length === 0 || listGood(sim, store, want).length > 0) continue;
+        if (had.every(isReplaced) && listGood(sim, sim.vault, want).length > 0) continue;
         sim.fail(LAST_COPY, `${store.url} has lost ${had.map(({ id }) => id).join(', ')}, with ${want.what}`);
       }
     }

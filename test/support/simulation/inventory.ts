@@ -197,8 +197,10 @@ export class InventorySimulation extends Simulation {
       this.made.filter(({ node }) => node === this.node),
       ({ id }) => id,
     );
-    const hasManifest = (each: Made) => this.judgeFiles(this.vault, each, []) === 'whole';
-    return [...byId.values()].flatMap((all) => all.find(hasManifest) ?? all.slice(-1));
+    const isIn = (store: Store) => (each: Made) => this.judgeFiles(store, each, []) === 'whole';
+    return [...byId.values()].flatMap(
+      (all) => all.find(isIn(this.vault)) ?? all.find(isIn(this.second)) ?? all.slice(0, 1),
+    );
   }
 
   isExpired = (backup: Made): boolean => this.#expired.has(backup);

@@ -23,6 +23,8 @@ import {
 } from '../../../src/features/shared/config.ts';
 import { buildBackupRunInput, prepareSetNode } from '../../../src/features/shared/nodes.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
+import { recordAudit } from '../../../src/vault/audit/schedule.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { createSimulatedContext } from './commands.ts';
 import { INTERVAL, NETWORK } from './config.ts';
 import { HOUR, MINUTE, VALIDATOR } from './simulation.ts';
@@ -61,6 +63,11 @@ export function createStack(year: Year): Scheduler {
         call(() => deployed?.startMissing()),
         4 * MINUTE,
         year.random.below(MINUTE),
+      );
+      machine.startInterval(
+        call(() => deployed?.audit()),
+        HOUR,
+        HOUR,
       );
     },
     stop: async () => {},
@@ -108,6 +115,11 @@ async function deploy(year: Year) {
   const unused = () => Promise.reject(new Error('this stack has no RDS'));
   return {
     backUp: () => execute(getScheduledRun()),
+    // Of the function `ReadBack`, the watchdog expects only this part.
+    audit: async () => {
+      const trust = await resolveTrustedKeys(vault, await readKeys());
+      await recordAudit({ vault, role: 'first', trust, clock, signal }, { signer }).catch(ignoreError(LedgerholdError));
+    },
     startMissing: () =>
       startMissingBackups(
         { nodes: [scheduled], isRetained: false },
