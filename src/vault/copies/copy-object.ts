@@ -1,7 +1,8 @@
 import { defineError, LedgerholdError } from '../../core/errors.ts';
+import { Hold } from '../../core/sets/hold.ts';
 import { KeyTaken, NoSuchKey, type StoredObject, type Vault } from '../../core/vault.ts';
 import { tapSha256 } from '../../io/hash-stream.ts';
-import type { Document } from '../documents.ts';
+import { type Document, readIfIntact } from '../documents.ts';
 import { getSignatureKey } from '../layout.ts';
 import { hashObject } from './cited-objects.ts';
 
@@ -103,7 +104,14 @@ export async function assertCopiesMatch(
 ): Promise<void> {
   const ours = await hashObject(from, key);
   if (sha256 !== undefined && ours !== sha256) damaged.add(key);
-  else if (ours !== (await hashObject(to, key))) throw new CopiesDiffer(key, from, to);
+  else if (ours !== (await hashObject(to, key)) && !(await areSeparateHolds([from, to], key)))
+    throw new CopiesDiffer(key, from, to);
+}
+
+/** A hold takes the number of a lost one, which the copy may still have. A user's hold reaches the copy as a statement. */
+async function areSeparateHolds(vaults: readonly Vault[], key: string): Promise<boolean> {
+  if (!key.startsWith('holds/')) return false;
+  return (await Promise.all(vaults.map((vault) => readIfIntact(vault, key, Hold)))).every(Boolean);
 }
 
 /** Copies a document's signature, then the document. A missing signature is damage. Throws `CopiesDiffer`. */

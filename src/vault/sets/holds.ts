@@ -1,3 +1,4 @@
+import { ignoreViolation } from '../../core/errors.ts';
 import { NodeName, Seq, toInstant } from '../../core/names.ts';
 import { Hold, parseUserHolder } from '../../core/sets/hold.ts';
 import { getRollbackKind } from '../../core/sets/rollback.ts';
@@ -69,9 +70,20 @@ export async function readHoldsToCarry(vault: Vault, node: string, now: Date, su
   return { n, active: active.map((hold) => hold.n) };
 }
 
-async function readHolds(vault: Vault, node: string, now: Date, summary: RetentionSummary | undefined) {
+async function areSummarizedHoldsCurrent(vault: Vault, { node, at, holds }: RetentionSummary, now: Date) {
   // After the clock was set back, a hold that seemed to have ended may be active again.
-  const known = summary !== undefined && Date.parse(summary.at) <= now.getTime() ? summary.holds : undefined;
+  if (Date.parse(at) > now.getTime()) return false;
+  if (holds.n === 0) return true;
+  // If the newest holds were lost, later ones take their numbers. A damaged one still has its number.
+  const isReplaced = await readDocument(vault, getHoldKey(node, holds.n), Hold).then(
+    (newest) => newest === undefined || Date.parse(newest.value.at) > Date.parse(at),
+    ignoreViolation,
+  );
+  return isReplaced !== true;
+}
+
+async function readHolds(vault: Vault, node: string, now: Date, summary: RetentionSummary | undefined) {
+  const known = summary && (await areSummarizedHoldsCurrent(vault, summary, now)) ? summary.holds : undefined;
   const keys = (known?.active ?? []).map((n) => getHoldKey(node, n));
   for await (const { key } of vault.list(getHoldsPrefix(node), known && getHoldKey(node, known.n))) keys.push(key);
   const holds: Hold[] = [];

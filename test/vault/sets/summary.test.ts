@@ -4,6 +4,7 @@ import type { RetentionSummary } from '../../../src/core/sets/summary.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import { readStoredSets } from '../../../src/features/restore/survey/stored-sets.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
+import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { putSigned } from '../../../src/vault/documents.ts';
 import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout.ts';
 import { claimSlotLease } from '../../../src/vault/leases.ts';
@@ -178,6 +179,28 @@ describe('after retention has written its cache', () => {
     expect(await requireSummary(vault)).toMatchObject({ seq: 401, holds: { n: 1, active: [1] } });
     expect((await retain(vault, addHours(299))).expired).toEqual([]);
     expect((await retain(vault, addHours(301))).expired).toEqual(['node-1/398']);
+  });
+
+  test('a hold that takes the number of a lost one protects its backup, and does not stop the copy', async () => {
+    const vault = small.copy();
+    const hold = (by: string, hours: number) =>
+      placeRetentionHold(
+        { node, seq: 39, by, until: addHours(hours + 10) },
+        { vault, clock: { now: () => addHours(hours) } },
+      );
+    const key = await hold('a test', 0);
+    await writeToyBackups({ vault, keys, node }, [addHours(180)]);
+    await retain(vault, addHours(180));
+    expect(await requireSummary(vault)).toMatchObject({ holds: { n: 1, active: [] } });
+    const second = vault.copy();
+    await vault.remove(key);
+    expect(await hold('a restore', 181)).toBe(key);
+    await writeToyBackups({ vault, keys, node }, [addHours(184)]);
+    expect((await retain(vault, addHours(184))).expired).toEqual([]);
+    const copy = () => copyMissingVaultObjects(vault, second, { recheck: 'sizes' });
+    await copy();
+    second.overwrite(key, Buffer.from('{'));
+    await expect(copy()).rejects.toMatchObject({ name: 'CopiesDiffer' });
   });
 
   test.each<[string, (vault: CountingVault) => unknown]>([
