@@ -1,6 +1,5 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import { type Result, SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
-import { getKindOfId } from '../../core/kinds/kinds.ts';
 import type { RetentionPlan } from './retain.ts';
 
 /**
@@ -8,13 +7,12 @@ import type { RetentionPlan } from './retain.ts';
  * A missing snapshot is no damaged file, because reading the backup's files must not end it. The next retention does.
  */
 export function toRetentionResults({ damaged, hasFailedBefore }: RetentionPlan): Result[] {
+  const getCode = ({ set, key }: (typeof damaged)[number]) => set.row.defects.find(({ about }) => about === key)?.code;
   // What pgBackRest has found is on record already.
-  const news = damaged.filter(
-    ({ set, key }) => set.row.defects.find(({ about }) => about === key)?.code !== 'DATA_DAMAGED',
-  );
+  const news = damaged.filter((each) => getCode(each) !== 'DATA_DAMAGED');
   if (news.length === 0 && !hasFailedBefore) return [];
-  const { files = [], snapshots = [] } = Object.groupBy(news, ({ key }) =>
-    getKindOfId(key).keptBy === 'vault' ? 'files' : 'snapshots',
+  const { files = [], snapshots = [] } = Object.groupBy(news, (each) =>
+    getCode(each) === 'DATA_MISSING' ? 'snapshots' : 'files',
   );
   const message = snapshots.map(({ set, key }) => `${set.stored.id}: the snapshot ${key} is missing`).join('; ');
   const failure = {

@@ -4,6 +4,7 @@ import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { buildSnapshotTags } from '../../../src/core/snapshots/snapshots.ts';
 import { sha256 } from '../../../src/io/digest.ts';
+import { toRetentionResults } from '../../../src/vault/retention/results.ts';
 import { applyRetention, planRetention } from '../../../src/vault/retention/retain.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
@@ -233,4 +234,14 @@ test('retention ignores RDS snapshots that lack Ledgerhold’s name pattern or t
   expect(await janitor.list('toy-1')).toHaveLength(1);
   const foreign = { kind: 'instance', id: 'hand-made', status: 'available', slot: 'x', fence: 1 } as const;
   await expect(janitor.remove(foreign)).rejects.toMatchObject({ name: 'SnapshotsUnavailable' });
+});
+
+test('a lost reference to a snapshot that exists is a damaged file, which another vault can replace', async () => {
+  const { vault, plan } = await withSets(at(7), at(8));
+  const file = [...vault.objects.keys()].find((key) => key.endsWith('.snapshot.json')) ?? '';
+  await vault.remove(file);
+  expect(toRetentionResults(await plan(2))).toEqual([
+    expect.objectContaining({ kind: 'damaged', seq: 1, file }),
+    { kind: 'task', task: 'retention' },
+  ]);
 });
