@@ -7,26 +7,20 @@ import { type Evidence, EvidenceRecord, NO_EVIDENCE, type Result } from '../core
 import { MAX_SEQ, toInstant } from '../core/names.ts';
 import type { Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
-import { memoize } from '../io/async/memoize.ts';
+import { memoize, memoizeFirstCall } from '../io/async/memoize.ts';
 import { readVaultFormat } from './format.ts';
-import { getEvidenceKey, getTombstoneKey, parseEvidenceNumber } from './layout.ts';
+import { readAcceptedGaps } from './gaps.ts';
+import { getEvidenceKey, getManifestKey, getTombstoneKey, parseEvidenceNumber } from './layout.ts';
 import { NEWEST_KEYS } from './listing.ts';
 import { appendToLog, describeBlockedLog } from './numbered.ts';
 import {
+  type EvidenceReader,
   listKeyFingerprints,
   readIfTrusted,
   resolveTrustedKeys,
   type SigningPorts,
   storeSignerPublicKey,
-  type Trust,
 } from './trust.ts';
-
-export interface EvidenceReader {
-  readonly vault: Vault;
-  /** Undefined: any. */
-  readonly network: string | undefined;
-  readonly trust: Trust;
-}
 
 export interface EvidenceWriter extends SigningPorts, EvidenceReader {
   readonly network: string;
@@ -108,7 +102,7 @@ async function readNewestRecord({ vault, network, trust }: EvidenceReader, node:
   );
   const evidence = found?.evidence;
   const [newest = 0] = tried;
-  const known = await omitDamageOfExpiredBackups(vault, node, evidence ?? NO_EVIDENCE);
+  const known = await omitDamageOfExpiredBackups({ vault, network, trust }, node, evidence ?? NO_EVIDENCE);
   if (tried.length === (evidence === undefined ? 0 : 1)) return { newest, evidence: known, unreadable: undefined };
   // The lost record may have ended any good result, so everything must be read, opened and tested again.
   const keys = known.keys.filter(({ opened }) => !opened);
@@ -128,10 +122,16 @@ async function readNewestRecord({ vault, network, trust }: EvidenceReader, node:
 }
 
 /** A damaged chunk stays on record while it exists, because other backups may share it. */
-async function omitDamageOfExpiredBackups(vault: Vault, node: string, evidence: Evidence): Promise<Evidence> {
-  const exists = memoize(async (key: string) => (await vault.stat(key)) !== undefined);
+async function omitDamageOfExpiredBackups(reader: EvidenceReader, node: string, evidence: Evidence): Promise<Evidence> {
+  const exists = memoize(async (key: string) => (await reader.vault.stat(key)) !== undefined);
+  const readGaps = memoizeFirstCall(() => readAcceptedGaps(reader, node));
+  // A backup in an accepted gap can get no tombstone.
+  const isInGap = async (seq: number) =>
+    (await readGaps()).some(({ value }) => value.from <= seq && seq <= value.to) &&
+    !(await exists(getManifestKey(node, seq)));
   const isOver = await mapConcurrent(evidence.damage, async ({ vault: role, seq, file }) => {
-    if (role !== 'first' || seq === undefined || !(await exists(getTombstoneKey(node, seq)))) return false;
+    if (role !== 'first' || seq === undefined) return false;
+    if (!(await exists(getTombstoneKey(node, seq))) && !(await isInGap(seq))) return false;
     return !file.includes('/pieces/') || !(await exists(file));
   });
   return { ...evidence, damage: evidence.damage.filter((_, index) => !isOver[index]) };

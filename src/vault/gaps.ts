@@ -9,12 +9,11 @@ import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { memoize } from '../io/async/memoize.ts';
 import { sha256 } from '../io/digest.ts';
 import { type Document, putSigned, readIfIntact } from './documents.ts';
-import type { EvidenceReader } from './evidence.ts';
 import { getManifestKey, getManifestsPrefix, getTombstonesPrefix, parseKeyNumber } from './layout.ts';
 import { listKeys } from './listing.ts';
 import { listManifestSeqs } from './manifests.ts';
 import { findFirstNumber, toLog } from './numbered.ts';
-import { checkTrustedSignature, type SigningPorts, storeSignerPublicKey } from './trust.ts';
+import { checkTrustedSignature, type EvidenceReader, type SigningPorts, storeSignerPublicKey } from './trust.ts';
 
 /** Beside the tombstones, which every reader of manifests may read. Earlier releases skip keys there that are not numbered. */
 const getGapsPrefix = (node: string): string => `${getTombstonesPrefix(node)}gap-`;

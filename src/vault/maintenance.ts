@@ -3,12 +3,18 @@ import { MAX_MAINTENANCE_SECONDS, type Maintenance, MaintenanceRecord } from '..
 import { MAX_SEQ, type NetworkName, toInstant } from '../core/names.ts';
 import { isInFuture } from '../core/time/future.ts';
 import type { Vault } from '../core/vault.ts';
-import type { EvidenceReader } from './evidence.ts';
 import { initOrAssertVaultNetwork } from './format.ts';
 import { getMaintenanceKey, MAINTENANCE_PREFIX, parseKeyNumber } from './layout.ts';
 import { NEWEST_KEYS } from './listing.ts';
 import { appendToLog, describeBlockedLog } from './numbered.ts';
-import { readIfTrusted, resolveTrustedKeys, type SigningPorts, storeSignerPublicKey, type Trust } from './trust.ts';
+import {
+  type EvidenceReader,
+  readIfTrusted,
+  resolveTrustedKeys,
+  type SigningPorts,
+  storeSignerPublicKey,
+  type Trust,
+} from './trust.ts';
 
 export const MaintenanceBlocked = defineError('MaintenanceBlocked', 'violation', describeBlockedLog);
 

@@ -5,11 +5,11 @@ import { isInFuture } from '../core/time/future.ts';
 import { type RecordedSchedule, ScheduleRecord, toRecordedSchedule } from '../core/time/recorded-schedule.ts';
 import { DAY_SECONDS } from '../core/time/schedule.ts';
 import { readChainManifestsNewestFirst } from './chain/newest-history.ts';
-import type { EvidenceReader, EvidenceWriter } from './evidence.ts';
+import type { EvidenceWriter } from './evidence.ts';
 import { getScheduleKey, getSchedulesPrefix } from './layout.ts';
 import { appendRecord, readLog, toLog } from './numbered.ts';
 import { readManifestsNewestFirst } from './sets/newest.ts';
-import { isSignedByTrustedKey, storeSignerPublicKey } from './trust.ts';
+import { type EvidenceReader, isSignedByTrustedKey, storeSignerPublicKey } from './trust.ts';
 
 /** A schedule, and since when the vault has it. */
 export type DatedSchedule = Pick<ScheduleRecord, 'at' | 'schedule'>;

@@ -11,6 +11,13 @@ import { listKeys } from './listing.ts';
 /** Trusted public keys (PEM) by fingerprint. */
 export type Trust = ReadonlyMap<string, string>;
 
+export interface EvidenceReader {
+  readonly vault: Vault;
+  /** Undefined: any. */
+  readonly network: string | undefined;
+  readonly trust: Trust;
+}
+
 /** What it takes to write a signed document. */
 export interface SigningPorts extends VaultPorts {
   readonly signer: Signer;

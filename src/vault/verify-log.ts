@@ -6,13 +6,12 @@ import { ChainDamaged, type Tombstone } from '../core/sets/manifest.ts';
 import { ObjectTooLarge, type Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { type Document, listRequiredFeatures, NotADocument, readDocument, UnknownFormat } from './documents.ts';
-import type { EvidenceReader } from './evidence.ts';
 import { findAcceptedGap, toAcceptedGapNote } from './gaps.ts';
 import { getManifestKey, getManifestsPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from './layout.ts';
 import { type ManifestFields, type ManifestLog, SETS } from './manifest-log.ts';
 import { readTombstone, type StoredManifest } from './manifests.ts';
 import { listDocumentNumbers, type NumberedKeys } from './numbered.ts';
-import { checkTrustedSignature, type Trust } from './trust.ts';
+import { checkTrustedSignature, type EvidenceReader, type Trust } from './trust.ts';
 
 /** One number of a log: its manifest, if it could be read, and what is wrong with it. */
 export interface LogEntry {

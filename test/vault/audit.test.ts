@@ -150,6 +150,21 @@ describe.each([
     expect(await audit()).toEqual(['HOLD_INCOMPLETE 4']);
   });
 
+  test('accepting the gap of a damaged backup ends its damage, until its manifest is back', async () => {
+    const listDamaged = async () =>
+      (await readEvidence({ vault, network: NETWORK, trust }, node, now)).damage.map(({ seq }) => seq);
+    await vault.remove((await readBackup(1)).dump);
+    await audit();
+    const key = getManifestKey(node, 1);
+    const manifest = (await vault.get(key)) ?? new Uint8Array();
+    await vault.remove(key);
+    expect(await listDamaged()).toEqual([1]);
+    await acceptGap({ vault, signer, clock }, { node, from: 1, to: 1 } as never, NETWORK, 'ann');
+    expect(await listDamaged()).toEqual([]);
+    await vault.putOnce(key, manifest);
+    expect(await listDamaged()).toEqual([1]);
+  });
+
   test('an accepted loss stays on record and raises nothing, but a later one does', async () => {
     await audit();
     await vault.removeAll(/^configs|manifests\/00000001/);

@@ -6,10 +6,10 @@ import { createNote, createViolation, type Finding, getWorstFindingStatus } from
 import type { Seal } from '../../core/seen.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
-import type { EvidenceReader } from '../evidence.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
 import { listDocumentNumbers } from '../numbered.ts';
 import { listObjects } from '../sets/open-log.ts';
+import type { EvidenceReader } from '../trust.ts';
 import { noteStrayChainObjects } from '../uncited.ts';
 import { type BytesOptions, verifySize, verifyStoredSha256 } from '../verify-files.ts';
 import {

@@ -4,11 +4,10 @@ import type { RunRecord } from '../../core/restore/run-record.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import type { EvidenceReader } from '../evidence.ts';
 import { getRestoreKey } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';
-import { readIfTrusted } from '../trust.ts';
+import { type EvidenceReader, readIfTrusted } from '../trust.ts';
 
 type RunEntry = RestoreEntry & { readonly run: RunRecord };
 

@@ -1,8 +1,8 @@
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
-import type { EvidenceReader } from '../evidence.ts';
 import { parseKeyNumber } from '../layout.ts';
+import type { EvidenceReader } from '../trust.ts';
 import { readLogEntry, verifyDocumentSignature } from '../verify-log.ts';
 import type { DocumentKind, MemberDocument } from './documents.ts';
 

@@ -7,9 +7,9 @@ import type { ReadBack } from '../../core/members/read-back.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
 import type { Document } from '../documents.ts';
-import type { EvidenceReader } from '../evidence.ts';
 import { getMemberKey, getMembersPrefix } from '../layout.ts';
 import { toLog } from '../numbered.ts';
+import type { EvidenceReader } from '../trust.ts';
 import { readLogEntries } from '../verify-log.ts';
 import { computeSelfDigest } from './members.ts';
 

@@ -8,9 +8,9 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../../io/signatures.ts';
 import { parseCanonicalDocument } from '../documents.ts';
-import type { EvidenceReader } from '../evidence.ts';
 import { REPORTS_PREFIX } from '../layout.ts';
 import { listKeys } from '../listing.ts';
+import type { EvidenceReader } from '../trust.ts';
 import { readOrAddFinding, SIGNER_UNTRUSTED } from '../verify-log.ts';
 
 /** In the order in which they are written: a report counts once its JSON exists. */

@@ -9,7 +9,6 @@ import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { HISTORY } from '../chain/history.ts';
 import { SeenProgress } from '../copies/seen-progress.ts';
 import { type Document, readDocument } from '../documents.ts';
-import type { EvidenceReader } from '../evidence.ts';
 import {
   getChainManifestKey,
   getDrillsPrefix,
@@ -23,7 +22,13 @@ import { readLease } from '../leases.ts';
 import { listKeys } from '../listing.ts';
 import { findSlotManifest, SETS } from '../manifest-log.ts';
 import { readLog } from '../numbered.ts';
-import { checkTrustedSignature, type Trust, toFingerprint, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
+import {
+  checkTrustedSignature,
+  type EvidenceReader,
+  type Trust,
+  toFingerprint,
+  UNKNOWN_SIGNER_REMEDY,
+} from '../trust.ts';
 import { readOrAddFinding, SIGNER_UNTRUSTED } from '../verify-log.ts';
 
 /** Checks that every public key matches its name, every signer's key exists, and trusted endorsements are valid. */
