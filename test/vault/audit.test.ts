@@ -165,6 +165,20 @@ describe.each([
     expect(await listDamaged()).toEqual([1]);
   });
 
+  test('an accepted gap does not excuse the second loss of a backup that had come back', async () => {
+    const key = getManifestKey(node, 1);
+    const manifest = (await vault.get(key)) ?? new Uint8Array();
+    for (let round = 0; round < 2; round += 1) {
+      expect(await audit()).toEqual([]);
+      await vault.remove(key);
+      expect(await audit()).toContain('BACKUP_LOST 1');
+      await acceptGap({ vault, signer, clock }, { node, from: 1, to: 1 } as never, NETWORK, 'ann');
+      now = new Date(now.getTime() + DAY_MS);
+      expect(await audit()).toEqual([]);
+      await vault.putOnce(key, manifest);
+    }
+  });
+
   test('an accepted loss stays on record and raises nothing, but a later one does', async () => {
     await audit();
     await vault.removeAll(/^configs|manifests\/00000001/);

@@ -75,7 +75,10 @@ export async function readExpectedNode(request: AuditRequest, node: NodeLog): Pr
     missing.length === 0
       ? []
       : await readAcceptedGaps({ vault: firstVault ?? vault, network: undefined, trust }, node.name);
-  const isInAcceptedGap = (seq: number) => gaps.some(({ value }) => value.from <= seq && seq <= value.to);
+  const hasReturnedSince = (seq: number, at: string) =>
+    role === 'first' && hasNumber(before?.stored, seq) && Date.parse(at) < Date.parse(previous?.completedAt ?? '');
+  const isInAcceptedGap = (seq: number) =>
+    gaps.some(({ value }) => value.from <= seq && seq <= value.to && !hasReturnedSince(seq, value.at));
   const isDue = (seq: number): boolean => {
     if (listed.get(seq)?.isArchived === true || (!listed.has(seq) && isInAcceptedGap(seq))) return false;
     if (hasNumber(before?.stored, seq)) return true;
