@@ -113,6 +113,7 @@ export class DatabaseLoader {
       const rows = isLast && entry.copy !== '' ? removeEndMarker(bytes, entry.tag) : bytes;
       tableBytes += rows.length;
       if (indexes.length > 0) this.progress.unindexedBytes += rows.length;
+      this.options.onProgress(this.progress);
       if (rows.length > 0) loads.push(this.queueBatch(entry, bytes, () => this.loadRows(step, rows)));
       await this.waitForFreeJob();
     }

@@ -135,7 +135,9 @@ describeWithPostgres('a restore with several jobs', () => {
   test('a parallel restore reports its progress in bytes loaded and indexes built', async () => {
     const seen: LoadProgress[] = [];
     await restore('analyzed', dump, { onProgress: (progress) => seen.push(progress) });
-    expect(seen.some(({ bytes, unindexedBytes }) => bytes < dump.length && unindexedBytes > 0)).toBe(true);
+    const firstRows = seen.find(({ unindexedBytes }) => unindexedBytes > 0);
+    expect(firstRows?.indexes).toBe(0);
+    expect(firstRows?.bytes).toBeLessThan(dump.length);
     expect(seen.at(-1)).toEqual({ bytes: dump.length, indexes: 7, allIndexes: 7, unindexedBytes: expect.closeTo(0) });
     const tables = await query('analyzed', `SELECT DISTINCT tablename FROM pg_stats WHERE schemaname = 'public'`);
     expect(tables).toEqual(
