@@ -5,6 +5,7 @@ import { addResults } from '../core/evidence/add-results.ts';
 import { omitFutureResults } from '../core/evidence/queries.ts';
 import { type Evidence, EvidenceRecord, NO_EVIDENCE, type Result } from '../core/evidence/record.ts';
 import { MAX_SEQ, toInstant } from '../core/names.ts';
+import { coversSeq } from '../core/sets/gap.ts';
 import type { Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { memoize, memoizeFirstCall } from '../io/async/memoize.ts';
@@ -127,8 +128,7 @@ async function omitDamageOfExpiredBackups(reader: EvidenceReader, node: string, 
   const readGaps = memoizeFirstCall(() => readAcceptedGaps(reader, node));
   // A backup in an accepted gap can get no tombstone.
   const isInGap = async (seq: number) =>
-    (await readGaps()).some(({ value }) => value.from <= seq && seq <= value.to) &&
-    !(await exists(getManifestKey(node, seq)));
+    (await readGaps()).some(({ value }) => coversSeq(value, seq)) && !(await exists(getManifestKey(node, seq)));
   const isOver = await mapConcurrent(evidence.damage, async ({ vault: role, seq, file }) => {
     if (role !== 'first' || seq === undefined) return false;
     if (!(await exists(getTombstoneKey(node, seq))) && !(await isInGap(seq))) return false;

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { toCanonicalBytes } from '../core/canonical.ts';
 import { parseSetSeq, toInstant } from '../core/names.ts';
 import { createNote, type Finding } from '../core/proof.ts';
-import { AcceptedGap, formatGap, GAP_ACCEPTED, type Gap } from '../core/sets/gap.ts';
+import { AcceptedGap, coversSeq, formatGap, GAP_ACCEPTED, type Gap } from '../core/sets/gap.ts';
 import type { Vault } from '../core/vault.ts';
 import { listFolders } from '../core/vault-folders.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
@@ -63,7 +63,7 @@ export async function readAcceptedGaps(
 
 /** The acceptance that covers a missing manifest and all missing ones that follow it. A gap that has grown has none. */
 export async function findAcceptedGap(reader: EvidenceReader, node: string, seq: number) {
-  const covering = (await readAcceptedGaps(reader, node)).filter(({ value }) => value.from <= seq && seq <= value.to);
+  const covering = (await readAcceptedGaps(reader, node)).filter(({ value }) => coversSeq(value, seq));
   if (covering.length === 0) return undefined;
   const next = await findFirstNumber(reader.vault, getManifestsPrefix(node), getManifestKey(node, seq));
   return covering.find(({ value }) => next !== undefined && next <= value.to + 1);
@@ -95,7 +95,7 @@ async function followsFromGap(vault: Vault, { code, about }: Finding, gap: Accep
   if (code === 'SET_MISSING') {
     const { head = Number.NaN, set } = (await readIfIntact(vault, about, Citation))?.value ?? {};
     const seq = set === undefined ? head + 1 : parseSetSeq(set);
-    return gap.from <= seq && seq <= gap.to;
+    return coversSeq(gap, seq);
   }
   const [folder = ''] = about.split('/');
   const first = gap.firstRecords[folder];

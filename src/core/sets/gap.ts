@@ -26,5 +26,7 @@ export type AcceptedGap = z.infer<typeof AcceptedGap>;
 /** The code of the note about an accepted gap. */
 export const GAP_ACCEPTED = 'GAP_ACCEPTED';
 
+export const coversSeq = ({ from, to }: Gap, seq: number): boolean => from <= seq && seq <= to;
+
 /** The name of a gap, as in `validator-1/3` or `validator-1/1-40`. */
 export const formatGap = ({ node, from, to }: Gap): string => `${node}/${from}${to === from ? '' : `-${to}`}`;

@@ -3,6 +3,7 @@
 import { hasNumber } from '../../core/audit.ts';
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import { ignoreError, ignoreViolation } from '../../core/errors.ts';
+import { coversSeq } from '../../core/sets/gap.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -78,7 +79,7 @@ export async function readExpectedNode(request: AuditRequest, node: NodeLog): Pr
   const hasReturnedSince = (seq: number, at: string) =>
     role === 'first' && hasNumber(before?.stored, seq) && Date.parse(at) < Date.parse(previous?.completedAt ?? '');
   const isInAcceptedGap = (seq: number) =>
-    gaps.some(({ value }) => value.from <= seq && seq <= value.to && !hasReturnedSince(seq, value.at));
+    gaps.some(({ value }) => coversSeq(value, seq) && !hasReturnedSince(seq, value.at));
   const isDue = (seq: number): boolean => {
     if (listed.get(seq)?.isArchived === true || (!listed.has(seq) && isInAcceptedGap(seq))) return false;
     if (hasNumber(before?.stored, seq)) return true;

@@ -1,6 +1,6 @@
 import type * as z from 'zod';
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import type { Gap } from '../../core/sets/gap.ts';
+import { coversSeq, type Gap } from '../../core/sets/gap.ts';
 import { type Manifest, Tombstone } from '../../core/sets/manifest.ts';
 import type { StoredObject, Vault, VaultJanitor } from '../../core/vault.ts';
 import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
@@ -52,7 +52,7 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
   const readBackup = async (seq: number) => {
     const key = SETS.getKey(node, seq);
     const manifest = await readOrMarkDamaged(context, key, SETS.schema);
-    if (manifest === undefined && !(await copyGapsOnce()).some(({ from, to }) => from <= seq && seq <= to))
+    if (manifest === undefined && !(await copyGapsOnce()).some((each) => coversSeq(each, seq)))
       context.damaged.add(key);
     return { manifest, tombstone: await readOrMarkDamaged(context, getTombstoneKey(node, seq), Tombstone) };
   };

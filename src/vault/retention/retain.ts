@@ -7,7 +7,7 @@ import { defineError } from '../../core/errors.ts';
 import { findBase } from '../../core/kinds/kinds.ts';
 import { describeKeepReason, type KeepReason } from '../../core/retention/keep-reasons.ts';
 import type { KeptSet } from '../../core/retention/retention.ts';
-import { formatGap, GAP_ACCEPTED } from '../../core/sets/gap.ts';
+import { coversSeq, formatGap, GAP_ACCEPTED } from '../../core/sets/gap.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { listWithRetained } from '../../core/sets/volumes.ts';
@@ -89,7 +89,7 @@ async function assertLogVerified({ request: { vault, node }, log }: Inventory): 
   if (problem.code === 'FORMAT_UNKNOWN')
     throw new UnknownFormat(`nothing of ${node} expires: ${problem.text}`, 'Use a newer version of ledgerhold.');
   const seq = problem.code === 'MANIFEST_MISSING' ? (parseKeyNumber(problem.about) ?? 0) : 0;
-  const gap = (await listGaps(vault, node)).find(({ from, to }) => from <= seq && seq <= to);
+  const gap = (await listGaps(vault, node)).find((each) => coversSeq(each, seq));
   const remedy =
     gap === undefined
       ? 'Run `ledgerhold verify --all --quick` and repair what it names. Until then nothing expires.'
