@@ -63,6 +63,10 @@ const overwrite =
 const truncate = overwrite(() => 6);
 const overwriteInPlace = overwrite((size) => size);
 
+/** Retention may remove a backup whose damage nobody has seen, if the policy has no more use for it. */
+const isWholeOrExpired = (sim: Sim, store: Store, backup: Made): boolean =>
+  sim.judgeFiles(store, backup) === 'whole' || sim.isExpired(backup);
+
 /** Harms one file of a backup in the first vault, the second, or both. */
 const harmFile = (harm: Harm, file: 'part' | 'manifest', where: 'first' | 'second' | 'both'): InventoryEvent => ({
   isTrouble: true,
@@ -73,10 +77,8 @@ const harmFile = (harm: Harm, file: 'part' | 'manifest', where: 'first' | 'secon
     for (const store of stores) harm(sim, store, key);
     await checkReaders(sim);
     const bound = harm === overwriteInPlace && !hasVersions(sim) ? WEEK + AUDIT_BOUND : AUDIT_BOUND;
-    // Retention may remove a backup whose damage nobody has seen, if the policy has no more use for it.
-    const isOver = (store: Store) => sim.judgeFiles(store, victim) === 'whole' || sim.isExpired(victim);
     const dueAt = sim.trueTime + bound;
-    await expectCall(sim, () => stores.every(isOver), bound);
+    await expectCall(sim, () => stores.every((store) => isWholeOrExpired(sim, store, victim)), bound);
     // From then on, every reader must know.
     if (harm === overwriteInPlace) await pass(sim, dueAt - sim.trueTime);
   },
@@ -122,7 +124,7 @@ async function deleteSlowly(sim: Sim): Promise<void> {
     sim.harmed.add(victim);
     for (const { key } of victim.parts) remove(sim, sim.vault, key);
     remove(sim, sim.vault, victims[index - 1]?.manifest.key ?? '');
-    await expectCall(sim, () => victims.every((each) => sim.judgeFiles(sim.vault, each) === 'whole'));
+    await expectCall(sim, () => victims.every((each) => isWholeOrExpired(sim, sim.vault, each)));
     await pass(sim, DAY);
   }
 }
