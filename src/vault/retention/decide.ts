@@ -2,6 +2,7 @@ import { listDeletionRefusals, type StoredBackup } from '../../core/deletion-gat
 import { getRecipients } from '../../core/evidence/recipients.ts';
 import { SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
 import { listOnlyCopies } from '../../core/history/cover.ts';
+import { selectBackupsInPeriod } from '../../core/history/facts.ts';
 import { hasOpenLoss } from '../../core/inventory.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIfChecked, listFaults } from '../../core/restore/faults.ts';
@@ -89,7 +90,7 @@ export async function decideBackups(request: RetentionRequest, inventory: Invent
   const decided = allowed.map((each): Decision => {
     const { set, reasons } = each;
     if (!givenUp.includes(set)) return each;
-    const needs = [...listHoldReasons(set.row), ...(wantedIfWhole.has(set) ? listNeededRanges(history, set.seq) : [])];
+    const needs = [...listHoldReasons(set.row), ...(wantedIfWhole.has(set) ? listHistoryNeeds(history, set.seq) : [])];
     return { set, keep: needs.length > 0, reasons: [...reasons, ...needs] };
   });
   const outlived = damaged.filter(
@@ -259,11 +260,13 @@ async function findSetThatRestoreChooses({ request, inventory, intact }: Basis):
   return undefined;
 }
 
-/** The ranges of the history for which a damaged backup must stay, because a component that has them is whole. */
-function listNeededRanges({ facts, cover }: RetainedHistory, seq: number): KeepReason[] {
+/** Why the history needs a damaged backup: a whole component of it has a range, or its date ends the period. */
+function listHistoryNeeds({ facts, cover }: RetainedHistory, seq: number): KeepReason[] {
   if (cover === undefined) return listOnlyCopies(facts).get(seq) ?? [];
   const reasons = [...(cover.kept.get(seq) ?? []), cover.waiting.get(seq) ?? []].flat();
-  return reasons.filter(({ code }) => ['history-range', 'history-range-unknown', 'history-unread'].includes(code));
+  const codes = ['history-range', 'history-range-unknown', 'history-unread'];
+  if (!selectBackupsInPeriod(facts).some(({ manifest }) => manifest.seq === seq)) codes.push('history-long-pause');
+  return reasons.filter(({ code }) => codes.includes(code));
 }
 
 const withoutDefects = (row: BackupRow): BackupRow => ({

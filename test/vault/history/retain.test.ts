@@ -221,6 +221,19 @@ test('a long pause before the period does not turn expired backups into a gap', 
   expect((await node.prune(keep)).kept).toEqual([1, 11, 12, 13]);
 });
 
+test('a damaged backup that is given up stays while it ends the period', async () => {
+  const node = await backUpDaily([[0, 10]]);
+  const keep = { keepLast: 1, monthly: 12, history: (1.5 * DAY_MS) / 1000 };
+  node.time.ms += 150 * DAY_MS;
+  for (let bound = 5; bound < 120; bound += 10) await node.add([[bound, bound + 15]]);
+  expect((await node.prune(keep)).kept).toEqual([1, 11, 12, 13]);
+  await node.vault.remove(node.getDumpKey(11));
+  await node.prune(keep, { inspected: new Map() });
+  expect(listHistoryGaps(await node.readFacts(keep.history)).map(({ text }) => text)).toEqual([]);
+  await node.add([[125, 140]]);
+  expect((await node.prune(keep, { inspected: new Map() })).kept).toEqual([1, 12, 13, 14]);
+});
+
 test('planning with history makes no more requests than without', async () => {
   const { vault, time } = await backUpDaily(STEADY);
   const request = { vault, network: NETWORK, node: 'bank', timeZone: 'UTC', publicKeys: [keys.publicKey] };
