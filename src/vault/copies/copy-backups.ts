@@ -37,6 +37,8 @@ export interface BackupCopyContext extends CopyContext {
   readonly recheck: 'sizes' | 'documents' | undefined;
   /** Keys in `to` whose bytes have changed. */
   readonly damagedCopies: Set<string>;
+  /** Keys of records that differ in the two vaults. Either may be the right one. */
+  readonly differing: Set<string>;
   readonly janitor: Pick<VaultJanitor, 'remove'> | undefined;
 }
 
@@ -274,9 +276,9 @@ async function hasEquivalentTombstone(copy: Vault, { key, value }: Document<unkn
   return other !== undefined && other.value.manifest === own?.manifest && isAsSigned(copy, key, other.bytes);
 }
 
-/** Copies the objects under a prefix that `to` lacks. Throws `CopiesDiffer` if one has another size there. */
+/** Copies the objects under a prefix that `to` lacks. One that has another size there is added to `differing`. */
 export async function copyUnderPrefix(
-  context: CopyContext,
+  context: BackupCopyContext,
   prefix: string,
   isWanted: (key: string) => boolean = () => true,
 ): Promise<void> {
@@ -287,6 +289,10 @@ export async function copyUnderPrefix(
     copies ??= await listByKey(context.to, prefix);
     const copy = copies.get(object.key);
     if (copy === undefined) await copyObjectOrMarkDamaged(context, object);
-    else if (copy.size !== object.size) await assertCopiesMatch(context, object.key);
+    else if (copy.size !== object.size)
+      await assertCopiesMatch(context, object.key).catch((error: unknown) => {
+        if (!(error instanceof CopiesDiffer)) throw error;
+        context.differing.add(object.key);
+      });
   }
 }

@@ -3,7 +3,7 @@ import { Hold } from '../../core/sets/hold.ts';
 import { KeyTaken, NoSuchKey, type StoredObject, type Vault } from '../../core/vault.ts';
 import { tapSha256 } from '../../io/hash-stream.ts';
 import { type Document, readIfIntact } from '../documents.ts';
-import { getSignatureKey } from '../layout.ts';
+import { FORMAT_KEY, getSignatureKey } from '../layout.ts';
 import { hashObject } from './cited-objects.ts';
 
 /** Some objects of the first vault are damaged. Everything else was copied. */
@@ -30,7 +30,9 @@ export const CopyDamaged = defineError('CopyDamaged', 'violation', (copy: Vault,
 /** Two vaults that should be copies have different bytes under one key. */
 export const CopiesDiffer = defineError('CopiesDiffer', 'violation', (key: string, from: Vault, to: Vault) => [
   `${key} is different in ${from.url} and in ${to.url}`,
-  'Run `ledgerhold verify --all` on both. If the second is the copy of another vault, use an empty location instead.',
+  key === FORMAT_KEY
+    ? 'Run `ledgerhold verify --all` on both. If the second is the copy of another vault, use an empty location instead.'
+    : 'Run `ledgerhold catch-up`. If the files still differ, follow docs/runbooks/second-vault-behind.md.',
 ]);
 
 /** Copies large objects inside a store, so that their bytes do not pass through this process. */

@@ -49,7 +49,8 @@ export interface Copied {
  * be repeated, interrupted or run twice at once; copies one object at a time.
  *
  * Rejects before any write with `VaultOutdated` if `to` has backups that `from` lacks, and with `CopiesDiffer` if it is
- * of another network. After copying all else, rejects with `CopyRefused` for damage in `from`, or `CopyDamaged` in `to`.
+ * of another network. After copying all else, rejects with `CopiesDiffer` for a record that differs, `CopyRefused` for
+ * damage in `from`, or `CopyDamaged` in `to`.
  */
 export async function copyMissingVaultObjects(from: Vault, to: Vault, options: CopyOptions = {}): Promise<Copied> {
   const total = { objects: 0, bytes: 0 };
@@ -70,7 +71,8 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
   const listKeys = (state: LogComparison['state']) => all.filter((each) => each.state === state).map(({ key }) => key);
   const damage = { damaged: new Set(listKeys('vault-damaged')), damagedCopies: new Set(listKeys('copy-damaged')) };
   const recheck = options.recheck ?? (format === undefined ? 'sizes' : undefined);
-  const context: BackupCopyContext = { from, to, signal, onObject, large, janitor, recheck, ...damage };
+  const differing = new Set<string>();
+  const context: BackupCopyContext = { from, to, signal, onObject, large, janitor, recheck, differing, ...damage };
   for (const prefix of ['format', ...listFolders('files').map((folder) => `${folder}/`)])
     await copyUnderPrefix(context, prefix);
   for (const { node, sets, chain, lightning } of nodes) {
@@ -89,6 +91,8 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
     await copyStates(context, node);
     if (janitor !== undefined) await expireCopiedStates(context, janitor, node);
   }
+  const [differingKey] = differing;
+  if (differingKey !== undefined) throw new CopiesDiffer(differingKey, from, to);
   if (context.damaged.size > 0) throw new CopyRefused([...context.damaged]);
   if (context.damagedCopies.size > 0) throw new CopyDamaged(to, [...context.damagedCopies]);
   return total;

@@ -3,9 +3,11 @@ import fc from 'fast-check';
 import { NodeName } from '../../../src/core/names.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { StoredObject } from '../../../src/core/vault.ts';
+import { listFolders } from '../../../src/core/vault-folders.ts';
 import { CopyRefused, copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
 import { VaultOutdated } from '../../../src/vault/members/compare-logs.ts';
+import { toLog } from '../../../src/vault/numbered.ts';
 import { applyRetention, planRetention } from '../../../src/vault/retention/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -235,6 +237,23 @@ describe('damage in the first vault', () => {
 });
 
 describe('two vaults', () => {
+  test.each(listFolders('node log'))('a record in %s that differs stops no other from being copied', async (folder) => {
+    const from = await vaultOf(1);
+    const to = new MemoryVault();
+    const { keyOf } = toLog(`${folder}/toy-1/`);
+    const copy = () => copyMissingVaultObjects(from, to, { recheck: 'documents' });
+    await from.putOnce(keyOf(1), Buffer.from('{}'));
+    await copy();
+    to.objects.set(keyOf(1), Buffer.from('{'));
+    const later = [keyOf(2), toLog('settings/toy-2/').keyOf(1)];
+    for (const key of later) await from.putOnce(key, Buffer.from('{}'));
+    await expect(copy()).rejects.toMatchObject({ name: 'CopiesDiffer', message: expect.stringContaining(keyOf(1)) });
+    expect(later.filter((key) => !to.objects.has(key))).toEqual([]);
+    await to.remove(keyOf(1));
+    await copy();
+    expect(to.objects).toEqual(from.objects);
+  });
+
   test('copying between vaults is refused if they have different backup histories for a node', async () => {
     const one = await vaultOf(1);
     const other = new MemoryVault();
