@@ -1,14 +1,18 @@
-import { CfnOutput } from 'aws-cdk-lib';
+import { CfnOutput, Duration } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
+import { Choice, type IChainable, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
+import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
+import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
+import type { OutputsOf } from '../../src/core/step.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
+import { buildIsTrueCondition, createStateRefs, executionStartTime } from '../state-ref.ts';
 import type { StepOf } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
-import type { Workflow } from '../workflow-parts.ts';
+import { createWait, RDS_RETRY, VAULT_RETRY, Workflow } from '../workflow-parts.ts';
 import { CopySnapshots } from './copy-snapshots.ts';
 import { CopyVault } from './copy-vault.ts';
-import { createSecondVaultWorkflow } from './second-vault-workflow.ts';
 
 export interface SecondVaultProps {
   readonly storage: Storage;
@@ -26,7 +30,11 @@ export class SecondVault extends Construct {
     super(scope, id);
     this.copyVault = new CopyVault(this, storage, place);
     this.copySnapshots = new CopySnapshots(this, storage, place);
-    this.workflow = createSecondVaultWorkflow(this, this);
+    this.workflow = new Workflow(this, 'Workflow', {
+      buildFlow: (own) => buildSecondVaultCopyFlow(own, this),
+      steps: this.all,
+      timeout: MAX_RUN_DURATION,
+    });
     this.role = scheduleHourlyExecution(this, this.workflow.stateMachine, {
       description: `Ledgerhold: second vault of ${storage.network}`,
       because: 'The schedule starts the copy.',
@@ -37,4 +45,32 @@ export class SecondVault extends Construct {
   get all(): StepOf<SecondVault>[] {
     return [this.copyVault, this.copySnapshots];
   }
+}
+
+const { copyVault, copySnapshots } = createStateRefs<OutputsOf<StepOf<SecondVault>['step']>>();
+
+/** The workflow starts hourly and is safe to interrupt, so it times out when the next run begins. */
+const MAX_RUN_DURATION = Duration.hours(1);
+
+/**
+ * Copies objects until the second vault has all of them, then works on the snapshot copies for the rest of the hour.
+ * It succeeds only if no node's copy is overdue, because an alarm counts its successful runs.
+ */
+function buildSecondVaultCopyFlow(scope: Construct, steps: SecondVault): IChainable {
+  const { snapshots, lookUntil } = copyVault;
+  const copy = steps.copyVault.task('CopyMissingFiles', {
+    input: { startedAt: executionStartTime },
+    retries: [VAULT_RETRY],
+  });
+  const advanceCopies = steps.copySnapshots.task('CopySnapshots', {
+    input: { snapshots, lookUntil },
+    retries: [VAULT_RETRY, { ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }],
+  });
+  const areSnapshotsCopied = new Choice(scope, 'AreSnapshotsCopied')
+    .when(buildIsTrueCondition(copySnapshots.done), new Succeed(scope, 'Done'))
+    .otherwise(createWait(scope, 'Wait', copySnapshots.waitSeconds).next(advanceCopies));
+  const areFilesCopied = new Choice(scope, 'AreFilesCopied')
+    .when(buildIsTrueCondition(copyVault.done), advanceCopies.next(areSnapshotsCopied))
+    .otherwise(copy);
+  return copy.next(areFilesCopied);
 }

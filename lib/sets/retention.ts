@@ -1,11 +1,21 @@
-import { CfnOutput } from 'aws-cdk-lib';
+import { CfnOutput, Duration } from 'aws-cdk-lib';
+import { type Chain, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { RetainPolicy } from '../../lambdas/retain-node/contract.ts';
+import type { NodeName } from '../../src/core/names.ts';
+import type { OutputsOf } from '../../src/core/step.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
+import { createStateRefs } from '../state-ref.ts';
 import type { Storage } from '../storage.ts';
-import type { Workflow } from '../workflow-parts.ts';
+import {
+  buildCatchAllProps,
+  createMapState,
+  type Failure,
+  KMS_RETRY,
+  VAULT_RETRY,
+  Workflow,
+} from '../workflow-parts.ts';
 import { RetentionSteps } from './retention-steps.ts';
-import { createRetentionWorkflow } from './retention-workflow.ts';
 
 /** The retention of a whole vault. It runs every hour, so that the next run finds room in the snapshot quota. */
 export class Retention extends Construct {
@@ -15,7 +25,11 @@ export class Retention extends Construct {
   constructor(scope: Construct, id: string, storage: Storage, policy: RetainPolicy) {
     super(scope, id);
     this.steps = new RetentionSteps(this, 'Steps', storage, policy);
-    this.workflow = createRetentionWorkflow(this, this.steps);
+    this.workflow = new Workflow(this, 'Workflow', {
+      buildFlow: (own) => buildPerNodeRetentionFlow(own, this.steps),
+      steps: this.steps.all,
+      timeout: MAX_RUN_DURATION,
+    });
     const { stateMachine } = this.workflow;
     scheduleHourlyExecution(this, stateMachine, {
       description: `Ledgerhold: retention of ${storage.network}`,
@@ -23,4 +37,41 @@ export class Retention extends Construct {
     });
     new CfnOutput(this, 'Arn', { value: stateMachine.stateMachineArn });
   }
+}
+
+type ListNodesStep = RetentionSteps['listNodes']['step'];
+
+interface NodeState {
+  readonly node: NodeName;
+  readonly failure: Failure;
+}
+
+const runState = createStateRefs<OutputsOf<ListNodesStep>>();
+const nodeState = createStateRefs<NodeState>();
+
+/** Retention lists all of the account's snapshots for each node, and RDS allows only a few such calls a second. */
+const NODE_CONCURRENCY = 4;
+
+/** The workflow starts hourly and is safe to interrupt, so it times out when the next run begins. */
+const MAX_RUN_DURATION = Duration.hours(1);
+
+/**
+ * Removes the sets that no rule keeps, node by node. If a node's history is damaged, its sets are kept, and the other
+ * nodes go on.
+ */
+function buildPerNodeRetentionFlow(scope: Construct, steps: RetentionSteps): Chain {
+  const list = steps.listNodes.task('ListNodes', { input: {}, retries: [VAULT_RETRY] });
+  const retain = steps.retainNode.task('Retain', {
+    input: { node: nodeState.node },
+    retries: [VAULT_RETRY, KMS_RETRY],
+  });
+  // One node's failure is caught so that the others continue. An alarm on this Lambda's errors still reports it.
+  retain.addCatch(new Succeed(scope, 'RetryNextHour'), buildCatchAllProps(nodeState.failure));
+  const mapProps = {
+    items: runState.listNodes.nodes,
+    as: 'node',
+    maxConcurrency: NODE_CONCURRENCY,
+    body: retain,
+  } as const;
+  return list.next(createMapState(scope, 'ForEachNode', mapProps)).next(new Succeed(scope, 'Done'));
 }
