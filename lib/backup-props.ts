@@ -8,9 +8,11 @@ import { explainAwsUnsupported, NotOnAws } from '../src/config/not-on-aws.ts';
 import { isChainNode } from '../src/config/order.ts';
 import { findLongestSetAgeHours, getPruningWindows } from '../src/config/restore-policy.ts';
 import type { Config } from '../src/config/schema.ts';
+import { getErrorMessage } from '../src/core/errors.ts';
 import { toLockPolicy } from '../src/core/object-lock.ts';
 import { compactPruningWindows } from '../src/core/sets/pruning-windows.ts';
 import { listTimeZoneWarnings } from '../src/core/time/zone-abbreviations.ts';
+import { createAgeEncryption } from '../src/io/age.ts';
 import { getAlarmListeners } from './alarms/topics.ts';
 import { getAwsTarget } from './aws-target.ts';
 import type { ChainBackupProps } from './chain/backup.ts';
@@ -19,12 +21,12 @@ import { loadEarlierKeyFingerprints } from './earlier-keys.ts';
 import type { GroupBackupProps } from './group-backup.ts';
 import { hasMembersWithAwsAccount } from './members/list.ts';
 import { PropsInvalid } from './props-invalid.ts';
-import { listUsableRecipients } from './recipients.ts';
 import { buildRecoveryScope } from './recovery/scope.ts';
 import {
   listMissingAwsSectionWarnings,
   listMissingProbeRemarks,
   listSnapshotQuotaRemarks,
+  type Remark,
   toRemark,
 } from './remarks.ts';
 import { getSecondVaultLocation } from './second-vault-location.ts';
@@ -126,4 +128,26 @@ export function buildChainProps(config: Config): Omit<ChainBackupProps, 'storage
   const shared = { network, timeZone, members: hasMembersWithAwsAccount(config), aws: getAwsTarget(config) };
   const groups = groupNodesIntoStacks(config).length;
   return listChainNodes(config).map((chain, n) => ({ ...shared, chain, group: groups + 1 + n }));
+}
+
+/**
+ * The config's age recipients that a Lambda can encrypt to. Any other would fail every backup. It is only a warning,
+ * because configs with one have been deployed, and must go on updating.
+ */
+function listUsableRecipients({ encryption }: Pick<Config, 'encryption'>): {
+  readonly recipients: readonly string[] | undefined;
+  readonly remarks: readonly Remark[];
+} {
+  const usable: string[] = [];
+  const remarks: Remark[] = [];
+  for (const recipient of encryption === 'none' ? [] : (encryption.recipients ?? [])) {
+    try {
+      createAgeEncryption([recipient]);
+      usable.push(recipient);
+    } catch (error) {
+      const text = `${getErrorMessage(error)}, so it will open no backup. Correct \`encryption.recipients\`.`;
+      remarks.push({ id: 'ledgerhold:recipient', text, warns: true });
+    }
+  }
+  return { recipients: usable.length === 0 ? undefined : usable, remarks };
 }

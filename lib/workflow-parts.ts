@@ -20,8 +20,10 @@ import {
 import { Construct } from 'constructs';
 import { KmsUnavailable } from '../src/core/kms.ts';
 import { RdsUnavailable } from '../src/core/snapshots/rds.ts';
+import type { AnyStep } from '../src/core/step.ts';
 import { VaultUnavailable } from '../src/core/vault.ts';
-import { recordStateMachinePermissionReasons } from './explain-state-machine.ts';
+import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
+import { recordPermissionReasons } from './grants.ts';
 import {
   buildEqualsCondition,
   buildJsonPathPayload,
@@ -31,6 +33,7 @@ import {
   type Ref,
   type Refs,
 } from './state-ref.ts';
+import type { StepLambda } from './step-lambda.ts';
 
 /** Retries vault errors for 1 + 2 + 4 = 7 s after the SDK's own retries. A longer outage is left to the next run. */
 export const VAULT_RETRY = {
@@ -60,7 +63,7 @@ export const RDS_RETRY = {
 export interface TracedProps {
   readonly flow: IChainable;
   /** The steps that the state machine calls. */
-  readonly steps: Parameters<typeof recordStateMachinePermissionReasons>[1];
+  readonly steps: readonly Pick<StepLambda<AnyStep>, 'lambda'>[];
   readonly timeout: Duration;
   /** A fixed name for the state machine. Default: CloudFormation generates one. */
   readonly stateMachineName?: string | undefined;
@@ -202,3 +205,40 @@ export function buildRunFlow(scope: Construct, { claim, isTaken, work, recordFai
   const backup = work.reduceRight<IChainable>((rest, each) => each.next(rest), done);
   return claim.next(new Choice(scope, 'IsLockTaken').when(isTaken, backup).otherwise(done));
 }
+
+/** Records the reasons for the permissions that CDK adds to a state machine's role. */
+function recordStateMachinePermissionReasons(stateMachine: StateMachine, steps: TracedProps['steps']): void {
+  const versions = steps.map(({ lambda }) => `${lambda.functionArn}:*`);
+  acknowledgeWildcards(stateMachine, versions, 'CDK grants a function and its versions together.');
+  acknowledgeWildcards(stateMachine, ['*'], 'X-Ray and log delivery have no narrower resource.');
+  recordPermissionReasons(
+    stateMachine.role,
+    {
+      because: 'It calls this step. CDK grants a function and its versions together.',
+      actions: ['lambda:InvokeFunction'],
+    },
+    {
+      because: 'It writes its log, without the data of a run. Log delivery has no narrower resource.',
+      actions: LOG_DELIVERY,
+    },
+    { because: 'It writes its part of the trace. X-Ray has no narrower resource.', actions: TRACING },
+  );
+}
+
+const LOG_DELIVERY = [
+  'logs:CreateLogDelivery',
+  'logs:GetLogDelivery',
+  'logs:UpdateLogDelivery',
+  'logs:DeleteLogDelivery',
+  'logs:ListLogDeliveries',
+  'logs:PutResourcePolicy',
+  'logs:DescribeResourcePolicies',
+  'logs:DescribeLogGroups',
+];
+
+const TRACING = [
+  'xray:PutTraceSegments',
+  'xray:PutTelemetryRecords',
+  'xray:GetSamplingRules',
+  'xray:GetSamplingTargets',
+];

@@ -26,7 +26,7 @@ import {
 } from '../../src/vault/members/members.ts';
 import { type ChainHeads, readChainHeads, readMemberStatusWithEstimate } from '../../src/vault/members/status.ts';
 import type { ApiPorts, Call, RouteHandler } from './call.ts';
-import { createMemberRemovedError, isBarredFromRejoining } from './removed-members.ts';
+import { createMemberRemovedError, isBarredFromRejoining } from './callers.ts';
 
 type MemberRoute = Exclude<MemberRouteId, 'getReceipts' | 'getProofs' | 'getHistory' | 'getGenesis' | 'getSetup'>;
 

@@ -16,7 +16,7 @@ import {
 } from '../../src/vault/members/documents.ts';
 import { readMember } from '../../src/vault/members/members.ts';
 import type { ApiPorts, RouteHandler } from './call.ts';
-import { createMemberRemovedError, isBarredFromRejoining } from './removed-members.ts';
+import { createMemberRemovedError, isBarredFromRejoining } from './callers.ts';
 
 /** Keeps a page, encoded as JSON, well below Lambda's 6 MB response limit. */
 const MAX_PAGE_BYTES = 2_000_000;

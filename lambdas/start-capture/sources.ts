@@ -1,13 +1,22 @@
+import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { readSecretValue } from '../../src/aws/read-secret.ts';
 import { ENDED } from '../../src/aws/sets/deployed-captures.ts';
 import type { DeployedSource } from '../../src/aws/sets/deployed-source.ts';
 import { createDumpTaskSource } from '../../src/aws/sets/dump-captures.ts';
-import { createLambdaSource, type StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
+import { createLambdaSource, type LambdaSource, type StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
+import { storeCandidateSecretVersion } from '../../src/aws/sets/secrets-store.ts';
 import { createRdsSource } from '../../src/aws/snapshots/captures.ts';
 import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
-import type { LedgerholdError } from '../../src/core/errors.ts';
+import { ignoreError, type LedgerholdError } from '../../src/core/errors.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
-import { getComponentSecretName } from '../../src/core/sets/identities-secret.ts';
+import {
+  buildSecretNotes,
+  getComponentSecretName,
+  SecretBeingDeleted,
+  SecretKeyUnusable,
+  SecretUnusable,
+  type StoredSecret,
+} from '../../src/core/sets/identities-secret.ts';
 import type { Captured } from '../../src/core/sets/receipts.ts';
 import {
   type CaptureSource,
@@ -25,7 +34,6 @@ import { storeAbsentIdentitiesMarker } from '../../src/vault/sets/absent-identit
 import type { CaptureDeps } from './deps.ts';
 import { captureComponentOverHttp } from './fetched.ts';
 import { createCaptureHttp } from './outbound.ts';
-import { withSecretCopy } from './secret-copy.ts';
 
 export function createCaptureSourceByKind(
   source: CaptureSource | undefined,
@@ -101,3 +109,30 @@ async function addNotes(
   const http = createCaptureHttp(deps, [source.scan], source.private);
   return { ...captured, notes: { ...captured.notes, ...(await fetchScanFacts(source.scan, http)) } };
 }
+
+type Take = LambdaSource['take'];
+
+/**
+ * Runs a capture and also stores its bytes as a candidate version of a secret. The receipt names the version, and
+ * `promote-identities` promotes only that one.
+ */
+const withSecretCopy =
+  (secrets: SecretsManagerClient, getSecretId: (order: CaptureOrder) => string, take: Take): Take =>
+  async (store, order) => {
+    const secretId = getSecretId(order);
+    let stored: StoredSecret | undefined;
+    const captured = await take(async (bytes, form) => {
+      const artifact = await store(bytes, form);
+      stored = await storeCandidateSecretVersion(secrets, secretId, order, bytes, artifact).catch(
+        ignorePermanentSecretError,
+      );
+      return artifact;
+    }, order);
+    return stored === undefined ? captured : { ...captured, notes: { ...captured.notes, ...buildSecretNotes(stored) } };
+  };
+
+/**
+ * The backup continues without the copy in Secrets Manager, because the vault has the bytes. The alarm
+ * IDENTITY_UNREADABLE reports the problem.
+ */
+const ignorePermanentSecretError = ignoreError(SecretBeingDeleted, SecretKeyUnusable, SecretUnusable);

@@ -13,11 +13,13 @@ import type { IQueue } from 'aws-cdk-lib/aws-sqs';
 import type { IStateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import {
+  ALARMS,
   type AlarmMetric,
   type AwsAlarm,
   type AwsRule,
   awsAlarms,
   getCloudWatchAlarmRule,
+  getRunbookPath,
   RPO_FACTOR,
 } from '../../src/core/alarms/alarms.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
@@ -25,7 +27,6 @@ import { getAlarmName } from '../../src/core/deployed-names.ts';
 import type { NetworkName, NodeName } from '../../src/core/names.ts';
 import { DAY_SECONDS } from '../../src/core/time/schedule.ts';
 import { addWarmUp, createSchedulesLast } from '../first-deployment.ts';
-import { describeAlarm } from './description.ts';
 import type { AlarmTopics } from './topics.ts';
 
 export interface AlarmsProps {
@@ -216,4 +217,16 @@ function buildMetrics(
     metric: new Metric({ ...common, metricName, statistic }),
     suffix: metric.names.length > 1 ? [metricName] : [],
   }));
+}
+
+/** All that a person who is woken has, besides an empty folder. CloudWatch allows 1,024 characters. */
+function describeAlarm(name: AwsAlarm, alarmName: string, stack: Stack, topics: AlarmTopics): string {
+  const { region } = stack;
+  const home = `https://${region}.console.aws.amazon.com/cloudwatch/home?region=${region}`;
+  // The stack of the topics has the config, whichever stack has the alarm.
+  const start =
+    topics.dashboardName === undefined
+      ? `Stack: ${stack.stackName}\nPresent state: ${home}#alarmsV2:alarm/${alarmName}`
+      : `First run: AWS_REGION=${region} ledgerhold status --stack ${Stack.of(topics).stackName}\nPresent cause: ${home}#dashboards/dashboard/${topics.dashboardName}`;
+  return `${ALARMS[name].means}.\n${start}\nRunbook: ledgerhold status --runbook ${name} (${getRunbookPath(name)})`;
 }

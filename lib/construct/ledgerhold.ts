@@ -32,7 +32,6 @@ import { createParts } from '../stacks/parts.ts';
 import { trackUsedKeys } from '../stacks/unused-keys.ts';
 import type { Storage } from '../storage.ts';
 import { applyAdoptedVault, refuseEmptyVault } from './adopted-vault.ts';
-import { warnOfLosableLog } from './database-logs.ts';
 import { isChain, isPlainObject, merge, toConfigDocument } from './document.ts';
 import { assertUsableEarlierKeys, importRetainedKeys } from './earlier-stack.ts';
 import { assertUsableGenesisFiles, omitGenesisPaths } from './genesis.ts';
@@ -46,6 +45,7 @@ import {
   explainLifecycleRules,
   explainRemovalPolicies,
   shareDatabaseKey,
+  warnOfLosableLog,
 } from './own-resources.ts';
 import { parseDocumentWithTokens } from './tokens.ts';
 

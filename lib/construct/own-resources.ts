@@ -9,7 +9,7 @@ import { getSecondAccountCopyRoleName } from '../../src/core/deployed-names.ts';
 import { explainHarmfulRules } from '../../src/core/lifecycle-rules.ts';
 import type { Database, ResourceProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
-import { formatRoleArn } from '../roles.ts';
+import { formatRoleArn, readProperties, warnAtSynthesis } from '../roles.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { allowDecryptingSecrets } from '../secret-keys.ts';
 import type { Storage } from '../storage.ts';
@@ -161,4 +161,18 @@ export function shareDatabaseKey(database: Database, storage: Storage, second: S
       },
     }),
   );
+}
+
+/** Warns if a database of the app has no transaction log, or would lose it when it is deleted. Changes no setting. */
+export function warnOfLosableLog(database: Database): void {
+  const defined = database.node.defaultChild;
+  if (!(defined instanceof CfnDBInstance || defined instanceof CfnDBCluster)) return;
+  const loss = 'so a recovery would lose everything since the last snapshot';
+  warnAtSynthesis(database, 'ledgerhold:transaction-log', () => {
+    const { BackupRetentionPeriod, DeleteAutomatedBackups, DeletionProtection } = readProperties(defined) ?? {};
+    if (Number(BackupRetentionPeriod) === 0)
+      return `${database.node.path} has no automated backups and no transaction log, ${loss}. Give it a \`backupRetention\` of at least one day.`;
+    if (DeleteAutomatedBackups === false || DeletionProtection === true) return undefined;
+    return `deleting ${database.node.path} would also delete its transaction log, ${loss}. Give it \`deleteAutomatedBackups: false\` or \`deletionProtection: true\`.`;
+  });
 }

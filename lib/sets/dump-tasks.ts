@@ -7,10 +7,9 @@ import { DUMP_CONTAINER, type DumpSource } from '../../src/core/sets/dump-task.t
 import type { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
 import { addRolePermission, formatArn } from '../grants.ts';
-import { allowIamLogin } from '../iam-login.ts';
 import type { Storage } from '../storage.ts';
 import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../tasks.ts';
-import { allowRdsLogins } from './rds-logins.ts';
+import { allowIamLogin, allowRdsLogins } from './rds-logins.ts';
 
 export interface DumpTasksProps {
   readonly storage: Storage;

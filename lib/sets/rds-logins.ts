@@ -2,8 +2,7 @@ import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import type { ProbedDatabase } from '../../src/core/probe.ts';
-import { addRolePermission, formatAnyKeyArn, isDefinedInApp, listRdsArns } from '../grants.ts';
-import { allowIamLogin } from '../iam-login.ts';
+import { addRolePermission, formatAnyKeyArn, formatArn, isDefinedInApp, listRdsArns } from '../grants.ts';
 
 /** Lets a probe, or the dump task of an archive, find these databases and log in to them. */
 export function allowRdsLogins(role: Role, databases: readonly ProbedDatabase[]): void {
@@ -35,5 +34,16 @@ export function allowRdsLogins(role: Role, databases: readonly ProbedDatabase[])
     because: 'It looks up a database’s endpoint and tags. Restored and replaced databases are named at run time.',
     actions: ['rds:DescribeDBInstances', 'rds:DescribeDBClusters'],
     resources: listRdsArns(role, ['db', 'cluster'], '*'),
+  });
+}
+
+/** Allows RDS's IAM login as the users of these `postgres://` addresses. */
+export function allowIamLogin(role: Role, urls: readonly string[]): void {
+  // `URL` refuses an address with a token of CDK.
+  const users = new Set(urls.map((url) => decodeURIComponent(/\/\/([^:@]*)/.exec(url)?.[1] ?? '')));
+  addRolePermission(role, {
+    because: 'It logs in with IAM as this database user. A restored database has a new resource id.',
+    actions: ['rds-db:connect'],
+    resources: [...users].map((user) => formatArn(role, 'rds-db', `dbuser:*/${user}`)),
   });
 }

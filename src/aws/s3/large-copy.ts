@@ -1,6 +1,13 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { CompleteMultipartUploadCommand, HeadObjectCommand, UploadPartCopyCommand } from '@aws-sdk/client-s3';
+import {
+  type CompletedPart,
+  CompleteMultipartUploadCommand,
+  HeadObjectCommand,
+  ListMultipartUploadsCommand,
+  paginateListParts,
+  UploadPartCopyCommand,
+} from '@aws-sdk/client-s3';
 import { KeyTaken, NoSuchKey } from '../../core/vault.ts';
 import { mapAbortable } from '../../io/async/map-concurrent.ts';
 import type { LargeCopy } from '../../vault/copies/copy-object.ts';
@@ -23,7 +30,6 @@ import {
 } from './multipart.ts';
 import { type PartRange, splitIntoParts } from './part-sizes.ts';
 import { readObject } from './read.ts';
-import { findUnfinishedUpload } from './resume-upload.ts';
 
 const PART_CONCURRENCY = 8;
 
@@ -141,4 +147,32 @@ async function copyPart(source: CopySource, target: S3Bucket, upload: Upload, pa
   });
   const { CopyPartResult: { ETag, ChecksumCRC32 } = {} } = await awaitS3AndTranslateErrors(target, response, signal);
   return { PartNumber: part.number, ETag, ChecksumCRC32 };
+}
+
+/** An upload that an earlier call has left, with its finished parts by number. */
+interface UnfinishedUpload {
+  readonly upload: Upload;
+  readonly parts: ReadonlyMap<number, CompletedPart>;
+}
+
+/** Undefined if there is none, or if the bucket's policy is of an earlier release, which lets nobody list uploads. */
+async function findUnfinishedUpload(bucket: S3Bucket, key: string): Promise<UnfinishedUpload | undefined> {
+  const object = getObjectParams(bucket, key);
+  const listing = bucket.client.send(new ListMultipartUploadsCommand({ ...bucket.at, Prefix: object.Key }));
+  const { Uploads = [] } = (await callS3IgnoringError(bucket, 'AccessDenied', listing)) ?? {};
+  const UploadId = Uploads.find(({ Key }) => Key === object.Key)?.UploadId;
+  if (UploadId === undefined) return undefined;
+  const upload = { ...object, UploadId };
+  // The paginator changes its input.
+  const pages = await awaitS3AndTranslateErrors(
+    bucket,
+    Array.fromAsync(paginateListParts({ client: bucket.client }, { ...upload })),
+  );
+  const parts = pages.flatMap(({ Parts = [] }) => Parts);
+  return {
+    upload,
+    parts: new Map(
+      parts.map(({ PartNumber = 0, ETag, ChecksumCRC32 }) => [PartNumber, { PartNumber, ETag, ChecksumCRC32 }]),
+    ),
+  };
 }

@@ -1,6 +1,7 @@
 import { omitSecretVariables } from '../../config/secrets.ts';
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { LedgerholdError } from '../../core/errors.ts';
+import type { DatabaseReader } from '../../core/probe.ts';
 import { buildEncryptionNote } from '../../core/rotation/node-keys.ts';
 import type { ChunkSizes } from '../../core/sets/chunks.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
@@ -14,6 +15,7 @@ import type { Fetched } from '../../protocols/fetched.ts';
 import { createValidatingPositionReader } from '../../protocols/position-reader.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { storeAbsentIdentitiesMarker } from '../../vault/sets/absent-identities.ts';
+import { readCommitmentsNote } from '../../vault/sets/commitments.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { readReplicaCopy } from '../lightning/use-cases/replica-copy.ts';
 import { readStandbyCopy, readWitnessNotes } from '../lightning/wallet/copy.ts';
@@ -24,7 +26,6 @@ import type { PreparedNode } from '../shared/nodes.ts';
 import { withChainHeadNote } from './capture/after-chain.ts';
 import type { LocalCapture } from './capture/captures.ts';
 import { readReusableChunks, storeChunks } from './capture/chunks.ts';
-import { withCommitmentsNote } from './capture/commitments.ts';
 import { type CapturePorts, captureDatabase, storeCaptureArtifact } from './capture/database-capture.ts';
 import { withServiceStopped } from './capture/halts.ts';
 import { createPgBackRestCaptures } from './capture/pgbackrest.ts';
@@ -185,3 +186,17 @@ async function tryReadIdentityFromDatabase(
     throw error;
   }
 }
+
+/** Reads the commitments after the capture, when a node that was stopped for it runs again. */
+const withCommitmentsNote = (
+  capture: LocalCapture,
+  { readCommitments }: DatabaseReader,
+  { vault, clock }: CapturePorts,
+): LocalCapture => ({
+  ...capture,
+  take: async (order, control) => {
+    const captured = await capture.take(order, control);
+    const note = await readCommitmentsNote(order, readCommitments, vault, clock.now());
+    return { ...captured, notes: { ...captured.notes, ...note } };
+  },
+});
