@@ -102,3 +102,15 @@ export function allowLogging(role: Role, { logGroupArn }: LogGroup): void {
   const actions = ['logs:CreateLogStream', 'logs:PutLogEvents'];
   addRolePermission(role, { because: 'It writes its log.', actions, resources: [logGroupArn] });
 }
+
+export function allowReadingSecrets(role: Role, resources: readonly string[], because: string): void {
+  addRolePermission(role, { because, actions: ['secretsmanager:GetSecretValue'], resources });
+}
+
+export function allowInvoking(role: Role, resources: readonly string[], because: string): void {
+  addRolePermission(role, { because, actions: ['lambda:InvokeFunction'], resources });
+}
+
+export function allowStartingExecutions(role: Role, resources: readonly string[], because: string): void {
+  addRolePermission(role, { because, actions: ['states:StartExecution'], resources });
+}

@@ -11,7 +11,7 @@ import type { Settings } from './props.ts';
 import { scheduleHourlyCall } from './schedule-starts.ts';
 import type { LedgerBackup } from './sets/ledger-backup.ts';
 import { StepLambda } from './step-lambda.ts';
-import type { Storage } from './storage.ts';
+import { getSigningEnvironment, type Storage } from './storage.ts';
 
 export interface PublishedConfigProps {
   /** The config as it was written. Its strings may be tokens. */
@@ -41,7 +41,7 @@ export class PublishedConfig extends Construct {
     const { lambda } = new StepLambda(this, 'Store', {
       step: storeDeployedConfig,
       timeout: Duration.minutes(1),
-      environment: { ...storage.lockingEnvironment, SIGNING_KEY: storage.signingKey.keyArn },
+      environment: getSigningEnvironment(storage),
       grant: (role) => {
         storage.grant(role, { read: ['format.json', 'keys/*', 'configs/*'], writeOnce: ['keys/*', 'configs/*'] });
         storage.grantSigning(role, 'It signs the config, so that a new machine can trust it.');

@@ -7,7 +7,7 @@ import { getReadBackRoleName } from '../src/core/deployed-names.ts';
 import { allowReadingSecondVault, READ_BACK_READER } from './copies/readers.ts';
 import { scheduleHourlyCall } from './schedule-starts.ts';
 import { StepLambda } from './step-lambda.ts';
-import type { Storage } from './storage.ts';
+import { getSigningEnvironment, type Storage } from './storage.ts';
 import { DOCUMENTS } from './vault-documents.ts';
 import { allowReadingVersions } from './version-grants.ts';
 
@@ -20,11 +20,7 @@ export class ReadBack extends Construct {
       ...(settings.second && { roleName: getReadBackRoleName(storage.network, storage.namedRegion), namedAs: storage }),
       timeout: Duration.minutes(15),
       memoryMiB: READ_BACK_LAMBDA.memoryMiB,
-      environment: {
-        ...storage.lockingEnvironment,
-        SIGNING_KEY: storage.signingKey.keyArn,
-        READ_BACK: Stack.of(this).toJsonString(settings),
-      },
+      environment: { ...getSigningEnvironment(storage), READ_BACK: Stack.of(this).toJsonString(settings) },
       grant: (role) => {
         // It puts back missing files, but can write no manifest.
         const writeOnce = ['evidence/*', 'keys/*', 'sets/*/runs/*', 'chain/*.rlp*', `${AUDITS_PREFIX}first/*`];

@@ -6,7 +6,7 @@ import { Construct } from 'constructs';
 import type { Retained } from '../src/config/schema.ts';
 import type { NetworkName } from '../src/core/names.ts';
 import { DEFAULT_LOCK, getLockDays, type LockPolicy } from '../src/core/object-lock.ts';
-import { addRolePermission, allowReadingWithBucketKey, allowWritingWithBucketKey } from './grants.ts';
+import { addRolePermission, allowReadingWithBucketKey, allowWritingWithBucketKey, type Grant } from './grants.ts';
 import type { ResourceProps } from './props.ts';
 import { createOrImportRetainedKey } from './retained-key.ts';
 import { avoidAccessLogAcls, createVaultBucket, importRetainedBucket, protectOwnBucket } from './vault-bucket.ts';
@@ -116,17 +116,15 @@ export class Storage extends Construct {
   /** Grants a step read and write-once access. It can neither delete nor overwrite. */
   grant(role: Role, { read = [], writeOnce = [] }: VaultPermissions): void {
     this.#grantListAndGet(role, read);
-    addRolePermission(role, {
+    this.#allowInOwnAccount(role, {
       because: `It adds ${writeOnce.join(', ')} to the vault. The bucket refuses to overwrite.`,
       actions: ['s3:PutObject', 's3:AbortMultipartUpload'],
       resources: this.#buildObjectArns(writeOnce),
-      conditions: this.#ownAccountCondition,
     });
-    addRolePermission(role, {
+    this.#allowInOwnAccount(role, {
       because: 'It locks new objects against deletion. It cannot remove or shorten a lock.',
       actions: ['s3:PutObjectRetention'],
       resources: this.#buildObjectArns(writeOnce.filter((pattern) => getLockDays(pattern, this.lock) !== undefined)),
-      conditions: this.#ownAccountCondition,
     });
     allowWritingWithBucketKey(role, this.bucketKey);
   }
@@ -138,17 +136,15 @@ export class Storage extends Construct {
   }
 
   #grantListAndGet(role: Role, read: readonly string[]): void {
-    addRolePermission(role, {
+    this.#allowInOwnAccount(role, {
       because: 'Without the right to list, S3 answers 403 for a missing object.',
       actions: ['s3:ListBucket'],
       resources: [this.bucket.bucketArn],
-      conditions: this.#ownAccountCondition,
     });
-    addRolePermission(role, {
+    this.#allowInOwnAccount(role, {
       because: `It reads ${read.join(', ')} in the vault. Nodes, slots and numbers are known only at run time.`,
       actions: ['s3:GetObject'],
       resources: this.#buildObjectArns(read),
-      conditions: this.#ownAccountCondition,
     });
   }
 
@@ -165,38 +161,35 @@ export class Storage extends Construct {
    * Lets retention delete artifacts. In the versioned bucket that only hides them, until the lifecycle rule runs.
    */
   grantRemoval(role: Role): void {
-    addRolePermission(role, {
+    this.#allowInOwnAccount(role, {
       because: 'It removes artifacts of expired sets and interrupted runs. The bucket refuses to delete receipts.',
       actions: ['s3:DeleteObject'],
       resources: this.#buildObjectArns(['sets/*/runs/*']),
-      conditions: this.#ownAccountCondition,
     });
-    addRolePermission(role, {
+    this.#allowInOwnAccount(role, {
       because: 'It finds the uploads that interrupted writers left behind.',
       actions: ['s3:ListBucketMultipartUploads'],
       resources: [this.bucket.bucketArn],
-      conditions: this.#ownAccountCondition,
     });
-    addRolePermission(role, {
+    this.#allowInOwnAccount(role, {
       because: 'It ends these uploads. Writers of all kinds leave them, also those of chains. None is an object yet.',
       actions: ['s3:AbortMultipartUpload'],
       resources: this.#buildObjectArns(['*']),
-      conditions: this.#ownAccountCondition,
     });
   }
 
   grantStateRemoval(role: Role, node: string): void {
-    addRolePermission(role, {
+    this.#allowInOwnAccount(role, {
       because: 'It removes all but two stored states of its own chain. They are shortcuts, and no backups.',
       actions: ['s3:DeleteObject'],
       resources: this.#buildObjectArns([`states/${node}/*`]),
-      conditions: this.#ownAccountCondition,
     });
   }
 
   /** Pins the owner account: if our bucket is deleted, someone else could create one with the same name. */
-  get #ownAccountCondition() {
-    return { StringEquals: { 's3:ResourceAccount': Stack.of(this).account } };
+  #allowInOwnAccount(role: Role, grant: Omit<Grant, 'conditions'>): void {
+    const conditions = { StringEquals: { 's3:ResourceAccount': Stack.of(this).account } };
+    addRolePermission(role, { ...grant, conditions });
   }
 
   #buildObjectArns(patterns: readonly string[]): string[] {
@@ -208,3 +201,9 @@ export class Storage extends Construct {
 export function allowReadingPublicKey(role: Role, { signingKey }: Storage, because: string): void {
   addRolePermission(role, { because, actions: ['kms:GetPublicKey'], resources: [signingKey.keyArn] });
 }
+
+/** The environment of a step that writes signed records. */
+export const getSigningEnvironment = ({ lockingEnvironment, signingKey }: Storage) => ({
+  ...lockingEnvironment,
+  SIGNING_KEY: signingKey.keyArn,
+});

@@ -2,7 +2,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { DeployedChain } from '../../lambdas/deployed-chain.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import { defineError } from '../../src/core/errors.ts';
-import { addRolePermission } from '../grants.ts';
+import { allowReadingSecrets } from '../grants.ts';
 
 /** What a chain's steps need to call its RPC nodes: environment, VPC and permissions. */
 export interface ChainAccess {
@@ -33,11 +33,9 @@ export function buildChainAccess(node: string, chain: DeployedChain, vpc: VpcPla
     chains,
     blocksPerFile: chain.blocksPerFile,
     vpc,
-    grant: (role) =>
-      addRolePermission(role, {
-        because: 'The config names these secrets: logins of nodes, and addresses that contain a key.',
-        actions: ['secretsmanager:GetSecretValue'],
-        resources: [...secrets],
-      }),
+    grant: (role) => {
+      const because = 'The config names these secrets: logins of nodes, and addresses that contain a key.';
+      allowReadingSecrets(role, [...secrets], because);
+    },
   };
 }

@@ -6,10 +6,10 @@ import { exportRange, type GenesisList } from '../../lambdas/export-range/contra
 import { planRanges } from '../../lambdas/plan-ranges/contract.ts';
 import { sealChain } from '../../lambdas/seal-chain/contract.ts';
 import type { ChainTick } from '../../src/core/chain/settings.ts';
-import { addRolePermission } from '../grants.ts';
+import { allowStartingExecutions } from '../grants.ts';
 import { FailRun } from '../sets/fail-run.ts';
 import { StepLambda, type StepOf } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { getSigningEnvironment, type Storage } from '../storage.ts';
 import type { ChainAccess } from './access.ts';
 
 export interface ChainStepOptions {
@@ -97,12 +97,7 @@ export class ChainSteps extends Construct {
       timeout: Duration.minutes(15),
       ...(genesis && { list: genesis, memoryMiB: 1769 }),
       vpc: access.vpc,
-      environment: {
-        ...storage.lockingEnvironment,
-        SIGNING_KEY: storage.signingKey.keyArn,
-        CHAINS: access.chains,
-        DELIVERIES: deliveries ?? '',
-      },
+      environment: { ...getSigningEnvironment(storage), CHAINS: access.chains, DELIVERIES: deliveries ?? '' },
       grant: (role) => {
         storage.grant(role, {
           read: ['leases/*', 'keys/*', 'chain/*', 'format.json', 'evidence/*', 'ledgers/ethereum/node-ids/*'],
@@ -118,11 +113,8 @@ export class ChainSteps extends Construct {
         });
         storage.grantSigning(role, 'It signs manifests, and stores the public key beside them.');
         access.grant(role);
-        addRolePermission(role, {
-          because: 'It starts a delivery to the members right after the seal.',
-          actions: ['states:StartExecution'],
-          resources: deliveries === undefined ? [] : [deliveries],
-        });
+        const because = 'It starts a delivery to the members right after the seal.';
+        allowStartingExecutions(role, deliveries === undefined ? [] : [deliveries], because);
       },
     });
     this.failRun = new FailRun(this, storage);

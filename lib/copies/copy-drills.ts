@@ -16,7 +16,7 @@ import {
   allowRestoringSnapshots,
 } from '../drills/permissions.ts';
 import { createTaskWorkflow, listFilePatterns } from '../drills/task-workflow.ts';
-import { addRolePermission, allowWritingWithBucketKey } from '../grants.ts';
+import { addRolePermission, allowReadingSecrets, allowWritingWithBucketKey } from '../grants.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import type { OwnVault } from './own-vault.ts';
 import type { WatchCopies, WatchCopiesProps } from './watch-copies.ts';
@@ -90,9 +90,6 @@ function allowTestingFiles(role: Role, { bucket, key, prefix }: OwnVault, node: 
     resources: [toArn(`${COPY_DRILLS_PREFIX}${node.node}/*`)],
   });
   allowWritingWithBucketKey(role, key);
-  addRolePermission(role, {
-    because: 'It reads the age key that opens dumps and identities without the first account.',
-    actions: ['secretsmanager:GetSecretValue'],
-    resources: secret === undefined ? [] : [secret],
-  });
+  const because = 'It reads the age key that opens dumps and identities without the first account.';
+  allowReadingSecrets(role, secret === undefined ? [] : [secret], because);
 }

@@ -15,7 +15,7 @@ import { formatRoleArn } from '../roles.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
-import { allowSecondVaultAccess } from './copy-vault.ts';
+import { allowSecondVaultAccess, getCopyEnvironment } from './copy-vault.ts';
 
 /**
  * Copies snapshots to the second vault. Only this role may share snapshots. It can neither take nor delete any, and in
@@ -25,7 +25,7 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
   constructor(scope: Construct, storage: Storage, location: SecondPlace) {
     const { network, namedRegion, rolePath } = storage;
     const { partition } = Stack.of(scope);
-    const { bucket, prefix, account, region } = location;
+    const { account, region } = location;
     const keeper = formatRoleArn(scope, account, getSecondAccountCopyRoleName(network, namedRegion), rolePath);
     super(scope, 'CopySnapshots', {
       step: copySnapshots,
@@ -34,11 +34,7 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
       // Enough for one call to poll all snapshot copies of a run, one after the other.
       timeout: Duration.minutes(5),
       environment: {
-        ...storage.lockingEnvironment,
-        SECOND_BUCKET: bucket,
-        SECOND_PREFIX: prefix,
-        SECOND_ACCOUNT: account,
-        SECOND_REGION: region,
+        ...getCopyEnvironment(storage, location),
         SECOND_ROLE: keeper,
         SECOND_KEY: `arn:${partition}:kms:${region}:${account}:${getSecondVaultKeyAlias(network, namedRegion)}`,
       },

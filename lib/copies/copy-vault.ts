@@ -19,13 +19,7 @@ export class CopyVault extends StepLambda<typeof copyVault> {
       timeout: Duration.minutes(14),
       // One full CPU, because this step hashes all that it copies. The memory also holds the digests of every set.
       memoryMiB: 1769,
-      environment: {
-        ...storage.lockingEnvironment,
-        SECOND_BUCKET: location.bucket,
-        SECOND_PREFIX: location.prefix,
-        SECOND_ACCOUNT: location.account,
-        SECOND_REGION: location.region,
-      },
+      environment: getCopyEnvironment(storage, location),
       grant: (role) => {
         storage.grantRead(role, ['*']);
         addRolePermission(role, {
@@ -54,6 +48,14 @@ export class CopyVault extends StepLambda<typeof copyVault> {
     });
   }
 }
+
+export const getCopyEnvironment = (storage: Storage, { bucket, prefix, account, region }: SecondPlace) => ({
+  ...storage.lockingEnvironment,
+  SECOND_BUCKET: bucket,
+  SECOND_PREFIX: prefix,
+  SECOND_ACCOUNT: account,
+  SECOND_REGION: region,
+});
 
 const ACCESS = {
   read: {

@@ -7,9 +7,9 @@ import { drillOpen } from '../../lambdas/drill-open/contract.ts';
 import { drillRead } from '../../lambdas/drill-read/contract.ts';
 import { drillRestore } from '../../lambdas/drill-restore/contract.ts';
 import { getDrillMachineName } from '../../src/core/deployed-names.ts';
-import { addRolePermission, getStackMachineArn } from '../grants.ts';
+import { addRolePermission, allowInvoking, getStackMachineArn } from '../grants.ts';
 import { StepLambda, type StepOf } from '../step-lambda.ts';
-import { allowReadingPublicKey, type Storage } from '../storage.ts';
+import { allowReadingPublicKey, getSigningEnvironment, type Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import type { IsolatedNetwork } from './isolated-network.ts';
 import { allowDeletingCopies, allowPreparingCopies, allowRestoringSnapshots } from './permissions.ts';
@@ -39,8 +39,7 @@ export class DrillSteps extends Construct {
       step: drillBegin,
       timeout: Duration.minutes(1),
       environment: {
-        ...storage.lockingEnvironment,
-        SIGNING_KEY: storage.signingKey.keyArn,
+        ...getSigningEnvironment(storage),
         DRILL_MACHINE: machine,
         EVERY_DAYS: String(everyDays),
         ENVELOPE_KEY: decrypts ? storage.envelopeKey.keyArn : '',
@@ -111,8 +110,7 @@ export class DrillSteps extends Construct {
       timeout: Duration.minutes(15),
       memoryMiB: 1024,
       environment: {
-        ...storage.lockingEnvironment,
-        SIGNING_KEY: storage.signingKey.keyArn,
+        ...getSigningEnvironment(storage),
         SUBNET_GROUP: subnetGroup,
         SECURITY_GROUP: securityGroup,
         DRILL_READER: this.read.lambda.functionName,
@@ -121,11 +119,8 @@ export class DrillSteps extends Construct {
         storage.grant(role, { read: DOCUMENTS, writeOnce: ['keys/*', 'drills/*', 'evidence/*'] });
         storage.grantSigning(role, 'It signs the drill’s record, and checks the set with the public key from KMS.');
         allowPreparingCopies(role, storage.network);
-        addRolePermission(role, {
-          because: 'It calls the Lambda in the isolated network, which reads the restored databases.',
-          actions: ['lambda:InvokeFunction'],
-          resources: [this.read.lambda.functionArn],
-        });
+        const because = 'It calls the Lambda in the isolated network, which reads the restored databases.';
+        allowInvoking(role, [this.read.lambda.functionArn], because);
       },
     });
   }

@@ -21,7 +21,7 @@ import { MEMBER_LOG_PATTERNS } from '../../src/core/vault-folders.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
-import { addRolePermission, getStackMachineArn } from '../grants.ts';
+import { allowStartingExecutions, getStackMachineArn } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
@@ -67,11 +67,8 @@ export class MemberApi extends Construct {
       environment: { ...storage.environment, DELIVERIES: deliveries },
       list: { members, chains, namedRegion: storage.namedRegion, rolePath: storage.rolePath } satisfies ApiList,
       grant: (role) => {
-        addRolePermission(role, {
-          because: 'It starts a check and a delivery right after a member has registered or changed something.',
-          actions: ['states:StartExecution'],
-          resources: [deliveries],
-        });
+        const because = 'It starts a check and a delivery right after a member has registered or changed something.';
+        allowStartingExecutions(role, [deliveries], because);
         storage.grant(role, {
           // Includes the chain files, because a presigned URL has only its signer's permissions.
           read: ['keys/*', 'settings/*', ...MEMBER_LOG_PATTERNS, 'leases/*', 'chain/*'],

@@ -12,7 +12,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
-import { addRolePermission, getStackMachineArn } from '../grants.ts';
+import { addRolePermission, allowStartingExecutions, getStackMachineArn } from '../grants.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import { StepLambda, type StepOf } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
@@ -75,11 +75,7 @@ export class Delivery extends Construct {
       timeout: Duration.minutes(5),
       environment: { MEMBER_MACHINE: memberMachine },
       grant: (role) =>
-        addRolePermission(role, {
-          because: 'It starts the delivery to each member that lacks something.',
-          actions: ['states:StartExecution'],
-          resources: [memberMachine],
-        }),
+        allowStartingExecutions(role, [memberMachine], 'It starts the delivery to each member that lacks something.'),
     });
     const deliveryRoleArn = getStackDeliveryRoleArn(this, storage);
     // Reads the files for members, and writes receipts. It writes to a member's bucket only through the delivery role.

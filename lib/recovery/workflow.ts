@@ -22,7 +22,7 @@ import { getProbeName } from '../../src/core/probe.ts';
 import { advanceRecovery, type WorkflowReport } from '../../src/core/restore/workflow.ts';
 import { buildNotification } from '../../src/core/restore/workflow-notification.ts';
 import { sha256 } from '../../src/io/digest.ts';
-import { addRolePermission, formatArn } from '../grants.ts';
+import { addRolePermission, allowInvoking, formatArn } from '../grants.ts';
 import { buildEcsPermissions } from '../operator/ecs-deployment.ts';
 import { grantOperator } from '../operator/grants.ts';
 import { listGrantedDatabases } from '../operator/restore-grants.ts';
@@ -105,11 +105,8 @@ function grantRecovery(role: Role, storage: Storage, { captures, nodes, secretAr
     actions: ['states:DescribeExecution'],
     resources: [formatArn(role, 'states', `execution:${getRecoveryMachineName(network)}:*`)],
   });
-  addRolePermission(role, {
-    because: 'It reads databases through their probes, also those in later stacks.',
-    actions: ['lambda:InvokeFunction'],
-    resources: [formatArn(role, 'lambda', `function:${getProbeName(network, '*', sha256)}`)],
-  });
+  const because = 'It reads databases through their probes, also those in later stacks.';
+  allowInvoking(role, [formatArn(role, 'lambda', `function:${getProbeName(network, '*', sha256)}`)], because);
 }
 
 function buildFlow(scope: Construct, { lambda }: StepLambda<typeof advanceRecovery>, topic: ITopic): IChainable {

@@ -15,7 +15,7 @@ import { allowListingSnapshots } from '../rds-permissions.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
 import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { getSigningEnvironment, type Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import { allowReadingDeletedHolds } from '../version-grants.ts';
 
@@ -50,7 +50,7 @@ export class Reports extends Construct {
       timeout: Duration.minutes(15),
       // One full CPU, for the signatures of all documents.
       memoryMiB: 1769,
-      environment: { ...storage.lockingEnvironment, SIGNING_KEY: storage.signingKey.keyArn },
+      environment: getSigningEnvironment(storage),
       list: { policy, second } satisfies ReportSettings,
       grant: (role) => {
         storage.grant(role, { read: [...DOCUMENTS, 'reports/*'], writeOnce: ['reports/*'] });

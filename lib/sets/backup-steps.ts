@@ -9,7 +9,7 @@ import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
 import { allowDescribingSnapshots, buildRdsArns } from '../rds-permissions.ts';
 import { StepLambda, type StepOf } from '../step-lambda.ts';
-import { allowReadingPublicKey, type Storage } from '../storage.ts';
+import { allowReadingPublicKey, getSigningEnvironment, type Storage } from '../storage.ts';
 import { TASK_RECORDS } from './dump-tasks.ts';
 import { FailRun } from './fail-run.ts';
 import { Preflight } from './preflight.ts';
@@ -33,7 +33,7 @@ export class BackupSteps extends Construct {
     this.claimSlot = new StepLambda(this, 'ClaimSlot', {
       step: claimSlot,
       timeout: Duration.minutes(1),
-      environment: { ...storage.lockingEnvironment, SIGNING_KEY: storage.signingKey.keyArn },
+      environment: getSigningEnvironment(storage),
       grant: (role) => {
         storage.grant(role, {
           read: ['format.json', 'leases/*', 'sets/*/manifests/*', 'maintenance/*', 'keys/*'],
@@ -83,7 +83,7 @@ export class BackupSteps extends Construct {
     this.sealManifest = new StepLambda(this, 'SealManifest', {
       step: sealManifest,
       timeout: Duration.minutes(5),
-      environment: { ...storage.lockingEnvironment, SIGNING_KEY: storage.signingKey.keyArn },
+      environment: getSigningEnvironment(storage),
       grant: (role) => {
         storage.grant(role, {
           read: ['leases/*', 'keys/*', 'sets/*/receipts/*', 'sets/*/manifests/*', ...listRecordPatterns('seal')],

@@ -6,7 +6,7 @@ import type { FargateNode } from '../../src/config/capture-sources.ts';
 import { DUMP_CONTAINER, type DumpSource } from '../../src/core/sets/dump-task.ts';
 import type { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
-import { addRolePermission, formatArn } from '../grants.ts';
+import { addRolePermission, allowReadingSecrets, formatArn } from '../grants.ts';
 import type { Storage } from '../storage.ts';
 import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../tasks.ts';
 import { allowIamLogin, allowRdsLogins } from './rds-logins.ts';
@@ -133,11 +133,8 @@ function grantDumpTaskPermissions(role: Role, storage: Storage, node: string, so
     actions: ['kms:GenerateDataKey'],
     resources: [storage.envelopeKey.keyArn],
   });
-  addRolePermission(role, {
-    because: 'It reads the addresses of the databases that the configuration names, with their passwords.',
-    actions: ['secretsmanager:GetSecretValue'],
-    resources: [...new Set(dumps.flatMap(({ database }) => listSecretArns(database)))],
-  });
+  const because = 'It reads the addresses of the databases that the configuration names, with their passwords.';
+  allowReadingSecrets(role, [...new Set(dumps.flatMap(({ database }) => listSecretArns(database)))], because);
   allowRdsLogins(
     role,
     dumps.flatMap(({ database }) => database.rds ?? []),

@@ -2,7 +2,14 @@ import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import type { ProbedDatabase } from '../../src/core/probe.ts';
-import { addRolePermission, formatAnyKeyArn, formatArn, isDefinedInApp, listRdsArns } from '../grants.ts';
+import {
+  addRolePermission,
+  allowReadingSecrets,
+  formatAnyKeyArn,
+  formatArn,
+  isDefinedInApp,
+  listRdsArns,
+} from '../grants.ts';
 
 /** Lets a probe, or the dump task of an archive, find these databases and log in to them. */
 export function allowRdsLogins(role: Role, databases: readonly ProbedDatabase[]): void {
@@ -14,11 +21,7 @@ export function allowRdsLogins(role: Role, databases: readonly ProbedDatabase[])
   const logins = databases.flatMap(({ login, passwordSecret }) => [login, passwordSecret ?? []].flat());
   const secrets = [...new Set(logins.filter((each) => !each.startsWith('postgres')))];
   const imported = secrets.filter((each) => !isDefinedInApp(each));
-  addRolePermission(role, {
-    because: 'It logs in to the node’s databases.',
-    actions: ['secretsmanager:GetSecretValue'],
-    resources: secrets,
-  });
+  allowReadingSecrets(role, secrets, 'It logs in to the node’s databases.');
   addRolePermission(role, {
     because: 'Secrets Manager decrypts a secret with the permissions of the caller. An ARN does not name its key.',
     actions: ['kms:Decrypt'],

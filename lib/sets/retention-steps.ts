@@ -6,7 +6,7 @@ import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { ACCEPTED_LOSSES_PREFIX } from '../../src/core/sets/accepted-loss.ts';
 import { allowDeletingSnapshots, allowListingSnapshots } from '../rds-permissions.ts';
 import { StepLambda, type StepOf } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { getSigningEnvironment, type Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import { allowReadingDeletedHolds } from '../version-grants.ts';
 
@@ -30,12 +30,7 @@ export class RetentionSteps extends Construct {
       // A deletion takes about 50 ms, so this is enough for 10,000 artifacts and snapshots. The next hour removes the
       // rest.
       timeout: Duration.minutes(14),
-      environment: {
-        ...storage.lockingEnvironment,
-        SIGNING_KEY: storage.signingKey.keyArn,
-        NETWORK: storage.network,
-        RETENTION: JSON.stringify(policy),
-      },
+      environment: { ...getSigningEnvironment(storage), NETWORK: storage.network, RETENTION: JSON.stringify(policy) },
       grant: (role) => {
         storage.grant(role, {
           read: DOCUMENTS,

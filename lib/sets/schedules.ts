@@ -14,7 +14,7 @@ import { Construct } from 'constructs';
 import { getCheckedTimeOfDay, toCron } from '../../src/core/time/cron.ts';
 import { toRecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
 import { acknowledge } from '../acknowledge.ts';
-import { addRolePermission, formatArn } from '../grants.ts';
+import { addRolePermission, allowStartingExecutions, formatArn } from '../grants.ts';
 
 /** A node with scheduled runs. `run` is their input without the slot. */
 export interface ScheduledNode {
@@ -103,11 +103,7 @@ function createSchedulerRole(scope: Construct, { stateMachineArn }: StateMachine
       conditions: { StringEquals: { 'aws:SourceAccount': account, 'aws:SourceArn': group } },
     }),
   });
-  addRolePermission(role, {
-    because: 'It starts the runs that are due.',
-    actions: ['states:StartExecution'],
-    resources: [stateMachineArn],
-  });
+  allowStartingExecutions(role, [stateMachineArn], 'It starts the runs that are due.');
   addRolePermission(role, {
     because: 'Starts that failed for an hour go to this queue, where an alarm sees them.',
     actions: ['sqs:SendMessage'],

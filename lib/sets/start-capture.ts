@@ -11,7 +11,7 @@ import {
 } from '../../src/core/snapshots/capture-sources.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
 import { requireApiRoutes } from '../api-routes.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, allowInvoking, allowReadingSecrets } from '../grants.ts';
 import { allowCreatingSnapshots, allowDescribingKmsKeys, buildRdsArns } from '../rds-permissions.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
@@ -79,21 +79,15 @@ export class StartCapture extends StepLambda<typeof startCapture> {
           actions: ['kms:GenerateDataKey'],
           resources: [storage.envelopeKey.keyArn],
         });
-        addRolePermission(role, {
-          because: 'It logs in to the nodes in the config.',
-          actions: ['secretsmanager:GetSecretValue'],
-          resources: Object.values(captures).flatMap(listCaptureSecretArns),
-        });
+        const because = 'It logs in to the nodes in the config.';
+        allowReadingSecrets(role, Object.values(captures).flatMap(listCaptureSecretArns), because);
         secrets.grantStore(role);
         const resources = buildRdsArns(scope, storage.network, captures);
         allowCreatingSnapshots(role, storage.network, resources);
         if (copiedElsewhere === true) allowDescribingKmsKeys(role, resources);
         dumps?.grantStart(role);
-        addRolePermission(role, {
-          because: 'It asks a node’s probe about each database before its snapshot.',
-          actions: ['lambda:InvokeFunction'],
-          resources: probes.map(({ lambda }) => lambda.functionArn),
-        });
+        const probeArns = probes.map(({ lambda }) => lambda.functionArn);
+        allowInvoking(role, probeArns, 'It asks a node’s probe about each database before its snapshot.');
       },
     });
     if (vpc !== undefined && probes.length > 0)

@@ -6,7 +6,7 @@ import { type ScheduledChain, startMissingBackups } from '../../lambdas/start-mi
 import type { BackupNode } from '../../src/config/backup-nodes.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { toRecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission, allowInvoking } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import { allowReadingPublicKey, type Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
@@ -48,11 +48,7 @@ export class StartMissingBackups extends StepLambda<typeof startMissingBackups> 
         });
       },
     });
-    addRolePermission(scheduleRole, {
-      because: 'It calls the step that starts missing backups.',
-      actions: ['lambda:InvokeFunction'],
-      resources: [this.lambda.functionArn],
-    });
+    allowInvoking(scheduleRole, [this.lambda.functionArn], 'It calls the step that starts missing backups.');
     const nodes = props.nodes
       .filter(({ enabled }) => enabled)
       .map(({ run, everySeconds, at, enabled }) => ({
