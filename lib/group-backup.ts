@@ -2,7 +2,7 @@ import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { markPartAdded, type RequiredPart, warnOfMissingParts } from './app/own-app.ts';
 import { type AwsTarget, addStackOutput, applyAwsTarget } from './aws-target.ts';
-import { listCaptureVpcEndpoints } from './private-network.ts';
+import { formatVpcEndpoints, listCaptureVpcEndpoints } from './private-network.ts';
 import type { Settings } from './props.ts';
 import { PublishedConfig } from './published-config.ts';
 import type { RecoveryScope } from './recovery/scope.ts';
@@ -38,10 +38,9 @@ export class GroupBackup extends LedgerBackup {
     markPartAdded(this.storage, `group-${props.group ?? 1}`);
     if (props.requiredParts !== undefined) warnOfMissingParts(this, this.storage, props.requiredParts);
     const hasDumps = Object.keys(props.fargate ?? {}).length > 0;
-    const { region } = Stack.of(this);
-    const forProbes = (props.probes ?? []).length > 0 ? [`com.amazonaws.${region}.lambda`] : [];
+    const forProbes = (props.probes ?? []).length > 0 ? ['lambda'] : [];
     if (props.vpc !== undefined)
-      addStackOutput(this, 'Endpoints', [...listCaptureVpcEndpoints(region, hasDumps), ...forProbes].join(', '));
+      addStackOutput(this, 'Endpoints', formatVpcEndpoints(this, [...listCaptureVpcEndpoints(hasDumps), ...forProbes]));
     if (props.storage === undefined) this.#addConfigOutputs();
     const { document, earlierKeys, recipients } = props;
     if (document !== undefined) new PublishedConfig(this, 'Config', this, { document, earlierKeys, recipients });

@@ -1,4 +1,4 @@
-import { Annotations } from 'aws-cdk-lib';
+import { Annotations, Stack } from 'aws-cdk-lib';
 import { type ISecurityGroup, type ISubnet, type IVpc, SecurityGroup, Subnet, Vpc } from 'aws-cdk-lib/aws-ec2';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
@@ -36,16 +36,15 @@ function importSubnet(scope: Construct, id: string, subnetId: string): ISubnet {
 }
 
 /** The VPC endpoints that captures need in a private network. S3's is a gateway endpoint, the others are interfaces. */
-export const listCaptureVpcEndpoints = (region: string, hasDumpTasks: boolean): readonly string[] =>
-  ['s3', 'kms', 'secretsmanager', 'rds', ...(hasDumpTasks ? ['ecs', 'ecr.api', 'ecr.dkr', 'logs'] : [])].map(
-    (service) => `com.amazonaws.${region}.${service}`,
-  );
+export const listCaptureVpcEndpoints = (hasDumpTasks: boolean): readonly string[] =>
+  ['s3', 'kms', 'secretsmanager', 'rds'].concat(hasDumpTasks ? ['ecs', 'ecr.api', 'ecr.dkr', 'logs'] : []);
 
 /** The VPC endpoints that a chain's steps need. With members, the last step starts deliveries in Step Functions. */
-export const listChainVpcEndpoints = (region: string, hasMembers: boolean): readonly string[] =>
-  ['s3', 'kms', 'secretsmanager', ...(hasMembers ? ['states'] : [])].map(
-    (service) => `com.amazonaws.${region}.${service}`,
-  );
+export const listChainVpcEndpoints = (hasMembers: boolean): readonly string[] =>
+  ['s3', 'kms', 'secretsmanager'].concat(hasMembers ? ['states'] : []);
+
+export const formatVpcEndpoints = (scope: Construct, services: readonly string[]): string =>
+  services.map((service) => `com.amazonaws.${Stack.of(scope).region}.${service}`).join(', ');
 
 /** Lambda uses the function's own role to attach it to a private network. */
 export function allowVpcAttachment(role: Role): void {

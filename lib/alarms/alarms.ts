@@ -144,14 +144,9 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
       everySeconds,
     }));
   }
-  if (each === 'chain') {
-    const chains = nodes.filter(({ chain }) => chain !== undefined);
-    return chains.map(({ node }) => ({ about: [node], dimensions: { network, node } }));
-  }
-  if (each === 'replicated node') {
-    const declared = nodes.filter(({ replication }) => replication !== undefined);
-    return declared.map(({ node }) => ({ about: [node], dimensions: { network, node } }));
-  }
+  const toSubject = ({ node }: WatchedNode): AlarmSubject => ({ about: [node], dimensions: { network, node } });
+  if (each === 'chain') return nodes.filter(({ chain }) => chain !== undefined).map(toSubject);
+  if (each === 'replicated node') return nodes.filter(({ replication }) => replication !== undefined).map(toSubject);
   const watched = nodes.filter(({ chain, credentials, identities, hasKeysInDump }) => {
     if (name === 'NODE_WENT_BACK') return chain === undefined;
     if (name === 'IDENTITIES_MISSING') return identities !== undefined || hasKeysInDump === true;
@@ -168,7 +163,7 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
       })),
     );
   }
-  if (each === 'node') return watched.map(({ node }) => ({ about: [node], dimensions: { network, node } }));
+  if (each === 'node') return watched.map(toSubject);
   if (metric.namespace !== 'Ledgerhold') {
     const value = findMetricDimensionValue(each, metric, props);
     return value === undefined ? [] : [{ about, dimensions: { [metric.of]: value } }];

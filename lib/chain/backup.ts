@@ -1,4 +1,4 @@
-import { CfnOutput, Stack } from 'aws-cdk-lib';
+import { CfnOutput } from 'aws-cdk-lib';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { ChainSettings, TICK_SECONDS } from '../../src/core/chain/settings.ts';
@@ -11,7 +11,7 @@ import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, addStackOutput, applyAwsTarget } from '../aws-target.ts';
 import { getStackMachineArn } from '../grants.ts';
-import { listChainVpcEndpoints } from '../private-network.ts';
+import { formatVpcEndpoints, listChainVpcEndpoints } from '../private-network.ts';
 import { Schedules } from '../sets/schedules.ts';
 import { StartMissingBackups } from '../sets/start-missing-backups.ts';
 import type { Storage } from '../storage.ts';
@@ -90,8 +90,7 @@ export class ChainBackup extends Construct {
       workflow: { stateMachine: this.stateMachine, failRun: this.steps.failRun.lambda },
     });
     applyAwsTarget(this, props.aws);
-    if (vpc !== undefined)
-      addStackOutput(this, 'Endpoints', listChainVpcEndpoints(Stack.of(this).region, members).join(', '));
+    if (vpc !== undefined) addStackOutput(this, 'Endpoints', formatVpcEndpoints(this, listChainVpcEndpoints(members)));
     new CfnOutput(this, 'ChainArn', { value: this.stateMachine.stateMachineArn });
   }
 }

@@ -116,10 +116,9 @@ export class NodeNetworks extends Construct {
       for (const node of config.nodes) {
         const { vpc, subnets = [] } = this.#places.get(node.name) ?? {};
         if (vpc === undefined || subnets.every((subnet) => hasRoute(vpc, subnet, all))) continue;
-        const needed = isChainNode(node)
-          ? listChainVpcEndpoints('REGION', hasMembersWithAwsAccount(config))
-          : listCaptureVpcEndpoints('REGION', node.fargate !== undefined);
-        const services = needed.map((each) => each.replace(/.*REGION\./, ''));
+        const services = isChainNode(node)
+          ? listChainVpcEndpoints(hasMembersWithAwsAccount(config))
+          : listCaptureVpcEndpoints(node.fargate !== undefined);
         const missing = listMissingEndpoints(all, vpc.vpcId, services);
         const text = `${node.name} runs in subnets without a route out, and this app has no VPC endpoint for ${missing.join(', ')}: without them every backup fails. Add them, or choose other \`vpcSubnets\`. Snapshots in RDS need no \`vpc\`.`;
         if (missing.length > 0) Annotations.of(this).addWarningV2('ledgerhold:no-way-out', text);
