@@ -12,19 +12,25 @@ type VaultEnv = Readonly<Record<'VAULT_BUCKET' | 'VAULT_PREFIX' | 'VAULT_ACCOUNT
 
 const clock = { now: () => new Date() };
 
-export const buildVaultOptions = ({
-  VAULT_BUCKET,
-  VAULT_PREFIX,
-  VAULT_ACCOUNT,
-  VAULT_LOCK,
-}: VaultEnv): S3VaultOptions => ({
+export const buildVaultOptions = (env: VaultEnv): S3VaultOptions => ({
   client: createS3Client({}),
-  bucket: VAULT_BUCKET,
-  prefix: VAULT_PREFIX,
-  account: VAULT_ACCOUNT,
-  ...(VAULT_LOCK !== undefined && {
-    lockFor: createObjectLockResolver(LockPolicy.parse(JSON.parse(VAULT_LOCK)), clock.now),
+  bucket: env.VAULT_BUCKET,
+  prefix: env.VAULT_PREFIX,
+  account: env.VAULT_ACCOUNT,
+  ...(env.VAULT_LOCK !== undefined && {
+    lockFor: createObjectLockResolver(LockPolicy.parse(JSON.parse(env.VAULT_LOCK)), clock.now),
   }),
+});
+
+type SecondVaultEnv = Readonly<Record<'SECOND_BUCKET' | 'SECOND_PREFIX' | 'SECOND_ACCOUNT' | 'SECOND_REGION', string>>;
+
+export const buildSecondVaultOptions = (env: VaultEnv & SecondVaultEnv): S3VaultOptions => ({
+  // Copied objects get the same Object Lock period, counted from the time of the copy.
+  ...buildVaultOptions(env),
+  client: createS3Client({ region: env.SECOND_REGION }),
+  bucket: env.SECOND_BUCKET,
+  prefix: env.SECOND_PREFIX,
+  account: env.SECOND_ACCOUNT,
 });
 
 /** `isHolderGone` is always false, because a Lambda cannot tell whether a lease holder's process is alive. */

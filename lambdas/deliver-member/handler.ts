@@ -1,5 +1,4 @@
-import { KMSClient } from '@aws-sdk/client-kms';
-import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { openS3Destination } from '../../src/aws/open.ts';
 import { TURN_SECONDS } from '../../src/core/cost/member-calls.ts';
 import { isAwsBucketDestination } from '../../src/core/members/destination.ts';
@@ -29,7 +28,7 @@ export const handler = serve(deliverMember, run, (env, journal) => {
     timeBudgetMs: TURN_SECONDS * 1000,
     network: NetworkName.parse(env.NETWORK),
     by: 'delivery',
-    signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
+    signer: createLambdaSigner(env.SIGNING_KEY),
     serves: ({ member, destination }) => isAwsBucketDestination(destination) && !off.includes(member),
     openDestination: (member) => {
       const destination = validateAwsDestination(member, members);

@@ -1,6 +1,5 @@
-import { KMSClient } from '@aws-sdk/client-kms';
 import { createLambdaExecutionsClient } from '../../src/aws/executions.ts';
-import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { drillBegin } from './contract.ts';
@@ -9,7 +8,7 @@ import { run } from './run.ts';
 export const handler = serve(drillBegin, run, (env) => ({
   ...createVaultPorts(env),
   executions: createLambdaExecutionsClient(env.DRILL_MACHINE),
-  publicKeyPem: createKmsSigner(new KMSClient(), env.SIGNING_KEY).publicKeyPem,
+  publicKeyPem: createLambdaSigner(env.SIGNING_KEY).publicKeyPem,
   everyDays: Number(env.EVERY_DAYS),
   decrypts: env.ENVELOPE_KEY !== '',
 }));

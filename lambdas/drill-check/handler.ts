@@ -1,7 +1,6 @@
-import { KMSClient } from '@aws-sdk/client-kms';
 import { LambdaClient } from '@aws-sdk/client-lambda';
 import { createRestoredDatabaseReader } from '../../src/aws/drills/reader.ts';
-import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
@@ -15,7 +14,7 @@ export const handler = serve(drillCheck, run, (env) => {
   return {
     ...createVaultPorts(env),
     lookupProtocol: getProtocol,
-    signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
+    signer: createLambdaSigner(env.SIGNING_KEY),
     copies: createSnapshotRestorer(rds),
     // No retries: a second invocation would read everything again while the first is still running.
     reader: createRestoredDatabaseReader({

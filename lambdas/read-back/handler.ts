@@ -1,5 +1,4 @@
-import { KMSClient } from '@aws-sdk/client-kms';
-import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { createS3Client } from '../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { serve } from '../serve.ts';
@@ -15,6 +14,6 @@ export const handler = serve(readBack, run, (env, journal) => {
     journal,
     network: env.VAULT_PREFIX,
     second: second && createS3Vault({ ...second, client: createS3Client({ region: second.region }) }),
-    signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
+    signer: createLambdaSigner(env.SIGNING_KEY),
   };
 });

@@ -1,6 +1,5 @@
-import { KMSClient } from '@aws-sdk/client-kms';
 import { RDSClient } from '@aws-sdk/client-rds';
-import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { createS3Janitor } from '../../src/aws/s3/vault.ts';
 import { createSnapshotJanitor } from '../../src/aws/snapshots/janitor.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
@@ -15,7 +14,7 @@ export const handler = serve(retainNode, run, (env) => ({
   ...createVersionedVaultPorts(env),
   network: env.NETWORK,
   janitor: createS3Janitor(buildVaultOptions(env)),
-  signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
+  signer: createLambdaSigner(env.SIGNING_KEY),
   snapshots: createSnapshotJanitor(new RDSClient(), env.NETWORK),
   policy: RetainPolicy.parse(JSON.parse(env.RETENTION)),
   lookupProtocol: getProtocol,

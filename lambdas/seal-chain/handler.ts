@@ -1,6 +1,5 @@
-import { KMSClient } from '@aws-sdk/client-kms';
 import { createLambdaExecutionsClient } from '../../src/aws/executions.ts';
-import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { withBundledGenesis } from '../bundled-genesis.ts';
 import { createChainOpener } from '../chain-opener.ts';
 import { serve } from '../serve.ts';
@@ -12,7 +11,7 @@ export const handler = serve(sealChain, run, (env, journal) => ({
   ...createVaultPorts(env),
   journal,
   warn: (text: string) => journal.note(text, {}),
-  signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
+  signer: createLambdaSigner(env.SIGNING_KEY),
   openChain: withBundledGenesis(createChainOpener(env), import.meta.dirname, journal),
   ...(env.DELIVERIES !== '' && { deliveries: createLambdaExecutionsClient(env.DELIVERIES) }),
 }));

@@ -1,5 +1,4 @@
-import { KMSClient } from '@aws-sdk/client-kms';
-import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
@@ -8,6 +7,6 @@ import { run } from './run.ts';
 
 export const handler = serve(sealManifest, run, (env) => ({
   ...createVaultPorts(env),
-  signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
+  signer: createLambdaSigner(env.SIGNING_KEY),
   lookupProtocol: getProtocol,
 }));

@@ -1,6 +1,5 @@
-import { KMSClient } from '@aws-sdk/client-kms';
 import { createLambdaExecutionsClient, fetchMachineCreationDate } from '../../src/aws/executions.ts';
-import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { fetchHighestSnapshotQuotaPercent } from '../../src/aws/snapshots/quotas.ts';
 import { requireUsableSource } from '../../src/aws/snapshots/source.ts';
@@ -12,7 +11,7 @@ import { run } from './run.ts';
 
 export const handler = serve(startMissingBackups, run, (env, journal) => {
   const rds = createRdsClient();
-  const signer = createKmsSigner(new KMSClient(), env.SIGNING_KEY);
+  const signer = createLambdaSigner(env.SIGNING_KEY);
   return {
     ...createVaultPorts(env),
     journal,

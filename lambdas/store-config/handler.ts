@@ -1,5 +1,4 @@
-import { KMSClient } from '@aws-sdk/client-kms';
-import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { storeDeployedConfig } from './contract.ts';
@@ -7,5 +6,5 @@ import { run } from './run.ts';
 
 export const handler = serve(storeDeployedConfig, run, (env) => ({
   ...createVaultPorts(env),
-  signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
+  signer: createLambdaSigner(env.SIGNING_KEY),
 }));

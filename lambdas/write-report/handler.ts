@@ -1,5 +1,4 @@
-import { KMSClient } from '@aws-sdk/client-kms';
-import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { createS3Client } from '../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
@@ -19,7 +18,7 @@ export const handler = serve(writeReport, run, (env) => {
     clock,
     policy,
     second: second && createS3Vault({ ...second, client: createS3Client({ region: second.region }) }),
-    signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
+    signer: createLambdaSigner(env.SIGNING_KEY),
     lookupProtocol: getProtocol,
     listSnapshots: async () => (await readSnapshotInventory(createRdsClient(), policy.network)).available,
   };

@@ -1,5 +1,5 @@
 import { createHash, createPublicKey } from 'node:crypto';
-import { GetPublicKeyCommand, type KMSClient, SignCommand } from '@aws-sdk/client-kms';
+import { GetPublicKeyCommand, KMSClient, SignCommand } from '@aws-sdk/client-kms';
 import type { Signer } from '../core/ports.ts';
 import { computeKeyFingerprint } from '../io/signatures.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
@@ -20,6 +20,8 @@ export function createKmsSigner(client: KMSClient, keyId: string): Signer {
     sign: (bytes) => signDigest(client, keyId, createHash('sha256').update(bytes).digest()),
   };
 }
+
+export const createLambdaSigner = (keyId: string): Signer => createKmsSigner(new KMSClient(), keyId);
 
 async function signDigest(client: KMSClient, keyId: string, digest: Uint8Array): Promise<Uint8Array> {
   const command = new SignCommand({
