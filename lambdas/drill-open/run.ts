@@ -42,17 +42,12 @@ export async function run(
   for (const part of verification.artifacts.filter((each) => each.component === component)) {
     results.push(await verifyArtifactWithinTimeLimit(part, verification, ports, startedAtMs));
   }
-  const { text, ...result }: FileResult = findWorstResult(results) ?? {
-    outcome: 'unknown',
-    text: 'its receipt cannot be read',
-  };
+  const [worst] = OUTCOMES_WORST_FIRST.flatMap((outcome) => results.filter((each) => each.outcome === outcome));
+  const { text, ...result }: FileResult = worst ?? { outcome: 'unknown', text: 'its receipt cannot be read' };
   return { ...result, text: text.slice(0, 1000), milliseconds: Math.max(0, clock.now().getTime() - startedAtMs) };
 }
 
-const findWorstResult = (results: readonly FileResult[]): FileResult | undefined =>
-  (['failed', 'unknown', 'unopened', 'passed'] as const)
-    .map((outcome) => results.find((end) => end.outcome === outcome))
-    .find((end) => end !== undefined);
+const OUTCOMES_WORST_FIRST = ['failed', 'unknown', 'unopened', 'passed'] as const;
 
 /** The time limit was reached before a file was fully read. */
 class OutOfTime extends Error {}

@@ -96,10 +96,9 @@ async function applyMemberAction(call: Call, ports: ApiPorts, action: MemberActi
 
 function toMemberView(member: Member): MemberView {
   const { member: id, n, at, by, state, destination, environmentBackupTarget, targetSince, chains } = member;
-  const { check, fault: found, retry } = member;
-  const fault = found && redactOperatorLogin(found);
+  const { check, fault, retry } = member;
   // `by` shows who changed the entry: a member's ARN as it is, and any other login only as `operator`.
-  const baseView = {
+  return {
     member: id,
     n,
     at,
@@ -109,13 +108,10 @@ function toMemberView(member: Member): MemberView {
     environmentBackupTarget,
     targetSince,
     chains,
-  };
-  return {
-    ...baseView,
     chainFiles: wantsChainFiles(member),
     check,
     checkWanted: needsDestinationCheck(member),
-    fault,
+    fault: fault && redactOperatorLogin(fault),
     retry,
   };
 }

@@ -68,18 +68,13 @@ async function tryPromote(version: Version, { promote }: PromoteIdentitiesPorts)
   }
 }
 
-async function readVersions(vault: Vault, { components }: Manifest): Promise<Version[]> {
-  const receipts = await readEndReceipts(vault, components);
-  return receipts.flatMap(({ notes }) => parseSecretVersionToPromote(notes) ?? []);
-}
-
 /** Reads all receipts first, so that nothing is promoted if one is damaged. */
-async function readEndReceipts(vault: Vault, components: Manifest['components']): Promise<EndReceipt[]> {
+async function readVersions(vault: Vault, { components }: Manifest): Promise<Version[]> {
   const receipts: EndReceipt[] = [];
   for (const { end } of components) {
     receipts.push(requireMatchingDigest(await readDocument(vault, end.key, EndReceipt), end.key, end.sha256));
   }
-  return receipts;
+  return receipts.flatMap(({ notes }) => parseSecretVersionToPromote(notes) ?? []);
 }
 
 function requireMatchingDigest<T>(document: Document<T> | undefined, key: string, expectedSha256: Sha256): T {
