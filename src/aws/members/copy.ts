@@ -8,7 +8,7 @@ import { callS3IgnoringError, getHttpStatus, hasErrorName } from '../s3/errors.t
 import { type PartRange, splitIntoParts } from '../s3/part-sizes.ts';
 import { getNewMemberObjectParams, type MemberBucket, type PutRequest, toBase64Digest } from './bucket.ts';
 import { withS3Retry } from './errors.ts';
-import { completeUploadIfKeyAbsent, type MemberUpload, withMultipartUpload } from './upload.ts';
+import { completeUploadIfKeyAbsent, withMultipartUpload } from './upload.ts';
 
 /** S3 copies the parts server-side, so eight concurrent copies use none of our bandwidth or memory. */
 const PART_CONCURRENCY = 8;
@@ -88,12 +88,18 @@ async function copyViaMultipartUpload(
   const begin = new CreateMultipartUploadCommand({ ...getNewMemberObjectParams(target, item.key), ...checksumParams });
   const timeout = target.copyWithin === undefined ? undefined : AbortSignal.timeout(target.copyWithin);
   return withMultipartUpload(target, begin, signal, async (upload) => {
-    const copied = await mapAbortable(
-      splitIntoParts(source.size),
-      (part, _, stop) => copyPart(target, source, { upload, part }, stop),
-      PART_CONCURRENCY,
-      { signal: timeout === undefined ? signal : AbortSignal.any([signal, timeout]) },
-    );
+    const copyPart = async (part: PartRange, _index: number, stop: AbortSignal) => {
+      const PartNumber = part.number;
+      const request = { ...upload.at, PartNumber, ...getCopySourceParams(source, part) };
+      const response = await withS3Retry(target, stop, () =>
+        target.client.send(new UploadPartCopyCommand(request), { abortSignal: stop }),
+      );
+      // S3 may require each part's checksum again when the upload is completed.
+      const { ETag, ChecksumCRC64NVME } = response.CopyPartResult ?? {};
+      return { PartNumber, ETag, ChecksumCRC64NVME };
+    };
+    const limited = timeout === undefined ? signal : AbortSignal.any([signal, timeout]);
+    const copied = await mapAbortable(splitIntoParts(source.size), copyPart, PART_CONCURRENCY, { signal: limited });
     signal.throwIfAborted();
     return completeUploadIfKeyAbsent(target, upload, copied);
   }).catch((error: unknown) => {
@@ -106,22 +112,6 @@ const createCopyTimeoutError = ({ url, copyWithin = 0 }: MemberBucket, { key, si
     `S3 has not copied the ${formatBytes(size)} of ${key} to ${url} within ${copyWithin / 1000} s, and the copy is aborted`,
     'It is retried automatically. If that never succeeds, the file is too large to copy in one step: see docs/deliver.md.',
   );
-
-async function copyPart(
-  target: MemberBucket,
-  source: CopySource,
-  { upload, part }: { readonly upload: MemberUpload; readonly part: PartRange },
-  signal: AbortSignal,
-) {
-  const PartNumber = part.number;
-  const request = { ...upload.at, PartNumber, ...getCopySourceParams(source, part) };
-  const response = await withS3Retry(target, signal, () =>
-    target.client.send(new UploadPartCopyCommand(request), { abortSignal: signal }),
-  );
-  // S3 may require each part's checksum again when the upload is completed.
-  const { ETag, ChecksumCRC64NVME } = response.CopyPartResult ?? {};
-  return { PartNumber, ETag, ChecksumCRC64NVME };
-}
 
 const RESTORE_REMEDY =
   'Run `ledgerhold verify --all`, restore the files that it names from another copy, and deliver again.';

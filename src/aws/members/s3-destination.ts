@@ -1,14 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
-import type { Deliverable, Destination, Stored } from '../../core/members/delivery.ts';
+import type { Deliverable, Destination } from '../../core/members/delivery.ts';
 import type { Clock } from '../../core/ports.ts';
-import { createS3BucketContext, type S3Bucket } from '../s3/bucket.ts';
-import {
-  assertValidBucketSettings,
-  type MemberBucket,
-  type PutRequest,
-  type RetryPacing,
-  type S3DestinationOptions,
-} from './bucket.ts';
+import { createS3BucketContext } from '../s3/bucket.ts';
+import { assertValidBucketSettings, type MemberBucket, type RetryPacing, type S3DestinationOptions } from './bucket.ts';
 import { probeMemberBucketForFaults } from './check.ts';
 import { copySealedObject } from './copy.ts';
 import { translateMemberS3Error } from './errors.ts';
@@ -34,35 +28,31 @@ export function createS3Destination(options: S3DestinationOptions, clock: Clock)
   const { source, prober = options.client, reader = options.client, wasSound = false, ...rest } = options;
   const { bucket, prefix, pace = DEFAULT_PACING, partsFrom = MAX_SINGLE_PUT_BYTES } = rest;
   const target: MemberBucket = { ...rest, pace, partsFrom, url: `s3://${bucket}/${prefix}` };
-  const from = source === undefined ? undefined : createS3BucketContext(source);
+  const vaultBucket = source === undefined ? undefined : createS3BucketContext(source);
   return {
     url: target.url,
-    put: (item, body, signal) => uploadOrCopyToMember(target, from, { item, body, signal }),
+    put: async (item, body, signal) => {
+      signal.throwIfAborted();
+      assertValidBucketSettings(target);
+      try {
+        // In-memory bytes are uploaded with their digest, which a server-side copy would not check. An empty object has no
+        // parts to copy.
+        if (vaultBucket === undefined || item.bytes !== undefined || item.size === 0)
+          return await uploadIfAbsent(target, { item, signal }, wrapBodyErrors(item, body));
+        return await copySealedObject(target, vaultBucket, { item, signal });
+      } catch (error) {
+        if (error instanceof BodyStreamError) throw error.cause;
+        throw error === signal.reason ? error : translateMemberS3Error(target, error);
+      }
+    },
     check: (signal) =>
-      probeMemberBucketForFaults({ ...target, client: prober }, { from, now: clock.now(), wasSound, signal }),
+      probeMemberBucketForFaults(
+        { ...target, client: prober },
+        { from: vaultBucket, now: clock.now(), wasSound, signal },
+      ),
     read: (key, signal) => streamMemberObjectIfReadable({ ...target, client: reader }, key, signal),
     mayRead: (signal) => probeReadBack({ ...target, client: reader }, clock.now(), signal),
   };
-}
-
-async function uploadOrCopyToMember(
-  target: MemberBucket,
-  vaultBucket: S3Bucket | undefined,
-  request: PutRequest & { readonly body: Body },
-): Promise<Stored> {
-  const { item, body, signal } = request;
-  signal.throwIfAborted();
-  assertValidBucketSettings(target);
-  try {
-    // In-memory bytes are uploaded with their digest, which a server-side copy would not check. An empty object has no
-    // parts to copy.
-    if (vaultBucket === undefined || item.bytes !== undefined || item.size === 0)
-      return await uploadIfAbsent(target, request, wrapBodyErrors(item, body));
-    return await copySealedObject(target, vaultBucket, request);
-  } catch (error) {
-    if (error instanceof BodyStreamError) throw error.cause;
-    throw error === signal.reason ? error : translateMemberS3Error(target, error);
-  }
 }
 
 /** Wraps an error thrown by the body stream, so that it is not mistaken for an S3 error. */

@@ -19,44 +19,34 @@ export interface MemberUpload {
 }
 
 /** Starts an upload, runs `work`, and aborts the upload if `work` fails. Starts over after a 409 write conflict. */
-export const withMultipartUpload = (
+export function withMultipartUpload(
   target: MemberBucket,
   createUploadCommand: CreateMultipartUploadCommand,
   signal: AbortSignal,
   work: (upload: MemberUpload) => Promise<Stored>,
-): Promise<Stored> =>
-  withS3Retry(
-    target,
-    signal,
-    () => runMultipartUploadOnce(target, createUploadCommand, signal, work),
-    isConditionalConflict,
-  );
+): Promise<Stored> {
+  const uploadOnce = async () => {
+    const { Bucket = '', Key = '' } = createUploadCommand.input;
+    const response = await withS3Retry(target, signal, () =>
+      target.client.send(createUploadCommand, { abortSignal: signal }),
+    );
+    const upload = { Bucket, Key, ExpectedBucketOwner: target.account, UploadId: response.UploadId };
+    try {
+      return await work({ at: upload, encryption: requireRegisteredEncryption(target, response) });
+    } catch (error) {
+      // If the abort fails, the bucket's lifecycle rule removes the upload. The caller must get the original error.
+      await target.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
+      throw error;
+    }
+  };
+  return withS3Retry(target, signal, uploadOnce, isConditionalConflict);
+}
 
 /**
  * "On a 409 failure you should re-initiate the multipart upload with CreateMultipartUpload and re-upload each part"
  * (CompleteMultipartUpload, S3 API reference).
  */
 const isConditionalConflict = (error: unknown): boolean => hasErrorName(error, 'ConditionalRequestConflict');
-
-async function runMultipartUploadOnce(
-  target: MemberBucket,
-  createUploadCommand: CreateMultipartUploadCommand,
-  signal: AbortSignal,
-  work: (upload: MemberUpload) => Promise<Stored>,
-): Promise<Stored> {
-  const { Bucket = '', Key = '' } = createUploadCommand.input;
-  const response = await withS3Retry(target, signal, () =>
-    target.client.send(createUploadCommand, { abortSignal: signal }),
-  );
-  const upload = { Bucket, Key, ExpectedBucketOwner: target.account, UploadId: response.UploadId };
-  try {
-    return await work({ at: upload, encryption: requireRegisteredEncryption(target, response) });
-  } catch (error) {
-    // If the abort fails, the bucket's lifecycle rule removes the upload. The caller must get the original error.
-    await target.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
-    throw error;
-  }
-}
 
 /**
  * Completes an upload. The request is never cancelled, because S3 may complete the upload anyway. If a retry after a
