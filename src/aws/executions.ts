@@ -82,7 +82,7 @@ function createExecutionsClient(client: SFNClient, machine: string): Executions 
     },
     describe: async (executionArn) => {
       const command = new DescribeExecutionCommand({ executionArn });
-      return toExecution(await callMachine(() => ignoreMissingExecution(() => client.send(command))));
+      return toExecution(await callMachine(() => client.send(command).catch(ignoreMissingExecution)));
     },
     listRunning: () => callMachine(() => listRunningExecutions(client, machine)),
     redrive: async (executionArn) => {
@@ -92,7 +92,7 @@ function createExecutionsClient(client: SFNClient, machine: string): Executions 
     // reference).
     listEnteredStates: async (executionArn, afterEventId, limit) =>
       (await callMachine(() =>
-        ignoreMissingExecution(() => listEnteredStates(client, executionArn, afterEventId, limit)),
+        listEnteredStates(client, executionArn, afterEventId, limit).catch(ignoreMissingExecution),
       )) ?? [],
   };
 }
@@ -164,13 +164,8 @@ function toExecution(response: DescribeExecutionOutput | undefined): Execution |
   };
 }
 
-async function ignoreMissingExecution<Output>(send: () => Promise<Output>): Promise<Output | undefined> {
-  try {
-    return await send();
-  } catch (error) {
-    if (error instanceof Error && error.name === 'ExecutionDoesNotExist') return undefined;
-    throw error;
-  }
+function ignoreMissingExecution(error: unknown): undefined {
+  if (!(error instanceof Error && error.name === 'ExecutionDoesNotExist')) throw error;
 }
 
 /** Errors that a retry cannot fix. Matched by name, because Lambda bundles omit the SDK's error classes. */

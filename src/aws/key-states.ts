@@ -35,31 +35,25 @@ const AWS_KEY_PATTERN = /^(?:arn:[^:]+:kms:|alias\/|mrk-|[0-9a-f]{8}-)/;
 
 /**
  * Inspects a key that a node or an earlier config uses. The key may be in another Region, account or cloud.
- * `getClient` returns a client for the given Region, or for the default Region.
+ * Caches one client per Region.
  */
-export async function inspectKmsKey(
-  getClient: (region: string | undefined) => KMSClient,
-  keyIdOrArn: string,
-): Promise<KmsKeyStatus> {
-  if (!AWS_KEY_PATTERN.test(keyIdOrArn)) return { unseen: 'it is not in AWS KMS' };
-  const region = parseArnRegion(keyIdOrArn);
-  const fault = await findKeyUnusableReason(getClient(region), keyIdOrArn).catch((error: unknown) => {
-    if (error instanceof KmsUnavailable) return error;
-    throw error;
-  });
-  if (fault instanceof KmsUnavailable) return { unseen: fault.message };
-  if (fault === undefined) return {};
-  // A key id without a Region may refer to a key in another Region.
-  const isElsewhere = fault === 'AccessDeniedException' || (region === undefined && fault === 'NotFoundException');
-  return isElsewhere ? { unseen: fault } : { fault };
-}
-
-/** Wraps `inspectKmsKey`, and caches one client per Region. */
 export function createKeyInspector(options: KMSClientConfig = {}): (key: string) => Promise<KmsKeyStatus> {
   const getClient = memoize(
     (region?: string) => new KMSClient({ ...options, ...(region !== undefined && { region }) }),
   );
-  return (key) => inspectKmsKey(getClient, key);
+  return async (keyIdOrArn) => {
+    if (!AWS_KEY_PATTERN.test(keyIdOrArn)) return { unseen: 'it is not in AWS KMS' };
+    const region = parseArnRegion(keyIdOrArn);
+    const fault = await findKeyUnusableReason(getClient(region), keyIdOrArn).catch((error: unknown) => {
+      if (error instanceof KmsUnavailable) return error;
+      throw error;
+    });
+    if (fault instanceof KmsUnavailable) return { unseen: fault.message };
+    if (fault === undefined) return {};
+    // A key id without a Region may refer to a key in another Region.
+    const isElsewhere = fault === 'AccessDeniedException' || (region === undefined && fault === 'NotFoundException');
+    return isElsewhere ? { unseen: fault } : { fault };
+  };
 }
 
 /** Returns the ARN of the alias's target key. Undefined if the alias does not exist or access is denied. */

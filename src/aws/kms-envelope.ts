@@ -40,14 +40,27 @@ export type UnwrapKey = (header: {
 /** Encrypts each file with its own data key. Rejects with `KmsKeyUnusable` or `KmsUnavailable`. */
 export function createKmsEncryption(client: KMSClient, keyArn: string): Encryption {
   let used = keyArn;
-  const onKey = (resolvedKeyArn: string) => {
-    used = resolvedKeyArn;
-  };
-  return {
-    encoding: 'kms-envelope-v1',
-    filter: (context) => (source) => encryptEnvelope(source, { client, keyArn, onKey }, context),
-    kmsKey: () => used,
-  };
+  async function* encrypt(source: AsyncIterable<Uint8Array>, context: KmsEncryptionContext): AsyncIterable<Uint8Array> {
+    const command = new GenerateDataKeyCommand({ KeyId: keyArn, KeySpec: 'AES_256', EncryptionContext: context });
+    const { Plaintext: dataKey, CiphertextBlob, KeyId } = await callKms(keyArn, () => client.send(command));
+    if (dataKey === undefined || CiphertextBlob === undefined) throw new KmsKeyUnusable(keyArn, 'it gave no data key');
+    // `keyArn` may be an alias, which KMS resolves.
+    used = KeyId ?? keyArn;
+    try {
+      const head = encodeHeader({
+        key: used,
+        context,
+        dataKey: Buffer.from(CiphertextBlob).toString('base64'),
+        cipher: 'AES-256-GCM',
+        chunkBytes: CHUNK_BYTES,
+      });
+      yield head;
+      yield* encryptStream(source, buildStreamKey(dataKey, head));
+    } finally {
+      dataKey.fill(0);
+    }
+  }
+  return { encoding: 'kms-envelope-v1', filter: (context) => (source) => encrypt(source, context), kmsKey: () => used };
 }
 
 /**
@@ -55,7 +68,21 @@ export function createKmsEncryption(client: KMSClient, keyArn: string): Encrypti
  * node. Rejects with `EnvelopeDamaged`, or like `unwrap`.
  */
 export function createEnvelopeDecryption(unwrap: UnwrapKey, expectedContext: KmsEncryptionContext = {}): ByteFilter {
-  return (source) => decryptEnvelope(source, unwrap, expectedContext);
+  return async function* (source) {
+    const { head, rest } = await splitOffHead(source, findHeaderLength, MAX_HEADER_BYTES);
+    let dataKey: Uint8Array | undefined;
+    try {
+      if (head === undefined) throw new EnvelopeDamaged('its header is incomplete');
+      const { key, context, dataKey: wrapped } = parseHeader(head);
+      const other = Object.keys(expectedContext).find((name) => context[name] !== expectedContext[name]);
+      if (other !== undefined) throw new EnvelopeDamaged(`it was made for ${other} '${context[other]}'`);
+      dataKey = await unwrap({ key, context, dataKey: Buffer.from(wrapped, 'base64') });
+      yield* decryptStream(rest, buildStreamKey(dataKey, head), (why) => new EnvelopeDamaged(why));
+    } finally {
+      dataKey?.fill(0);
+      await rest.return();
+    }
+  };
 }
 
 export function createKmsUnwrapper(client: KMSClient): UnwrapKey {
@@ -73,59 +100,6 @@ function rethrowAsEnvelopeDamaged(error: unknown): never {
   throw new EnvelopeDamaged('KMS cannot decrypt its data key in this context', { cause: error });
 }
 const TAMPERED_ERRORS = ['InvalidCiphertextException', 'IncorrectKeyException'];
-
-interface EncryptOptions {
-  readonly client: KMSClient;
-  /** ARN or alias of the KMS key that encrypts the file's data key. */
-  readonly keyArn: string;
-  /** Called with the key ARN that KMS resolved. */
-  readonly onKey: (key: string) => void;
-}
-
-async function* encryptEnvelope(
-  source: AsyncIterable<Uint8Array>,
-  { client, keyArn, onKey }: EncryptOptions,
-  context: KmsEncryptionContext,
-): AsyncIterable<Uint8Array> {
-  const command = new GenerateDataKeyCommand({ KeyId: keyArn, KeySpec: 'AES_256', EncryptionContext: context });
-  const { Plaintext: dataKey, CiphertextBlob, KeyId } = await callKms(keyArn, () => client.send(command));
-  if (dataKey === undefined || CiphertextBlob === undefined) throw new KmsKeyUnusable(keyArn, 'it gave no data key');
-  const key = KeyId ?? keyArn;
-  onKey(key);
-  try {
-    const head = encodeHeader({
-      key,
-      context,
-      dataKey: Buffer.from(CiphertextBlob).toString('base64'),
-      cipher: 'AES-256-GCM',
-      chunkBytes: CHUNK_BYTES,
-    });
-    yield head;
-    yield* encryptStream(source, buildStreamKey(dataKey, head));
-  } finally {
-    dataKey.fill(0);
-  }
-}
-
-async function* decryptEnvelope(
-  source: AsyncIterable<Uint8Array>,
-  unwrap: UnwrapKey,
-  expectedContext: KmsEncryptionContext,
-): AsyncIterable<Uint8Array> {
-  const { head, rest } = await splitOffHead(source, findHeaderLength, MAX_HEADER_BYTES);
-  let dataKey: Uint8Array | undefined;
-  try {
-    if (head === undefined) throw new EnvelopeDamaged('its header is incomplete');
-    const { key, context, dataKey: wrapped } = parseHeader(head);
-    const other = Object.keys(expectedContext).find((name) => context[name] !== expectedContext[name]);
-    if (other !== undefined) throw new EnvelopeDamaged(`it was made for ${other} '${context[other]}'`);
-    dataKey = await unwrap({ key, context, dataKey: Buffer.from(wrapped, 'base64') });
-    yield* decryptStream(rest, buildStreamKey(dataKey, head), (why) => new EnvelopeDamaged(why));
-  } finally {
-    dataKey?.fill(0);
-    await rest.return();
-  }
-}
 
 /** The header's hash is the associated data of every chunk, so any change to the header is detected. */
 function buildStreamKey(dataKey: Uint8Array, headerBytes: Uint8Array): StreamKey {

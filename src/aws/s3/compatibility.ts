@@ -123,19 +123,11 @@ async function assertListingsComplete(bucket: S3Bucket): Promise<void> {
 const MAX_PAGES = 4;
 
 async function* listOneKeyPerPage(bucket: S3Bucket): AsyncGenerator<{ readonly key: string }> {
+  const request = { ...bucket.at, Prefix: getListPrefix(bucket, CANARY_FOLDER), MaxKeys: 1 };
   let token: string | undefined;
   for (let page = 1; page <= MAX_PAGES; page += 1) {
-    const next = token === undefined ? {} : { ContinuationToken: token };
-    const command = new ListObjectsV2Command({
-      ...bucket.at,
-      Prefix: getListPrefix(bucket, CANARY_FOLDER),
-      MaxKeys: 1,
-      ...next,
-    });
-    const { Contents = [], NextContinuationToken } = await awaitS3AndTranslateErrors(
-      bucket,
-      bucket.client.send(command),
-    );
+    const response = bucket.client.send(new ListObjectsV2Command({ ...request, ContinuationToken: token }));
+    const { Contents = [], NextContinuationToken } = await awaitS3AndTranslateErrors(bucket, response);
     for (const { Key = '' } of Contents) yield { key: Key.slice(bucket.prefix.length) };
     if (NextContinuationToken === undefined) return;
     token = NextContinuationToken;

@@ -56,6 +56,8 @@ const Handle = z.strictObject({
 });
 type Handle = z.infer<typeof Handle>;
 
+type TrackerDeps = Pick<RdsDeps, 'rds' | 'vault' | 'clock'>;
+
 /** A component that is captured by an RDS snapshot. */
 export const createRdsSource = (source: RdsSource, deps: RdsDeps): DeployedSource => ({
   kind: 'rds',
@@ -64,21 +66,18 @@ export const createRdsSource = (source: RdsSource, deps: RdsDeps): DeployedSourc
 });
 
 /** Requests a snapshot, or finds one that an earlier call made. Resolves to the handle for `createRdsTracker`. */
-export const startRdsCapture = async (source: RdsSource, order: CaptureOrder, deps: RdsDeps): Promise<string> =>
-  JSON.stringify(await ensureSnapshotStarted(source, order, deps));
-
-async function ensureSnapshotStarted(
+export async function startRdsCapture(
   { kind, id: source }: RdsSource,
   order: CaptureOrder,
   deps: RdsDeps,
-): Promise<Handle> {
+): Promise<string> {
   const id = buildSnapshotName(kind, order, sha256);
   const tags = buildSnapshotTags(order, order.predecessors);
   // Check for an earlier snapshot first: while one is being created, the source reports itself as busy.
   const earlier = await findOwnSnapshot({ kind, id, source, tags }, deps.rds);
   const facts = await requireUsableSource(kind, source, deps, earlier !== undefined);
   const { network, node, slot, fence, component, prefix } = order;
-  const handle = {
+  const handle: Handle = {
     network,
     node,
     slot,
@@ -96,7 +95,7 @@ async function ensureSnapshotStarted(
     probed: earlier && order.probed ? { ...order.probed, inventory: undefined } : order.probed,
   };
   if (earlier === undefined) await createSnapshot(handle, deps);
-  return handle;
+  return JSON.stringify(handle);
 }
 
 /** The snapshot name is unique to this attempt. If it already exists, its tags must show that it is ours. */
@@ -146,7 +145,7 @@ function assertSnapshotMatches(
 }
 
 /** Polls, finishes and verifies RDS snapshots after `start`. Needs nothing but the handle. */
-export function createRdsTracker(deps: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>): CaptureTracker {
+export function createRdsTracker(deps: TrackerDeps): CaptureTracker {
   const parseHandle = (handle: string) => Handle.parse(JSON.parse(handle));
   return {
     poll: async (handle) => pollSnapshot(parseHandle(handle), deps),
@@ -158,10 +157,7 @@ export function createRdsTracker(deps: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>)
 /** RDS does not promise to list a snapshot as soon as it has accepted the request. */
 const MAX_INVISIBLE_SECONDS = 120;
 
-async function pollSnapshot(
-  handle: Handle,
-  { rds, vault, clock }: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>,
-): Promise<Polled> {
+async function pollSnapshot(handle: Handle, { rds, vault, clock }: TrackerDeps): Promise<Polled> {
   const facts = await fetchSnapshotFacts(rds, handle.kind, handle.id);
   const now = clock.now();
   const elapsed = (now.getTime() - Date.parse(handle.startedAt)) / 1000;
@@ -181,10 +177,7 @@ async function pollSnapshot(
   };
 }
 
-async function storeFinishedSnapshotReference(
-  handle: Handle,
-  { rds, vault, clock }: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>,
-) {
+async function storeFinishedSnapshotReference(handle: Handle, { rds, vault, clock }: TrackerDeps) {
   const found = requireOwnSnapshot(handle, await fetchSnapshotFacts(rds, handle.kind, handle.id));
   if (!isSnapshotAvailableOrThrow(handle.id, found.status)) {
     throw new SnapshotFailed(`snapshot ${handle.id} is not available any more`, 'Run the backup again.');
@@ -249,10 +242,7 @@ async function storeReference(vault: Vault, key: string, reference: SnapshotRefe
   return { key, size, sha256: digest, content: SNAPSHOT_CONTENT, encodings: [], plain: { size, sha256: digest } };
 }
 
-async function verifyPredecessorSnapshots(
-  predecessor: EndReceipt,
-  { rds, vault }: Pick<RdsDeps, 'rds' | 'vault'>,
-): Promise<void> {
+async function verifyPredecessorSnapshots(predecessor: EndReceipt, { rds, vault }: TrackerDeps): Promise<void> {
   for (const artifact of predecessor.artifacts) {
     if (artifact.content !== SNAPSHOT_CONTENT) continue;
     const { kind, id, arn, source, tags, ...about } = await readSnapshotReference(vault, artifact);

@@ -83,33 +83,25 @@ export async function* listManualSnapshots(client: RDSClient): AsyncGenerator<Ma
   const filter = { SnapshotType: 'manual', MaxRecords: 100 };
   try {
     for await (const { DBSnapshots = [] } of paginateDescribeDBSnapshots({ client }, filter)) {
-      for (const each of DBSnapshots) {
-        const { DBSnapshotIdentifier: id, DBInstanceIdentifier: source, OriginalSnapshotCreateTime } = each;
-        yield {
-          kind: 'instance',
-          id,
-          source,
-          originalCreatedAt: OriginalSnapshotCreateTime,
-          ...pickCommonFields(each),
-        };
-      }
+      for (const each of DBSnapshots) yield toManualSnapshot('instance', each);
     }
     for await (const { DBClusterSnapshots = [] } of paginateDescribeDBClusterSnapshots({ client }, filter)) {
-      for (const each of DBClusterSnapshots) {
-        const { DBClusterSnapshotIdentifier: id, DBClusterIdentifier: source } = each;
-        yield { kind: 'cluster', id, source, ...pickCommonFields(each) };
-      }
+      for (const each of DBClusterSnapshots) yield toManualSnapshot('cluster', each);
     }
   } catch (error) {
     throw createUnavailableError('list the snapshots (rds:DescribeDBSnapshots, rds:DescribeDBClusterSnapshots)', error);
   }
 }
 
-const pickCommonFields = ({ Status, KmsKeyId, TagList = [], SnapshotCreateTime }: DBSnapshot | DBClusterSnapshot) => ({
-  status: Status,
-  key: KmsKeyId,
-  tags: TagList,
-  createdAt: SnapshotCreateTime,
+const toManualSnapshot = (kind: SnapshotKind, found: DBSnapshot & DBClusterSnapshot): ManualSnapshot => ({
+  kind,
+  id: found.DBSnapshotIdentifier ?? found.DBClusterSnapshotIdentifier,
+  source: found.DBInstanceIdentifier ?? found.DBClusterIdentifier,
+  status: found.Status,
+  key: found.KmsKeyId,
+  tags: found.TagList ?? [],
+  createdAt: found.SnapshotCreateTime,
+  originalCreatedAt: found.OriginalSnapshotCreateTime,
 });
 
 /** Reads the backup attempt from a snapshot's tags. Undefined unless the snapshot's name matches those tags. */

@@ -81,6 +81,8 @@ async function findRestoredCluster(client: RDSClient, beside: string): Promise<F
   };
 }
 
+type Tags = Readonly<Record<string, string>>;
+
 type Pending = Partial<
   Record<'MasterUserPassword' | 'DBInstanceIdentifier' | 'DBClusterIdentifier', string | undefined>
 >;
@@ -117,7 +119,7 @@ async function modifyDatabase(
 async function prepareSnapshot(
   client: RDSClient,
   { snapshot, beside, key }: RdsTarget,
-  tags: Readonly<Record<string, string>>,
+  tags: Tags,
 ): Promise<string | undefined> {
   if (key === undefined) return snapshot.id;
   const copy = await fetchSnapshotFacts(client, 'instance', beside);
@@ -145,11 +147,7 @@ const SETTINGS_REFUSED = [
  * Retries without the storage and log export settings if RDS refuses them: another Region may not support them, and the
  * source may have changed since the set was taken. A tag records the refusal, so that later calls can report it too.
  */
-async function restoreWithFallback(
-  client: RDSClient,
-  target: RdsTarget,
-  tags: Readonly<Record<string, string>>,
-): Promise<void> {
+async function restoreWithFallback(client: RDSClient, target: RdsTarget, tags: Tags): Promise<void> {
   const restore = target.snapshot.kind === 'cluster' ? restoreCluster : restoreInstance;
   const { snapshot } = target;
   try {
@@ -164,22 +162,15 @@ async function restoreWithFallback(
 }
 
 /** Ignores "already exists": an earlier call may have lost its response. The next poll checks who owns the instance. */
-async function restoreInstance(
-  client: RDSClient,
-  target: RdsTarget,
-  tags: Readonly<Record<string, string>>,
-): Promise<void> {
+async function restoreInstance(client: RDSClient, target: RdsTarget, tags: Tags): Promise<void> {
   const { beside, log } = target;
   const { settings } = target.snapshot;
   const id = await prepareSnapshot(client, target, tags);
   if (id === undefined) return;
   const params = {
     DBInstanceClass: settings.instanceClass,
-    DBSubnetGroupName: settings.subnetGroup,
     DBParameterGroupName: settings.parameterGroup,
     OptionGroupName: settings.optionGroup,
-    VpcSecurityGroupIds: settings.securityGroups,
-    Port: settings.port,
     MultiAZ: settings.multiAz,
     AllocatedStorage: target.gibibytes,
     StorageThroughput: selectRequestableStorageSettings(target.snapshot).storageThroughput,
@@ -200,11 +191,7 @@ async function restoreInstance(
   });
 }
 
-async function restoreCluster(
-  client: RDSClient,
-  target: RdsTarget,
-  tags: Readonly<Record<string, string>>,
-): Promise<void> {
+async function restoreCluster(client: RDSClient, target: RdsTarget, tags: Tags): Promise<void> {
   const { beside, log } = target;
   const { id, engine, engineVersion, settings } = target.snapshot;
   const params = {
@@ -216,10 +203,7 @@ async function restoreCluster(
       DBClusterInstanceClass: settings.instanceClass,
       PubliclyAccessible: false,
     }),
-    DBSubnetGroupName: settings.subnetGroup,
     DBClusterParameterGroupName: settings.parameterGroup,
-    VpcSecurityGroupIds: settings.securityGroups,
-    Port: settings.port,
     ServerlessV2ScalingConfiguration: getServerlessScaling(target),
     ...buildCommonRestoreParams(target, tags),
   };
@@ -300,10 +284,14 @@ async function tryEnableStorageAutoscaling(
 }
 
 /** The parameters that instances and clusters have in common. */
-function buildCommonRestoreParams(target: RdsTarget, tags: Readonly<Record<string, string>>) {
-  const { iamAuthentication, deletionProtection, logExports = [] } = target.snapshot.settings;
+function buildCommonRestoreParams(target: RdsTarget, tags: Tags) {
+  const { settings } = target.snapshot;
+  const { iamAuthentication, deletionProtection, logExports = [] } = settings;
   const { storageType, iops } = selectRequestableStorageSettings(target.snapshot);
   return {
+    DBSubnetGroupName: settings.subnetGroup,
+    VpcSecurityGroupIds: settings.securityGroups,
+    Port: settings.port,
     EnableIAMDatabaseAuthentication: iamAuthentication,
     DeletionProtection: deletionProtection,
     StorageType: storageType,

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EC2Client, type EC2ClientConfig } from '@aws-sdk/client-ec2';
-import { createProxyAwareRequestHandler } from '../request-handler.ts';
+import { buildClientOptions } from '../request-handler.ts';
 
 /** The EC2 clients for one Region. */
 export interface Ec2Deps {
@@ -14,9 +14,8 @@ export interface Ec2Deps {
 
 /** The SDK's default chain supplies credentials. `overrides` is for tests. */
 export function createEc2Deps(region: string, overrides: EC2ClientConfig = {}): Ec2Deps {
-  const handler = createProxyAwareRequestHandler({ connectionTimeout: 5_000, socketTimeout: 60_000 });
-  const createClient = (maxAttempts: number) =>
-    new EC2Client({ region, maxAttempts, requestHandler: handler, ...overrides });
+  const options = buildClientOptions(region);
+  const createClient = (maxAttempts: number) => new EC2Client({ ...options, maxAttempts, ...overrides });
   return {
     region,
     ec2: createClient(5),
