@@ -44,17 +44,14 @@ export async function snapshotKubernetesVolumes(
 ): Promise<ReadonlyMap<string, PendingSnapshot>> {
   const begun = new Map<string, Awaited<ReturnType<typeof startKubernetesVolumeSnapshot>>>();
   const getClaimKey = ({ context, namespace, claim }: ClaimedVolume) => JSON.stringify([context, namespace, claim]);
-  for (const volume of volumes.values()) {
-    if (begun.has(getClaimKey(volume))) continue;
-    begun.set(getClaimKey(volume), await startKubernetesVolumeSnapshot(volume, snapshotContext));
+  const byComponent = new Map<string, PendingSnapshot>();
+  for (const [component, volume] of volumes) {
+    const snapshot = begun.get(getClaimKey(volume)) ?? (await startKubernetesVolumeSnapshot(volume, snapshotContext));
+    begun.set(getClaimKey(volume), snapshot);
+    byComponent.set(component, snapshot);
   }
   for (const snapshot of begun.values()) await snapshot.waitUntilTaken(SNAPSHOT_TIMEOUT_SECONDS);
-  return new Map(
-    [...volumes].flatMap(([component, volume]) => {
-      const snapshot = begun.get(getClaimKey(volume));
-      return snapshot === undefined ? [] : [[component, snapshot] as const];
-    }),
-  );
+  return byComponent;
 }
 
 /** Waits for a volume's snapshot, then stores the file that restores the volume, with the positions of its database. */

@@ -24,7 +24,7 @@ import type { BaseContext } from '../../shared/context.ts';
 import type { KaleidoHistoryEntry } from './history-file.ts';
 
 /** The run that imports the files. */
-interface ImportTarget {
+export interface ImportTarget {
   readonly run: ChainRun;
   readonly node: EthereumNode;
   readonly evidence: EndEvidence;

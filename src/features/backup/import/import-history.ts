@@ -1,4 +1,3 @@
-import type { EthereumNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import {
   AnotherChain,
@@ -11,7 +10,7 @@ import {
 import { defineError } from '../../../core/errors.ts';
 import { Fence, Slot } from '../../../core/names.ts';
 import { toSlot } from '../../../core/time/schedule.ts';
-import { type Vault } from '../../../core/vault.ts';
+import type { Vault } from '../../../core/vault.ts';
 import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../local/holder.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import { HISTORY, readHistory } from '../../../vault/chain/history.ts';
@@ -30,7 +29,7 @@ import { addConfiguredGenesis } from '../../verify/genesis.ts';
 import { openConfiguredChain } from '../chain/source.ts';
 import { createSlotRunningError } from '../run-backup.ts';
 import { createWarningReporter } from '../warn.ts';
-import { importBlockFile } from './block-file.ts';
+import { type ImportTarget, importBlockFile } from './block-file.ts';
 import { type KaleidoHistoryEntry, readCanonicalHistoryEntries } from './history-file.ts';
 
 /** The node already has a history, so no other one can be imported. */
@@ -74,32 +73,22 @@ export async function importHistory(ctx: Context, request: ImportHistoryRequest)
   const deps = { ...ctx, warn, vault };
   const source = await addConfiguredGenesis(await openConfiguredChain(ctx, node, deps), ctx, node, deps);
   const evidence = await confirmLastBlockWithValidators(entries, source, ctx.signal);
-  const { manifest, records } = await storeImportedHistory(ctx, {
-    node,
-    vault,
-    source,
-    evidence,
-    entries,
-    folder: request.folder,
-  });
+  const stored = await storeImportedHistory(ctx, request.folder, { node, vault, source, evidence, entries });
   for (const file of leftOut) warn(`${file} is left out: the history marks it as not part of the chain`);
-  return { manifest, records, leftOut, vault };
+  return { ...stored, leftOut, vault };
 }
 
 /** A history whose last block the validators have confirmed. */
-interface ConfirmedHistory {
-  readonly node: EthereumNode;
-  readonly vault: Vault;
+interface ConfirmedHistory extends Pick<ImportTarget, 'node' | 'vault' | 'evidence'> {
   readonly source: ChainSource;
-  readonly evidence: EndEvidence;
   readonly entries: readonly KaleidoHistoryEntry[];
-  readonly folder: string;
 }
 
 /** Verifies and stores the files while holding the lease of a new slot, then seals them as the first manifest. */
 async function storeImportedHistory(
   ctx: Context,
-  { node, vault, source, evidence, entries, folder }: ConfirmedHistory,
+  folder: string,
+  { node, vault, source, evidence, entries }: ConfirmedHistory,
 ): Promise<Pick<ImportedHistory, 'manifest' | 'records'>> {
   const { network } = ctx.config;
   const slot = Slot.parse(`import-${toSlot(ctx.clock.now())}`);

@@ -1,3 +1,4 @@
+import { addAbortListener } from 'node:events';
 import { claimSlot } from '../../../../lambdas/claim-slot/contract.ts';
 import { run as runClaimSlot } from '../../../../lambdas/claim-slot/run.ts';
 import { failRun } from '../../../../lambdas/fail-run/contract.ts';
@@ -67,13 +68,8 @@ export function createBackupSteps(ports: BackupPorts) {
     startCapture: defineLocalStep(startCapture, (input) => runStartCapture(input, ports)),
     pollCapture: defineLocalStep(pollCapture, async (input, signal) => {
       // An abort means that the run has failed or was cancelled: stop its captures instead of waiting for them.
-      const stopCapturesOnAbort = () => void ports.captures.stop(signal.reason);
-      signal.addEventListener('abort', stopCapturesOnAbort, { once: true });
-      try {
-        return await runPollCapture(input, ports);
-      } finally {
-        signal.removeEventListener('abort', stopCapturesOnAbort);
-      }
+      using _onAbort = addAbortListener(signal, () => void ports.captures.stop(signal.reason));
+      return await runPollCapture(input, ports);
     }),
     finishCapture: defineLocalStep(finishCapture, (input) => runFinishCapture(input, ports)),
     sealManifest: defineLocalStep(sealManifest, (input) => runSealManifest(input, ports)),

@@ -76,36 +76,21 @@ function createEngineStateHandlers(execution: LocalRun, states: States, signal: 
     states,
     caught.map(({ Next }) => Next),
   );
-  // Cleanup states, which are those reachable from a `Catch`, must run even after an abort, so they ignore it.
-  const getSignalUnlessCleanupState = (name: string) =>
-    cleanupStates.has(name) ? new AbortController().signal : signal;
-  return Object.fromEntries(
-    Object.entries(states).map(([name, state]) => [
-      name,
-      async (handlerInput: unknown) =>
-        withErrorsWrappedForEngine(execution, () =>
-          runTaskMapOrWaitState(
-            execution,
-            name,
-            state,
-            handlerInput as HandlerInput,
-            getSignalUnlessCleanupState(name),
-          ),
-        ),
-    ]),
-  ) as Record<string, (handlerInput: unknown) => Promise<never>>;
-}
-
-async function withErrorsWrappedForEngine(execution: LocalRun, runTask: () => Promise<unknown>): Promise<unknown> {
-  try {
-    return await runTask();
-  } catch (error) {
-    // A Map item's state machine has already wrapped its error, and the engine's own errors need no wrapping.
-    if (error instanceof Error && 'isCatchable' in error) throw error;
-    const taskError = new TaskError(error);
-    execution.originals.set(taskError.message, error);
-    throw taskError;
-  }
+  const createHandler = (name: string, state: AslState) => async (input: unknown) => {
+    // Cleanup states, which are those reachable from a `Catch`, must run even after an abort, so they ignore it.
+    const stop = cleanupStates.has(name) ? new AbortController().signal : signal;
+    try {
+      return await runTaskMapOrWaitState(execution, name, state, input as HandlerInput, stop);
+    } catch (error) {
+      // A Map item's state machine has already wrapped its error, and the engine's own errors need no wrapping.
+      if (error instanceof Error && 'isCatchable' in error) throw error;
+      const taskError = new TaskError(error);
+      execution.originals.set(taskError.message, error);
+      throw taskError;
+    }
+  };
+  const handlers = Object.entries(states).map(([name, state]) => [name, createHandler(name, state)]);
+  return Object.fromEntries(handlers) as Record<string, (input: unknown) => Promise<never>>;
 }
 
 async function runTaskMapOrWaitState(
