@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { createHmac } from 'node:crypto';
+import { addAbortListener } from 'node:events';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Http, HttpCall } from '../../io/http.ts';
@@ -33,10 +34,8 @@ export interface NotifyCommandOptions {
  * Runs a program with the notification as one line of JSON on its stdin, and as LEDGERHOLD_ALARM, _LEVEL, _STATE, _NETWORK,
  * _NODE and _WHAT in its environment. The program must exit with status 0 within a minute.
  */
-export function createCommandChannel({ argv: [program = '', ...args], cwd, env }: NotifyCommandOptions): Receiver {
-  const inherited = Object.fromEntries(
-    INHERITED_VARIABLES.flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]]])),
-  );
+export function createCommandChannel(options: NotifyCommandOptions): Receiver {
+  const [program = ''] = options.argv;
   return {
     name: `the command ${program}`,
     send: async (notification, signal) => {
@@ -45,18 +44,7 @@ export function createCommandChannel({ argv: [program = '', ...args], cwd, env }
         CHECK_COMMAND,
       );
       const limit = startAbortTimer(COMMAND_TIMEOUT_SECONDS, timeout);
-      const giveUp = AbortSignal.any([signal, limit.signal]);
-      try {
-        await runNotifyCommand(
-          program,
-          args,
-          { cwd, env: { ...inherited, ...toCommandEnvironment(notification) } },
-          notification,
-          giveUp,
-        );
-      } finally {
-        limit.clear();
-      }
+      await runNotifyCommand(options, notification, AbortSignal.any([signal, limit.signal])).finally(limit.clear);
     },
   };
 }
@@ -74,16 +62,15 @@ const toCommandEnvironment = ({ alarm, level, state, network, node, what }: Mess
 });
 
 async function runNotifyCommand(
-  program: string,
-  args: readonly string[],
-  options: { readonly cwd: string; readonly env: Record<string, string> },
+  { argv: [program = '', ...args], cwd, env: ownEnv }: NotifyCommandOptions,
   notification: Message,
   signal: AbortSignal,
 ): Promise<void> {
   signal.throwIfAborted();
-  const child = spawn(program, args, { ...options, stdio: ['pipe', 'ignore', 'pipe'], shell: false });
-  const killNotifyProcess = () => child.kill('SIGKILL');
-  signal.addEventListener('abort', killNotifyProcess, { once: true });
+  const inherited = INHERITED_VARIABLES.flatMap((name) => (ownEnv[name] === undefined ? [] : [[name, ownEnv[name]]]));
+  const env = { ...Object.fromEntries(inherited), ...toCommandEnvironment(notification) };
+  const child = spawn(program, args, { cwd, env, stdio: ['pipe', 'ignore', 'pipe'], shell: false });
+  using _onAbort = addAbortListener(signal, () => child.kill('SIGKILL'));
   const ended = Promise.withResolvers<string>();
   let stderr = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
@@ -96,7 +83,6 @@ async function runNotifyCommand(
   child.stdin.on('error', () => {});
   child.stdin.end(`${JSON.stringify(notification)}\n`);
   const failure = await ended.promise;
-  signal.removeEventListener('abort', killNotifyProcess);
   child.stderr.destroy();
   signal.throwIfAborted();
   if (failure !== '') throw new NotificationFailed(`${program} failed: ${failure}`, CHECK_COMMAND);

@@ -1,6 +1,6 @@
 import type { ServeAlarm } from '../../core/alarms/alarms.ts';
 import { defineError } from '../../core/errors.ts';
-import { type HealthFinding } from '../../core/findings.ts';
+import type { HealthFinding } from '../../core/findings.ts';
 import type { IdentitiesState } from '../../core/sets/absent-identities.ts';
 import type { ExtraCause } from '../../core/sets/extra-backup.ts';
 import { ORDER_WORDS } from '../../core/sets/order-words.ts';
@@ -8,7 +8,7 @@ import { VaultUnavailable } from '../../core/vault.ts';
 import { formatAlarmReason, getAlarmForRunError, RUN_ALARMS } from '../../vault/checks/node-checks.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 import type { FailureRecorder } from './failures.ts';
-import { type OutageWatch } from './outages.ts';
+import type { OutageWatch } from './outages.ts';
 
 /** The result of a run that did not fail. */
 export type RunResult =
@@ -103,7 +103,7 @@ export async function runSlotWork(
   extra?: ExtraCause,
 ): Promise<SlotResult> {
   const job = { node, slot, ports, signal };
-  const run = await runOrAlarm(job, getAlarmForRunError, () => backUpSlotUnlessSealed(job, extra));
+  const run = await runOrAlarm(job, () => backUpSlotUnlessSealed(job, extra));
   ports.onAttemptEnded?.(node);
   if ('error' in run) return { state: 'failed', errors: [run.error] };
   if (run.value.outcome === 'running') {
@@ -139,11 +139,7 @@ async function backUpSlotUnlessSealed(
 
 async function runSlotRetention(job: SlotJob): Promise<unknown[]> {
   const { node, ports, signal } = job;
-  const end = await runOrAlarm(
-    job,
-    () => 'RETENTION_FAILED',
-    () => ports.steps.retain(node, signal),
-  );
+  const end = await runOrAlarm(job, () => ports.steps.retain(node, signal), 'RETENTION_FAILED');
   if ('error' in end) return [end.error];
   ports.alarms.release('RETENTION_FAILED', node);
   for (const line of end.value.done) ports.log(`${node}: ${line}`);
@@ -164,11 +160,7 @@ export async function updateSecondVault(
   if (copying === undefined) return [];
   const errors = new Set<unknown>();
   for (const [node, slot] of slotByNode) {
-    const end = await runOrAlarm(
-      { node, slot, ports, signal },
-      () => 'SECOND_VAULT_BEHIND',
-      () => copying,
-    );
+    const end = await runOrAlarm({ node, slot, ports, signal }, () => copying, 'SECOND_VAULT_BEHIND');
     if ('error' in end) errors.add(end.error);
     else ports.alarms.release('SECOND_VAULT_BEHIND', node);
   }
@@ -179,17 +171,18 @@ export async function updateSecondVault(
 /** Runs `work`. If it fails, raises an alarm and returns the error. Rejects if `signal` has aborted. */
 async function runOrAlarm<T>(
   { node, slot, ports: { alarms, outages, log }, signal }: SlotJob,
-  getAlarm: (errorName: string) => ServeAlarm,
   work: () => Promise<T>,
+  /** Default: the alarm for a backup that fails with that error. */
+  fixedAlarm?: ServeAlarm,
 ): Promise<{ readonly value: T } | { readonly error: unknown }> {
   try {
     const value = await work();
-    outages?.noteSuccess(getAlarm(VaultUnavailable.name), node);
+    outages?.noteSuccess(fixedAlarm ?? getAlarmForRunError(VaultUnavailable.name), node);
     return { value };
   } catch (error) {
     signal.throwIfAborted();
     const { name, message } = error instanceof Error ? error : new Error(String(error));
-    const alarm = getAlarm(name);
+    const alarm = fixedAlarm ?? getAlarmForRunError(name);
     if (outages?.excuses(alarm, node, error)) log(`${node}: the work for ${slot} is tried again: ${message}`);
     else await alarms.raise(alarm, node, formatAlarmReason(slot, name), { what: message, slot, error }, signal);
     return { error };
