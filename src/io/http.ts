@@ -84,11 +84,7 @@ export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSet
     const url = parseAllowedUrl(text, outbound);
     const endpointLabel = name ?? `${url.origin}${url.pathname}`;
     const lookup = createGuardedLookup(outbound.origins.includes(url.origin), resolve);
-    const deadline = createTimeoutAbortSignal(
-      () => new RequestTimedOut(endpointLabel, 'answer', totalMs),
-      totalMs,
-      signal,
-    );
+    const deadline = createTimeoutAbortSignal(endpointLabel, totalMs, signal);
     const options = {
       method,
       lookup,
@@ -104,13 +100,7 @@ export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSet
     } as const;
     let response: IncomingMessage | undefined;
     try {
-      response = await sendRequest(
-        url,
-        options,
-        body,
-        () => new RequestTimedOut(endpointLabel, 'connect', connectMs),
-        connectMs,
-      );
+      response = await sendRequest(url, options, body, endpointLabel, connectMs);
       return await readResponse(response, url, endpointLabel, { maxBytes, ...(consumeBody && { consumeBody }) });
     } catch (error) {
       throw deadline.signal.aborted
@@ -122,9 +112,6 @@ export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSet
     }
   };
 }
-
-/** Errors are created lazily: capturing a stack trace takes longer than the rest of a small call. */
-type ErrorFactory = () => Error;
 
 interface Client {
   readonly Agent: typeof Agent;
@@ -158,14 +145,14 @@ async function sendRequest(
   url: URL,
   options: RequestOptions,
   body: string | undefined,
-  createTimeoutError: ErrorFactory,
-  connectTimeoutMs: number,
+  endpointLabel: string,
+  connectMs: number,
 ): Promise<IncomingMessage> {
   const secure = url.protocol === 'https:';
   const { request } = await loadHttpModule(url.protocol);
   const responded = Promise.withResolvers<IncomingMessage>();
   const call = request(url, options);
-  const timer = setTimeout(() => call.destroy(createTimeoutError()), connectTimeoutMs);
+  const timer = setTimeout(() => call.destroy(new RequestTimedOut(endpointLabel, 'connect', connectMs)), connectMs);
   const clearConnectTimer = () => clearTimeout(timer);
   call.once('socket', (socket) => {
     // A reused socket is connected already. It would collect one listener for each call.
@@ -196,11 +183,7 @@ async function readResponse(
     await consumeBody(zeroChunksAfterUse(response));
     return { status, headers, body: Buffer.alloc(0) };
   }
-  return {
-    status,
-    headers,
-    body: await readBoundedBody(response, maxBytes, () => new BodyTooLarge(endpointLabel, maxBytes)),
-  };
+  return { status, headers, body: await readBoundedBody(response, maxBytes, endpointLabel) };
 }
 
 /** Zeroes each chunk once the reader has consumed it, because the body may be a secret. */
@@ -212,11 +195,7 @@ async function* zeroChunksAfterUse(source: AsyncIterable<Buffer>): AsyncGenerato
 }
 
 /** Counts the received bytes, whatever `content-length` says. */
-async function readBoundedBody(
-  response: IncomingMessage,
-  maxBodyBytes: number,
-  createSizeError: ErrorFactory,
-): Promise<Buffer> {
+async function readBoundedBody(response: IncomingMessage, maxBytes: number, endpointLabel: string): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let size = 0;
   const ended = Promise.withResolvers<void>();
@@ -224,7 +203,7 @@ async function readBoundedBody(
   response.on('data', (chunk: Buffer) => {
     chunks.push(chunk);
     size += chunk.length;
-    if (size > maxBodyBytes) ended.reject(createSizeError());
+    if (size > maxBytes) ended.reject(new BodyTooLarge(endpointLabel, maxBytes));
   });
   response.once('end', ended.resolve);
   response.once('error', ended.reject);
@@ -241,13 +220,9 @@ async function readBoundedBody(
 }
 
 /** Avoids `AbortSignal.any` with a timeout signal, because a garbage-collected timeout signal never fires. */
-function createTimeoutAbortSignal(
-  createTimeoutError: ErrorFactory,
-  milliseconds: number,
-  signal: AbortSignal | undefined,
-) {
+function createTimeoutAbortSignal(endpointLabel: string, totalMs: number, signal: AbortSignal | undefined) {
   const controller = new AbortController();
-  const timer = setTimeout(() => controller.abort(createTimeoutError()), milliseconds);
+  const timer = setTimeout(() => controller.abort(new RequestTimedOut(endpointLabel, 'answer', totalMs)), totalMs);
   const forwardAbort = () => controller.abort(signal?.reason);
   if (signal?.aborted === true) forwardAbort();
   signal?.addEventListener('abort', forwardAbort, { once: true });
