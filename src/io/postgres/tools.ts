@@ -34,51 +34,30 @@ export interface ToolOptions {
  * a command line or in our environment: the program inherits an open, unlinked password file. With a `via` command, a
  * shell behind it reads the password from the first line of standard input.
  */
-export const startTool = (
-  tool: Tool,
-  connection: Connection,
-  args: readonly string[],
-  options: ToolOptions,
-): Promise<Program> => startConnectedTool(startProgram, tool, connection, args, options);
+export const startTool = (...call: ToolCall): Promise<Program> => startConnectedTool(startProgram, call);
 
 /** Like `startTool`, for programs that write gigabytes. */
-export const startToolWithLargeOutput = (
-  tool: Tool,
-  connection: Connection,
-  args: readonly string[],
-  options: ToolOptions,
-): Promise<LargeOutputProgram> => {
+export function startToolWithLargeOutput(...call: ToolCall): Promise<LargeOutputProgram> {
+  const [, { via }] = call;
   // A `via` command is the user's own, and is run as it is.
   const start = (command: ProgramCommand) =>
-    startProgramWithLargeOutput(
-      connection.via.length > 0 ? command : { ...command, argv: withLargeWrites(command.argv) },
-    );
-  return startConnectedTool(start, tool, connection, args, options);
-};
-
-type Starter<P> = (command: ProgramCommand) => P | Promise<P>;
-
-async function startConnectedTool<P extends Pick<Program, 'stdin' | 'ended'>>(
-  start: Starter<P>,
-  tool: Tool,
-  given: Connection,
-  args: readonly string[],
-  options: ToolOptions,
-): Promise<P> {
-  const connection = await readCurrentLogin(given);
-  const program = await startWithPassword(start, tool, connection, args, options);
-  // The caller may not know this password.
-  const ended = program.ended.then((end) => ({ ...end, stderr: redactPassword(end.stderr, connection) }));
-  return { ...program, ended };
+    startProgramWithLargeOutput(via.length > 0 ? command : { ...command, argv: withLargeWrites(command.argv) });
+  return startConnectedTool(start, call);
 }
 
-async function startWithPassword<P extends Pick<Program, 'stdin'>>(
-  start: Starter<P>,
-  tool: Tool,
-  connection: Connection,
-  args: readonly string[],
-  options: ToolOptions,
+type ToolCall = [tool: Tool, connection: Connection, args: readonly string[], options: ToolOptions];
+
+async function startConnectedTool<P extends Pick<Program, 'stdin' | 'ended'>>(
+  spawn: (command: ProgramCommand) => P | Promise<P>,
+  [tool, given, args, options]: ToolCall,
 ): Promise<P> {
+  const connection = await readCurrentLogin(given);
+  const start = async (command: ProgramCommand): Promise<P> => {
+    const program = await spawn(command);
+    // The caller may not know this password.
+    const ended = program.ended.then((end) => ({ ...end, stderr: redactPassword(end.stderr, connection) }));
+    return { ...program, ended };
+  };
   const { password, via } = connection;
   const environment = getEnvironmentWithoutPgVariables(options);
   const withTarget = [`--dbname=${buildPasswordlessConnectionString(connection)}`, '--no-password', ...args];

@@ -1,12 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
-import {
-  CLAIM_FACT,
-  type PendingSnapshot,
-  VOLUME_FACT,
-  type VolumeAttempt,
-  type VolumeFile,
-} from '../../core/sets/volumes.ts';
+import { CLAIM_FACT, type PendingSnapshot, VOLUME_FACT, type VolumeAttempt } from '../../core/sets/volumes.ts';
 import { VolumeNotCut, VolumeNotReady } from './errors.ts';
 import type { Kubectl } from './kubectl.ts';
 
@@ -145,11 +139,16 @@ export async function beginVolumeSnapshot(
     waitUntilReady: async (reading) => {
       const bound = await waitUntilSnapshotReady(name, readyWithin, kubectl, signal);
       const content = await kubectl.runJson(['get', 'volumesnapshotcontent', bound], Content);
-      return serializeClaimWithNotes(
-        buildClaimFromSnapshot({ claim, namespace, name }, volume, content),
-        content.spec.deletionPolicy,
-        reading,
-      );
+      const file = buildClaimFromSnapshot({ claim, namespace, name }, volume, content, reading);
+      return {
+        bytes: Buffer.from(`${JSON.stringify(file, undefined, 2)}\n`),
+        notes: {
+          [VOLUME_FACT]: `${namespace}/${name}`,
+          [CLAIM_FACT]: `${namespace}/${claim}`,
+          snapshotHandle: content.status.snapshotHandle,
+          deletionPolicy: content.spec.deletionPolicy,
+        },
+      };
     },
   };
 }
@@ -200,6 +199,7 @@ function buildClaimFromSnapshot(
   { claim, namespace, name }: Readonly<Record<'claim' | 'namespace' | 'name', string>>,
   { spec, status }: z.infer<typeof Claim>,
   content: z.infer<typeof Content>,
+  databasePositions: object | undefined,
 ): RestoringClaim {
   return {
     apiVersion: 'v1',
@@ -211,34 +211,13 @@ function buildClaimFromSnapshot(
         'ledgerhold/format': 'volume-snapshot-1',
         'ledgerhold/snapshot-handle': content.status.snapshotHandle,
         'ledgerhold/driver': content.spec.driver,
+        ...(databasePositions && { 'ledgerhold/reading': JSON.stringify(databasePositions) }),
       },
     },
     spec: {
       ...spec,
       resources: { requests: { storage: status.capacity.storage } },
       dataSource: { apiGroup: API, kind: 'VolumeSnapshot', name },
-    },
-  };
-}
-
-/** `deletionPolicy` (`Delete` or `Retain`) says whether deleting the Kubernetes object deletes the stored snapshot. */
-function serializeClaimWithNotes(
-  { metadata, spec, ...claim }: RestoringClaim,
-  deletionPolicy: string,
-  databasePositions?: object,
-): VolumeFile {
-  const annotations = {
-    ...metadata.annotations,
-    ...(databasePositions && { 'ledgerhold/reading': JSON.stringify(databasePositions) }),
-  };
-  const file = { ...claim, metadata: { ...metadata, annotations }, spec };
-  return {
-    bytes: Buffer.from(`${JSON.stringify(file, undefined, 2)}\n`),
-    notes: {
-      [VOLUME_FACT]: `${metadata.namespace}/${spec.dataSource.name}`,
-      [CLAIM_FACT]: `${metadata.namespace}/${metadata.name}`,
-      snapshotHandle: metadata.annotations['ledgerhold/snapshot-handle'],
-      deletionPolicy,
     },
   };
 }
