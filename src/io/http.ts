@@ -222,6 +222,7 @@ async function readBoundedBody(response: IncomingMessage, maxBytes: number, endp
 /** Avoids `AbortSignal.any` with a timeout signal, because a garbage-collected timeout signal never fires. */
 function createTimeoutAbortSignal(endpointLabel: string, totalMs: number, signal: AbortSignal | undefined) {
   const controller = new AbortController();
+  // Errors are created lazily: capturing a stack trace takes longer than the rest of a small call.
   const timer = setTimeout(() => controller.abort(new RequestTimedOut(endpointLabel, 'answer', totalMs)), totalMs);
   const forwardAbort = () => controller.abort(signal?.reason);
   if (signal?.aborted === true) forwardAbort();

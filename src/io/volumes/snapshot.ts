@@ -146,6 +146,7 @@ export async function beginVolumeSnapshot(
           [VOLUME_FACT]: `${namespace}/${name}`,
           [CLAIM_FACT]: `${namespace}/${claim}`,
           snapshotHandle: content.status.snapshotHandle,
+          // `Delete` or `Retain`: whether deleting the Kubernetes object deletes the stored snapshot.
           deletionPolicy: content.spec.deletionPolicy,
         },
       };
