@@ -8,7 +8,7 @@ import {
 import { LedgerholdError } from '../../src/core/errors.ts';
 import { toInstant } from '../../src/core/names.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { KeyTaken, type Vault } from '../../src/core/vault.ts';
+import { KeyTaken } from '../../src/core/vault.ts';
 import { noEncryption } from '../../src/io/no-encryption.ts';
 import { createKeccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
 import {
@@ -33,9 +33,13 @@ export interface ExportPorts extends ChainPorts {
   readonly onBlocks?: (range: ExpectedRange, count: number) => void;
 }
 
-/** The blocks of one file, and who must have signed them if that is known. */
-interface ExpectedFile extends ExpectedRange {
+/** The export of one file. */
+interface ExportJob extends ExportPorts {
+  readonly expected: ExpectedRange;
+  /** Who must have signed the blocks, if that is known. */
   readonly seals: FileSeals | undefined;
+  readonly agreement: ChainAgreement;
+  readonly source: ChainSource;
 }
 
 /** A chain file with the expected blocks, new or from an earlier attempt. */
@@ -56,9 +60,10 @@ export async function run(
   const expected = await fetchExpectedRange(range, agreement, source, ports.signal);
   const { sealRules: rules } = source;
   const seals = rules && (await openFileSeals({ vault: ports.vault, node: run.node, rules }, expected));
-  const found = await reuseOrExportChainFile({ ...expected, seals }, agreement, source, ports);
+  const job = { ...ports, expected, seals, agreement, source };
+  const found = await reuseOrExportChainFile(job);
   await confirmLease(ports, attempt);
-  await writeChainRecord(found, agreement, source, ports);
+  await writeChainRecord(found, job);
   const { file, adopted } = found;
   return { file: file.name, blocks: range.end - range.start + 1, size: file.size, adopted };
 }
@@ -87,34 +92,27 @@ async function fetchExpectedRange(
  * Reuses a valid file from an earlier slot. Otherwise tries numbered file names in order: stores under a free name,
  * reuses an existing file with the same blocks, or moves on to the next name.
  */
-async function reuseOrExportChainFile(
-  expected: ExpectedFile,
-  agreement: ChainAgreement,
-  source: ChainSource,
-  ports: ExportPorts,
-): Promise<RangeFile> {
+async function reuseOrExportChainFile(job: ExportJob): Promise<RangeFile> {
+  const { expected, agreement, source, vault } = job;
   const { compression } = source;
-  const earlier = await findReusableFileOfEarlierSlot(expected, agreement, ports.vault);
+  const earlier = await findReusableFileOfEarlierSlot(job);
   if (earlier !== undefined) return earlier;
   for (let nth = 1; ; nth++) {
     const name = buildChainFileName(agreement.slot, expected, compression, nth);
-    const taken = (await ports.vault.stat(getChainFileKey(agreement.node, name))) !== undefined;
-    const stored = taken ? undefined : await exportBlocksUnlessNameTaken(name, expected, agreement, source, ports);
-    const found = stored ?? (await verifyStoredFileForReuse({ name, compression }, expected, agreement, ports.vault));
+    const taken = (await vault.stat(getChainFileKey(agreement.node, name))) !== undefined;
+    const stored = taken ? undefined : await exportBlocksUnlessNameTaken(name, job);
+    const found = stored ?? (await verifyStoredFileForReuse({ name, compression }, job));
     if (found !== undefined) return found;
   }
 }
 
 /** Returns undefined if no earlier slot stored these blocks, or if that slot's file has changed. */
-async function findReusableFileOfEarlierSlot(
-  expected: ExpectedFile,
-  agreement: ChainAgreement,
-  vault: Vault,
-): Promise<RangeFile | undefined> {
+async function findReusableFileOfEarlierSlot(job: ExportJob): Promise<RangeFile | undefined> {
+  const { expected, agreement, vault } = job;
   const records = await listUnsealedRecordsContinuingBase(vault, agreement);
   const record = records.find(({ value }) => matchesRange(value, expected))?.value;
   if (record === undefined || record.slot === agreement.slot) return undefined;
-  const found = await verifyStoredFileForReuse(record.file, expected, agreement, vault);
+  const found = await verifyStoredFileForReuse(record.file, job);
   return found?.file.sha256 === record.file.sha256 ? found : undefined;
 }
 
@@ -124,15 +122,12 @@ const matchesRange = ({ start, end }: ChainRecord, expected: ExpectedRange): boo
 /** Exports the blocks under `fileName`. Returns undefined if another writer took that name first. */
 async function exportBlocksUnlessNameTaken(
   fileName: string,
-  expected: ExpectedFile,
-  { node }: ChainAgreement,
-  { monitor, compression }: ChainSource,
-  { vault, signal, onBlocks }: ExportPorts,
+  { expected, seals, agreement: { node }, source: { monitor, compression }, vault, signal, onBlocks }: ExportJob,
 ): Promise<RangeFile | undefined> {
   const blocks = streamBlocksWithProgress(monitor.streamBlocks(expected.start, expected.end, signal), (count) =>
     onBlocks?.(expected, count),
   );
-  const check = expected.seals?.createCheck();
+  const check = seals?.createCheck();
   const { bytes, getVerifiedRange } = verifyBlockStream(blocks, expected, await createKeccak256(), check);
   const options = { content: 'rlp', compress: compression, encryption: noEncryption, context: {} };
   try {
@@ -140,7 +135,7 @@ async function exportBlocksUnlessNameTaken(
       ...options,
       ...(signal && { signal }),
     });
-    if (check !== undefined) await expected.seals?.finish(check);
+    if (check !== undefined) await seals?.finish(check);
     const file = { name: fileName, size, sha256, compression, blockBytes: plain.size };
     return { file, proven: getVerifiedRange(), adopted: false };
   } catch (error) {
@@ -152,15 +147,13 @@ async function exportBlocksUnlessNameTaken(
 /** Fully verifies a stored file so it can be reused. Returns undefined if it contains different blocks. */
 async function verifyStoredFileForReuse(
   file: Pick<ChainRecord['file'], 'name' | 'compression'>,
-  expected: ExpectedFile,
-  { node }: ChainAgreement,
-  vault: Vault,
+  { expected, seals, agreement: { node }, vault }: ExportJob,
 ): Promise<RangeFile | undefined> {
   const { blocks, getStoredDigest } = openChainFile(vault, node, file);
   try {
-    const check = expected.seals?.createCheck();
+    const check = seals?.createCheck();
     const proven = await verifyRangeFile(blocks, expected, await createKeccak256(), check?.onHeader);
-    if (check !== undefined) await expected.seals?.finish(check);
+    if (check !== undefined) await seals?.finish(check);
     return { file: { ...file, ...getStoredDigest(), blockBytes: proven.blockBytes }, proven, adopted: true };
   } catch (error) {
     // A violation means that the file contains different blocks or wrong seals. Other errors are inconclusive.
@@ -171,10 +164,9 @@ async function verifyStoredFileForReuse(
 
 async function writeChainRecord(
   { file, proven }: RangeFile,
-  { network, node, slot, evidence }: ChainAgreement,
-  { client }: ChainSource,
-  { vault, clock }: ExportPorts,
+  { agreement, source, vault, clock }: ExportJob,
 ): Promise<void> {
+  const { network, node, slot, evidence } = agreement;
   const { start, end, transactions, rules } = proven;
   const value: ChainRecord = ChainRecord.parse({
     format: 'ledgerhold/chain-record/1',
@@ -186,7 +178,7 @@ async function writeChainRecord(
     end,
     transactions,
     rules,
-    client,
+    client: source.client,
     evidence,
     exportedAt: toInstant(clock.now()),
   });
