@@ -1,5 +1,5 @@
 import { Stack } from 'aws-cdk-lib';
-import type { CfnCluster, ContainerImage, FargateTaskDefinition } from 'aws-cdk-lib/aws-ecs';
+import type { CfnCluster, FargateTaskDefinition } from 'aws-cdk-lib/aws-ecs';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import type { FargateNode } from '../../src/config/capture-sources.ts';
@@ -23,37 +23,47 @@ export interface DumpTasksProps {
 /** Heartbeats and results of tasks in the vault, for the steps that wait for them. */
 export const TASK_RECORDS = 'sets/*/tasks/*';
 
-interface NodeTask {
-  readonly definition: FargateTaskDefinition;
-  readonly node: FargateNode;
-}
-
 /** The Fargate tasks that dump databases: one cluster, and a task definition with its own roles for each node. */
 export class DumpTasks extends Construct {
   readonly cluster: CfnCluster;
   /** Each node's task placement, for the step that starts captures. */
-  readonly places: DumpPlacements;
-  readonly #tasks: ReadonlyMap<string, NodeTask>;
+  readonly places: DumpPlacements = {};
+  readonly #definitions: FargateTaskDefinition[] = [];
 
-  constructor(scope: Construct, id: string, props: DumpTasksProps) {
+  constructor(scope: Construct, id: string, { storage, captures, fargate, recipients }: DumpTasksProps) {
     super(scope, id);
     this.cluster = createCluster(this);
-    const nodes = Object.entries(props.fargate);
+    const nodes = Object.entries(fargate);
     const trustsRds = nodes.some(([name]) =>
-      listDumps(props.captures[name] ?? {}).some(({ database }) => database.verifyTls === true),
+      listDumps(captures[name] ?? {}).some(({ database }) => database.verifyTls === true),
     );
     const buildArgs = { RDS_CA_URL: getRdsAuthoritiesUrl(Stack.of(this).region) };
     const image = createTaskImage(this, 'dump', trustsRds ? { buildArgs } : {});
-    this.#tasks = new Map(nodes.map(([name, node]) => [name, this.#createTaskDefinition(name, node, image, props)]));
-    this.places = Object.fromEntries(
-      [...this.#tasks].map(([name, task]) => [name, getTaskPlacement(task, this.cluster)]),
-    );
+    for (const [name, node] of nodes) {
+      const { definition } = createTask(new Construct(this, name), DUMP_CONTAINER, {
+        ...node,
+        image,
+        environment: {
+          ...storage.lockingEnvironment,
+          ENVELOPE_KEY: storage.envelopeKey.keyArn,
+          ...(recipients && { ENVELOPE_RECIPIENTS: recipients.join(' ') }),
+        },
+        grant: (role) => grantDumpTaskPermissions(role, storage, name, captures[name] ?? {}),
+      });
+      this.#definitions.push(definition);
+      this.places[name] = {
+        cluster: this.cluster.attrArn,
+        taskDefinition: definition.taskDefinitionArn,
+        subnets: [...node.vpc.subnets],
+        securityGroups: [...node.vpc.securityGroups],
+      };
+    }
   }
 
   /** Allows starting these dump tasks, and no others. */
   grantStart(role: Role): void {
-    const tasks = [...this.#tasks.values()].map(({ definition }) => definition);
-    allowStartingTasks(role, this.cluster, tasks, 'It starts the tasks that dump databases, in their own cluster.');
+    const because = 'It starts the tasks that dump databases, in their own cluster.';
+    allowStartingTasks(role, this.cluster, this.#definitions, because);
   }
 
   /** Allows describing the tasks in this cluster. */
@@ -65,33 +75,7 @@ export class DumpTasks extends Construct {
       conditions: { ArnEquals: { 'ecs:cluster': this.cluster.attrArn } },
     });
   }
-
-  #createTaskDefinition(
-    name: string,
-    node: FargateNode,
-    image: ContainerImage,
-    { storage, captures, recipients }: DumpTasksProps,
-  ): NodeTask {
-    const { definition } = createTask(new Construct(this, name), DUMP_CONTAINER, {
-      ...node,
-      image,
-      environment: {
-        ...storage.lockingEnvironment,
-        ENVELOPE_KEY: storage.envelopeKey.keyArn,
-        ...(recipients && { ENVELOPE_RECIPIENTS: recipients.join(' ') }),
-      },
-      grant: (role) => grantDumpTaskPermissions(role, storage, name, captures[name] ?? {}),
-    });
-    return { definition, node };
-  }
 }
-
-const getTaskPlacement = ({ definition, node }: NodeTask, cluster: CfnCluster): DumpPlacements[string] => ({
-  cluster: cluster.attrArn,
-  taskDefinition: definition.taskDefinitionArn,
-  subnets: [...node.vpc.subnets],
-  securityGroups: [...node.vpc.securityGroups],
-});
 
 /** Source: the RDS User Guides, "Using SSL/TLS to encrypt a connection to a DB instance or cluster". */
 function getRdsAuthoritiesUrl(region: string): string {
