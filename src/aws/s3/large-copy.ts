@@ -59,16 +59,43 @@ export function createS3MultipartCopier(
 ): LargeCopy {
   const bucket = createS3BucketContext(sourceOptions);
   const target = createS3BucketContext(targetOptions);
-  return {
-    atLeast: target.partSize(0),
-    copy: async (key, sha256, signal) => {
-      const { crc32: stored, ...source } = await statCopySource(bucket, key);
-      const storedCrc32 = source.size > maxHashedBytes ? stored : undefined;
-      return (await copyIfDigestMatches(source, target, { sha256, storedCrc32, partBytes, aborted: signal }))
-        ? source.size
-        : undefined;
-    },
+  /** Reads and copies at the same time. Resolves to undefined, and aborts the copy, if the digest differs. */
+  const copy: LargeCopy['copy'] = async (key, sha256, aborted) => {
+    const source = await statCopySource(bucket, key);
+    // With a stored CRC-32 the source is not read, and the copy can be continued.
+    const storedCrc32 = source.size > maxHashedBytes ? source.crc32 : undefined;
+    const writeId = randomUUID();
+    const failed = new AbortController();
+    const signal = AbortSignal.any([aborted, failed.signal]);
+    const earlier = storedCrc32 === undefined ? undefined : await findUnfinishedUpload(target, key);
+    const upload = earlier?.upload ?? (await beginUploadIfKeyAbsent(target, key, writeId, signal));
+    let isUploadKept = storedCrc32 !== undefined;
+    try {
+      const copying = mapAbortable(
+        splitIntoParts(source.size, partBytes),
+        async (part, _, stop) => earlier?.parts.get(part.number) ?? copyPart(source, target, upload, part, stop),
+        PART_CONCURRENCY,
+        { signal },
+      );
+      const reading: Promise<Digests> =
+        storedCrc32 === undefined ? computeDigests(source, signal) : Promise.resolve({ crc32: storedCrc32 });
+      await Promise.all([reading, copying].map((task) => task.catch((error: unknown) => failed.abort(error))));
+      failed.signal.throwIfAborted();
+      const [digests, Parts] = await Promise.all([reading, copying]);
+      // If these parts do not make the object, no later call can use them either.
+      isUploadKept = false;
+      if (sha256 !== undefined && (digests.sha256 ?? sha256) !== sha256) return undefined;
+      const request = getCompleteUploadParams(upload, { Parts, size: source.size, ChecksumCRC32: digests.crc32 });
+      isUploadKept = await tryCommitConditionalWrite(target, key, writeId, () =>
+        target.client.send(new CompleteMultipartUploadCommand(request)),
+      );
+      if (!isUploadKept) throw new KeyTaken(key);
+      return source.size;
+    } finally {
+      if (!isUploadKept) await abortUploadIgnoringErrors(target, upload);
+    }
   };
+  return { atLeast: target.partSize(0), copy };
 }
 
 async function statCopySource(
@@ -91,52 +118,6 @@ async function computeDigests({ bucket, key }: CopySource, signal: AbortSignal):
     crc = crc32(chunk, crc);
   }
   return { sha256: hash.digest('hex'), crc32: encodeCrc32AsBase64(crc) };
-}
-
-interface CopyOptions {
-  readonly sha256: string | undefined;
-  /** With it the source is not read, and the copy can be continued. */
-  readonly storedCrc32: string | undefined;
-  readonly partBytes: number | undefined;
-  readonly aborted: AbortSignal;
-}
-
-/** Reads and copies at the same time. Resolves to false, and aborts the copy, if the digest differs. */
-async function copyIfDigestMatches(
-  source: CopySource,
-  target: S3Bucket,
-  { sha256, storedCrc32, partBytes, aborted }: CopyOptions,
-): Promise<boolean> {
-  const writeId = randomUUID();
-  const failed = new AbortController();
-  const signal = AbortSignal.any([aborted, failed.signal]);
-  const earlier = storedCrc32 === undefined ? undefined : await findUnfinishedUpload(target, source.key);
-  const upload = earlier?.upload ?? (await beginUploadIfKeyAbsent(target, source.key, writeId, signal));
-  let isUploadKept = storedCrc32 !== undefined;
-  try {
-    const copying = mapAbortable(
-      splitIntoParts(source.size, partBytes),
-      async (part, _, stop) => earlier?.parts.get(part.number) ?? copyPart(source, target, upload, part, stop),
-      PART_CONCURRENCY,
-      { signal },
-    );
-    const reading: Promise<Digests> =
-      storedCrc32 === undefined ? computeDigests(source, signal) : Promise.resolve({ crc32: storedCrc32 });
-    await Promise.all([reading, copying].map((task) => task.catch((error: unknown) => failed.abort(error))));
-    failed.signal.throwIfAborted();
-    const [digests, Parts] = await Promise.all([reading, copying]);
-    // If these parts do not make the object, no later call can use them either.
-    isUploadKept = false;
-    if (sha256 !== undefined && (digests.sha256 ?? sha256) !== sha256) return false;
-    const request = getCompleteUploadParams(upload, { Parts, size: source.size, ChecksumCRC32: digests.crc32 });
-    isUploadKept = await tryCommitConditionalWrite(target, source.key, writeId, () =>
-      target.client.send(new CompleteMultipartUploadCommand(request)),
-    );
-    if (!isUploadKept) throw new KeyTaken(source.key);
-    return true;
-  } finally {
-    if (!isUploadKept) await abortUploadIgnoringErrors(target, upload);
-  }
 }
 
 async function copyPart(source: CopySource, target: S3Bucket, upload: Upload, part: PartRange, signal: AbortSignal) {

@@ -77,10 +77,11 @@ export function createDumpTracker(ports: DumpTrackerPorts): CaptureTracker {
   };
 }
 
-async function pollDumpProgress({ of, task, cluster, startedAt }: Handle, ports: DumpTrackerPorts) {
+async function pollDumpProgress(handle: Handle, ports: DumpTrackerPorts) {
+  const { of, task, startedAt } = handle;
   const result = await readDumpResult(ports.vault, of);
   if (result !== undefined) return toFinalProgressOrThrow(of, result);
-  const described = await fetchEcsTask(ports.ecs, cluster, task, of);
+  const described = await fetchEcsTask(handle, ports);
   if (described?.lastStatus === 'STOPPED') {
     // The task may have written its result since the read above.
     const late = await readDumpResult(ports.vault, of);
@@ -94,8 +95,7 @@ async function pollDumpProgress({ of, task, cluster, startedAt }: Handle, ports:
   const heartbeat = await readNewestHeartbeat(ports.vault, of);
   const seenAt = heartbeat?.seenAt ?? new Date(startedAt);
   const seconds = (ports.clock.now().getTime() - seenAt.getTime()) / 1000;
-  if (seconds > HEARTBEAT_TIMEOUT_SECONDS)
-    throw createHeartbeatTimeoutError(of, task, seconds, heartbeat !== undefined);
+  if (seconds > HEARTBEAT_TIMEOUT_SECONDS) throw createHeartbeatTimeoutError(handle, seconds, heartbeat !== undefined);
   // Back off with age: polling every 30 s for hours would exceed an execution's limit of 25,000 history events.
   return { ended: false, progress: { bytes: heartbeat?.bytes ?? 0 }, lookAgainSeconds: getPollIntervalSeconds(age) };
 }
@@ -116,16 +116,9 @@ const ACTIVE_TASK_STATES: readonly string[] = [
   'DEPROVISIONING',
 ];
 
-async function fetchEcsTask(
-  ecs: DumpTrackerPorts['ecs'],
-  cluster: string,
-  task: string,
-  dumpRef: DumpRef,
-): Promise<Task | undefined> {
+async function fetchEcsTask({ cluster, task, of }: Handle, { ecs }: DumpTrackerPorts): Promise<Task | undefined> {
   const command = new DescribeTasksCommand({ cluster, tasks: [task] });
-  const { tasks = [] } = await callEcs(`about the dump of ${dumpRef.component} of ${dumpRef.node}`, () =>
-    ecs.send(command),
-  );
+  const { tasks = [] } = await callEcs(`about the dump of ${of.component} of ${of.node}`, () => ecs.send(command));
   return tasks.find(({ taskArn }) => taskArn === task);
 }
 
@@ -179,8 +172,7 @@ const createTaskUnknownError = ({ component, node }: DumpRef, task: string, stat
   );
 
 function createHeartbeatTimeoutError(
-  { component, node }: DumpRef,
-  task: string,
+  { of: { component, node }, task }: Handle,
   seconds: number,
   hasHeartbeat: boolean,
 ) {

@@ -145,16 +145,37 @@ async function withRateLimitRetry<Output>(
 function createPendingSnapshot(
   snapshotId: string,
   volume: EbsVolume,
-  readyTimeoutSeconds: number,
+  timeoutSeconds: number,
   deps: Ec2Deps,
   signal: AbortSignal,
 ): PendingSnapshot {
   const id = `${volume.region}/${snapshotId}`;
+  const waitUntilCompleted = async (report?: (line: string) => void): Promise<void> => {
+    // Use a filter: a lookup by id fails for the few seconds in which EC2 does not know a new snapshot yet.
+    const buildCommand = () =>
+      new DescribeSnapshotsCommand({ Filters: [{ Name: 'snapshot-id', Values: [snapshotId] }] });
+    let state = 'EC2 has not shown it yet';
+    for (let waited = 0; ; waited += POLL_INTERVAL_SECONDS) {
+      signal.throwIfAborted();
+      const found = await callEc2(`to describe ${snapshotId}`, () => deps.ec2.send(buildCommand())).catch(
+        ignoreError(Ec2Unavailable),
+      );
+      const [{ State, StateMessage = '', Progress = '' } = {}] = found?.Snapshots ?? [];
+      if (State === 'completed') return;
+      if (State === 'error') throw new EbsSnapshotFailed(snapshotId, volume.id, StateMessage || 'AWS does not say why');
+      if (State !== undefined) {
+        state = [State, Progress].filter((part) => part !== '').join(', ');
+        report?.(`snapshot of ${volume.id}: ${state}`);
+      }
+      if (waited >= timeoutSeconds) throw new EbsSnapshotLate(snapshotId, volume.id, timeoutSeconds, state);
+      await deps.pause(POLL_INTERVAL_SECONDS, signal);
+    }
+  };
   return {
     id,
     content: EBS_VOLUME,
     waitUntilReady: async (reading, report) => {
-      await waitForSnapshot(snapshotId, volume, readyTimeoutSeconds, deps, signal, report);
+      await waitUntilCompleted(report);
       const file: EbsFile = {
         format: 'ledgerhold/ebs-volume/1',
         snapshot: snapshotId,
@@ -172,34 +193,6 @@ function createPendingSnapshot(
     },
     remove: () => removeEbsSnapshot(snapshotId, deps),
   };
-}
-
-async function waitForSnapshot(
-  snapshotId: string,
-  { id }: EbsVolume,
-  timeoutSeconds: number,
-  { ec2, pause }: Ec2Deps,
-  signal: AbortSignal,
-  reportProgress: (line: string) => void = () => {},
-): Promise<void> {
-  // Use a filter: a lookup by id fails for the few seconds in which EC2 does not know a new snapshot yet.
-  const buildCommand = () => new DescribeSnapshotsCommand({ Filters: [{ Name: 'snapshot-id', Values: [snapshotId] }] });
-  let state = 'EC2 has not shown it yet';
-  for (let waited = 0; ; waited += POLL_INTERVAL_SECONDS) {
-    signal.throwIfAborted();
-    const found = await callEc2(`to describe ${snapshotId}`, () => ec2.send(buildCommand())).catch(
-      ignoreError(Ec2Unavailable),
-    );
-    const [{ State, StateMessage = '', Progress = '' } = {}] = found?.Snapshots ?? [];
-    if (State === 'completed') return;
-    if (State === 'error') throw new EbsSnapshotFailed(snapshotId, id, StateMessage || 'AWS does not say why');
-    if (State !== undefined) {
-      state = [State, Progress].filter((part) => part !== '').join(', ');
-      reportProgress(`snapshot of ${id}: ${state}`);
-    }
-    if (waited >= timeoutSeconds) throw new EbsSnapshotLate(snapshotId, id, timeoutSeconds, state);
-    await pause(POLL_INTERVAL_SECONDS, signal);
-  }
 }
 
 /** Idempotent. Returns `busy` if an AMI uses the snapshot. */
