@@ -93,13 +93,8 @@ async function peekFrameHeader(input: ByteReader): Promise<{ length: number; che
   const size = [single ? 1 : 0, 2, 4, 8][descriptor >> 6] ?? 0;
   const length = 5 + (single ? 0 : 1) + dictionary + size;
   const head = await input.peek(length, 'a frame');
-  if (!single) {
-    const window = decodeWindowSize(head.readUInt8(5));
-    if (window > MAX_WINDOW_BYTES) throw new WindowTooLarge(window, MAX_WINDOW_BYTES);
-  } else {
-    const content = decodeContentSize(head.subarray(length - size));
-    if (content > MAX_WINDOW_BYTES) throw new WindowTooLarge(content, MAX_WINDOW_BYTES);
-  }
+  const window = single ? decodeContentSize(head.subarray(length - size)) : decodeWindowSize(head.readUInt8(5));
+  if (window > MAX_WINDOW_BYTES) throw new WindowTooLarge(window, MAX_WINDOW_BYTES);
   return { length, checksum: (descriptor & 4) !== 0 };
 }
 

@@ -25,7 +25,7 @@ import {
 
 /** Recognises a failure by its SQLSTATE, or by libpq's English text if a program gives no code. */
 interface FailureRule {
-  readonly codes: RegExp;
+  readonly codes?: RegExp;
   readonly pattern: RegExp;
   /** If set, the rule applies only if the error text matches `pattern`; a matching error code is not enough. */
   readonly requiresPattern?: true;
@@ -53,13 +53,11 @@ export const formatLiftTempFileLimit = (user: string): string =>
 const FAILURES: readonly FailureRule[] = [
   // Failures of the command that runs PostgreSQL's programs.
   {
-    codes: /^$/,
     pattern: /cannot connect to the docker daemon|permission denied .*docker.*daemon|docker\.sock/i,
     error: DatabaseUnavailable,
     remedy: 'Start Docker, or allow this user to use it (group docker), then run again.',
   },
   {
-    codes: /^$/,
     pattern: /no such container|container \S+ is not running|service "\S+" is not running|pods "\S+" not found/i,
     error: DatabaseUnavailable,
     remedy:
@@ -89,7 +87,6 @@ const FAILURES: readonly FailureRule[] = [
       'Set `sslCert` and `sslKey` to an unexpired client certificate for this user, from an authority that the server trusts.',
   },
   {
-    codes: /^$/,
     pattern: /private key file .* has group or world access/,
     error: LoginRefused,
     remedy:
@@ -129,13 +126,11 @@ const FAILURES: readonly FailureRule[] = [
     remedy: 'Correct the database in the URL. It must be the one that the node uses. If it is lost, restore the node.',
   },
   {
-    codes: /^$/,
     pattern: /permission denied for large object/,
     error: DatabaseNotReadable,
     remedy: 'Use the owner of the large objects, or a superuser. No other permission covers all of them.',
   },
   {
-    codes: /^$/,
     pattern: /row-level security policy/,
     error: DatabaseNotReadable,
     remedy: 'Let a superuser allow this user to read every row (ALTER ROLE … BYPASSRLS), or use a superuser.',
@@ -156,7 +151,6 @@ const FAILURES: readonly FailureRule[] = [
     remedy: 'Use the user that the node itself uses, or grant this one pg_read_all_data.',
   },
   {
-    codes: /^$/,
     pattern: /server version mismatch/,
     error: ToolOlderThanServer,
     remedy: "Install PostgreSQL's client programs in the server's version.",
@@ -189,7 +183,6 @@ const FAILURES: readonly FailureRule[] = [
     remedy: 'Free some memory on the server, then run again. A restore needs less with fewer `--jobs`.',
   },
   {
-    codes: /^$/,
     pattern: /does not support SSL/,
     error: DatabaseUnavailable,
     remedy:
@@ -213,7 +206,7 @@ export function createClassifiedPostgresError(
   const message = redactPassword(stderr, connection);
   const { host, database, via } = connection;
   const failure = FAILURES.find(({ codes, pattern, requiresPattern }) =>
-    code === '' ? pattern.test(message) : codes.test(code) && (requiresPattern !== true || pattern.test(message)),
+    code === '' ? pattern.test(message) : codes?.test(code) && (requiresPattern !== true || pattern.test(message)),
   );
   const where = `${database} on ${host === '' ? maskCommand(via.join(' ')) : formatHosts(connection)}`;
   const { error: Named, remedy } = failure ?? { error: PostgresToolFailed, remedy: 'Correct what the message says.' };

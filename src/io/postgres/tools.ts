@@ -7,7 +7,6 @@ import {
   type LargeOutputProgram,
   type Program,
   type ProgramCommand,
-  type ProgramEnd,
   startProgram,
   startProgramWithLargeOutput,
 } from '../process/program.ts';
@@ -17,9 +16,6 @@ import { requireToolFolder } from './tool-folder.ts';
 
 /** Lets `psql` write even if its user defaults to read-only transactions. */
 export const PSQL_WRITES = '--command=SET default_transaction_read_only = off';
-
-export type RunningTool = Program;
-export type ToolEnd = ProgramEnd;
 
 /** The PostgreSQL programs that we use. */
 export type Tool = 'pg_dump' | 'psql';

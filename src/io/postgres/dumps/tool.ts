@@ -2,6 +2,7 @@ import { text } from 'node:stream/consumers';
 import { ignoreError } from '../../../core/errors.ts';
 import { maskCommand } from '../../../core/mask-command.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import type { Program, ProgramEnd } from '../../process/program.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { ToolOlderThanServer } from '../errors.ts';
 import { createToolError } from '../failures.ts';
@@ -16,7 +17,7 @@ import {
   parseMajorVersion,
   type ToolFolder,
 } from '../tool-folder.ts';
-import { startTool, startVersionCommand, type Tool, type ToolOptions } from '../tools.ts';
+import { startTool, startVersionCommand, type ToolOptions } from '../tools.ts';
 
 /** The program that dumps a server. */
 interface DumpTool {
@@ -38,7 +39,7 @@ export async function requireCompatiblePgDump(
 ): Promise<DumpTool> {
   const server = parseMajorVersion(serverVersion);
   if (connection.via.length > 0) {
-    const version = await queryVersionViaCommand('pg_dump', connection, options);
+    const version = await queryVersionViaCommand(connection, options);
     if (parseMajorVersion(version) < server)
       throw createToolTooOldError(
         version,
@@ -68,14 +69,8 @@ export async function assertPgDumpAcceptsCertificates(connection: Connection, op
   if ((connection.clientCertificate ?? connection.sslRootCert) === undefined) return;
   await connectWithCurrentLogin(connection, async (current) => {
     const program = await startTool('pg_dump', current, ['--schema-only', '--exclude-schema=*'], options);
-    program.stdin.end();
-    program.stdout.resume();
-    try {
-      const end = await waitForAnswer(program.ended, GREETING_MINUTES, connection);
-      if (end.status !== 0) throw createToolError('pg_dump', end, connection);
-    } finally {
-      await program.stop();
-    }
+    const [, end] = await runToEnd(program, connection);
+    if (end.status !== 0) throw createToolError('pg_dump', end, connection);
   });
 }
 
@@ -114,14 +109,16 @@ const createToolTooOldError = (toolVersion: string, serverVersion: string, toolL
   );
 
 /** Runs `tool --version` through the connection's `via` command. */
-async function queryVersionViaCommand(tool: Tool, connection: Connection, options: ToolOptions): Promise<string> {
-  const program = await startVersionCommand(tool, connection, options);
+async function queryVersionViaCommand(connection: Connection, options: ToolOptions): Promise<string> {
+  const [stdout, end] = await runToEnd(await startVersionCommand('pg_dump', connection, options), connection);
+  if (end.status !== 0 || !/\d/.test(stdout)) throw createToolError('pg_dump --version', end, connection);
+  return extractVersion(stdout);
+}
+
+async function runToEnd(program: Program, connection: Connection): Promise<[string, ProgramEnd]> {
   program.stdin.end();
-  const answer = Promise.all([text(program.stdout), program.ended]);
   try {
-    const [stdout, end] = await waitForAnswer(answer, GREETING_MINUTES, connection);
-    if (end.status !== 0 || !/\d/.test(stdout)) throw createToolError(`${tool} --version`, end, connection);
-    return extractVersion(stdout);
+    return await waitForAnswer(Promise.all([text(program.stdout), program.ended]), GREETING_MINUTES, connection);
   } finally {
     await program.stop();
   }

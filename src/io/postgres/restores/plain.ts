@@ -1,10 +1,11 @@
 import type { Writable } from 'node:stream';
+import type { Program, ProgramEnd } from '../../process/program.ts';
 import type { Connection } from '../connection.ts';
 import { createRestoreRejectedError, createToolError } from '../failures.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { LIFT_TEMP_FILE_LIMIT } from '../servers/facts.ts';
 import { getSqlState } from '../sql-state.ts';
-import { PSQL_WRITES, type RunningTool, startTool, type ToolEnd, type ToolOptions } from '../tools.ts';
+import { PSQL_WRITES, startTool, type ToolOptions } from '../tools.ts';
 
 /** Runs a dump in plain SQL with `psql`. Such a dump has no owners, so `role`, if given, gets everything. */
 export async function restorePlainDump(
@@ -44,7 +45,7 @@ export async function restorePlainDump(
 }
 
 /** Writes with backpressure. Unless the program fails, reads the dump to its end, because only that shows damage. */
-async function writeDumpToStdin({ stdin, ended }: RunningTool, dump: AsyncIterable<Uint8Array>): Promise<ToolEnd> {
+async function writeDumpToStdin({ stdin, ended }: Program, dump: AsyncIterable<Uint8Array>): Promise<ProgramEnd> {
   let failed = false;
   void ended.then(({ status }) => {
     failed = status !== 0;

@@ -7,7 +7,7 @@ import { createClassifiedPostgresError } from '../failures.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { openReconnectingSession } from '../sessions/reconnecting.ts';
 import { type OwnedSession, openSession, queryRequiredValue, quoteLiteral } from '../sessions/session.ts';
-import { type Session } from '../sessions/session-port.ts';
+import type { Session } from '../sessions/session-port.ts';
 import { createStatementRunner } from '../sessions/statement-runner.ts';
 import { getSqlState, OBJECT_IN_USE, toErrorOptions } from '../sql-state.ts';
 import type { ToolOptions } from '../tools.ts';
@@ -130,7 +130,7 @@ export async function openDatabaseServer(
     queryLogGrowth: (bytes) => queryLogGrowth(session, bytes),
     queryOwnership: (name) => queryOwnership(session, name),
     create: (name, like, dumped) => createDatabase(session, { name, like, dumped }, parseConnection(source), options),
-    drop: (name) => dropDatabase(session, name, { ...parseConnection(source), database: name }, options),
+    drop: (name) => dropDatabase(session, name, createConnector(name)),
     listForeignSubscriptions: (name) => listSubscriptionsOwnedByOthers(session, name),
     copyProperties: (from, to) => copyDatabaseProperties(session, from, to, connectToMaintenanceDatabase),
     listLostSettings: (from, to) => listSettingsMissingInTarget(session, from, to),
@@ -167,6 +167,8 @@ async function openMaintenanceSession(connection: Connection, options: ToolOptio
     return openSession({ ...connection, database: 'template1' }, options);
   }
 }
+
+type Connect = () => Promise<OwnedSession>;
 
 async function listDatabases(session: Session): Promise<ListedDatabase[]> {
   const rows = await session.queryRows(
@@ -248,17 +250,12 @@ export function chooseDatabaseOwner(
  * A template or a database with subscriptions cannot be dropped, so change that first. A restored copy's subscriptions
  * were never connected.
  */
-async function dropDatabase(
-  session: Session,
-  name: string,
-  databaseConnection: Connection,
-  options: ToolOptions,
-): Promise<void> {
+async function dropDatabase(session: Session, name: string, connect: Connect): Promise<void> {
   const subscriptions = await session.queryRows(
     `SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = ${quoteLiteral(name)}`,
   );
   if (subscriptions.length > 0) {
-    await using inside = await openSession(databaseConnection, options);
+    await using inside = await connect();
     for (const [subscription] of subscriptions) {
       const one = quoteIdentifier(subscription ?? '');
       for (const how of ['DISABLE', 'SET (slot_name = NONE)']) await inside.run(`ALTER SUBSCRIPTION ${one} ${how}`);
@@ -284,7 +281,7 @@ async function copyDatabaseProperties(
   session: Session,
   sourceDatabase: string,
   targetDatabase: string,
-  openExtraSession: () => Promise<OwnedSession>,
+  openExtraSession: Connect,
 ): Promise<void> {
   if ((await queryOwnership(session, sourceDatabase)) === undefined) return;
   for (const command of await buildSqlToCopyDatabaseAccess(session, sourceDatabase, targetDatabase))
@@ -294,11 +291,7 @@ async function copyDatabaseProperties(
 }
 
 /** Applies a setting and ignores a refusal. Uses an extra session, because an error makes a session unusable. */
-async function tryApplySetting(
-  database: string,
-  setting: DatabaseSetting,
-  openExtraSession: () => Promise<OwnedSession>,
-): Promise<void> {
+async function tryApplySetting(database: string, setting: DatabaseSetting, openExtraSession: Connect): Promise<void> {
   await using session = await openExtraSession();
   try {
     for (const command of buildSettingCommands(database, setting)) await session.run(command);
