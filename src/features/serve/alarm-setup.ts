@@ -7,6 +7,7 @@ import { pause } from '../../local/timers.ts';
 import { formatAlarmReason, getAlarmForRunError } from '../../vault/checks/node-checks.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { PROCESS_GONE, readNewestAttempts } from '../backup/node-status.ts';
+import { queryOrWarn } from '../backup/warn.ts';
 import { checkReceivers } from '../checks/notifications.ts';
 import { type LoadedConfig, openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
@@ -119,13 +120,9 @@ async function restoreAlarmsForRecordedFailures(
 
 /** The slot and error name of a node's latest failed run. Undefined if there is none, or if the vault cannot be read. */
 async function findLastFailure(ctx: ServeContext, node: string) {
-  try {
+  return queryOrWarn(ctx, `${node}: its last failure cannot be read`, async () => {
     const { sealedAt } = (await findNewestManifest(ctx.vault, node)) ?? {};
     const { failed } = await readNewestAttempts(ctx.vault, node, { now: ctx.clock.now(), sealedAt }, []);
     return failed?.error === undefined ? undefined : { slot: failed.slot, error: failed.error.name };
-  } catch (error) {
-    if (!(error instanceof LedgerholdError)) throw error;
-    logWarning(ctx, `${node}: its last failure cannot be read: ${error.message}`);
-    return undefined;
-  }
+  });
 }

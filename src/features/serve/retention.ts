@@ -22,7 +22,7 @@ import {
   type RetentionResult,
 } from '../../vault/retention/retain.ts';
 import { listEndedDamage } from '../../vault/sets/stored.ts';
-import { buildRetentionRequest } from '../backup/retention-request.ts';
+import { buildRetentionRequest, type RetentionSubject } from '../backup/retention-request.ts';
 import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
@@ -84,8 +84,8 @@ export async function prepareNodeRetention(
 ): Promise<PreparedRetention> {
   const { config } = ctx;
   await assertCatchUpFinished(ctx.vault, node);
-  const first = { vault: ctx.vault, location: config.vault, maxReadBytes };
-  const prepare = (reads?: FreshReads) => prepareRetention(ctx, first, node, keep, reads);
+  const first = { vault: ctx.vault, location: config.vault, maxReadBytes, node, keep };
+  const prepare = (reads?: FreshReads) => prepareRetention(ctx, first, reads);
   const usual = await prepare();
   const inspected = inspect && { inspected: await inspect(usual.plan) };
   const reader =
@@ -122,7 +122,7 @@ export async function expireBackupsInSecondVault(
     const least = { keepLast: 1, monthly: usual.monthly, yearly: usual.yearly, history: usual.history };
     const keep = config.secondVault?.retention ?? (isFull ? least : usual);
     const prepare = (each: RetentionPolicy, maxReadBytes = MAX_BYTES_READ_BETWEEN_RUNS) =>
-      prepareRetention(ctx, { vault: second, firstVault: ctx.vault, location, maxReadBytes }, name, each);
+      prepareRetention(ctx, { vault: second, firstVault: ctx.vault, location, maxReadBytes, node: name, keep: each });
     const { apply } = await prepareScheduled(ctx, name, 'second', keep, prepare);
     lines.push(...describeRetention(await apply(signal)));
   }
@@ -142,30 +142,22 @@ export async function sweepUnfinishedFiles(ctx: ServeContext, location: VaultLoc
 
 type FreshReads = Pick<RetentionRequest, 'inspected' | 'repositoryResults'>;
 
-interface RetentionTarget {
-  readonly vault: Vault;
-  /** Present only for the second vault. */
-  readonly firstVault?: Vault;
+interface RetentionTarget extends RetentionSubject {
   readonly location: VaultLocation;
   /** For the backups that the ledger's history relies on. Default: as much as between two runs. */
-  readonly maxReadBytes?: number;
+  readonly maxReadBytes: number;
 }
 
 async function prepareRetention(
   ctx: ServeContext,
-  { vault, firstVault, location, maxReadBytes = MAX_BYTES_READ_BETWEEN_RUNS }: RetentionTarget,
-  node: string,
-  keep: RetentionPolicy,
+  { location, maxReadBytes, ...subject }: RetentionTarget,
   reads: FreshReads = {},
 ): Promise<PreparedRetention> {
   const { clock } = ctx;
+  const { vault, firstVault, node } = subject;
   const signer = await openSigner(ctx);
   const { secondVault } = ctx.config;
-  const { request, janitors } = await buildRetentionRequest(
-    ctx,
-    { vault, ...(firstVault && { firstVault }), node, keep },
-    signer,
-  );
+  const { request, janitors } = await buildRetentionRequest(ctx, subject, signer);
   const { plan, fileResults } = await planRetentionWithReads(ctx, maxReadBytes, { ...request, ...reads });
   const janitor = await openJanitor(location, ctx);
   const folder = location.folder === undefined ? undefined : ctx.path(location.folder);
