@@ -14,14 +14,7 @@ export function describeSizeLimitIssue(issue: SizeLimitIssue): string {
   const [limit, isMinimum] = issue.code === 'too_small' ? [issue.minimum, true] : [issue.maximum, false];
   const units = UNITS[origin];
   if (isMinimum && units !== undefined && Number(limit) === 1) return 'should not be empty';
-  const comparison = exact
-    ? 'exactly'
-    : inclusive
-      ? isMinimum
-        ? 'at least'
-        : 'at most'
-      : isMinimum
-        ? 'more than'
-        : 'less than';
+  const [including, excluding] = isMinimum ? ['at least', 'more than'] : ['at most', 'less than'];
+  const comparison = exact ? 'exactly' : inclusive ? including : excluding;
   return `write ${comparison} ${limit}${units?.[Number(limit) === 1 ? 0 : 1] ?? ''}`;
 }

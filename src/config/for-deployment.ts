@@ -7,9 +7,8 @@ import { findProbeProblems } from './aws/probes.ts';
 import { awaitsTakeOver } from './aws/second-account.ts';
 import { isChainNode } from './order.ts';
 import { parseConfig } from './parse.ts';
-import { createProblem } from './problems.ts';
 import type { Config } from './schema.ts';
-import { type ConfigProblem, parseWithSourceMap, type SourceMap } from './source-map.ts';
+import { type PathProblem, parseWithSourceMap } from './source-map.ts';
 
 /** Placeholders for what a deployment does not need, because a stack creates its own vault and keys. */
 const UNUSED_BY_STACKS = { vault: { folder: '.' }, signing: { kms: 'unread' }, encryption: 'none' };
@@ -41,27 +40,27 @@ export function parseConfigForCdkDeploy(file: string, text: string): Config {
 const NOT_TAKEN_OVER =
   'the deployment would create an empty vault beside this one: run `ledgerhold init --take-over` first';
 
-const findDeploymentProblems = (config: Config, sourceMap: SourceMap): ConfigProblem[] => [
-  ...findNonCronIntervalProblems(config, sourceMap),
-  ...(awaitsTakeOver(config) ? [createProblem(['vault'], NOT_TAKEN_OVER, sourceMap)] : []),
-  ...Array.from(findProbeProblems(config), ([path, message]) => createProblem(path, message, sourceMap)),
-  ...Array.from(findDrillTaskProblems(config), ([path, message]) => createProblem(path, message, sourceMap)),
-];
+function* findDeploymentProblems(config: Config): Generator<PathProblem> {
+  yield* findNonCronIntervalProblems(config);
+  if (awaitsTakeOver(config)) yield [['vault'], NOT_TAKEN_OVER];
+  yield* findProbeProblems(config);
+  yield* findDrillTaskProblems(config);
+}
 
 /** Finds intervals that `serve` supports but EventBridge does not. A ledger's default interval suits both. */
-const findNonCronIntervalProblems = ({ nodes }: Config, sourceMap: SourceMap): ConfigProblem[] =>
-  nodes.flatMap((node, index) => {
-    if (isChainNode(node) || node.every === undefined) return [];
+function* findNonCronIntervalProblems({ nodes }: Config): Generator<PathProblem> {
+  for (const [index, node] of nodes.entries()) {
+    if (isChainNode(node) || node.every === undefined) continue;
     try {
       toCron(node.every, node.at);
-      return [];
     } catch (error) {
       if (!(error instanceof NotACron)) throw error;
       const path =
         node.archiveOf === undefined ? [index] : [nodes.findIndex(({ name }) => name === node.archiveOf), 'archive'];
-      return [createProblem(['nodes', ...path, 'every'], `${error.message}. ${error.remedy}`, sourceMap)];
+      yield [['nodes', ...path, 'every'], `${error.message}. ${error.remedy}`];
     }
-  });
+  }
+}
 
 const PLACEHOLDER_KEY = 'a key that `cdk deploy` makes';
 const PLACEHOLDERS = {

@@ -2,9 +2,8 @@ import { getHistoryUnit } from '../core/history/range.ts';
 import type { ComponentConfig, SetNode } from '../protocols/node-schema.ts';
 import type { AnyNode } from './nodes.ts';
 import { isSetNode } from './order.ts';
-import { createProblem } from './problems.ts';
 import type { Config } from './schema.ts';
-import type { ConfigProblem, SourceMap } from './source-map.ts';
+import type { PathProblem } from './source-map.ts';
 
 /** The participants and sequencers of a node. */
 export const listHistoryComponents = (node: AnyNode): [string, ComponentConfig][] =>
@@ -20,18 +19,18 @@ export function findHistoryAlternative(node: SetNode): string | undefined {
 }
 
 /** Refuses `retention.history` where it could not be kept, or would keep nothing. */
-export const findHistoryProblems = ({ nodes, retention }: Config, sourceMap: SourceMap): ConfigProblem[] =>
-  nodes.flatMap((node, index) => {
+export const findHistoryProblems = ({ nodes, retention }: Config): PathProblem[] =>
+  nodes.flatMap((node, index): PathProblem[] => {
     if (!isSetNode(node) || (node.retention ?? retention)?.history === undefined) return [];
     const isOwn = node.retention !== undefined;
     const path = [...(isOwn ? ['nodes', index] : []), 'retention', 'history'];
     if (listHistoryComponents(node).length === 0) {
       const message = `${node.name} has no participant or sequencer, whose history this keeps: remove it`;
-      return isOwn ? createProblem(path, message, sourceMap) : [];
+      return isOwn ? [[path, message]] : [];
     }
     const alternative = findHistoryAlternative(node);
     if (alternative === undefined) return [];
     const remove = isOwn ? 'Remove this' : 'Give the node a `retention` of its own without `history`';
     const message = `${node.name} is backed up by snapshots, which cannot be read back, and years of them exceed the quota. ${remove}, and use ${alternative}`;
-    return createProblem(path, message, sourceMap);
+    return [[path, message]];
   });

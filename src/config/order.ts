@@ -6,9 +6,7 @@ import type { Protocol } from '../protocols/protocol.ts';
 import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
 import { listChainCompanionNodes } from './payloads.ts';
-import { createProblem } from './problems.ts';
-import type { SourceMap } from './source-map.ts';
-import { type ConfigProblem, type Path } from './source-map.ts';
+import type { Path, PathProblem } from './source-map.ts';
 import {
   type ConfiguredComponent,
   findQuiescedDatabasesWithoutPositions,
@@ -58,46 +56,29 @@ export const isChainNode = (node: AnyNode): node is EthereumNode => getLedger(no
 export const isSetNode = (node: AnyNode): node is SetNode => !isChainNode(node);
 
 /** Problems with names, order and roles of all nodes. Secret addresses are compared by the names of their secrets. */
-export function findNodeListProblems(
-  { nodes }: { readonly nodes: readonly AnyNode[] },
-  sourceMap: SourceMap,
-): ConfigProblem[] {
+export function* findNodeListProblems({ nodes }: { readonly nodes: readonly AnyNode[] }): Generator<PathProblem> {
   const names = nodes.map(({ name }) => name);
   const reservedNames = listChainCompanionNodes({ nodes }).map(({ name }) => name);
-  return nodes.flatMap((node, index) => {
+  for (const [index, node] of nodes.entries()) {
     const path = ['nodes', index];
-    const isDuplicate = names.indexOf(node.name) < index;
-    return [
-      ...(isDuplicate ? [createProblem([...path, 'name'], 'another node has this name', sourceMap)] : []),
-      ...(reservedNames.includes(node.name)
-        ? [
-            createProblem(
-              [...path, 'name'],
-              'this name is used for the backups of a chain’s private payloads',
-              sourceMap,
-            ),
-          ]
-        : []),
-      ...(isSetNode(node) ? findPgBackRestProblems(node, nodes.slice(0, index), path, sourceMap) : []),
-      ...(isSetNode(node) ? findComponentProblems(node, path, sourceMap) : []),
-    ];
-  });
+    if (names.indexOf(node.name) < index) yield [[...path, 'name'], 'another node has this name'];
+    if (reservedNames.includes(node.name))
+      yield [[...path, 'name'], 'this name is used for the backups of a chain’s private payloads'];
+    if (!isSetNode(node)) continue;
+    yield* findPgBackRestProblems(node, nodes.slice(0, index), path);
+    yield* findComponentProblems(node, path);
+  }
 }
 
 const getStanzaKey = ({ postgres }: Pick<ComponentConfig, 'postgres'>): string | undefined =>
   postgres?.pgbackrest?.backup === true ? `${postgres.via} ${postgres.pgbackrest.stanza}` : undefined;
 
-function findPgBackRestProblems(
-  node: SetNode,
-  earlier: readonly AnyNode[],
-  path: Path,
-  sourceMap: SourceMap,
-): ConfigProblem[] {
+function* findPgBackRestProblems(node: SetNode, earlier: readonly AnyNode[], path: Path): Generator<PathProblem> {
   const taken = earlier.filter(isSetNode).flatMap(({ components }) => Object.values(components).map(getStanzaKey));
   const stops = getSetLedger(node.protocol).writers?.(node) !== undefined;
-  return Object.entries(node.components).flatMap(([component, each]) => {
+  for (const [component, each] of Object.entries(node.components)) {
     const key = getStanzaKey(each);
-    if (key === undefined) return [];
+    if (key === undefined) continue;
     // Labels are times, so the backups of two servers differ only by their stanza's name.
     const isAmbiguous = Object.values(node.components).some(
       (other) =>
@@ -111,36 +92,22 @@ function findPgBackRestProblems(
         'another component has this stanza behind another `via`. Give each server its own stanza name, or one server one `via`') ||
       ((stops || each.postgres?.volume !== undefined || node.fargate !== undefined) &&
         'pgBackRest backs up a running server from this machine. Remove `quiesce`, `volume` and `fargate`, or `backup`');
-    return message
-      ? [createProblem([...path, 'components', component, 'postgres', 'pgbackrest'], message, sourceMap)]
-      : [];
-  });
+    if (message) yield [[...path, 'components', component, 'postgres', 'pgbackrest'], message];
+  }
 }
 
-function findComponentProblems(node: SetNode, path: Path, sourceMap: SourceMap): ConfigProblem[] {
+function* findComponentProblems(node: SetNode, path: Path): Generator<PathProblem> {
   const components = getComponents(node, path);
   const protocol = getProtocol(node.protocol);
   const conflict = findFirstCaptureOrderConflict(components, protocol, getQuiesceStatus(node));
-  const missing = Object.entries(protocol.roles)
-    .filter(([role, { required }]) => required && !components.some((component) => component.role === role))
-    .map(([role, { holds }]) =>
-      createProblem([...path, 'components'], `no component is the ${role} (${holds})`, sourceMap),
-    );
-  const topologyProblems = [
-    ...findTopologyProblems(components, protocol),
-    ...findQuiescedDatabasesWithoutPositions(node, path),
-  ].map((each) => createProblem(each.path, each.message, sourceMap));
-  return [
-    ...(conflict === undefined
-      ? []
-      : [
-          createProblem(conflict.path, `${conflict.error.message}. ${conflict.error.remedy}`, sourceMap, {
-            atKey: true,
-          }),
-        ]),
-    ...missing,
-    ...topologyProblems,
-  ];
+  if (conflict !== undefined)
+    yield [conflict.path, `${conflict.error.message}. ${conflict.error.remedy}`, { atKey: true }];
+  for (const [role, { required, holds }] of Object.entries(protocol.roles)) {
+    const isMissing = required && !components.some((component) => component.role === role);
+    if (isMissing) yield [[...path, 'components'], `no component is the ${role} (${holds})`];
+  }
+  yield* findTopologyProblems(components, protocol);
+  yield* findQuiescedDatabasesWithoutPositions(node, path);
 }
 
 /** The first component that conflicts with the ones before it. */

@@ -9,7 +9,7 @@ import { findHistoryProblems } from './history.ts';
 import { findNodeListProblems } from './order.ts';
 import { createProblem, MAX_PROBLEMS, MISSING, toProblems } from './problems.ts';
 import { Config } from './schema.ts';
-import { type ConfigProblem, parseWithSourceMap, type SourceMap } from './source-map.ts';
+import { type ConfigProblem, type PathProblem, parseWithSourceMap } from './source-map.ts';
 
 /** The config is invalid. Has its problems, in the order of the file. */
 export class ConfigInvalid extends LedgerholdError {
@@ -43,7 +43,7 @@ interface ParseOptions {
   /** Default values for top-level keys that the file may omit. */
   readonly defaults?: Partial<Record<keyof Config, unknown>>;
   /** Extra validation for this particular use of the config. */
-  readonly validate?: (config: Config, sourceMap: SourceMap) => readonly ConfigProblem[];
+  readonly validate?: (config: Config) => Iterable<PathProblem>;
 }
 
 /** Parses a config. Throws `ConfigInvalid` with all problems. Makes no call and reads no secret. */
@@ -54,21 +54,21 @@ export function parseConfig(file: string, text: string, { defaults, validate }: 
   const withDefaults = isObject(root) ? { ...defaults, ...root } : root;
   const parsed = Config.safeParse(withDefaults, { error: getDefaultMessage });
   if (!parsed.success) {
-    const onAws = typeof withDefaults === 'object' && withDefaults !== null && 'aws' in withDefaults;
-    throw new ConfigInvalid(
-      file,
-      toProblems(parsed.error, sourceMap).map(onAws ? addCdkOutputsHintIfMissing : (each) => each),
-    );
+    const problems = toProblems(parsed.error, sourceMap);
+    const onAws = isObject(withDefaults) && 'aws' in withDefaults;
+    throw new ConfigInvalid(file, onAws ? problems.map(addCdkOutputsHintIfMissing) : problems);
   }
-  const ofArchives = Array.from(findArchiveProblems(parsed.data), ([path, why]) => createProblem(path, why, sourceMap));
-  if (ofArchives.length > 0) throw new ConfigInvalid(file, ofArchives);
+  const assertNone = (found: Iterable<PathProblem>): void => {
+    const problems = Array.from(found, ([path, message, options]) => createProblem(path, message, sourceMap, options));
+    if (problems.length > 0) throw new ConfigInvalid(file, problems);
+  };
+  assertNone(findArchiveProblems(parsed.data));
   const config = addArchiveNodes(parsed.data);
-  const problems = [
-    ...findNodeListProblems(parsed.data, sourceMap),
-    ...findHistoryProblems(parsed.data, sourceMap),
-    ...(validate?.(config, sourceMap) ?? []),
-  ];
-  if (problems.length > 0) throw new ConfigInvalid(file, problems);
+  assertNone([
+    ...findNodeListProblems(parsed.data),
+    ...findHistoryProblems(parsed.data),
+    ...(validate?.(config) ?? []),
+  ]);
   return config;
 }
 

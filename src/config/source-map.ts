@@ -4,6 +4,9 @@ import { parseYamlDocument } from './yaml-document.ts';
 
 export type Path = readonly (string | number)[];
 
+/** A problem that the schema does not find. `atKey`: the key is wrong, and not its value. */
+export type PathProblem = readonly [path: Path, message: string, options?: { readonly atKey: boolean }];
+
 /** A problem in a config, with its position and a suggestion. */
 export interface ConfigProblem {
   readonly file: string;

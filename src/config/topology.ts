@@ -1,10 +1,9 @@
 import { formatSuggestion } from '../core/nearest.ts';
-import type { OneMoment } from '../core/sets/waves.ts';
-import { type CaptureComponent } from '../core/sets/waves.ts';
+import type { CaptureComponent, OneMoment } from '../core/sets/waves.ts';
 import type { Protocol } from '../protocols/protocol.ts';
 import { getSetLedger } from '../protocols/registry.ts';
 import type { SetNode } from './nodes.ts';
-import type { Path } from './source-map.ts';
+import type { Path, PathProblem } from './source-map.ts';
 
 export interface ConfiguredComponent extends CaptureComponent {
   readonly path: Path;
@@ -12,22 +11,17 @@ export interface ConfiguredComponent extends CaptureComponent {
   readonly reads?: string;
 }
 
-interface TopologyProblem {
-  readonly path: Path;
-  readonly message: string;
-}
-
 /** What is wrong with how the components of a node depend on each other. */
-export const findTopologyProblems = (
+export function* findTopologyProblems(
   components: readonly ConfiguredComponent[],
   protocol: Protocol,
-): TopologyProblem[] => [
-  ...components.flatMap((each) => {
+): Generator<PathProblem> {
+  for (const each of components) {
     const message = describeInvalidReadsReference(each, components, protocol);
-    return message === undefined ? [] : [{ path: [...each.path, 'reads'], message }];
-  }),
-  ...findRedundantComponentsOnSameInstance(components, protocol),
-];
+    if (message !== undefined) yield [[...each.path, 'reads'], message];
+  }
+  yield* findRedundantComponentsOnSameInstance(components, protocol);
+}
 
 function describeInvalidReadsReference(
   { component, role, reads }: ConfiguredComponent,
@@ -64,22 +58,18 @@ function findCycle(startComponent: string, components: readonly ConfiguredCompon
 }
 
 /** Finds redundant components that share a database instance, and would therefore be lost together. */
-function findRedundantComponentsOnSameInstance(
+function* findRedundantComponentsOnSameInstance(
   components: readonly ConfiguredComponent[],
   { roles }: Protocol,
-): TopologyProblem[] {
-  return components.flatMap((each, index) => {
-    const { component, role, source, path } = each;
-    if (roles[role]?.ownInstance !== true || source?.kind !== 'instance') return [];
-    const other = components.slice(0, index).find((earlier) => {
-      return (
-        earlier.role === role && earlier.source?.kind === 'instance' && earlier.source.instance === source.instance
-      );
-    });
-    if (other === undefined) return [];
+): Generator<PathProblem> {
+  for (const [index, { component, role, source, path }] of components.entries()) {
+    if (roles[role]?.ownInstance !== true || source?.kind !== 'instance') continue;
+    const peers = components.slice(0, index).filter((earlier) => earlier.role === role);
+    const other = peers.find((peer) => peer.source?.kind === 'instance' && peer.source.instance === source.instance);
+    if (other === undefined) continue;
     const both = `${other.component} and ${component} are on the same instance, ${source.instance}`;
-    return [{ path, message: `${both}: both would be lost together. Give each ${role} an instance of its own` }];
-  });
+    yield [path, `${both}: both would be lost together. Give each ${role} an instance of its own`];
+  }
 }
 
 /** Warns of components without `reads` whose node has no source to compare them with, or several possible sources. */
@@ -108,12 +98,12 @@ export function getQuiesceStatus(node: SetNode): OneMoment {
 }
 
 /** Finds RDS databases without `positions`, for which a quiesced run could not check that writes have stopped. */
-export function findQuiescedDatabasesWithoutPositions(node: SetNode, path: Path): TopologyProblem[] {
-  if (getQuiesceStatus(node) !== 'yes') return [];
-  return Object.entries(node.components).flatMap(([component, { postgres, positions }]) => {
-    if (postgres !== undefined || positions !== undefined) return [];
+export function* findQuiescedDatabasesWithoutPositions(node: SetNode, path: Path): Generator<PathProblem> {
+  if (getQuiesceStatus(node) !== 'yes') return;
+  for (const [component, { postgres, positions }] of Object.entries(node.components)) {
+    if (postgres !== undefined || positions !== undefined) continue;
     const message =
       'with `quiesce`, a run checks that nothing writes to this database. Give its user and name: positions: { url: … }';
-    return [{ path: [...path, 'components', component], message }];
-  });
+    yield [[...path, 'components', component], message];
+  }
 }

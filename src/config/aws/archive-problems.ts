@@ -4,19 +4,18 @@ import { toArchiveName } from '../archives.ts';
 import type { SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
+import type { PathProblem } from '../source-map.ts';
 import { describeMissingCredentials, toProbedDatabase } from './probes.ts';
 
-type Problem = [path: (string | number)[], message: string];
-
 /** Why a requested archive could never work. Expects the nodes as the user has listed them. */
-export function* findArchiveProblems(config: Config): Generator<Problem> {
+export function* findArchiveProblems(config: Config): Generator<PathProblem> {
   for (const [index, node] of config.nodes.entries()) {
     if (!isSetNode(node)) continue;
     for (const [path, message] of findNodeProblems(config, node)) yield [['nodes', index, ...path], message];
   }
 }
 
-function* findNodeProblems({ aws, nodes }: Config, node: SetNode): Generator<Problem> {
+function* findNodeProblems({ aws, nodes }: Config, node: SetNode): Generator<PathProblem> {
   const { archive, pruningWindow } = node;
   if (archive === undefined) return;
   const components = Object.entries(node.components);

@@ -6,6 +6,7 @@ import { getCaptureSources } from '../capture-sources.ts';
 import type { VpcPlacement } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';
+import type { PathProblem } from '../source-map.ts';
 
 /** A node whose restore a Fargate task can test. */
 export interface TaskNode {
@@ -79,7 +80,7 @@ const NOTHING = 'no node can be tested so: give a chain its `restore.image` (the
 const MAX_NODES = 40;
 
 /** Why the requested tests could never pass. */
-export function* findDrillTaskProblems(config: Config): Generator<[path: (string | number)[], message: string]> {
+export function* findDrillTaskProblems(config: Config): Generator<PathProblem> {
   const { aws, secondVault, encryption, nodes } = config;
   const first = planDrillTasks(config);
   const second = planCopyDrillTasks(config);

@@ -5,6 +5,7 @@ import { getSetLedger } from '../../protocols/registry.ts';
 import type { ComponentConfig, SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
+import type { PathProblem } from '../source-map.ts';
 
 /** What a stack needs to deploy a node's probe. Never has a secret. */
 export interface ProbeDeployment {
@@ -67,10 +68,7 @@ export const describeMissingCredentials = (reader: 'probe' | 'archive'): string 
 const OTHER_ENVIRONMENT_BYTES = 100;
 
 /** Why a requested probe could never work. */
-export function* findProbeProblems({
-  network,
-  nodes,
-}: Config): Generator<[path: (string | number)[], message: string]> {
+export function* findProbeProblems({ network, nodes }: Config): Generator<PathProblem> {
   for (const [index, node] of nodes.entries()) {
     if (!isSetNode(node) || node.probe === undefined) continue;
     const components = listRdsComponents(node);

@@ -4,7 +4,7 @@ import { describeShortHistory } from '../../core/retention/snapshot-budget.ts';
 import { formatRetention } from '../../core/sets/retention-policy.ts';
 import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import { getCaptureSources } from '../capture-sources.ts';
-import { canLambdaReadRpcSettings } from '../from-aws.ts';
+import { canLambdaReadRpcSettings, isSecondVaultCopiedOnAws } from '../from-aws.ts';
 import { findShortLocks } from '../lock-periods.ts';
 import { listNodesWithReorderedVpc } from '../node-groups.ts';
 import type { EthereumNode, SetNode } from '../nodes.ts';
@@ -216,8 +216,8 @@ const findCopyQuotaOverruns = (config: Config): AwsProblem[] =>
 
 /** Snapshots are copied under a key of the second account, and a chain's files are not encrypted to any key. */
 function findMissingRecipients(config: Config, captures: Readonly<Record<string, Sources>>): AwsProblem[] {
-  const { network, aws, secondVault, encryption } = config;
-  if (aws === undefined || secondVault?.s3 === undefined || secondVault.s3.endpoint !== undefined) return [];
+  const { network, encryption } = config;
+  if (!isSecondVaultCopiedOnAws(config)) return [];
   if (encryption !== 'none' && encryption.recipients !== undefined) return [];
   const sources = Object.values(captures).flatMap((each) => Object.values(each));
   if (!sources.some((source) => 'dump' in source || 'identities' in source || 'fetched' in source)) return [];

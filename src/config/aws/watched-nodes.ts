@@ -11,38 +11,28 @@ export const toEnabledWatchedNodes = (
   captures: CaptureSources,
   timeZone: string,
 ): readonly WatchedNode[] =>
-  nodes
-    .filter(({ enabled }) => enabled)
-    .map(
-      ({
-        run: { network, node, protocol, components },
-        everySeconds,
-        at,
-        replication = {},
-        masterSecrets = [],
-        mutedCounterparties,
-      }) => ({
-        node,
-        everySeconds,
-        timeZone,
-        ...(at !== undefined && { at }),
-        components: components.map(({ component }) => component),
-        credentials: [...listCaptureSecretArns(captures[node] ?? {}), ...new Set(masterSecrets)],
-        ...(mutedCounterparties && { mutedCounterparties }),
-        ...(hasKeysInDump(captures[node] ?? {}) && { hasKeysInDump: true as const }),
-        // The name and not the ARN, because the ARN would tie the stacks of two groups together.
-        ...findIdentitiesSecretName(network, node, captures[node] ?? {}),
-        ...getDeclaredReplication({ protocol, components, replication }, captures[node] ?? {}),
-      }),
-    );
+  nodes.filter(({ enabled }) => enabled).map((node) => toWatchedNode(node, captures[node.run.node] ?? {}, timeZone));
+
+function toWatchedNode(node: BackupNode, captures: CaptureSources[string], timeZone: string): WatchedNode {
+  const { run, everySeconds, at, masterSecrets = [], mutedCounterparties } = node;
+  return {
+    node: run.node,
+    everySeconds,
+    timeZone,
+    ...(at !== undefined && { at }),
+    components: run.components.map(({ component }) => component),
+    credentials: [...listCaptureSecretArns(captures), ...new Set(masterSecrets)],
+    ...(mutedCounterparties && { mutedCounterparties }),
+    ...(hasKeysInDump(captures) && { hasKeysInDump: true as const }),
+    // The name and not the ARN, because the ARN would tie the stacks of two groups together.
+    ...findIdentitiesSecretName(run.network, run.node, captures),
+    ...getDeclaredReplication(node, captures),
+  };
+}
 
 /** Returns the replication modes that a node's config declares for its RDS databases. */
 function getDeclaredReplication(
-  {
-    protocol,
-    components,
-    replication,
-  }: Pick<BackupNode['run'], 'protocol' | 'components'> & Required<Pick<BackupNode, 'replication'>>,
+  { run: { protocol, components }, replication = {} }: BackupNode,
   captures: CaptureSources[string],
 ): Pick<WatchedNode, 'replication'> {
   const databases = components.flatMap(({ component, role }) => {
