@@ -1,4 +1,4 @@
-import { isMap, parse, parseDocument, stringify, type YAMLMap } from 'yaml';
+import { isMap, isScalar, type ParsedNode, parse, parseDocument, stringify, type YAMLMap } from 'yaml';
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
 import type { Json } from '../shared/json.ts';
@@ -66,15 +66,13 @@ export function setDeployedValuesInYaml(
   return Object.entries(parts).reduce((before, [key, value]) => setYamlKey(before, key, value), configYaml);
 }
 
+/** Replaces the value of a top-level key. A missing key is inserted before `nodes`, or else at the end. */
 function setYamlKey(configYaml: string, key: string, value: string): string {
   const { contents } = parseDocument(configYaml);
   if (!isMap(contents)) throw new NotWritable(key, value);
-  const changed = replaceOrInsertYamlValue(
-    configYaml,
-    contents as YAMLMap<YamlNodeWithRange, YamlNodeWithRange>,
-    key,
-    value,
-  );
+  const at = findPair(contents, 'nodes')?.key.range[0] ?? configYaml.length;
+  const inserted = `${configYaml.slice(0, at)}${key}: ${value}\n${configYaml.slice(at)}`;
+  const changed = replaceValue(configYaml, contents, key, value) ?? inserted;
   const after = parseDocument(changed);
   const isWritten = after.errors.length === 0 && JSON.stringify(after.toJS()[key]) === JSON.stringify(parse(value));
   if (!isWritten) throw new NotWritable(key, value);
@@ -88,50 +86,26 @@ function setYamlKey(configYaml: string, key: string, value: string): string {
 export function setAwsRetainedInYaml(configYaml: string, retained: object): string {
   const value = stringify(retained, { collectionStyle: 'flow', lineWidth: 0 }).trim();
   const aws = parseDocument(configYaml).get('aws');
-  const [start, end] = isMap(aws) ? locateRetained(aws as YAMLMap<YamlNodeWithRange, YamlNodeWithRange>) : [];
-  if (!isMap(aws) || start === undefined) throw new NotWritable('aws.retained', value);
+  if (!isMap<ParsedNode, ParsedNode>(aws) || !aws.range) throw new NotWritable('aws.retained', value);
+  const [start] = aws.range;
   const column = start - (configYaml.lastIndexOf('\n', start - 1) + 1);
   const added = aws.flow === true ? `{ retained: ${value},` : `retained: ${value}\n${' '.repeat(column)}`;
-  const changed =
-    end === undefined
-      ? configYaml.slice(0, start) + added + configYaml.slice(aws.flow === true ? start + 1 : start)
-      : configYaml.slice(0, start) +
-        value +
-        (configYaml.slice(start, end).endsWith('\n') ? '\n' : '') +
-        configYaml.slice(end);
+  const inserted = configYaml.slice(0, start) + added + configYaml.slice(aws.flow === true ? start + 1 : start);
+  const changed = replaceValue(configYaml, aws, 'retained', value) ?? inserted;
   const after = parseDocument(changed);
   const isWritten = after.errors.length === 0 && JSON.stringify(after.toJS().aws.retained) === JSON.stringify(retained);
   if (!isWritten) throw new NotWritable('aws.retained', value);
   return changed;
 }
 
-/** The start and end offsets of the value of `retained`, or only the offset at which it can be added. */
-function locateRetained({
-  items,
-  range,
-}: YAMLMap<YamlNodeWithRange, YamlNodeWithRange>): readonly (number | undefined)[] {
-  const existing = items.find(({ key }) => key.value === 'retained')?.value?.range;
-  return existing === undefined || existing === null ? [range?.[0]] : [existing[0], existing[1]];
-}
+type ParsedMap = YAMLMap<ParsedNode, ParsedNode | null>;
 
-interface YamlNodeWithRange {
-  readonly value?: unknown;
-  /** The offsets of the start of the YAML node, the end of its value, and its end. */
-  readonly range?: readonly [number, number, number] | null;
-}
+const findPair = ({ items }: ParsedMap, name: string) => items.find(({ key }) => isScalar(key) && key.value === name);
 
-/** Replaces the value of a top-level key. A missing key is inserted before `nodes`, or else at the end. */
-function replaceOrInsertYamlValue(
-  configYaml: string,
-  { items }: YAMLMap<YamlNodeWithRange, YamlNodeWithRange>,
-  key: string,
-  value: string,
-): string {
-  const [start, end] = items.find(({ key: { value: name } }) => name === key)?.value?.range ?? [];
-  if (start !== undefined && end !== undefined) {
-    const lineEnd = configYaml.slice(start, end).endsWith('\n') ? '\n' : '';
-    return configYaml.slice(0, start) + value + lineEnd + configYaml.slice(end);
-  }
-  const at = items.find(({ key: { value: name } }) => name === 'nodes')?.key.range?.[0] ?? configYaml.length;
-  return `${configYaml.slice(0, at)}${key}: ${value}\n${configYaml.slice(at)}`;
+/** Undefined if the mapping has no value for the key. */
+function replaceValue(configYaml: string, map: ParsedMap, key: string, value: string): string | undefined {
+  const [start, end] = findPair(map, key)?.value?.range ?? [];
+  if (start === undefined) return undefined;
+  const lineEnd = configYaml.slice(start, end).endsWith('\n') ? '\n' : '';
+  return configYaml.slice(0, start) + value + lineEnd + configYaml.slice(end);
 }

@@ -7,7 +7,7 @@ import { RpcRefused } from '../../../io/json-rpc-errors.ts';
 import { readTextFile } from '../../../io/text-file.ts';
 import { hasIstanbulMixHash } from '../../../protocols/ethereum/blocks/hash-rules.ts';
 import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
-import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../../../protocols/ethereum/blocks/layout.ts';
+import { parseBlockLayout } from '../../../protocols/ethereum/blocks/layout.ts';
 import { CLIENTS, detectClientFromVersionText } from '../../../protocols/ethereum/clients.ts';
 import { toRpcEndpoint } from '../../../protocols/ethereum/nodes/address.ts';
 import { callOne } from '../../../protocols/ethereum/nodes/calls.ts';
@@ -98,8 +98,7 @@ async function chooseAgreement({ signal }: DiscoveryContext, node: ChainNode, gi
   if (given === 1) return 1;
   const head = await node.fetchHead(signal);
   for await (const block of node.streamBlocks(head, head, signal)) {
-    const layout = createEmptyBlockLayout();
-    parseBlockOffsetsIntoLayout(block, 0, block.length, layout);
+    const layout = parseBlockLayout(block);
     if (!hasIstanbulMixHash(block, layout)) break;
     return Math.max(1, given - Math.floor(Math.max(given, readListedValidators(block, layout, false).length) / 3));
   }
