@@ -4,12 +4,12 @@ import type { Fetched, FetchPorts } from '../fetched.ts';
 import { addAppStatus } from '../splice/app-status.ts';
 import { getIdentitiesApiUnlessKeptElsewhere, createIdentitiesComponent as ofValidator } from '../splice/captures.ts';
 import { captureSvIdentities, fetchSvIdentities, getSvIdentitiesEndpoint } from './identities.ts';
-import { type SvNode, toValidatorNode } from './schema.ts';
+import type { SvNode } from './schema.ts';
 
 /** The identities of a super validator's nodes, captured from the SV app or kept elsewhere. */
 export function createSvIdentitiesComponent(node: SvNode): Fetched {
   const { identities } = node;
-  const validatorComponent = ofValidator(toValidatorNode(node));
+  const validatorComponent = ofValidator(node);
   if (identities.keptElsewhere !== undefined) return validatorComponent;
   const at = getSvIdentitiesEndpoint(identities);
   return {
@@ -19,14 +19,14 @@ export function createSvIdentitiesComponent(node: SvNode): Fetched {
     onAws: toSuperValidatorAwsCaptureSource(validatorComponent.onAws, at),
     capture: (ports) => addAppStatus(captureNodeIdentities(node, ports), identities.url, ports),
     probe: async (ports) => {
-      const source = getIdentitiesApiUnlessKeptElsewhere(toValidatorNode(node), ports);
+      const source = getIdentitiesApiUnlessKeptElsewhere(node, ports);
       if (source !== undefined) (await fetchSvIdentities(source, ports)).body.fill(0);
     },
   };
 }
 
 async function captureNodeIdentities(node: SvNode, ports: FetchPorts): Promise<Captured> {
-  const source = getIdentitiesApiUnlessKeptElsewhere(toValidatorNode(node), ports);
+  const source = getIdentitiesApiUnlessKeptElsewhere(node, ports);
   if (source === undefined) throw new Error(`no address is known for the identities of ${node.name}`);
   const registered = node.participant ?? (await ports.readIdentity('participant'));
   return captureSvIdentities({ ...source, registered, scan: node.scan }, ports);

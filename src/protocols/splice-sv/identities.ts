@@ -10,7 +10,7 @@ import { createTokenProvider } from '../../io/oauth.ts';
 import type { FetchPorts } from '../fetched.ts';
 import { readUnlessDamaged } from '../readings.ts';
 import { fetchReadiness } from '../splice/app-status.ts';
-import { type IdentitiesApi, isJsonObject } from '../splice/identities.ts';
+import { catchFetchFailure, describeIdentities, type IdentitiesApi, isJsonObject } from '../splice/identities.ts';
 import { AppNotReady, ForeignParticipant, KeysNotGivenOut, ValidatorFailed } from '../splice/identities-errors.ts';
 import { formatIssuePath, type IdentitiesFacts, parseIdentitiesFacts } from '../splice/identities-schema.ts';
 import { fetchScanFacts } from '../splice/scan.ts';
@@ -101,30 +101,17 @@ export async function captureSvIdentities(
   ports: FetchPorts,
 ): Promise<Captured> {
   const startedAt = toInstant(ports.now());
-  const fetched = await fetchSvIdentities(source, ports).catch((error: unknown) => {
-    ports.signal.throwIfAborted();
-    if (error instanceof LedgerholdError) return error;
-    throw error;
-  });
+  const fetched = await catchFetchFailure(fetchSvIdentities(source, ports), ports.signal);
   if (fetched instanceof LedgerholdError) return ports.recordAbsence(fetched, source.registered);
-  const { body, id, version, class: form, fingerprint, keys, kmsKeys, ...others } = fetched;
+  const { body, sequencer, mediator, synchronizer, ...facts } = fetched;
   try {
     const artifact = await ports.store(body, { name: '.json', content: SV_IDENTITIES });
-    return {
-      startedAt,
-      endedAt: toInstant(ports.now()),
-      artifacts: [artifact],
-      reading: toIdentitiesReading(id),
-      versions: version === undefined ? {} : { splice: version },
-      notes: {
-        class: form,
-        fingerprint,
-        keys: String(keys),
-        ...others,
-        ...(kmsKeys.length > 0 && { kmsKeys: kmsKeys.join(' ') }),
-        ...(source.scan !== undefined && (await fetchScanFacts(source.scan, ports.http([source.scan]), ports.signal))),
-      },
-    };
+    const endedAt = toInstant(ports.now());
+    const network =
+      source.scan !== undefined && (await fetchScanFacts(source.scan, ports.http([source.scan]), ports.signal));
+    const described = describeIdentities(facts);
+    const notes = { ...described.notes, sequencer, mediator, synchronizer, ...network };
+    return { startedAt, endedAt, artifacts: [artifact], ...described, notes };
   } finally {
     body.fill(0);
   }

@@ -28,6 +28,3 @@ export const SvNode = defineSetNodeSchema('splice-sv', {
   ),
 });
 export type SvNode = z.infer<typeof SvNode>;
-
-/** Presents a super validator's config as a validator's, so that the Splice validator code can be reused. */
-export const toValidatorNode = (node: SvNode): SpliceNode => ({ ...node, protocol: 'splice' });

@@ -1,4 +1,10 @@
-import { type CheckFinding, toFailFinding, toOkFinding, toSkippedFinding } from '../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  toFailFinding,
+  toOkFinding,
+  toSkippedFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
@@ -20,13 +26,8 @@ export const identitiesCheck: NodeCheck<SpliceNode> = {
     const source = getIdentitiesApiUnlessKeptElsewhere(node, ports);
     if (source === undefined)
       return [{ level: 'ok', text: `${node.name}: ${createIdentitiesComponent(node).source.at}` }];
-    const { now, signal } = ports;
-    const {
-      body,
-      id,
-      keys,
-      class: form,
-    } = await fetchIdentities(source, { http: ports.http(listAllowedOrigins(node)), now, signal });
+    const http = ports.http(listAllowedOrigins(node));
+    const { body, id, keys, class: form } = await fetchIdentities(source, { ...ports, http });
     body.fill(0);
     const state = form === 'kms' ? 'in a KMS' : 'can be backed up';
     return [{ level: 'ok', text: `${node.name}: ${id}, ${formatCount(keys, 'key')} ${state}` }];
@@ -62,13 +63,11 @@ export const scanCheck: NodeCheck<SpliceNode> = {
     if (scan === undefined) return [];
     const facts = await fetchScanFacts(scan, http([scan]), signal);
     const { serial, logicalSynchronizer, migrationId } = facts;
-    const findings = listUnavailableFacts(facts).map((text): CheckFinding => {
-      return { level: 'warn', text: `${name}: ${text}`, remedy: SCAN_REMEDY };
-    });
-    if (findings.length === 0) {
-      const text = `${name}: ${logicalSynchronizer}, serial ${serial}, migration ${migrationId}`;
-      findings.push({ level: 'ok', text });
-    }
+    const findings = listUnavailableFacts(facts).map(
+      (text): CheckFinding => toWarnFinding(`${name}: ${text}`, SCAN_REMEDY),
+    );
+    if (findings.length === 0)
+      findings.push(toOkFinding(`${name}: ${logicalSynchronizer}, serial ${serial}, migration ${migrationId}`));
     const newest = await newestSet();
     if (newest !== undefined) findings.push(...checkMissedUpgrade(newest));
     const upgraded = newest && describeSynchronizerChange(newest.facts, facts);

@@ -114,27 +114,24 @@ export async function captureIdentities(
   captureAbsence: (why: LedgerholdError) => Promise<Captured> = (why) => Promise.reject(why),
 ): Promise<Captured> {
   const startedAt = toInstant(calls.now());
-  const fetched = await fetchIdentities(source, calls).catch((error: unknown) => {
-    calls.signal?.throwIfAborted();
-    if (error instanceof LedgerholdError) return error;
-    throw error;
-  });
+  const fetched = await catchFetchFailure(fetchIdentities(source, calls), calls.signal);
   if (fetched instanceof LedgerholdError) return captureAbsence(fetched);
   const { body, ...facts } = fetched;
   try {
     const artifact = await store(body, { content: 'splice-identities-json', compress: true });
-    return {
-      startedAt,
-      endedAt: toInstant(calls.now()),
-      artifacts: [artifact],
-      reading: toIdentitiesReading(facts.id),
-      versions: facts.version === undefined ? {} : { splice: facts.version },
-      notes: buildReceiptNotes(facts),
-    };
+    return { startedAt, endedAt: toInstant(calls.now()), artifacts: [artifact], ...describeIdentities(facts) };
   } finally {
     body.fill(0);
   }
 }
+
+/** Resolves to the error of a failed fetch, unless the run was aborted. */
+export const catchFetchFailure = <T>(fetching: Promise<T>, signal?: AbortSignal): Promise<T | LedgerholdError> =>
+  fetching.catch((error: unknown) => {
+    signal?.throwIfAborted();
+    if (error instanceof LedgerholdError) return error;
+    throw error;
+  });
 
 /** Reads the participant's id from a stored dump. An invalid dump gives the status `unknown`. */
 export function parseIdentitiesReading(body: Uint8Array): Reading {
@@ -153,8 +150,10 @@ function throwUnreadable(why: string): never {
   throw new Unreadable(`the identities cannot be read: ${why}`);
 }
 
-/** Notes for the receipt, which is public. */
-function buildReceiptNotes({ class: form, fingerprint, keys, kmsKeys }: IdentitiesFacts): Record<string, string> {
+/** The fields for the receipt, which is public. */
+export function describeIdentities(facts: IdentitiesFacts): Pick<Captured, 'reading' | 'versions' | 'notes'> {
+  const { id, version, class: form, fingerprint, keys, kmsKeys } = facts;
   const kms = kmsKeys.length === 0 ? {} : { kmsKeys: kmsKeys.join(' ') };
-  return { class: form, fingerprint, keys: String(keys), ...kms };
+  const notes = { class: form, fingerprint, keys: String(keys), ...kms };
+  return { reading: toIdentitiesReading(id), versions: version === undefined ? {} : { splice: version }, notes };
 }

@@ -72,19 +72,17 @@ export function describeSynchronizerChange(
   setFacts: Readonly<Record<string, string>>,
   currentFacts: ScanFacts,
 ): string | undefined {
-  const findFactRecordedInSet = (name: keyof ScanFacts) =>
-    Object.entries(setFacts).find(([fact]) => fact.endsWith(`.${name}`))?.[1];
-  const serial = findFactRecordedInSet('serial');
-  const synchronizer = findFactRecordedInSet('logicalSynchronizer');
-  if (
-    isFactAvailable(synchronizer) &&
-    isFactAvailable(currentFacts.logicalSynchronizer) &&
-    synchronizer !== currentFacts.logicalSynchronizer
-  ) {
+  const findChangedFactOfSet = (name: keyof ScanFacts): string | undefined => {
+    const recorded = Object.entries(setFacts).find(([fact]) => fact.endsWith(`.${name}`))?.[1];
+    const current = currentFacts[name];
+    return isFactAvailable(recorded) && isFactAvailable(current) && recorded !== current ? recorded : undefined;
+  };
+  const synchronizer = findChangedFactOfSet('logicalSynchronizer');
+  if (synchronizer !== undefined) {
     return `it is from the synchronizer ${synchronizer}, but Scan has ${currentFacts.logicalSynchronizer}: it belongs to another network, or the network was reset`;
   }
-  if (!isFactAvailable(serial) || !isFactAvailable(currentFacts.serial) || serial === currentFacts.serial)
-    return undefined;
+  const serial = findChangedFactOfSet('serial');
+  if (serial === undefined) return undefined;
   return (
     `it is from before a logical synchronizer upgrade (serial ${serial}, now ${currentFacts.serial}). It can be restored only ` +
     'while the nodes of the old synchronizer are running: make a new backup'

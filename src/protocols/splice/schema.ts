@@ -60,7 +60,8 @@ export const SpliceNode = defineSetNodeSchema('splice', {
   ...MutedCounterparties.shape,
   scan: ServiceUrl.optional(),
 });
-export type SpliceNode = z.infer<typeof SpliceNode>;
+/** A super validator has all the settings of a validator. */
+export type SpliceNode = Omit<z.infer<typeof SpliceNode>, 'protocol'> & { readonly protocol: 'splice' | 'splice-sv' };
 
 /** Keeps the app's address, which is still asked for its readiness. */
 export const omitIdentities = <Node extends Pick<SpliceNode, 'identities'>>(node: Node, place: string): Node => ({

@@ -21,7 +21,7 @@ export interface AppRecords {
 const APP = 'validator-app';
 const TABLES = ['store_descriptors', WALLETS_TABLE];
 
-interface RowSource {
+export interface RowSource {
   /** Names the database or dump in messages. */
   readonly where: string;
   readonly rows: AsyncIterable<DumpedRow>;

@@ -2,11 +2,11 @@ import { formatSetId } from '../../../core/names.ts';
 import { quoteShellPath } from '../../../core/shell-quote.ts';
 import { toByteStream } from '../../../io/chunks.ts';
 import { sha256 } from '../../../io/digest.ts';
-import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
 import { NotADump } from '../../../io/postgres/errors.ts';
 import type { DumpCommandPorts, LedgerCommand } from '../../ledger-command.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
 import type { SpliceNode } from '../schema.ts';
+import type { RowSource } from './app-records.ts';
 import { NoIdentitiesInDump } from './errors.ts';
 import { DeriveIdentitiesJson } from './json.ts';
 import { PUBLIC_KEY } from './options.ts';
@@ -34,7 +34,7 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
     const { from, to } = ports.options;
     // Fail early if the file exists, before a large dump is read.
     if (typeof to === 'string') await ports.resolveNewFilePath(to);
-    const { rows, title } = await openIdentityRows(node, ports);
+    const { rows, where: title } = await openIdentityRows(node, ports);
     const throwNoIdentitiesInDump: Fail = (why, remedy) => {
       throw new NoIdentitiesInDump(`${title}: ${why}`, remedy);
     };
@@ -74,26 +74,18 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
 const FROM_SNAPSHOT =
   'Restore the snapshot to a new instance, dump the participant’s database there with `pg_dump -Fc`, and give that file: --from FILE.';
 
-interface IdentityRowSource {
-  readonly rows: AsyncIterable<DumpedRow>;
-  /** Names the dump that the rows come from, for messages to the operator. */
-  readonly title: string;
-}
-
-async function openIdentityRows({ components }: SpliceNode, ports: DumpCommandPorts): Promise<IdentityRowSource> {
+async function openIdentityRows({ components }: SpliceNode, ports: DumpCommandPorts): Promise<RowSource> {
   const { from } = ports.options;
   if (from === 'database') {
-    return { rows: ports.readDatabaseRows(PARTICIPANT, IDENTITY_TABLES), title: 'the participant’s database' };
+    return { rows: ports.readDatabaseRows(PARTICIPANT, IDENTITY_TABLES), where: 'the participant’s database' };
   }
-  if (typeof from === 'string') return { rows: ports.readDumpRows(from, IDENTITY_TABLES), title: from };
+  if (typeof from === 'string') return { rows: ports.readDumpRows(from, IDENTITY_TABLES), where: from };
   const [component = PARTICIPANT] =
     Object.entries(components).find(([name, { role = name }]) => role === PARTICIPANT) ?? [];
   const { set, bytes } = await ports.openComponent(component);
-  ports.note(`reading ${component} of ${formatSetId(set.node, set.seq)}`);
-  return {
-    rows: ports.readDumpRows(bytes, IDENTITY_TABLES),
-    title: `${component} of ${formatSetId(set.node, set.seq)}`,
-  };
+  const where = `${component} of ${formatSetId(set.node, set.seq)}`;
+  ports.note(`reading ${where}`);
+  return { rows: ports.readDumpRows(bytes, IDENTITY_TABLES), where };
 }
 
 const PARTICIPANT = 'participant';

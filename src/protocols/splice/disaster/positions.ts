@@ -1,4 +1,4 @@
-import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
+import type { FactQuery } from '../../../core/sets/facts.ts';
 import { readSequencedTimestamps } from '../../canton/positions.ts';
 import { SEQUENCED_EVENT_QUERIES } from '../../canton/synchronizers.ts';
 import { toLogicalSynchronizerId } from '../../canton/upgrades.ts';
@@ -16,16 +16,11 @@ export async function queryNewestEventTime({
 }: LedgerCommandPorts): Promise<OrUnknown<{ readonly at: Date }>> {
   const result = await queryFacts('participant', [NEWEST_EVENT_TIME_QUERY]);
   if ('unknown' in result) return result;
-  const at = findNewestEventTime(result.facts);
-  return at === undefined ? { unknown: 'the participant’s database does not show what it has received' } : { at };
-}
-
-function findNewestEventTime({ received = [] }: Facts): Date | undefined {
-  const values = received.flatMap((result) =>
-    result.status === 'rows' ? result.rows.map(({ ts }) => Number(ts)) : [],
-  );
-  const newest = Math.max(...values.filter((value) => value > 0));
-  return Number.isFinite(newest) ? convertMicrosecondsToDate(newest) : undefined;
+  const { received = [] } = result.facts;
+  const rows = received.flatMap((answer) => (answer.status === 'rows' ? answer.rows : []));
+  const newest = Math.max(...rows.map(({ ts }) => Number(ts)).filter((value) => value > 0));
+  if (Number.isFinite(newest)) return { at: convertMicrosecondsToDate(newest) };
+  return { unknown: 'the participant’s database does not show what it has received' };
 }
 
 /** Canton counts microseconds since 1970. */

@@ -89,12 +89,15 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
           valuesFile,
           toByteStream(Buffer.from(formatTemporaryValues(reserved.id, partiesToMigrate))),
         );
+      const file = await source.chooseFile(name);
+      // Without a backup, the identities came from that file.
+      if (set !== undefined) await ports.writeSecret(file, toByteStream(dump));
       const ordinaryWallets = app.wallets.filter((wallet) => wallet.party !== ownParty);
       const onboarding: Onboarding = {
         id: reserved.id,
         partyHint: party.hint,
         migrationId: [set?.facts['identities.migrationId'], recorded.migrationId].find((id = '') => /^\d+$/.test(id)),
-        file: await source.prepareFile(name),
+        file,
         valuesFile,
         partiesToMigrate,
         walletUsers:
@@ -129,10 +132,8 @@ interface LoadedIdentities {
   /** Names the set or file in messages. */
   readonly from: string;
   readonly set?: Manifest;
-  /** Resolves to the path that `prepareFile` would return, without writing. Rejects if a new file's path is taken. */
+  /** Resolves to the path of the identities file, without writing. Rejects if a new file's path is taken. */
   chooseFile(newParticipantName: string): Promise<string>;
-  /** Writes the identities to a file unless they came from one, and resolves to its path. */
-  prepareFile(newParticipantName: string): Promise<string>;
 }
 
 /** Rejects with `NoIdentities`, or if the `--to` file already exists. */
@@ -142,7 +143,7 @@ async function loadIdentitiesFromFileOrSet({ name }: SpliceNode, ports: LedgerCo
   if (fromPath !== undefined) {
     const { path, bytes } = await ports.readUserFile(fromPath, MAX_BYTES);
     assertNoByteOrderMark(path, bytes);
-    return { dump: bytes, from: path, chooseFile: async () => path, prepareFile: async () => path };
+    return { dump: bytes, from: path, chooseFile: async () => path };
   }
   // Fail early if the file cannot be written, before anything is decrypted.
   if (to !== undefined) await ports.resolveNewFilePath(to);
@@ -155,20 +156,9 @@ async function loadIdentitiesFromFileOrSet({ name }: SpliceNode, ports: LedgerCo
   }
   const { set, bytes } = await ports.openComponent('identities');
   const dump = await readAllBytes(bytes);
-  const resolveIdentitiesFilePath = (newParticipantName: string) =>
+  const chooseFile = (newParticipantName: string) =>
     ports.resolveNewFilePath(to ?? `identities-${newParticipantName}.json`);
-  const writeIdentitiesFile = async (newParticipantName: string): Promise<string> => {
-    const file = await resolveIdentitiesFilePath(newParticipantName);
-    await ports.writeSecret(file, toByteStream(dump));
-    return file;
-  };
-  return {
-    dump,
-    from: formatSetId(set.node, set.seq),
-    set,
-    chooseFile: resolveIdentitiesFilePath,
-    prepareFile: writeIdentitiesFile,
-  };
+  return { dump, from: formatSetId(set.node, set.seq), set, chooseFile };
 }
 
 /** The new participant gets the file unchanged, so it must be plain UTF-8. */

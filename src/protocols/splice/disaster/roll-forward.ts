@@ -17,7 +17,7 @@ import { supportsRollForwardRecovery } from './api.ts';
 import { formatSteps } from './deployment.ts';
 import { SuccessorRefused, TooOldToRollForward, WatchRefused } from './errors.ts';
 import { RollForwardJson } from './json.ts';
-import { type ActiveSynchronizer, queryActiveSynchronizer } from './positions.ts';
+import { queryActiveSynchronizer } from './positions.ts';
 
 /** From Splice 0.6.2 on, a lost network continues as a new physical synchronizer, and each participant moves to it. */
 export const rollForward: LedgerCommand<SpliceNode> = {
@@ -213,16 +213,7 @@ async function observeCatchUp(
   ports.note(`watching the participant for ${formatCount(seconds, 'second')}`);
   await systemRetryTiming.pause(seconds, ports.signal);
   const after = await queryActiveSynchronizer(ports, successorSynchronizerId);
-  return 'unknown' in after
-    ? { state: 'unknown', message: `unknown: ${after.unknown}` }
-    : deriveCatchUpStatusFromSamples(before, after, seconds);
-}
-
-function deriveCatchUpStatusFromSamples(
-  before: ActiveSynchronizer,
-  after: ActiveSynchronizer,
-  seconds: number,
-): CatchUpStatus {
+  if ('unknown' in after) return { state: 'unknown', message: `unknown: ${after.unknown}` };
   const { synchronizer: now, newest } = after;
   const isStill = before.synchronizer === now && before.microseconds === after.microseconds;
   const last = `the newest is from ${newest.toISOString()}`;
