@@ -26,20 +26,17 @@ const FILES: readonly WalletFile[] = [
 ];
 
 /** Returns the components for the wallet files that the node exports, or none if the config has no `walletFolder`. */
-export const listWalletFileComponents = (node: MultiChainNode): readonly Fetched[] =>
-  node.walletFolder === undefined
-    ? []
-    : FILES.map((file) => createWalletFileComponent(file, node, node.walletFolder ?? ''));
-
-function createWalletFileComponent(file: WalletFile, node: MultiChainNode, folder: string): Fetched {
+export function listWalletFileComponents(node: MultiChainNode): readonly Fetched[] {
+  const { walletFolder: folder } = node;
+  if (folder === undefined) return [];
   const source = { kind: 'multichain', at: node.rpc };
-  return {
+  return FILES.map((file) => ({
     component: file.component,
     source,
     onAws: { elsewhere: source },
     call: `${file.method} of ${node.blockchain} at ${node.rpc}, by way of ${folder}`,
     capture: (ports) => captureWalletFile(file, node, folder, ports),
-  };
+  }));
 }
 
 /** Magic numbers of Linux (`statfs(2)`): tmpfs and ramfs. */

@@ -86,22 +86,13 @@ export async function exportWallet(
   };
   let { listed, missing } = await surveyAddresses();
   for (let round = 0; round < MAX_READ_ROUNDS; round += 1) {
-    const params = missing.map(({ address }) => [address]);
-    await rpc.callBatched('dumpprivkey', params, z.string(), (key, at) => {
-      const address = missing[at]?.address ?? '';
-      if (derivePrivateKeyAddress(key, addressFormat) !== address) throw new KeyOfOtherAddress(node, address);
-      keys.set(address, key);
-    });
+    const addresses = missing.map(({ address }) => address);
+    for (const { address, key } of await exportKeys(node, rpc, addressFormat, addresses)) keys.set(address, key);
     if (keys.size === 0) throw await createNoPrivateKeysError(node, rpc);
     ({ listed, missing } = await surveyAddresses());
-    if (missing.length === 0)
-      return withCopiedKeys(
-        node,
-        rpc,
-        addressFormat,
-        classifyAddresses(node, listed, keys, addressFormat),
-        copiedAddresses,
-      );
+    if (missing.length > 0) continue;
+    const wallet = classifyAddresses(node, listed, keys, addressFormat);
+    return withCopiedKeys(node, rpc, addressFormat, wallet, copiedAddresses);
   }
   throw new WalletChanging(node);
 }
@@ -120,19 +111,26 @@ async function withCopiedKeys(
   const copiedSet = new Set(copiedAddresses);
   const listed = new Set(wallet.keys.map(({ address }) => address));
   const unlisted = copiedAddresses.filter((address) => !listed.has(address));
-  const params = unlisted.map((address) => [address]);
-  const texts = await rpc
-    .callBatched('dumpprivkey', params, z.string(), (key) => key)
-    .catch((error: unknown) => {
-      throw error instanceof WalletCallFailed ? new CopiedKeyMissing(node, unlisted) : error;
-    });
-  const more = unlisted.map((address, at) => {
-    const key = texts[at] ?? '';
-    if (derivePrivateKeyAddress(key, addressFormat) !== address) throw new KeyOfOtherAddress(node, address);
-    return { address, key, unlisted: true };
+  const more = await exportKeys(node, rpc, addressFormat, unlisted).catch((error: unknown) => {
+    throw error instanceof WalletCallFailed ? new CopiedKeyMissing(node, unlisted) : error;
   });
-  const keys = [...wallet.keys, ...more];
+  const keys = [...wallet.keys, ...more.map((each) => ({ ...each, unlisted: true }))];
   return { ...wallet, keys: keys.map((each) => (copiedSet.has(each.address) ? { ...each, copied: true } : each)) };
+}
+
+/** Fetches the key of each address, in order. Rejects with `KeyOfOtherAddress`. */
+export function exportKeys(
+  node: string,
+  rpc: WalletRpc,
+  addressFormat: AddressFormat,
+  addresses: readonly string[],
+): Promise<Wallet['keys']> {
+  const params = addresses.map((address) => [address]);
+  return rpc.callBatched('dumpprivkey', params, z.string(), (key, at) => {
+    const address = addresses[at] ?? '';
+    if (derivePrivateKeyAddress(key, addressFormat) !== address) throw new KeyOfOtherAddress(node, address);
+    return { address, key };
+  });
 }
 
 /** Fetches the keys of those given addresses that the node owns but does not list, such as change addresses. */

@@ -86,12 +86,8 @@ async function checkExactlyOnePaused(pair: StandbyPair, isPaused: boolean): Prom
     const remedy = `Resume the one that should be active, once it has every block: \`multichain-cli ${blockchain} resume mining\`.`;
     return { level: 'warn', text: `${name} and ${standby} are both paused: neither may send or mine`, remedy };
   }
-  return {
-    level: 'ok',
-    text: isPaused
-      ? `${standby} is paused, and ${name} is not`
-      : `${name} is paused, and ${standby} is not: it has taken over`,
-  };
+  if (isPaused) return { level: 'ok', text: `${standby} is paused, and ${name} is not` };
+  return { level: 'ok', text: `${name} is paused, and ${standby} is not: it has taken over` };
 }
 
 const reportStandbyIncomingPaused = (node: MultiChainNode): CheckFinding => ({

@@ -151,12 +151,6 @@ function checkPeerListForOldNode(
     : { state: 'gone', text: `${peerLabel} is not connected to the old node, ${identity}` };
 }
 
-/** Applies when, for example, a node of another chain has taken over the old node's port. */
-const buildGoneObservationForOtherChain = (rpcUrl: string): FenceObservation => ({
-  state: 'gone',
-  text: `the node at ${rpcUrl} runs another chain`,
-});
-
 const isUnreachableError = (error: unknown): boolean =>
   error instanceof HostUnreachable || error instanceof RequestTimedOut;
 
@@ -192,19 +186,36 @@ async function checkNodeRunsWithOldKey(
   if ((await ignoreNodeError(ports.secret(holder.auth.password))) === undefined)
     return probeUnconfiguredNode(at, `the password for ${at} is missing, and no node asks for one there`, ports);
   const otherRpc = await openOtherNode(node, `the node at ${at}`, holder, ports);
-  try {
-    // Probe once, without retries: the node is expected to be gone.
-    await otherRpc.callOnce('getinfo', []);
+  const observation = await observeIfReachable(otherRpc, at, ports, async () => {
     const has = (await listWalletAddresses(otherRpc)).get(old.identity)?.ismine === true;
     if (!has) return { state: 'gone', text: `the node at ${at} does not have the old one’s key` };
     return at === node.standby?.rpc && (await readNodeState(otherRpc)).isPaused
       ? { state: 'silenced', text: `${formatStandbyName(node)} is paused` }
       : { state: 'active', text: `the node at ${at} runs, and has the key of ${old.identity}` };
+  });
+  return observation ?? { state: 'gone', text: `nothing answers at ${at}` };
+}
+
+/** Calls `observe` if a node of this chain answers at the URL. Undefined if nothing answers. */
+async function observeIfReachable(
+  rpc: WalletRpc,
+  rpcUrl: string,
+  ports: NodePorts,
+  observe: () => Promise<FenceObservation>,
+): Promise<FenceObservation | undefined> {
+  try {
+    // Probe once, without retries: the node is expected to be gone. If it is still running, its peers report it.
+    await rpc.callOnce('getinfo', []);
+    return await observe();
   } catch (error) {
-    if (isUnreachableError(error)) return { state: 'gone', text: `nothing answers at ${at}` };
-    if (error instanceof WrongChainName) return buildGoneObservationForOtherChain(at);
-    if (error instanceof RpcRefused) return checkRefusingEndpointIsNode(at, ports);
-    throw error;
+    if (isUnreachableError(error)) return undefined;
+    // For example, a node of another chain has taken over the old node's port.
+    if (error instanceof WrongChainName) return { state: 'gone', text: `the node at ${rpcUrl} runs another chain` };
+    if (!(error instanceof RpcRefused)) throw error;
+    // A rejected password also shows that a node is running, but the refusal may come from a web server instead.
+    return (await isPasswordRequired(rpcUrl, ports))
+      ? { state: 'active', text: `a node runs at ${rpcUrl}, and refuses the password of the config` }
+      : { state: 'unknown', text: `${rpcUrl} answers, but not as a node` };
   }
 }
 
@@ -259,15 +270,6 @@ async function checkOldNodeIsFenced(
   return observation ?? { state: 'gone', text: `nothing answers at the old node’s address, ${old.at}` };
 }
 
-/**
- * A rejected password also shows that a node is running. The refusal may come from something else, such as a web
- * server.
- */
-const checkRefusingEndpointIsNode = async (rpcUrl: string, ports: NodePorts): Promise<FenceObservation> =>
-  (await isPasswordRequired(rpcUrl, ports))
-    ? { state: 'active', text: `a node runs at ${rpcUrl}, and refuses the password of the config` }
-    : { state: 'unknown', text: `${rpcUrl} answers, but not as a node` };
-
 /** Returns undefined if the replaced node is unreachable. */
 async function checkReplacedNodeCanSend(
   node: MultiChainNode,
@@ -277,16 +279,8 @@ async function checkReplacedNodeCanSend(
   ports: NodePorts,
 ): Promise<FenceObservation | undefined> {
   const otherRpc = await openOtherNode(node, 'the old node', replaced, ports);
-  try {
-    // Probe once, without retries: if the node is still running, its peers report it.
-    await otherRpc.callOnce('getinfo', []);
-    return await checkOldNodeCanSend(node, { identity, at: replaced.rpc }, otherRpc, rpc);
-  } catch (error) {
-    if (isUnreachableError(error)) return undefined;
-    if (error instanceof WrongChainName) return buildGoneObservationForOtherChain(replaced.rpc);
-    if (error instanceof RpcRefused) return checkRefusingEndpointIsNode(replaced.rpc, ports);
-    throw error;
-  }
+  const old = { identity, at: replaced.rpc };
+  return observeIfReachable(otherRpc, old.at, ports, () => checkOldNodeCanSend(node, old, otherRpc, rpc));
 }
 
 const Permission = z.looseObject({ address: z.string(), type: z.string(), startblock: z.int(), endblock: z.int() });

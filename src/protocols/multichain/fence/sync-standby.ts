@@ -1,7 +1,6 @@
-import * as z from 'zod';
 import { formatCount } from '../../../core/format-count.ts';
 import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts';
-import { type AddressFormat, derivePrivateKeyAddress } from '../addresses.ts';
+import type { AddressFormat } from '../addresses.ts';
 import {
   compareChainsWaitingForCatchUp,
   describeChainComparison,
@@ -10,7 +9,7 @@ import {
   listAddressesWithMinePermission,
 } from '../chain.ts';
 import { ChainParameters } from '../document.ts';
-import { KeyOfOtherAddress, OtherChain } from '../errors.ts';
+import { OtherChain } from '../errors.ts';
 import { describeUnencryptedTargetWalletRisk, formatRisk, type Risk } from '../health/risks.ts';
 import { importMissingEntries, RESCAN_TIMEOUT_MS } from '../import.ts';
 import { parseMultisigScript } from '../multisig.ts';
@@ -21,7 +20,7 @@ import {
   listSubscribedStreamsAndAssets,
   subscribeToKnownMissingEntities,
 } from '../subscriptions.ts';
-import { isOwnKey, type ListedAddress, listWalletAddresses, type Wallet } from '../wallet.ts';
+import { exportKeys, isOwnKey, type ListedAddress, listWalletAddresses, type Wallet } from '../wallet.ts';
 import { isEncrypted, readWalletInfoUnlessDamaged, withUnlockedWallet } from '../wallet-lock.ts';
 import { StandbyActive, StandbyBehind, StandbyFrozen, StandbyMissing, StandbyOutOfStep } from './errors.ts';
 import { SyncStandbyJson } from './json.ts';
@@ -44,19 +43,16 @@ export const syncStandby: LedgerCommand<MultiChainNode> = {
     const to = await createWalletRpc(standby, ports, RESCAN_TIMEOUT_MS);
     const { isPaused, isFrozen } = await readNodeState(to);
     const from = await createWalletRpc(node, ports);
+    const pair = { node, from, to };
     if (!isPaused)
-      throw new StandbyActive(
-        standby.name,
-        node.blockchain,
-        await getWarningIfPausingStandbyStallsChain({ node, from, to }),
-      );
+      throw new StandbyActive(standby.name, node.blockchain, await getWarningIfPausingStandbyStallsChain(pair));
     const parameters = await from.call('getblockchainparams', [], ChainParameters);
     const onStandby = await to.call('getblockchainparams', [], ChainParameters);
     if (onStandby['genesis-hash'] !== parameters['genesis-hash']) {
       throw new OtherChain(standby.name, parameters['chain-name']);
     }
     if (isFrozen) throw new StandbyFrozen(standby.name, node.blockchain);
-    return await copyToStandby({ node, from, to }, parameters, ports);
+    return await copyToStandby(pair, parameters, ports);
   },
 };
 
@@ -200,13 +196,9 @@ async function exportWalletEntries(
   format: AddressFormat,
 ): Promise<Wallet> {
   const owned = listed.filter(isOwnKey);
-  const params = owned.map(({ address }) => [address]);
-  const texts = await rpc.callBatched('dumpprivkey', params, z.string(), (key) => key);
-  const keys = owned.map(({ address, account }, at) => {
-    const key = texts[at] ?? '';
-    if (derivePrivateKeyAddress(key, format) !== address) throw new KeyOfOtherAddress(node, address);
-    return { address, key, label: account };
-  });
+  const addresses = owned.map(({ address }) => address);
+  const exported = await exportKeys(node, rpc, format, addresses);
+  const keys = exported.map((each, at) => ({ ...each, label: owned[at]?.account }));
   const watchOnly = listed.flatMap(({ address, account, ismine, isscript }) =>
     ismine || isscript ? [] : [{ address, label: account }],
   );

@@ -1,4 +1,4 @@
-import { type CheckFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { type CheckFinding, toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { formatCopyRemedy } from '../../../core/sets/ledger-copies.ts';
 import type { NodeCheck } from '../../ledger.ts';
 import { listAddressesWithMinePermission } from '../chain.ts';
@@ -56,10 +56,6 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
 function reportPausedMiner({ name, blockchain }: MultiChainNode, isOnlyMiner: boolean): CheckFinding {
   const remedy = `When no other node has its keys or a longer chain, run \`multichain-cli ${blockchain} resume mining\`, and remove \`paused\` from its options.`;
   return isOnlyMiner
-    ? {
-        level: 'fail',
-        text: `${name} is the only miner, and its mining is paused: no transaction is confirmed`,
-        remedy,
-      }
-    : { level: 'warn', text: `${name} may mine, and its mining is paused: the other miners may wait for it`, remedy };
+    ? toFailFinding(`${name} is the only miner, and its mining is paused: no transaction is confirmed`, remedy)
+    : toWarnFinding(`${name} may mine, and its mining is paused: the other miners may wait for it`, remedy);
 }

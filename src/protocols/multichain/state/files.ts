@@ -56,19 +56,11 @@ export async function splitDataFolderIntoTarChunks(
   if (long !== undefined) {
     throw new StateNotReadable(join(folder, long.path), 'its name is too long for an archive; move it elsewhere');
   }
-  const isLarge = ({ stats }: FolderEntry) => stats.size >= SEPARATE_CHUNK_MIN_BYTES;
+  const large = found.filter(({ stats }) => stats.size >= SEPARATE_CHUNK_MIN_BYTES);
+  const small = found.filter(({ stats }) => stats.size < SEPARATE_CHUNK_MIN_BYTES);
   return [
-    ...found
-      .filter(isLarge)
-      .map((each) => ({ same: getFileFingerprint(each), bytes: () => streamTarEntry(toSource(folder), each) })),
-    {
-      bytes: () =>
-        streamSmallFilesAsTar(
-          folder,
-          record,
-          found.filter((each) => !isLarge(each)),
-        ),
-    },
+    ...large.map((each) => ({ same: getFileFingerprint(each), bytes: () => streamTarEntry(toSource(folder), each) })),
+    { bytes: () => streamSmallFilesAsTar(folder, record, small) },
   ];
 }
 

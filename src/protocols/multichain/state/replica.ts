@@ -8,13 +8,21 @@ import { getGateConfig } from '../gate.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { isEncrypted, LONG_UNLOCK_SECONDS, readWalletInfoUnlessDamaged, withUnlockedWallet } from '../wallet-lock.ts';
-import { ReplicaNotHere, ReplicaNotStarted, ReplicaNotStopped, RestartLocksWallet } from './errors.ts';
+import {
+  ReplicaNotHere,
+  ReplicaNotStarted,
+  ReplicaNotStopped,
+  ReplicaWoke,
+  RestartLocksWallet,
+  StateNotReadable,
+} from './errors.ts';
+import { readFolderFingerprints } from './files.ts';
 import type { ReplicaConfig } from './schema.ts';
 
 /** The node holds an fcntl lock on this file until its last byte is written. */
 const getLockPath = ({ folder }: ReplicaConfig): string => join(folder, '.lock');
 
-export const isDataFolderLocked = (state: ReplicaConfig): Promise<boolean> => isLocked(getLockPath(state));
+const isDataFolderLocked = (state: ReplicaConfig): Promise<boolean> => isLocked(getLockPath(state));
 
 /** Rejects with `ReplicaNotHere` unless a local process holds the lock. Otherwise its exit could not be detected. */
 export async function assertReplicaRunsLocally({ name }: MultiChainNode, state: ReplicaConfig): Promise<void> {
@@ -118,17 +126,12 @@ async function bringReplicaUp(node: MultiChainNode, state: ReplicaConfig, ports:
       failure = await catchLedgerholdError(ports.run(state.start, state.startWithin));
       startAt = performance.now() + START_RETRY_MS;
     }
-    const rpcError = await findRpcProbeError(node, ports);
+    const rpc = await createWalletRpc(node, ports, RPC_TIMEOUT_MS);
+    const rpcError = await catchLedgerholdError(rpc.callOnce('getblockcount', []));
     if (rpcError === undefined && (await isDataFolderLocked(state))) return;
     failure ??= rpcError;
   }
   throw new ReplicaNotStarted(node.name, getErrorMessage(failure), { cause: failure });
-}
-
-/** Returns the error of a test call to the node, or undefined if the node responds. */
-async function findRpcProbeError(node: MultiChainNode, ports: ServicePorts): Promise<LedgerholdError | undefined> {
-  const rpc = await createWalletRpc(node, ports, RPC_TIMEOUT_MS);
-  return catchLedgerholdError(rpc.callOnce('getblockcount', []));
 }
 
 async function catchLedgerholdError(work: Promise<unknown>): Promise<LedgerholdError | undefined> {
@@ -137,6 +140,31 @@ async function catchLedgerholdError(work: Promise<unknown>): Promise<LedgerholdE
     return undefined;
   } catch (error) {
     if (error instanceof LedgerholdError) return error;
+    throw error;
+  }
+}
+
+/**
+ * Runs `work` on a stopped node's files. Rejects with `ReplicaWoke` if the node ran in the meantime, even briefly. That
+ * is detectable because a node writes to its log and databases as soon as it starts.
+ */
+export async function withRestartGuard<T>(
+  { name }: MultiChainNode,
+  state: ReplicaConfig,
+  work: () => Promise<T>,
+): Promise<T> {
+  const before = await readFolderFingerprints(state.folder);
+  const hasRestarted = async (): Promise<boolean> => {
+    // A file that vanishes during the scan also counts as a change.
+    const after = await readFolderFingerprints(state.folder).catch(() => []);
+    return after.join('\n') !== before.join('\n') || (await isDataFolderLocked(state));
+  };
+  try {
+    const value = await work();
+    if (await hasRestarted()) throw new ReplicaWoke(name);
+    return value;
+  } catch (error) {
+    if (error instanceof StateNotReadable && (await hasRestarted())) throw new ReplicaWoke(name, { cause: error });
     throw error;
   }
 }

@@ -3,15 +3,20 @@ import { toInstant } from '../../../core/names.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import type { Fetched, LocalFetchPorts } from '../../fetched.ts';
 import type { NodeCheck } from '../../ledger.ts';
-import { Block, ChainParameters, KeysDocument } from '../document.ts';
+import { readTip } from '../chain.ts';
+import { ChainParameters, KeysDocument } from '../document.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { isOwnKey, listWalletAddresses } from '../wallet.ts';
 import { loadWalletAddresses } from './copied-wallet.ts';
 import { splitDataFolderIntoTarChunks } from './files.ts';
 import { CopiedAddressFormat, RECORD_PATH, STATE_CONTENT, type StateRecord, toStateReading } from './reading.ts';
-import { assertReplicaRunsLocally, assertWalletUsableAfterRestart, createReplicaControls } from './replica.ts';
-import { withRestartGuard } from './restart-guard.ts';
+import {
+  assertReplicaRunsLocally,
+  assertWalletUsableAfterRestart,
+  createReplicaControls,
+  withRestartGuard,
+} from './replica.ts';
 import type { ReplicaConfig } from './schema.ts';
 
 /** Returns the component that captures a stopped replica's data folder, or none if the config has no `state`. */
@@ -62,7 +67,7 @@ async function captureDataFolder(
   const { value, milliseconds } = await ports.withServiceStopped(() =>
     withRestartGuard(node, state, archiveDataFolder),
   );
-  const after = await rpc.call('getlastblockinfo', [], Block);
+  const after = await readTip(rpc);
   return {
     startedAt,
     endedAt: toInstant(ports.now()),
@@ -81,7 +86,7 @@ async function captureDataFolder(
 
 async function fetchStateRecord({ blockchain }: MultiChainNode, rpc: WalletRpc): Promise<StateRecord> {
   const { handshakelocal } = await rpc.call('getruntimeparams', [], KeysDocument.shape.runtime);
-  const { height, hash } = await rpc.call('getlastblockinfo', [], Block);
+  const { height, hash } = await readTip(rpc);
   const keys = [...(await listWalletAddresses(rpc)).values()].filter(isOwnKey).length;
   const format = 'ledgerhold/multichain-state/1';
   return { format, chain: blockchain, height, hash, identity: handshakelocal || null, keys };
