@@ -29,24 +29,16 @@ export function findHistoryProblems(
 ): HistoryProblem[] {
   return reports.flatMap((report, position) => {
     const before = reports[position - 1];
-    const texts = [
+    const errors = [
       ...findFileNameRangeMismatch(report),
       ...(before === undefined
         ? findFirstParentHashMismatch(report, expectedParentHash)
         : findBreakBetweenFiles(before, report)),
-      ...(head !== undefined && position === reports.length - 1 ? findHeadHashMismatch(report, head) : []),
-    ].map((error) => toHistoryProblem(report.file, error));
-    return position === reports.length - 1 && head === undefined
-      ? [...texts, ...findUncertainHeadProblems(report)]
-      : texts;
+      ...(position === reports.length - 1 ? findHeadProblems(report, head) : []),
+    ];
+    return errors.map(({ name, message }) => ({ file: report.file, error: name, text: message }));
   });
 }
-
-const toHistoryProblem = (file: string, error: ChainBroken | HashRuleUnclear): HistoryProblem => ({
-  file,
-  error: error.name,
-  text: error.message,
-});
 
 /** Ledgerhold and Kaleido both put the block range in the file name. */
 const RANGE = /-block-(\d+)-(\d+)[^/]*\.rlp/;
@@ -83,14 +75,11 @@ function findBreakBetweenFiles(
   return [new ChainBroken(`its first block, ${first.number}, follows ${first.parentHash}, but ${before}`)];
 }
 
-function findHeadHashMismatch({ last }: ChainFileReport, head: string): ChainBroken[] {
-  if (last === undefined || last.hashes.some(({ hash }) => hash === head)) return [];
+function findHeadProblems({ last }: ChainFileReport, head: string | undefined): (ChainBroken | HashRuleUnclear)[] {
+  if (last === undefined) return [];
+  if (head === undefined) return last.unclear ? [new HashRuleUnclear(describeUncertainHash(last.number))] : [];
+  if (last.hashes.some(({ hash }) => hash === head)) return [];
   return [new ChainBroken(`its last block, ${last.number}, is ${last.hash}, not ${head}`)];
-}
-
-function findUncertainHeadProblems({ file, last }: ChainFileReport): HistoryProblem[] {
-  if (last?.unclear !== true) return [];
-  return [toHistoryProblem(file, new HashRuleUnclear(describeUncertainHash(last.number)))];
 }
 
 export type HistoryVerdict = 'proven' | 'violated' | 'unknown';

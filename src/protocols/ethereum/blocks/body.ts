@@ -24,7 +24,7 @@ export function createBodyAgainstHeaderChecker(keccak: Keccak): CheckBody {
   const noOmmers = keccak(Uint8Array.of(0xc0));
   const scratch: number[] = [];
   return (bytes, layout) => {
-    const { items } = layout;
+    const { items, itemCount, fieldCount } = layout;
     const getItemEnd = (itemIndex: number) => items[itemIndex + 1] ?? 0;
     const countVerifiedItems = (itemIndex: number, headerFieldIndex: number, fieldLabel: string) => {
       const count = readItemOffsets(bytes, items[itemIndex] ?? 0, getItemEnd(itemIndex), scratch);
@@ -36,23 +36,14 @@ export function createBodyAgainstHeaderChecker(keccak: Keccak): CheckBody {
     const ommersHash =
       getItemEnd(OMMERS) - ommers === 1 ? noOmmers : keccak(bytes.subarray(ommers, getItemEnd(OMMERS)));
     assertHeaderFieldEqualsHash(bytes, layout, FIELD.ommersHash, ommersHash, 'ommers hash');
-    const known = checkWithdrawals(bytes, layout, countVerifiedItems);
-    return { transactions, unchecked: layout.itemCount - known };
+    // From Shanghai on, the header has a hash of the withdrawals.
+    if (fieldCount <= FIELD.withdrawalsRoot) return { transactions, unchecked: itemCount - WITHDRAWALS };
+    const start = items[WITHDRAWALS];
+    if (itemCount <= WITHDRAWALS || start === undefined) throw new BlockDamaged('its withdrawals are missing');
+    if (!isList(bytes, start)) throw new RlpInvalid(start, 'there is a string instead of a list');
+    countVerifiedItems(WITHDRAWALS, FIELD.withdrawalsRoot, 'withdrawals root');
+    return { transactions, unchecked: itemCount - (WITHDRAWALS + 1) };
   };
-}
-
-/** From Shanghai on, the header has a hash of the withdrawals. Returns the number of checked items. */
-function checkWithdrawals(
-  bytes: Uint8Array,
-  { items, itemCount, fieldCount }: BlockLayout,
-  countVerifiedItems: (itemIndex: number, headerFieldIndex: number, fieldLabel: string) => number,
-): number {
-  if (fieldCount <= FIELD.withdrawalsRoot) return WITHDRAWALS;
-  const start = items[WITHDRAWALS];
-  if (itemCount <= WITHDRAWALS || start === undefined) throw new BlockDamaged('its withdrawals are missing');
-  if (!isList(bytes, start)) throw new RlpInvalid(start, 'there is a string instead of a list');
-  countVerifiedItems(WITHDRAWALS, FIELD.withdrawalsRoot, 'withdrawals root');
-  return WITHDRAWALS + 1;
 }
 
 function assertHeaderFieldEqualsHash(

@@ -82,14 +82,8 @@ function toRebuildError(error: unknown): unknown {
 }
 
 function toBlockItems(json: JsonBlock, ommers: readonly unknown[]): RlpItem {
-  return [
-    toHeaderItem(json),
-    json.transactions.map(toTransactionItem),
-    ommers.map(toHeaderItem),
-    ...(json.withdrawals === undefined || json.withdrawals === null
-      ? []
-      : [createObjectListCodec(WITHDRAWAL)(json.withdrawals)]),
-  ];
+  const items = [toHeaderItem(json), json.transactions.map(toTransactionItem), ommers.map(toHeaderItem)];
+  return json.withdrawals ? [...items, createObjectListCodec(WITHDRAWAL)(json.withdrawals)] : items;
 }
 
 /** Includes the optional fields of later forks that are present. A gap among them yields a wrong hash. */

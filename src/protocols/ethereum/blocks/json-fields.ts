@@ -37,77 +37,52 @@ export const createObjectListCodec =
   (value) =>
     Objects.parse(value).map(createObjectCodec(fields));
 
-const defineFields = (codec: FieldCodec, ...names: string[]): FieldCodecs =>
-  names.map((name) => [name, codec] as const);
+const defineData = (...names: string[]): FieldCodecs => names.map((name) => [name, convertHexDataToBytes]);
+const defineNumbers = (...names: string[]): FieldCodecs => names.map((name) => [name, convertHexQuantityToBytes]);
 
 /** Fields of every header, in the order of the yellow paper. */
 export const HEADER: FieldCodecs = [
-  ...defineFields(
-    convertHexDataToBytes,
-    'parentHash',
-    'sha3Uncles',
-    'miner',
-    'stateRoot',
-    'transactionsRoot',
-    'receiptsRoot',
-    'logsBloom',
-  ),
-  ...defineFields(convertHexQuantityToBytes, 'difficulty', 'number', 'gasLimit', 'gasUsed', 'timestamp'),
-  ...defineFields(convertHexDataToBytes, 'extraData', 'mixHash', 'nonce'),
+  ...defineData('parentHash', 'sha3Uncles', 'miner', 'stateRoot', 'transactionsRoot', 'receiptsRoot', 'logsBloom'),
+  ...defineNumbers('difficulty', 'number', 'gasLimit', 'gasUsed', 'timestamp'),
+  ...defineData('extraData', 'mixHash', 'nonce'),
 ];
 
 /** Fields that London, Shanghai, Cancun and Prague have added, in order. */
 export const LATER_HEADER: FieldCodecs = [
-  ...defineFields(convertHexQuantityToBytes, 'baseFeePerGas'),
-  ...defineFields(convertHexDataToBytes, 'withdrawalsRoot'),
-  ...defineFields(convertHexQuantityToBytes, 'blobGasUsed', 'excessBlobGas'),
-  ...defineFields(convertHexDataToBytes, 'parentBeaconBlockRoot', 'requestsHash'),
+  ...defineNumbers('baseFeePerGas'),
+  ...defineData('withdrawalsRoot'),
+  ...defineNumbers('blobGasUsed', 'excessBlobGas'),
+  ...defineData('parentBeaconBlockRoot', 'requestsHash'),
 ];
 
 export const WITHDRAWAL: FieldCodecs = [
-  ...defineFields(convertHexQuantityToBytes, 'index', 'validatorIndex'),
-  ...defineFields(convertHexDataToBytes, 'address'),
-  ...defineFields(convertHexQuantityToBytes, 'amount'),
+  ...defineNumbers('index', 'validatorIndex'),
+  ...defineData('address'),
+  ...defineNumbers('amount'),
 ];
 
 const CALL: FieldCodecs = [
-  ...defineFields(convertHexQuantityToBytes, 'gas'),
+  ...defineNumbers('gas'),
   ['to', encodeRecipient],
-  ...defineFields(convertHexQuantityToBytes, 'value'),
-  ...defineFields(convertHexDataToBytes, 'input'),
+  ...defineNumbers('value'),
+  ...defineData('input'),
 ];
-const SIGNED = defineFields(convertHexQuantityToBytes, 'yParity', 'r', 's');
-const ACCESS: FieldCodecs = [
-  ...defineFields(convertHexDataToBytes, 'address'),
-  ...defineFields(encodeDataList, 'storageKeys'),
-];
+const SIGNED = defineNumbers('yParity', 'r', 's');
+const ACCESS: FieldCodecs = [...defineData('address'), ['storageKeys', encodeDataList]];
 const ACCESSES: FieldCodecs = [['accessList', createObjectListCodec(ACCESS)]];
-const FEES: FieldCodecs = [
-  ...defineFields(convertHexQuantityToBytes, 'chainId', 'nonce', 'maxPriorityFeePerGas', 'maxFeePerGas'),
-  ...CALL,
-];
+const FEES: FieldCodecs = [...defineNumbers('chainId', 'nonce', 'maxPriorityFeePerGas', 'maxFeePerGas'), ...CALL];
 const AUTHORIZATION: FieldCodecs = [
-  ...defineFields(convertHexQuantityToBytes, 'chainId'),
-  ...defineFields(convertHexDataToBytes, 'address'),
-  ...defineFields(convertHexQuantityToBytes, 'nonce'),
+  ...defineNumbers('chainId'),
+  ...defineData('address'),
+  ...defineNumbers('nonce'),
   ...SIGNED,
 ];
 
 /** Fields by transaction type (EIP-2718). Type 0, which includes Quorum's private ones, has no type prefix. */
 export const TRANSACTIONS: Readonly<Record<number, FieldCodecs>> = {
-  0: [
-    ...defineFields(convertHexQuantityToBytes, 'nonce', 'gasPrice'),
-    ...CALL,
-    ...defineFields(convertHexQuantityToBytes, 'v', 'r', 's'),
-  ],
-  1: [...defineFields(convertHexQuantityToBytes, 'chainId', 'nonce', 'gasPrice'), ...CALL, ...ACCESSES, ...SIGNED],
+  0: [...defineNumbers('nonce', 'gasPrice'), ...CALL, ...defineNumbers('v', 'r', 's')],
+  1: [...defineNumbers('chainId', 'nonce', 'gasPrice'), ...CALL, ...ACCESSES, ...SIGNED],
   2: [...FEES, ...ACCESSES, ...SIGNED],
-  3: [
-    ...FEES,
-    ...ACCESSES,
-    ...defineFields(convertHexQuantityToBytes, 'maxFeePerBlobGas'),
-    ...defineFields(encodeDataList, 'blobVersionedHashes'),
-    ...SIGNED,
-  ],
+  3: [...FEES, ...ACCESSES, ...defineNumbers('maxFeePerBlobGas'), ['blobVersionedHashes', encodeDataList], ...SIGNED],
   4: [...FEES, ...ACCESSES, ['authorizationList', createObjectListCodec(AUTHORIZATION)], ...SIGNED],
 };

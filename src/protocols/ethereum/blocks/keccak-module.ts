@@ -171,15 +171,9 @@ export function buildKeccakModule(): Uint8Array<ArrayBuffer> {
   const i64 = 0x7e;
   const encodeName = (text: string): Code => [text.length, ...Buffer.from(text)];
   const body = [2, 1, i32, LANE_LOCALS, i64, ...emitAbsorb()];
+  const magicAndVersion = [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
   return Uint8Array.from([
-    0x00,
-    0x61,
-    0x73,
-    0x6d,
-    1,
-    0,
-    0,
-    0,
+    ...magicAndVersion,
     ...encodeSection(1, [1, 0x60, 2, i32, i32, 0]),
     ...encodeSection(3, [1, 0]),
     ...encodeSection(5, [1, 0, 1]),

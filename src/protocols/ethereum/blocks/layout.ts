@@ -41,6 +41,10 @@ const WIDTHS: readonly (number | undefined)[] = [
 /** Every header since Frontier has at least 15 fields. */
 const MIN_HEADER_FIELDS = 15;
 
+/** The fields of a header in which every value is zero. */
+export const createBlankHeaderFields = (): Uint8Array[] =>
+  WIDTHS.slice(0, MIN_HEADER_FIELDS).map((width = 0) => new Uint8Array(width));
+
 /** Byte offsets of a block's parts. The object is overwritten for each block, to avoid allocations. */
 export interface BlockLayout {
   /** Start of the header item. */

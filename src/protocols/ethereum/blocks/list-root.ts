@@ -95,21 +95,10 @@ function writeExtensionReference(
   outOffset: number,
 ): number {
   const node = getScratchBufferAtDepth(trie, depth);
-  const pathEnd = writeHexPrefixPath(
-    getItemIndex(trie, firstKeyPosition),
-    depth,
-    depth + sharedNibbleCount,
-    0x00,
-    node,
-    3,
-  );
-  return writeNodeReference(
-    trie,
-    node,
-    writeSubtrieReference(trie, firstKeyPosition, endKeyPosition, depth + sharedNibbleCount, node, pathEnd),
-    out,
-    outOffset,
-  );
+  const branchDepth = depth + sharedNibbleCount;
+  const pathEnd = writeHexPrefixPath(getItemIndex(trie, firstKeyPosition), depth, branchDepth, 0x00, node, 3);
+  const nodeEnd = writeSubtrieReference(trie, firstKeyPosition, endKeyPosition, branchDepth, node, pathEnd);
+  return writeNodeReference(trie, node, nodeEnd, out, outOffset);
 }
 
 /** The content of `node` starts at byte 3, leaving room for the longest RLP prefix it can need. */

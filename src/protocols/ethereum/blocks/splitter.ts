@@ -77,21 +77,12 @@ export function createBlockSplitter(onBlock: OnBlock): BlockSplitter {
 function readBlockLength(bytes: Uint8Array, blockStart: number, end: number, streamOffset: number): number | undefined {
   if (!isList(bytes, blockStart))
     throw new ChainFileDamaged(`byte ${streamOffset}: no block begins here; the file is not RLP from here on`);
-  const length = readItemLengthOrThrow(bytes, blockStart, end, streamOffset);
-  if (length === undefined || length <= MAX_BLOCK_BYTES) return length;
-  throw new ChainFileDamaged(
-    `byte ${streamOffset}: a block claims to have ${length} bytes, but the limit is ${MAX_BLOCK_BYTES}`,
-  );
-}
-
-function readItemLengthOrThrow(
-  bytes: Uint8Array,
-  itemStart: number,
-  end: number,
-  streamOffset: number,
-): number | undefined {
   try {
-    return readItemLength(bytes, itemStart, end);
+    const length = readItemLength(bytes, blockStart, end);
+    if (length === undefined || length <= MAX_BLOCK_BYTES) return length;
+    throw new ChainFileDamaged(
+      `byte ${streamOffset}: a block claims to have ${length} bytes, but the limit is ${MAX_BLOCK_BYTES}`,
+    );
   } catch (error) {
     if (!(error instanceof RlpInvalid)) throw error;
     throw new ChainFileDamaged(`byte ${streamOffset}: ${error.what}; the file is not RLP from here on`, {

@@ -154,27 +154,17 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
     report() {
       const { previous, ...found } = state;
       if (previous === undefined) return found;
-      settleBlockHash(previous.hash, previous.rules[0] ?? 'keccak');
-      const others = previous.rules
-        .slice(1)
-        .map((rule) => ({ rule, hash: toHex(hashHeader(previous.header ?? previous.hash, rule)) }));
-      return {
-        ...found,
-        ...(state.first && { first: state.first }),
-        last: buildLastBlock(previous, toHex(newestParent), others),
-      };
+      const { number, header, unclear } = previous;
+      const [likeliest = 'keccak', ...otherRules] = previous.rules;
+      settleBlockHash(previous.hash, likeliest);
+      const hash = toHex(previous.hash);
+      const others = otherRules.map((rule) => ({ rule, hash: toHex(hashHeader(header ?? previous.hash, rule)) }));
+      const hashes = [{ rule: likeliest, hash }, ...others];
+      const last: LastBlock = { number, hash, parentHash: toHex(newestParent), hashes, unclear };
+      return { ...found, ...(state.first && { first: state.first }), last };
     },
   };
 }
 
 const isBlockProblem = (error: unknown): error is LedgerholdError =>
   error instanceof BlockDamaged || error instanceof ChainBroken || error instanceof HashRuleUnclear;
-
-function buildLastBlock(
-  { number, hash, rules, unclear }: BlockSummary,
-  parentHash: string,
-  otherCandidateHashes: LastBlock['hashes'],
-): LastBlock {
-  const likeliest = { rule: rules[0] ?? 'keccak', hash: toHex(hash) };
-  return { number, hash: likeliest.hash, parentHash, hashes: [likeliest, ...otherCandidateHashes], unclear };
-}

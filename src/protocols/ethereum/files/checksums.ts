@@ -86,19 +86,12 @@ function findUnlistedOrMissingFiles(
   const present = new Set(files.flatMap(({ sums }) => sums));
   // An unlisted file may be a listed file whose content changed, so it is not also counted as missing.
   const missing = [...listed].filter((sum) => !present.has(sum)).length - unlisted.length;
-  return [
-    ...unlisted.flatMap(({ name, sums: [sum] }) =>
-      sum === undefined ? [] : [createChecksumProblem(name, `its SHA-256 is ${sum}, which ${names} does not have`)],
-    ),
-    ...(fileToBlameForMissing !== undefined && missing > 0
-      ? [
-          createChecksumProblem(
-            fileToBlameForMissing.name,
-            `files are missing: ${names} has ${missing} more than there are`,
-          ),
-        ]
-      : []),
-  ];
+  const problems = unlisted.flatMap(({ name, sums: [sum] }) =>
+    sum === undefined ? [] : [createChecksumProblem(name, `its SHA-256 is ${sum}, which ${names} does not have`)],
+  );
+  if (fileToBlameForMissing === undefined || missing <= 0) return problems;
+  const description = `files are missing: ${names} has ${missing} more than there are`;
+  return [...problems, createChecksumProblem(fileToBlameForMissing.name, description)];
 }
 
 function createChecksumProblem(file: string, description: string): HistoryProblem {

@@ -53,7 +53,7 @@ export async function findHighestAgreedBlock(
   const lowestBlockNumber = Math.max(lowest, top - MAX_LOOKBACK_BLOCKS);
   const poll = await createValidatorPoll(props, lowestBlockNumber);
   let good = await findAgreedBlockInDoublingSteps(top, lowestBlockNumber, poll);
-  if (good === undefined) throw createStalledError(poll, lowestBlockNumber);
+  if (good === undefined) throw createStalledError(poll.getLastAnswers(), lowestBlockNumber);
   // Binary search until the block after the agreed one is known to be rejected.
   for (let low = good.end.number, high = Math.min(top + 1, poll.getLowestRejected()); high - low > 1; ) {
     const middle = low + Math.floor((high - low) / 2);
@@ -113,8 +113,7 @@ async function createValidatorPoll(props: AgreementProps, lowestBlockNumber: num
       rounds += 1;
       const left = validators.length - excluded.size;
       if (validators.length < needed) throw createTooFewValidatorsError(validators.length, needed);
-      if (rounds > MAX_ROUNDS || left < needed)
-        throw createStalledError({ getLastAnswers: () => [...last.values()] }, lowestBlockNumber);
+      if (rounds > MAX_ROUNDS || left < needed) throw createStalledError([...last.values()], lowestBlockNumber);
       const [hash] = await monitor.fetchHashes([number], props.signal);
       if (hash === undefined) throw new NodeBehind(`${monitor.name} no longer has block ${number}`, 'Run again.');
       const included = validators.filter(({ name }) => !excluded.has(name));
@@ -224,14 +223,11 @@ const createTooFewValidatorsError = (available: number, needed: number): Consens
   );
 
 /** The error's cause is `NodeUnavailable` if a validator does not answer, and none has other blocks. */
-function createStalledError(
-  { getLastAnswers }: Pick<Poll, 'getLastAnswers'>,
-  lowestBlockNumber: number,
-): ConsensusStalled {
-  const disagrees = getLastAnswers().some(({ outcome }) => outcome === 'differs' || outcome === 'another chain');
-  const silent = disagrees ? undefined : getLastAnswers().find(({ outcome }) => outcome === 'silent');
+function createStalledError(answers: readonly Answer[], lowestBlockNumber: number): ConsensusStalled {
+  const disagrees = answers.some(({ outcome }) => outcome === 'differs' || outcome === 'another chain');
+  const silent = disagrees ? undefined : answers.find(({ outcome }) => outcome === 'silent');
   return new ConsensusStalled(
-    `the validators do not agree on any block from ${lowestBlockNumber} on: ${getLastAnswers().map(describeValidatorAnswer).join('; ')}`,
+    `the validators do not agree on any block from ${lowestBlockNumber} on: ${answers.map(describeValidatorAnswer).join('; ')}`,
     'Start or repair these validators, and at once stop any that makes blocks on another branch. If one is gone for good, remove it from the config, or set `agreement` to the number that must agree.',
     silent && { cause: new NodeUnavailable(describeValidatorAnswer(silent), 'Start it.') },
   );

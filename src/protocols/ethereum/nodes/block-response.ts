@@ -15,6 +15,9 @@ export function createBlockResponseDecoder(node: NodeConnection, blockMethod: Bl
   const layout = createEmptyBlockLayout();
   const rebuild = createJsonToRlpBlockRebuilder(keccak);
 
+  const createUnreadableError = (what: string, options?: ErrorOptions) =>
+    new AnswerUnreadable(node.name, blockMethod.name, what, options);
+
   function requireRlpBlockWithNumber(number: number, bytes: Uint8Array): Uint8Array {
     try {
       if (findItemEnd(bytes, 0, bytes.length) !== bytes.length)
@@ -22,14 +25,8 @@ export function createBlockResponseDecoder(node: NodeConnection, blockMethod: Bl
       parseBlockOffsetsIntoLayout(bytes, 0, bytes.length, layout);
     } catch (error) {
       if (!(error instanceof RlpInvalid)) throw error;
-      throw new AnswerUnreadable(
-        node.name,
-        blockMethod.name,
-        `bytes for block ${number} that are not a block: ${error.message}`,
-        {
-          cause: error,
-        },
-      );
+      const what = `bytes for block ${number} that are not a block: ${error.message}`;
+      throw createUnreadableError(what, { cause: error });
     }
     if (layout.number !== number) throw new OtherBlock(node.name, number, layout.number);
     return bytes;
@@ -47,20 +44,11 @@ export function createBlockResponseDecoder(node: NodeConnection, blockMethod: Bl
       return requireRlpBlockWithNumber(number, rebuild(result, await fetchOmmers(node, number, result, signal)));
     const digits = typeof result === 'string' ? result.replace(/^0x/, '') : undefined;
     if (digits === '') return undefined;
-    return requireRlpBlockWithNumber(number, decodeBlockHex(node, blockMethod, number, digits));
+    // `Buffer.from` stops at the first invalid digit without an error.
+    const bytes = Buffer.from(digits ?? '', 'hex');
+    if (bytes.length * 2 === digits?.length) return requireRlpBlockWithNumber(number, bytes);
+    throw createUnreadableError(`something for block ${number} that is not hexadecimal`);
   };
-}
-
-/** `Buffer.from` stops at the first invalid digit without an error. */
-function decodeBlockHex(
-  node: NodeConnection,
-  blockMethod: BlockMethod,
-  number: number,
-  digits: string | undefined,
-): Uint8Array {
-  const bytes = digits === undefined || digits.length % 2 !== 0 ? undefined : Buffer.from(digits, 'hex');
-  if (bytes !== undefined && digits !== undefined && bytes.length * 2 === digits.length) return bytes;
-  throw new AnswerUnreadable(node.name, blockMethod.name, `something for block ${number} that is not hexadecimal`);
 }
 
 /** No chain allows more than two ommers per block. */

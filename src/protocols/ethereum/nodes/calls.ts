@@ -1,5 +1,5 @@
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
-import type { JsonRpc, RpcBatch, RpcCall, RpcOutcome } from '../../../io/json-rpc.ts';
+import type { JsonRpc, RpcCall, RpcOutcome } from '../../../io/json-rpc.ts';
 import { NotJsonRpc, RpcUnavailable } from '../../../io/json-rpc-errors.ts';
 import { type RetryTiming, withNetworkRetry } from '../../retry.ts';
 import { isBlockNotFound, isFinalityUnsupported, isRateLimited, toHexQuantity } from '../clients.ts';
@@ -19,25 +19,17 @@ export async function callBatchSplittingIfIncomplete(
   signal: AbortSignal,
 ): Promise<readonly RpcOutcome[]> {
   if (calls.length === 0) return [];
-  const batch = await withNetworkRetry(node.retryTiming, signal, () =>
-    sendBatchOrThrowIfRateLimited(node, calls, signal),
-  );
+  const batch = await withNetworkRetry(node.retryTiming, signal, async () => {
+    const sent = await node.rpc(calls, signal);
+    if (sent.kind === 'answers') assertNotRateLimited(node.name, sent.outcomes);
+    return sent;
+  });
   if (batch.kind === 'answers' && batch.outcomes.every((outcome) => outcome !== undefined)) return batch.outcomes;
   const [only] = calls;
   if (calls.length === 1) throw new NotJsonRpc(node.name, `it does not answer ${only?.method}`);
   const half = calls.length >> 1;
   const first = await callBatchSplittingIfIncomplete(node, calls.slice(0, half), signal);
   return [...first, ...(await callBatchSplittingIfIncomplete(node, calls.slice(half), signal))];
-}
-
-async function sendBatchOrThrowIfRateLimited(
-  { name, rpc }: NodeConnection,
-  calls: readonly RpcCall[],
-  signal: AbortSignal,
-): Promise<RpcBatch> {
-  const batch = await rpc(calls, signal);
-  if (batch.kind === 'answers') assertNotRateLimited(name, batch.outcomes);
-  return batch;
 }
 
 /** Throws `RpcUnavailable` if an outcome says that there were too many calls. */

@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { Http } from '../../../io/http.ts';
-import { createJsonRpcClient, type RpcOutcome } from '../../../io/json-rpc.ts';
+import { createJsonRpcClient, type Endpoint, type RpcOutcome } from '../../../io/json-rpc.ts';
 import type { RetryTiming } from '../../retry.ts';
 import { createKeccak256 } from '../blocks/keccak.ts';
 import {
@@ -48,11 +48,7 @@ export interface ChainNode {
   tryCall?(method: string, signal?: AbortSignal): Promise<unknown>;
 }
 
-export interface ChainNodeSettings extends RetryTiming {
-  readonly name: string;
-  /** May hold a secret in its path or query. */
-  readonly url: string;
-  readonly authorization?: string | undefined;
+export interface ChainNodeSettings extends Endpoint, RetryTiming {
   /** Only a hint: the node itself reports its client. */
   readonly client: Client;
   /** Must accept answers of `RPC_BODY_BYTES`. */
@@ -93,9 +89,7 @@ async function openBlockSource(
   firstBlockNumber: number,
   signal: AbortSignal,
 ): Promise<DetectedSource> {
-  const version = await callIgnoringNonExternalErrors(() =>
-    callOne(node, { method: 'web3_clientVersion', params: [] }, signal),
-  );
+  const version = await callOne(node, { method: 'web3_clientVersion', params: [] }, signal).catch(ignoreProxyRefusal);
   const versionText =
     version !== undefined && 'result' in version && typeof version.result === 'string' ? version.result : '';
   const reported = detectClientFromVersionText(versionText);
@@ -122,7 +116,7 @@ async function detectBlockMethod(
   signal: AbortSignal,
 ): Promise<BlockMethod> {
   for (const way of methods.slice(0, -1)) {
-    const outcome = await callIgnoringNonExternalErrors(() => callOne(node, way.call(firstBlockNumber), signal));
+    const outcome = await callOne(node, way.call(firstBlockNumber), signal).catch(ignoreProxyRefusal);
     if (outcome !== undefined && isMethodSupported(outcome)) return way;
   }
   return methods.at(-1) ?? methods[0];
@@ -134,11 +128,6 @@ const isMethodSupported = (outcome: RpcOutcome): boolean =>
     : typeof outcome.result === 'string' && outcome.result.length > '0x'.length;
 
 /** Returns undefined if a proxy in front of the node rejects the call with an HTTP status, a page or a redirect. */
-async function callIgnoringNonExternalErrors<T>(call: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await call();
-  } catch (error) {
-    if (error instanceof LedgerholdError && error.kind !== 'external') return undefined;
-    throw error;
-  }
+function ignoreProxyRefusal(error: unknown): undefined {
+  if (!(error instanceof LedgerholdError) || error.kind === 'external') throw error;
 }

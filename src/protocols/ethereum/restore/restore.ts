@@ -58,29 +58,17 @@ function buildFileImportSteps(planned: PlannedChainFile, restore: ManualRestore)
   const plain = `${work}/blocks.rlp`;
   const canImportDirectly = commands.reads.includes(file.compression);
   const leftovers = [...(remote ? [localPath] : []), ...(canImportDirectly ? [] : [plain])];
-  const blocks = `blocks ${start} to ${end}`;
-  return [
-    ...(remote ? [{ run: formatShellLine(download), why: `${blocks}: fetch the file` }] : []),
-    {
-      run: `echo ${quoteShellArg(`${file.sha256}  ${localPath}`)} | sha256sum --check --strict -`,
-      why: `${blocks}: check that the file is unchanged`,
-    },
-    ...(canImportDirectly
-      ? []
-      : [
-          {
-            run: formatDecompressCommand(file.compression, localPath, plain),
-            why: `${blocks}: decompress the file for ${commands.title}`,
-          },
-        ]),
-    {
-      run: formatShellLine(commands.importFile(paths, canImportDirectly ? localPath : plain), restore),
-      why: `${blocks}: import them, and stop here if that fails`,
-    },
-    ...(leftovers.length === 0
-      ? []
-      : [{ run: formatShellLine(['rm', ...leftovers]), why: `${blocks}: delete the file to free space` }]),
-  ];
+  const steps: Command[] = [];
+  const addStep = (run: string, why: string) => steps.push({ run, why: `blocks ${start} to ${end}: ${why}` });
+  if (remote) addStep(formatShellLine(download), 'fetch the file');
+  const checksumLine = quoteShellArg(`${file.sha256}  ${localPath}`);
+  addStep(`echo ${checksumLine} | sha256sum --check --strict -`, 'check that the file is unchanged');
+  if (!canImportDirectly)
+    addStep(formatDecompressCommand(file.compression, localPath, plain), `decompress the file for ${commands.title}`);
+  const importArgv = commands.importFile(paths, canImportDirectly ? localPath : plain);
+  addStep(formatShellLine(importArgv, restore), 'import them, and stop here if that fails');
+  if (leftovers.length > 0) addStep(formatShellLine(['rm', ...leftovers]), 'delete the file to free space');
+  return steps;
 }
 
 function formatDecompressCommand(compression: FileCompression, from: string, to: string): string {

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { ISTANBUL_MIX } from '../blocks/hash-rules.ts';
-import { createEmptyBlockLayout, parseHeaderOffsetsIntoLayout } from '../blocks/layout.ts';
+import { createBlankHeaderFields, createEmptyBlockLayout, FIELD, parseHeaderOffsetsIntoLayout } from '../blocks/layout.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
 import { type Fork, listForks } from './forks.ts';
 import { readListedValidators } from './read-seals.ts';
@@ -153,25 +153,7 @@ function explainUncheckedSeals({ eccurve }: z.infer<typeof Config>, hasEngine: b
 /** Reads the validators from a genesis file's extraData, by wrapping it in a dummy block header. */
 function readGenesisValidators({ extradata }: z.infer<typeof Genesis>, clique: boolean): readonly string[] {
   const extra = Buffer.from(extradata.replace(/^0x/i, ''), 'hex');
-  const none = new Uint8Array(0);
-  const word = new Uint8Array(32);
-  const header = encodeRlp([
-    word,
-    word,
-    new Uint8Array(20),
-    word,
-    word,
-    word,
-    new Uint8Array(256),
-    none,
-    none,
-    none,
-    none,
-    none,
-    extra,
-    ISTANBUL_MIX,
-    new Uint8Array(8),
-  ]);
+  const header = encodeRlp(createBlankHeaderFields().with(FIELD.extraData, extra).with(FIELD.mixHash, ISTANBUL_MIX));
   const layout = createEmptyBlockLayout();
   parseHeaderOffsetsIntoLayout(header, 0, header.length, layout);
   return readListedValidators(header, layout, clique);

@@ -4,7 +4,6 @@ import {
   EMPTY_BYTES,
   EMPTY_LIST,
   type ExtraDataLayout,
-  type ExtraDataParts,
   hasIstanbulMixHash,
   parseBftExtraDataOffsets,
   VANITY_BYTES,
@@ -90,14 +89,9 @@ function readLegacyIbftSeals(
   const listed = readAddressList(bytes, first, sealAt);
   if (layout.number === 0) return { ...NONE, protocol: 'ibft', listed };
   const start = getFieldPayloadStart(bytes, layout, FIELD.extraData);
-  const hashHeaderPrefix = (keptExtraDataEnd: number, appendedBytes: Uint8Array) =>
-    keccak(
-      replaceHeaderExtraData(bytes, layout, {
-        before: [start, start + VANITY_BYTES],
-        kept: [first, keptExtraDataEnd],
-        added: appendedBytes,
-      }),
-    );
+  const vanity = [start, start + VANITY_BYTES] as const;
+  const hashHeaderPrefix = (keptEnd: number, added: Uint8Array) =>
+    keccak(replaceHeaderExtraData(bytes, layout, { before: vanity, kept: [first, keptEnd], added }));
   // The proposer signs the Keccak hash of the header's hash.
   const proposer = recoverSigner(keccak(hashHeaderPrefix(sealAt, NO_SEALS)), getPayload(bytes, sealAt, sealsAt)) ?? '';
   const committed = keccak(hashHeaderPrefix(sealsAt, EMPTY_LIST), COMMIT);
@@ -123,16 +117,10 @@ function readBftSeals(
   if (layout.number === 0) return { ...NONE, protocol, listed };
   const start = getFieldPayloadStart(bytes, layout, FIELD.extraData);
   const after = protocol === 'qbft' ? EMPTY_LIST : EMPTY_BYTES;
-  const hashHeader = (keptExtraDataRange: ExtraDataParts['kept'], appendedBytes: Uint8Array) =>
-    keccak(
-      replaceHeaderExtraData(bytes, layout, {
-        before: [start, start],
-        ...(keptExtraDataRange && { kept: keptExtraDataRange }),
-        added: appendedBytes,
-      }),
-    );
+  const hashHeader = (keptEnd: number, added: Uint8Array) =>
+    keccak(replaceHeaderExtraData(bytes, layout, { before: [start, start], kept: [first, keptEnd], added }));
   const seals = readStringList(bytes, sealsAt, end);
-  const committed = hashHeader([first, sealsAt], after);
+  const committed = hashHeader(sealsAt, after);
   const signers = seals.map((seal) => recoverSigner(committed, seal) ?? '');
   // Seals that are no signatures are none for another round either.
   const otherRound =
@@ -142,7 +130,7 @@ function readBftSeals(
           const written = encodeRlp(
             protocol === 'qbft' ? Uint8Array.of(other).subarray(other === 0 ? 1 : 0) : Uint8Array.of(0, 0, 0, other),
           );
-          const hash = hashHeader([first, roundAt], Buffer.concat([written, after]));
+          const hash = hashHeader(roundAt, Buffer.concat([written, after]));
           return seals.slice(0, SEALS_PER_ROUND).some((seal) => listed.includes(recoverSigner(hash, seal) ?? ''));
         });
   const proposer = toHex(getFieldBytes(bytes, layout, FIELD.coinbase));
