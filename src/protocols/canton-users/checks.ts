@@ -1,3 +1,4 @@
+import { toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { NodeCheck } from '../ledger.ts';
 import { createLedgerApi } from './ledger-api.ts';
 import { IdentityProviders, ParticipantId, Users } from './responses.ts';
@@ -13,17 +14,10 @@ export const usersCheck: NodeCheck<CantonUsersNode> = {
     await api.get('/v2/users?pageSize=1', Users);
     const { identityProviderConfigs } = await api.get('/v2/idps', IdentityProviders);
     const hidden = identityProviderConfigs.map(({ identityProviderId }) => identityProviderId);
-    return [
-      { level: 'ok', text: `${node.name}: users of ${participantId}` },
-      ...(hidden.length === 0
-        ? []
-        : [
-            {
-              level: 'warn' as const,
-              text: `${node.name}: users of the identity providers ${hidden.join(', ')} are not backed up`,
-              remedy: 'The API shows them only to a login of the same provider. Keep a list of them yourself.',
-            },
-          ]),
-    ];
+    const found = toOkFinding(`${node.name}: users of ${participantId}`);
+    if (hidden.length === 0) return [found];
+    const text = `${node.name}: users of the identity providers ${hidden.join(', ')} are not backed up`;
+    const remedy = 'The API shows them only to a login of the same provider. Keep a list of them yourself.';
+    return [found, toWarnFinding(text, remedy)];
   },
 };

@@ -104,22 +104,17 @@ export function formatRight({ kind }: Right): string {
     .join(' ');
 }
 
-function describeChangedFields(
-  resourceLabel: string,
-  currentResource: object,
-  capturedResource: object | undefined,
-): string[] {
-  if (capturedResource === undefined) return [`${resourceLabel} is there, and was not at the backup`];
-  const fields = new Set([...Object.keys(currentResource), ...Object.keys(capturedResource)]);
-  const differ = [...fields].filter(
-    (field) => toCanonicalText(getField(currentResource, field)) !== toCanonicalText(getField(capturedResource, field)),
-  );
-  return differ.map((field) => {
-    return `${resourceLabel} has ${field} ${formatValue(getField(currentResource, field))}, and had ${formatValue(getField(capturedResource, field))} at the backup`;
-  });
-}
+type Resource = Readonly<Record<string, unknown>>;
 
-const getField = (resource: object, field: string): unknown => (resource as Readonly<Record<string, unknown>>)[field];
+function describeChangedFields(label: string, current: Resource, captured: Resource | undefined): string[] {
+  if (captured === undefined) return [`${label} is there, and was not at the backup`];
+  const fields = new Set([...Object.keys(current), ...Object.keys(captured)]);
+  const differ = [...fields].filter((field) => toCanonicalText(current[field]) !== toCanonicalText(captured[field]));
+  return differ.map(
+    (field) =>
+      `${label} has ${field} ${formatValue(current[field])}, and had ${formatValue(captured[field])} at the backup`,
+  );
+}
 
 const formatValue = (value: unknown): string =>
   value === undefined ? 'none' : typeof value === 'string' ? value : toCanonicalText(value);

@@ -47,12 +47,7 @@ export function readLedgerEnd(facts: Facts): Counter {
   const column = 'ledger_end';
   const row = requireSingleRow(facts, table);
   if (row[column] === null) throw new WrongDatabase('the participant is empty: its ledger_end is null');
-  return {
-    name: 'ledger-end',
-    value: requireInteger(row, table, column),
-    unit: 'offset',
-    source: `${table}.${column}`,
-  };
+  return toCounter('ledger-end', 'offset', row, table, column);
 }
 
 /** For each physical synchronizer, the newest event that this node has received. */
@@ -93,7 +88,7 @@ export function readSequencerPosition(facts: Facts): readonly Counter[] {
   return [
     { name: 'position', scope, unit: 'microseconds', ...position },
     ...requireTableRows(facts, SEQUENCER_HEIGHT).map((height) =>
-      toBlockCounter('block-height', height, 'seq_block_height', 'height'),
+      toCounter('block-height', 'block', height, table, 'height'),
     ),
   ];
 }
@@ -108,16 +103,13 @@ export const SEQUENCER_INSTANCES = 'sequencer_watermarks.sequencer_online';
 function readLowestOnlineWatermark(facts: Facts): Pick<Counter, 'value' | 'source'> | undefined {
   const table = 'sequencer_watermarks';
   const column = 'watermark_ts';
-  const [findMaxBigInt] = requireTableRows(facts, table);
-  if (findMaxBigInt === undefined) return undefined;
+  const [highest] = requireTableRows(facts, table);
+  if (highest === undefined) return undefined;
   const instances = facts[SEQUENCER_INSTANCES] === undefined ? [] : requireTableRows(facts, SEQUENCER_INSTANCES);
   const online = instances.filter(({ sequencer_online: isOnline }) => isOnline === 't' || isOnline === 'true');
   const values = online.map((row) => BigInt(requireInteger(row, table, column)));
-  const least = values.reduce<bigint | undefined>(
-    (min, value) => (min === undefined || value < min ? value : min),
-    undefined,
-  );
-  const value = requireInteger(findMaxBigInt, table, column);
+  const [least] = values.toSorted((a, b) => Number(a - b));
+  const value = requireInteger(highest, table, column);
   return least === undefined || String(least) === value
     ? { value, source: `${table}.${column}` }
     : { value: String(least), source: `least ${table}.${column} of those online` };
@@ -130,13 +122,13 @@ export const SEQUENCER_HEIGHT = 'seq_block_height.height';
 export const readNewestOrdererBlockCounter = (facts: Facts): readonly Counter[] => {
   const table = 'ord_metadata_output_blocks';
   const column = 'block_number';
-  return requireTableRows(facts, table).map((row) => toBlockCounter('block-number', row, table, column));
+  return requireTableRows(facts, table).map((row) => toCounter('block-number', 'block', row, table, column));
 };
 
-const toBlockCounter = (name: string, row: FactRow, table: string, column: string): Counter => ({
+const toCounter = (name: string, unit: Counter['unit'], row: FactRow, table: string, column: string): Counter => ({
   name,
   value: requireInteger(row, table, column),
-  unit: 'block',
+  unit,
   source: `${table}.${column}`,
 });
 

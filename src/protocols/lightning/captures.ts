@@ -18,19 +18,18 @@ export const NodeInfo = z.object({ id: z.string().regex(/^0[23][0-9a-f]{64}$/), 
 export const listLightningComponents = (node: LightningNode): readonly Fetched[] => [
   createLightningFetchedComponent(node, 'hsm-secret', 'reads hsm_secret', captureHsmSecret),
   createLightningFetchedComponent(node, 'emergency-recover', 'getemergencyrecoverdata', captureEmergencyRecoverFile),
-  createLightningFetchedComponent(node, 'settings', 'reads the config files', (_, rpc, ports) =>
-    captureSettings(node, rpc, ports),
-  ),
+  createLightningFetchedComponent(node, 'settings', 'reads the config files', captureSettings),
 ];
 
-type Capture = (folder: string, rpc: LightningRpc, ports: LocalFetchPorts) => Promise<Omit<Captured, 'endedAt'>>;
+type Capture = (node: LightningNode, rpc: LightningRpc, ports: LocalFetchPorts) => Promise<Omit<Captured, 'endedAt'>>;
 
 function createLightningFetchedComponent(
-  { folder }: LightningNode,
+  node: LightningNode,
   name: string,
   callDescription: string,
   capture: Capture,
 ): Fetched {
+  const { folder } = node;
   const source = { kind: 'lightning', at: folder };
   return {
     component: name,
@@ -38,20 +37,18 @@ function createLightningFetchedComponent(
     call: `${callDescription} in ${folder}`,
     onAws: { elsewhere: source },
     capture: async (ports) => ({
-      ...(await capture(folder, createLightningRpc({ folder }, ports.signal), ports)),
+      ...(await capture(node, createLightningRpc(node, ports.signal), ports)),
       endedAt: toInstant(ports.now()),
     }),
   };
 }
 
 /** Rejects a secret that is not the running node's, because that mistake would otherwise show only at restore time. */
-async function captureHsmSecret(folder: string, rpc: LightningRpc, ports: FetchPorts) {
+async function captureHsmSecret({ folder }: LightningNode, rpc: LightningRpc, ports: FetchPorts) {
   const startedAt = toInstant(ports.now());
   const path = join(folder, 'hsm_secret');
   const { id, version } = await rpc('getinfo', {}, NodeInfo);
-  const bytes = await readFile(path).catch((error: unknown) => {
-    throw new HsmSecretUnusable(path, getFileErrorCodeOrFallback(error));
-  });
+  const bytes = await readOrThrow(path, HsmSecretUnusable);
   try {
     const form = detectSecretFormat(bytes);
     if (form === undefined)
@@ -80,7 +77,7 @@ const Recovery = z.object({
 /** lightningd's static channel backups, one per channel in its database. It writes `emergency.recover` from them. */
 const StaticBackup = z.object({ scb: z.array(z.unknown()) });
 
-async function captureEmergencyRecoverFile(folder: string, rpc: LightningRpc, ports: FetchPorts) {
+async function captureEmergencyRecoverFile({ folder }: LightningNode, rpc: LightningRpc, ports: FetchPorts) {
   const startedAt = toInstant(ports.now());
   const path = join(folder, 'emergency.recover');
   const { version } = await rpc('getinfo', {}, NodeInfo);
@@ -89,7 +86,7 @@ async function captureEmergencyRecoverFile(folder: string, rpc: LightningRpc, po
     // Core Lightning before 24.11 has no such method, so read the file instead.
     async (error: unknown) => {
       if (!(error instanceof MethodMissing)) throw error;
-      return { bytes: await readFile(path).catch(createRecoveryUnreadableThrower(path)), channels: undefined };
+      return { bytes: await readOrThrow(path, RecoveryUnreadable), channels: undefined };
     },
   );
   const reading = buildRecoveryReadingFromFileSize(bytes);
@@ -99,6 +96,7 @@ async function captureEmergencyRecoverFile(folder: string, rpc: LightningRpc, po
   return { startedAt, artifacts: [artifact], reading, versions: { lightningd: version }, notes };
 }
 
-const createRecoveryUnreadableThrower = (path: string) => (error: unknown) => {
-  throw new RecoveryUnreadable(path, getFileErrorCodeOrFallback(error));
-};
+export const readOrThrow = (path: string, Unreadable: new (path: string, why: string) => Error): Promise<Buffer> =>
+  readFile(path).catch((error: unknown) => {
+    throw new Unreadable(path, getFileErrorCodeOrFallback(error));
+  });

@@ -2,9 +2,9 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
-import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
+import { ignoreMissingFile } from '../../io/file-errors.ts';
 import type { NodeCheck } from '../ledger.ts';
-import { NodeInfo } from './captures.ts';
+import { NodeInfo, readOrThrow } from './captures.ts';
 import { HsmSecretUnusable } from './errors.ts';
 import { PLUGIN_FILE, readOptions } from './options.ts';
 import { createLightningRpc } from './rpc.ts';
@@ -19,9 +19,7 @@ export const secretCheck: NodeCheck<LightningNode> = {
   run: async ({ name, folder }, { signal }) => {
     const { id } = await createLightningRpc({ folder }, signal)('getinfo', {}, NodeInfo);
     const path = join(folder, 'hsm_secret');
-    const bytes = await readFile(path).catch((error: unknown) => {
-      throw new HsmSecretUnusable(path, getFileErrorCodeOrFallback(error));
-    });
+    const bytes = await readOrThrow(path, HsmSecretUnusable);
     const form = detectSecretFormat(bytes);
     const owner = deriveNodeId(bytes);
     bytes.fill(0);
@@ -67,10 +65,7 @@ export const spoolCheck: NodeCheck<LightningNode> = {
   title: 'Lightning spool',
   run: async ({ name, folder }) => {
     const spool = join(folder, 'ledgerhold-spool');
-    const names = await readdir(spool, { recursive: true }).catch((error: unknown) => {
-      if (getFileErrorCodeOrFallback(error) === 'ENOENT') return [];
-      throw error;
-    });
+    const names = (await readdir(spool, { recursive: true }).catch(ignoreMissingFile)) ?? [];
     // The plugin may delete a spool file between the listing and the `stat`.
     const readSpoolFileSizeOrZero = (file: string) =>
       stat(join(spool, file)).then(

@@ -12,8 +12,7 @@ import { listLogFiles } from '../log/files.ts';
 import { removeGradually } from '../log/in-steps.ts';
 import type { WriteLog } from '../log/log.ts';
 import type { DatabaseComparison, LogTask } from '../log/worker.ts';
-import type { LightningVaultCheck, NewestState } from '../ports.ts';
-import { readLastVaultCheckResult } from '../vault/report.ts';
+import type { NewestState } from '../ports.ts';
 import { RebuildFailed } from './errors.ts';
 
 export interface MaintenanceOptions {
@@ -63,11 +62,6 @@ export class LogMaintenance {
   /** When the newest state was last rebuilt and checked. */
   get verifiedAt(): Date | undefined {
     return statSync(this.#verifiedFile, { throwIfNoEntry: false })?.mtime;
-  }
-
-  /** The result of the last check of the vault's entries. Undefined if nothing is shipped. */
-  get vault(): LightningVaultCheck | undefined {
-    return readLastVaultCheckResult(this.#folder);
   }
 
   /** The log has been found sound, or was replaced. */

@@ -15,6 +15,7 @@ import type { LogRecord } from '../log/record.ts';
 import { startNewLogFromDatabase } from '../log/reset.ts';
 import type { NewestState, NodeReport, ReplicaStatus } from '../ports.ts';
 import { areAllStatementsPragmas } from '../statements.ts';
+import { readLastVaultCheckResult } from '../vault/report.ts';
 import { RebuildFailed } from './errors.ts';
 import { FileFlag } from './file-flag.ts';
 import { readVaultVersion } from './in-vault.ts';
@@ -231,7 +232,7 @@ export class ReplicatedNode {
       restoredVersion: this.#restoredMark.text ? Number(this.#restoredMark.text) : undefined,
       isStopped: this.#stopMark.isSet,
       inVault: readVaultVersion(this.#folder),
-      vault: this.maintenance.vault,
+      vault: readLastVaultCheckResult(this.#folder),
       maySpool: this.maySpool,
       spoolId: this.#spoolMark.text || undefined,
       machine: hostname(),

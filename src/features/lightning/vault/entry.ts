@@ -82,7 +82,7 @@ export function decodeSignedHeader(
   const first = all.indexOf('\n');
   const second = all.indexOf('\n', first + 1);
   const line = all.subarray(0, first);
-  const header = first < 0 || second < 0 ? undefined : parseHeader(line);
+  const header = first < 0 || second < 0 ? undefined : Header.safeParse(tryParseJson(line.toString())).data;
   if (header === undefined) throw new EntryDamaged(objectKey, 'its format is invalid');
   const written = all.toString('latin1', first + 1, second);
   const signature = Buffer.from(written, 'base64');
@@ -110,8 +110,4 @@ function isSignatureValid(
     if (error instanceof NotAPublicKey) return false;
     throw error;
   }
-}
-
-function parseHeader(line: Buffer): Header | undefined {
-  return Header.safeParse(tryParseJson(line.toString())).data;
 }
