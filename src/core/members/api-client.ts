@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
+import { parseKnownFields } from '../unknown-fields.ts';
 import { FaultBody, type MemberRouteId, ROUTES, type Route } from './api.ts';
 
 /** Sends one signed request. `json` is undefined if the response is not JSON. */
@@ -35,7 +36,8 @@ export async function callMemberRoute<Id extends MemberRouteId>(
   const path = route.path.replace('{id}', member);
   const { status, json } = await send({ method: route.method, path, query, body });
   if (status !== route.status) throw toApiError(`${route.method} ${path}`, status, json);
-  const answer = parseIgnoringNewFields(route.answer, json);
+  // The operator may run a newer release, whose responses have more fields.
+  const answer = parseKnownFields(route.answer, json);
   if (answer.success) return answer.data as ApiAnswer<Id>;
   throw new MemberApiUnreachable(
     `the answer to ${route.method} ${path} does not look like Ledgerhold’s members’ API`,
@@ -43,25 +45,13 @@ export async function callMemberRoute<Id extends MemberRouteId>(
   );
 }
 
-/** The operator may run a newer release, whose responses have more fields. */
-function parseIgnoringNewFields(schema: z.ZodType, json: unknown): z.ZodSafeParseResult<unknown> {
-  const result = schema.safeParse(json);
-  if (result.success) return result;
-  for (const issue of result.error.issues) {
-    if (issue.code !== 'unrecognized_keys') continue;
-    const holder = issue.path.reduce((value, key) => Reflect.get(value as object, key), json);
-    for (const key of issue.keys) Reflect.deleteProperty(holder as object, key);
-  }
-  return schema.safeParse(json);
-}
-
 /** API Gateway's own errors have only this field. */
 const GatewayFailure = z.object({ message: z.string().optional(), Message: z.string().optional() });
 
 function toApiError(call: string, status: number, json: unknown): Error {
-  const failure = parseIgnoringNewFields(FaultBody, json);
+  const failure = parseKnownFields(FaultBody, json);
   if (failure.success) {
-    const { name, message, remedy } = (failure.data as z.infer<typeof FaultBody>).error;
+    const { name, message, remedy } = failure.data.error;
     if (name === 'NotRegistered') return new MemberNotRegistered(message, 'See `ledgerhold member status`.');
     if (status >= 500) return new MemberApiUnreachable(`${message} (${name})`, remedy);
     if (status !== 409 && status !== 429) return new MemberApiDenied(`${message} (${name})`, remedy);

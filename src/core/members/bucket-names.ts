@@ -34,13 +34,8 @@ function validateBucketName({ bucket, account, region }: SubmittedBucket): Membe
     };
   }
   const nameParts = ACCOUNT_REGIONAL_NAME.exec(bucket)?.groups;
-  if (
-    nameParts === undefined
-      ? !bucket.endsWith('-an')
-      : nameParts['account'] === account && nameParts['region'] === region
-  ) {
-    return undefined;
-  }
+  if (nameParts === undefined && !bucket.endsWith('-an')) return undefined;
+  if (nameParts?.['account'] === account && nameParts['region'] === region) return undefined;
   return {
     name: 'NAME_LIES',
     message: `${bucket} is not the name of a bucket of account ${account} in ${region}`,
@@ -60,13 +55,10 @@ function validateRegionPartition({ region, otherServer, partition = 'aws' }: Sub
 function validateKeyLocation({ kmsKey, account, region }: SubmittedBucket): MemberFault | undefined {
   if (kmsKey === undefined) return undefined;
   const key = KEY_ARN.exec(kmsKey)?.groups;
-  return key?.['account'] === account && key['region'] === region
-    ? undefined
-    : createForeignKmsKeyFault(kmsKey, account, region);
+  if (key?.['account'] === account && key['region'] === region) return undefined;
+  return {
+    name: 'ANOTHER_KEY',
+    message: `${kmsKey} is not the ARN of a key of account ${account} in ${region}`,
+    remedy: 'Register the full ARN (`…:key/…`) of a key of your own account and Region, or none for SSE-S3.',
+  };
 }
-
-const createForeignKmsKeyFault = (kmsKeyArn: string, account: string, region: string): MemberFault => ({
-  name: 'ANOTHER_KEY',
-  message: `${kmsKeyArn} is not the ARN of a key of account ${account} in ${region}`,
-  remedy: 'Register the full ARN (`…:key/…`) of a key of your own account and Region, or none for SSE-S3.',
-});

@@ -1,9 +1,9 @@
 import { pathToFileURL } from 'node:url';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
-import { type Context, createContext, type VaultContext } from '../shared/context.ts';
+import { createContext, type VaultContext } from '../shared/context.ts';
 import { readRunbook } from '../shared/runbook.ts';
 import { listKnownNodes, readNodeActivity, readVaultCondition, toVaultFault } from './activity.ts';
 import { openChainDownload } from './chain-file.ts';
@@ -48,24 +48,18 @@ export async function openVaultConsole(ctx: VaultContext, options: VaultConsoleO
   const isOffline = options.offline === true;
   // A console that only reads starts faster without the code of its actions.
   const actions = options.allowActions ? (await import('./actions.ts')).createActions(ctx, configured) : {};
-  return createConsoleService(ctx, options, (tools) =>
-    createVaultSource({ ctx, configured, vault, secrets, isOffline, actions }, tools),
-  );
-}
-
-interface VaultDeps {
-  readonly ctx: VaultContext;
-  readonly configured: Context | undefined;
-  readonly vault: Vault;
-  readonly secrets: readonly string[];
-  readonly isOffline: boolean;
-  readonly actions: ConsoleSource['actions'];
+  return createConsoleService(ctx, options, (tools) => ({
+    ...createVaultSource({ ctx, configured, vault }, isOffline, tools),
+    secrets,
+    actions,
+  }));
 }
 
 function createVaultSource(
-  { ctx, configured, vault, secrets, isOffline, actions }: VaultDeps,
+  { ctx, configured, vault }: Pick<VaultReader, 'ctx' | 'configured' | 'vault'>,
+  isOffline: boolean,
   { cache, getPollMs }: SourceTools,
-): ConsoleSource {
+): Omit<ConsoleSource, 'secrets' | 'actions'> {
   const maxAgeMs = vault.url.startsWith('file:') ? MAX_AGE_MS.folder : MAX_AGE_MS.bucket;
 
   const readInventory = async () => {
@@ -98,7 +92,6 @@ function createVaultSource(
     };
 
   return {
-    secrets,
     async readState() {
       const common = {
         location: vault.url.replace(pathToFileURL(`${ctx.resolvePath('.')}/`).href, ''),
@@ -135,6 +128,5 @@ function createVaultSource(
       runbook: readRunbook,
     },
     openChainFile: withReader(openChainDownload),
-    actions,
   };
 }

@@ -146,8 +146,7 @@ function selectNamedOrOnlyMember({ members = [] }: Config, requestedMemberId: st
       `the bucket of ${id} is not on S3`,
       'It needs no policy: give the operator the role that a vault needs there.',
     );
-  const { bucket, account, region } = found;
-  return { id, bucket, account, region };
+  return found;
 }
 
 /** The member's account and Region. If the config has no Region, it may be in the name of the bucket or key. */

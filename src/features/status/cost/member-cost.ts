@@ -43,17 +43,15 @@ export async function estimateMemberCosts(
 ): Promise<MemberCost[]> {
   const buckets = await listMemberAwsBuckets(config, vault, region);
   if (buckets.length === 0) return [];
-  const known = new Set([
-    ...(await listVaultSubfolderNames(vault, 'chain')),
-    ...getEnabledChainIntervalSeconds(config).keys(),
-  ]);
+  const enabled = config.nodes.filter(isChainNode).filter((node) => node.enabled);
+  const monthlyRuns = new Map(enabled.map((node) => [String(node.name), MONTH_SECONDS / getIntervalSeconds(node)]));
+  const known = new Set([...(await listVaultSubfolderNames(vault, 'chain')), ...monthlyRuns.keys()]);
   const chains = new Map<string, Awaited<ReturnType<typeof measureChain>>>();
   for (const node of known) chains.set(node, await measureChain(vault, node));
   return buckets.map(({ member, region: bucketRegion, ownKey, reads, chains: wanted, chainFiles }) => {
     const toDelivered = chainFiles ? (sized: DeliveryVolumeWithFileBytes): DeliveryVolume => sized : subtractChainFiles;
     const subscribed = [...chains].filter(([node]) => wanted?.includes(node) ?? true);
-    const countMonthlyRuns = (node: string) =>
-      MONTH_SECONDS / (getEnabledChainIntervalSeconds(config).get(node) ?? Infinity);
+    const countMonthlyRuns = (node: string) => monthlyRuns.get(node) ?? 0;
     const runsAMonth = subscribed.reduce((sum, [node]) => sum + countMonthlyRuns(node), 0);
     // The size of an average run, over all of the member's chains.
     const runs = subscribed.map(
@@ -70,14 +68,6 @@ export async function estimateMemberCosts(
     );
   });
 }
-
-/** Seconds between two runs of each enabled chain, by name. */
-const getEnabledChainIntervalSeconds = ({ nodes }: Config): Map<string, number> =>
-  new Map(
-    nodes.flatMap((node) =>
-      isChainNode(node) && node.enabled ? [[String(node.name), getIntervalSeconds(node)] as const] : [],
-    ),
-  );
 
 /** Lists the members' buckets on AWS. `region` is assumed for a member that has not registered its bucket yet. */
 async function listMemberAwsBuckets({ members: listed = [] }: Config, vault: Vault, region: string): Promise<Bucket[]> {

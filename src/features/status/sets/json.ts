@@ -100,10 +100,9 @@ export function toChainBackupDetailsJson({
   entries,
   signature,
 }: ChainBackupDetails): Json<typeof ChainBackupDetailsJson> {
-  const { node, seq, slot, fence, reason, sealedAt } = manifest.value;
   const files = entries.map(toHistoryFileJson);
   const bytes = files.reduce((sum, { size }) => sum + size, 0);
-  const common = { set: id, node, seq, slot, fence, reason, sealedAt, bytes, manifest: manifest.sha256 };
+  const common = { ...toSealJson(id, manifest.value), bytes, manifest: manifest.sha256 };
   return { ...common, ...(signature !== undefined && { signature }), signed: manifest.value, files };
 }
 
@@ -113,25 +112,15 @@ function toListedSetJson(set: ListedSet): Json<typeof SetJson | typeof Unreadabl
   return { set: set.id, node, seq: Number(seq), state: set.state, error: set.fault.message };
 }
 
-function toSetJson({
-  id,
-  manifest,
-  state,
-  isStillStored,
-  isDamaged,
-  physical = [],
-  keptFor,
-  signature,
-}: ReadableSet): Json<typeof SetJson> {
-  const { node, seq, slot, fence, reason, sealedAt, verdict, components } = manifest.value;
+function toSealJson(id: string, { node, seq, slot, fence, reason, sealedAt }: Manifest | ChainManifest) {
+  return { set: id, node, seq, slot, fence, reason, sealedAt };
+}
+
+function toSetJson(set: ReadableSet): Json<typeof SetJson> {
+  const { id, manifest, state, isStillStored, isDamaged, physical = [], keptFor, signature } = set;
+  const { verdict, components } = manifest.value;
   return {
-    set: id,
-    node,
-    seq,
-    slot,
-    fence,
-    reason,
-    sealedAt,
+    ...toSealJson(id, manifest.value),
     verdict: verdict.status,
     state,
     ...(isStillStored && { isStillStored }),
