@@ -1,20 +1,16 @@
 import { type Command, CommanderError } from 'commander';
-import type { Clock, ConvertFileTime } from '../core/ports.ts';
 import type { VaultAccess } from '../features/shared/context.ts';
 import { Interrupted, type TerminationSignal } from '../features/shared/interrupted.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, GlobalFlags } from './command.ts';
 import { type ExitCode, getExitCode } from './exit-codes.ts';
+import { getCommandPath } from './help/help.ts';
 import { createProgram } from './program.ts';
 import { createScreen, type Screen, type Streams } from './render/screen.ts';
 
 /** What the CLI needs from the process, so that tests can replace it. */
-export interface CliDeps extends Streams {
+export interface CliDeps extends Omit<Streams, 'env'>, Pick<CliContext, 'cwd' | 'env' | 'clock' | 'convertFileTime'> {
   readonly version: string;
-  readonly cwd: string;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  readonly clock: Clock;
-  readonly convertFileTime?: ConvertFileTime | undefined;
   /** Absent unless a person is at a terminal. */
   createAsk?(signal: AbortSignal): NonNullable<CliContext['ask']>;
   /** Sees a command's result before it is printed. */
@@ -119,23 +115,18 @@ function reportFailure(error: unknown, parser: Command, { failure }: Screen, sig
   return exit;
 }
 
-/** The command that was being parsed, such as `ledgerhold restore plan`. */
-function getCommandPath(command: Command): string {
-  const child = command.commands.find((each) => each.name() === command.args[0]);
-  return child === undefined ? command.name() : `${command.name()} ${getCommandPath(child)}`;
-}
-
 function toReportedError(error: unknown, parser: Command, signal: AbortSignal): unknown {
   // After an interruption, any error is its consequence.
   if (signal.aborted) return signal.reason;
   if (!(error instanceof CommanderError)) return error;
   if (error.code === 'commander.help') return new UsageError('no command was given', 'Name one of the commands above.');
+  const command = `ledgerhold ${getCommandPath(findRunningCommand(parser))}`.trim();
   return new UsageError(
     error.message
       .replace(/^error: /, '')
       .replace(/\s*\n\s*/g, ' ')
       .replace(/ is invalid\. (?=[a-z])/, ' is invalid: '),
-    `See \`${getCommandPath(parser)} --help\`.`,
+    `See \`${command} --help\`.`,
   );
 }
 

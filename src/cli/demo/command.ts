@@ -1,4 +1,7 @@
+import { appendFile, cp } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Command } from 'commander';
+import { RESTORE_TESTS_LINE } from '../../config/restore-tests.ts';
 import { PACKAGE_ROOT } from '../../features/shared/package-root.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { runHistory } from '../commands/chain/history.ts';
@@ -8,7 +11,6 @@ import { runBackupPlanCommand } from '../commands/sets/plan.ts';
 import { runVerify } from '../commands/verify-vault.ts';
 import { runChainBackupDemo } from './chain.ts';
 import { demonstrateBitFlip, demonstrateWrongOrder } from './damage.ts';
-import { prepareForConsole } from './finish.ts';
 import { runPastDays } from './history.ts';
 import { DemoJson } from './json.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
@@ -16,7 +18,7 @@ import { createPasteFormat } from './pasted-command.ts';
 import { formatDemoDamage, formatDemoSetup } from './render.ts';
 import { runRestoreDemo } from './restore.ts';
 import { type AddRow, type DemoDamage, listViolations } from './results.ts';
-import { DEMO_FILES, type DemoSetup, HISTORY_DAYS, startDemo } from './setup.ts';
+import { DEMO_FILES, DEMO_FOLDER, type DemoSetup, HISTORY_DAYS, startDemo } from './setup.ts';
 import { assertExitCode, createPrintingStepRunner, silenceProgress } from './steps.ts';
 import * as summary from './summary.ts';
 
@@ -98,4 +100,16 @@ async function runDemoParts(setup: DemoSetup, addRow: AddRow): Promise<object> {
   const restore = await runRestoreDemo(setup, show, addRow);
   await prepareForConsole(setup);
   return { history, backup: backup.data, verify: verify.data, drill: drill.data, flipped, reversed, chain, restore };
+}
+
+/** Leaves what a well-kept site has, such as a second vault. */
+async function prepareForConsole({ cli }: DemoSetup): Promise<void> {
+  const { cwd } = cli;
+  // With the config, so that the result is recorded.
+  assertExitCode('verify', 0, await runVerify(silenceProgress(cli), { all: true }, []));
+  const vault = join(cwd, DEMO_FILES.vault);
+  // `serve` makes the same copy, but its flush of every file would take a third of the demo's time.
+  const filter = (path: string) => path !== join(vault, 'evidence');
+  await cp(vault, join(cwd, DEMO_FOLDER, 'second-vault'), { recursive: true, filter });
+  await appendFile(join(cwd, DEMO_FILES.config), `secondVault: { folder: ./second-vault }\n${RESTORE_TESTS_LINE}\n`);
 }

@@ -1,9 +1,9 @@
 import type { Command, Option } from 'commander';
 import { MANUAL_FOLDER } from '../../features/shared/package-root.ts';
+import { EXIT_CODES } from '../exit-codes.ts';
 import { getTerminalWidth, type Streams } from '../render/screen.ts';
 import { wrapLines } from '../render/wrap.ts';
 import { EXAMPLES, type Example } from './examples.ts';
-import { formatExitCodes } from './exit-codes.ts';
 
 /** Sets up `--help` of the program and of all commands that are added afterwards. */
 export function configureHelp(program: Command, { stdout, stderr }: Streams): void {
@@ -58,3 +58,10 @@ function continueLines(command: string, width: number): string[] {
   if (command.length <= width || command.slice(0, Math.max(cut, 0)).trim() === '') return [command];
   return [`${command.slice(0, cut)} \\`, ...continueLines(`   ${command.slice(cut)}`, width)];
 }
+
+/** The end of `ledgerhold --help`. */
+const formatExitCodes = (width: number): string[] =>
+  wrapLines(
+    ['', 'Exit codes:', ...EXIT_CODES.map(({ code, means }) => `  ${String(code).padEnd(3)}  ${means}`)],
+    width,
+  );

@@ -1,13 +1,14 @@
 import { formatCount } from '../../../core/format-count.ts';
 import { RDS_LOG_LAG_SECONDS } from '../../../core/restore/points.ts';
+import { describeSnapshotBudget, type SnapshotBudget } from '../../../core/retention/snapshot-budget.ts';
 import { formatRetention } from '../../../core/sets/retention-policy.ts';
+import type { CheckedBudget } from '../../../features/backup/snapshot-budget.ts';
 import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { NodeBackupPlan, RetentionDecision } from '../../../features/status/plan/node-plan.ts';
 import { type BackupPlan, hasFailingNode } from '../../../features/status/plan/plan.ts';
 import type { RenderAdvice } from '../advice.ts';
 import { formatChainPlan } from '../chain/plan.ts';
 import { formatCost } from '../cost.ts';
-import { formatSnapshotBudgets } from './snapshot-budget.ts';
 
 /** The most sets whose retention is listed. The JSON has all of them. */
 const MAX_SHOWN_SETS = 20;
@@ -82,4 +83,30 @@ function summarizeRetention(retention: NodeBackupPlan['retention']): string {
 function formatRetentionDecision({ keep, reasons, snapshots }: RetentionDecision, render: RenderAdvice): string {
   if (keep) return `kept: ${render(reasons.join('; '))}`;
   return `removed: ${reasons.join('; ')}${snapshots.length === 0 ? '' : `, and the snapshots ${snapshots.join(', ')}`}`;
+}
+
+function formatSnapshotBudgets(
+  budgets: readonly CheckedBudget[],
+  copies: readonly SnapshotBudget[],
+  render: RenderAdvice,
+): string[] {
+  if (budgets.length === 0) return [];
+  return [
+    '',
+    ...formatTable([
+      ...budgets.flatMap((budget) => [
+        ['RDS', `${describeSnapshotBudget(budget)}, unless AWS has raised it`],
+        ...(budget.overrun === undefined
+          ? []
+          : [
+              ['  warning', budget.overrun.text],
+              ['', render(budget.overrun.remedy)],
+            ]),
+      ]),
+      ...copies.map(({ kind, most, limit }) => [
+        'RDS',
+        `at most ${most} copies of ${kind}s at a time in the second vault; its quota has room for ${limit}`,
+      ]),
+    ]),
+  ];
 }
