@@ -8,19 +8,18 @@ import { sha256 } from './digest.ts';
  * signature is not DER. Throws `NotAPublicKey`.
  */
 export function verifySignature(publicKeyPem: string, bytes: Uint8Array, signature: Uint8Array): boolean {
-  return verify('sha256', bytes, { key: getCachedPublicKey(publicKeyPem), dsaEncoding: 'der' }, signature);
+  return verify('sha256', bytes, { key: getCachedPublicKey(publicKeyPem).key, dsaEncoding: 'der' }, signature);
 }
 
 /**
  * SHA-256 of the key's SubjectPublicKeyInfo in DER. It does not depend on the form of the PEM. Throws `NotAPublicKey`.
  */
 export function computeKeyFingerprint(publicKeyPem: string): Sha256 {
-  return sha256(getCachedPublicKey(publicKeyPem).export({ type: 'spki', format: 'der' }));
+  return getCachedPublicKey(publicKeyPem).fingerprint;
 }
 
 /** The canonical PEM of a public key: lines of 64 characters and a newline at the end. Throws `NotAPublicKey`. */
-export const toCanonicalPem = (publicKeyPem: string): string =>
-  getCachedPublicKey(publicKeyPem).export({ type: 'spki', format: 'pem' }).toString();
+export const toCanonicalPem = (publicKeyPem: string): string => getCachedPublicKey(publicKeyPem).canonicalPem;
 
 /**
  * The public keys of a PEM text, each as its own PEM. A key with a compressed point is returned in both forms, because
@@ -29,7 +28,7 @@ export const toCanonicalPem = (publicKeyPem: string): string =>
 export function splitPublicKeys(text: string): string[] {
   const blocks = text.split(/(?=-----BEGIN )/).filter((block) => /^-----BEGIN (?!EC PARAMETERS)/.test(block));
   const forms = (blocks.length === 0 ? [text] : blocks).flatMap((pem) => {
-    const key = getCachedPublicKey(pem);
+    const { key } = getCachedPublicKey(pem);
     return [createPublicKey({ key: key.export({ format: 'jwk' }), format: 'jwk' }), key];
   });
   return [...new Set(forms.map((key) => key.export({ type: 'spki', format: 'pem' }).toString()))];
@@ -50,11 +49,17 @@ export function matchesKeyFingerprint(fingerprint: string, bytes: Uint8Array): b
 export const isP256 = (key: KeyObject): boolean =>
   key.asymmetricKeyType === 'ec' && key.asymmetricKeyDetails?.namedCurve === 'prime256v1';
 
+interface PublicKey {
+  readonly key: KeyObject;
+  readonly fingerprint: Sha256;
+  readonly canonicalPem: string;
+}
+
 /** Parsed keys by their PEM: a vault has thousands of signatures by few keys. */
-const keyCache = new Map<string, KeyObject>();
+const keyCache = new Map<string, PublicKey>();
 const MAX_CACHED_KEYS = 64;
 
-function getCachedPublicKey(pem: string): KeyObject {
+function getCachedPublicKey(pem: string): PublicKey {
   const known = keyCache.get(pem);
   if (known !== undefined) return known;
   const key = parsePublicKey(pem);
@@ -63,7 +68,7 @@ function getCachedPublicKey(pem: string): KeyObject {
   return key;
 }
 
-function parsePublicKey(pem: string): KeyObject {
+function parsePublicKey(pem: string): PublicKey {
   // Node would silently derive the public key. A private key here is a mistake.
   if (pem.includes('PRIVATE KEY')) throw new NotAPublicKey('it is a private key');
   let key: KeyObject;
@@ -74,7 +79,8 @@ function parsePublicKey(pem: string): KeyObject {
   }
   if (!isP256(key))
     throw new NotAPublicKey(`it is ${key.asymmetricKeyType ?? 'a key of another kind'}, not ECDSA P-256`);
-  return key;
+  const fingerprint = sha256(key.export({ type: 'spki', format: 'der' }));
+  return { key, fingerprint, canonicalPem: key.export({ type: 'spki', format: 'pem' }).toString() };
 }
 
 /** Lines may be indented if the key comes from YAML or an e-mail. */

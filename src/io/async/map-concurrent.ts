@@ -9,9 +9,12 @@ export async function mapConcurrent<T, R>(
   work: (item: T) => Promise<R>,
   concurrency = DEFAULT_CONCURRENCY,
 ): Promise<R[]> {
+  const all = [...items];
+  // Most calls have few items, and a queue costs more than their work.
+  if (all.length <= concurrency) return Promise.all(all.map((item) => Promise.resolve().then(() => work(item))));
   const limit = pLimit(concurrency);
   try {
-    return await Promise.all(Array.from(items, (item) => limit(() => work(item))));
+    return await Promise.all(all.map((item) => limit(() => work(item))));
   } finally {
     // After a failure, start nothing new.
     limit.clearQueue();
