@@ -16,6 +16,8 @@ import { loadTestContext } from '../../support/context.ts';
 import { testInLongRun } from '../../support/seeds.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');
+/** What `npm start` needs of the checkout. */
+const LINKED = ['package.json', 'dist', 'node_modules'];
 const run = promisify(execFile);
 const hasPostgres = () =>
   requireToolFolder(['initdb', 'postgres'], undefined, process.env).then(
@@ -31,6 +33,7 @@ const hasPostgres = () =>
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     // As root, PostgreSQL runs as another user.
     await chmod(folder, 0o755);
+    for (const name of LINKED) symlinkSync(join(PROGRAM, '../..', name), join(folder, name));
     installed = await mkdtemp(join(tmpdir(), 'ledgerhold-installed-'));
     install(installed);
   });
@@ -85,7 +88,7 @@ const hasPostgres = () =>
     expect(Number(offsets.restored)).toBeLessThan(Number(offsets.lost));
     expect(Number(offsets.reached)).toBeGreaterThan(Number(offsets.restored));
   }
-  const leftovers = async () => (await readdir(folder)).filter((name) => name !== '.ledgerhold');
+  const leftovers = async () => (await readdir(folder)).filter((name) => !['.ledgerhold', ...LINKED].includes(name));
 
   // A node of the chain is started with a file of the folder's, too.
   const running = async () => {
@@ -136,9 +139,10 @@ const hasPostgres = () =>
   const withNodes = findAnvilBinary(import.meta.url) === undefined ? test.skip : test;
 
   withNodes(
-    'the demo shows backup, verification, two kinds of damage, a restore test, a chain and a restore',
+    '`npm start` shows backup, verification, two kinds of damage, a restore test, a chain and a restore',
     async () => {
-      const printed = await waitForResult(start(['demo', '--json', '--verbose']));
+      const args = ['start', '--silent', '--', '--json', '--verbose'];
+      const printed = await waitForResult(spawn('npm', args, { cwd: folder, env: { ...process.env, TMPDIR: folder } }));
       await showsTheValidator(printed);
       expect(printed.stderr).toContain('a mock of');
       expect(printed.json['chain']).toMatchObject(CHAIN);
