@@ -10,6 +10,8 @@ process.env.CDK_CONTEXT_JSON = JSON.stringify({ 'aws:cdk:disable-creation-stack-
 // No SDK may ask a metadata service for credentials.
 process.env.AWS_EC2_METADATA_DISABLED = 'true';
 process.env.METADATA_SERVER_DETECTION = 'none';
+// Each command would parse the machine's certificates, and no test calls a host that needs them.
+delete process.env.AWS_CA_BUNDLE;
 // A recovery would watch its node for ten seconds.
 process.env.LEDGERHOLD_STAY = '0';
 // The bundler and several servers are written in Go.

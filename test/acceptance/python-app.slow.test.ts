@@ -107,6 +107,8 @@ const isWanted = existsSync(join(PYTHON_TOOLS, 'installed')) || process.env['CI'
     execFileSync(join(PYTHON_TOOLS, 'bin/pip'), install, { cwd: folder });
     printed = synthesize(join(PYTHON_TOOLS, 'bin/python'), 'app.py', {
       PYTHONPATH: globSync(join(folder, 'python/lib/*/site-packages')).join(),
+      // Compiling the CDK's modules takes most of a start.
+      PYTHONDONTWRITEBYTECODE: '',
       JSII_NODE: process.execPath,
       JSII_RUNTIME_PACKAGE_CACHE: 'disabled',
     });

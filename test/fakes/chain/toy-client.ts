@@ -1,5 +1,4 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { basename, join } from 'node:path';
 
 /**
@@ -63,7 +62,8 @@ if (subcommand === 'init') {
     appendFileSync(join(datadir, 'chain.rlp'), bytes);
     return { result: true };
   };
-  const server = createServer((request, response) => {
+  // An import would also load Node's `fetch`, which doubles the time of each start.
+  const server = process.getBuiltinModule('node:http').createServer((request, response) => {
     request.setEncoding('utf8').on('data', (text: string) => {
       const { id, method, params } = JSON.parse(text);
       const noTessera = process.env['TOY_PAYLOAD_ERROR'] ?? 'PrivateTransactionManager is not enabled';
