@@ -78,17 +78,18 @@ const hourlySuccessMissing = {
   missing: 'breaching',
 } as const;
 
+const aboveZero = { breaches: 'above', threshold: 0 } as const;
+
 /** For what the watchdog measures. An outage then raises one alarm, and not several for each node. */
-const measured = { ...absenceBreaches, missing: 'ignore', absenceReportedBy: 'WATCHDOG_SILENT' } as const;
+const measured = { ...absenceBreaches, ...aboveZero, missing: 'ignore', absenceReportedBy: 'WATCHDOG_SILENT' } as const;
 
 /** Rule for metrics of the newest set. */
-const newestSetRule = { ...measured, each: 'node', breaches: 'above', threshold: 0, periods: 1 } as const;
+const newestSetRule = { ...measured, each: 'node', periods: 1 } as const;
 
 /** Rule for metrics that deliveries emit hourly and after each seal. Only MEMBER_LAGS reports missing values. */
 const memberRule = {
+  ...aboveZero,
   each: 'members',
-  breaches: 'above',
-  threshold: 0,
   periodSeconds: 3600,
   periods: 1,
   missing: 'ignore',
@@ -96,16 +97,12 @@ const memberRule = {
 } as const;
 
 /** Rule for AWS event counters, where a missing value means that no event occurred. */
-const eventCountRule = {
-  breaches: 'above',
-  threshold: 0,
-  periodSeconds: WATCH_SECONDS,
-  periods: 1,
-  missing: 'notBreaching',
-} as const;
+const eventCountRule = { ...aboveZero, periodSeconds: WATCH_SECONDS, periods: 1, missing: 'notBreaching' } as const;
 
 const createGaugeMetric = (name: GaugeName, statistic: 'Maximum' | 'Minimum' = 'Maximum') =>
   ({ namespace: 'Ledgerhold', name, statistic }) as const;
+
+const lambdaErrors = { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' } as const;
 
 const failedExecutions = {
   namespace: 'AWS/States',
@@ -153,25 +150,13 @@ export const ALARMS = {
     level: 'page',
     means: 'the newest restorable backup is older than one and a half times `every`, or its age is unknown',
     serve: true,
-    aws: {
-      ...measured,
-      metric: createGaugeMetric('RpoAge'),
-      each: 'component',
-      breaches: 'above',
-      threshold: 'rpo',
-    },
+    aws: { ...measured, metric: createGaugeMetric('RpoAge'), each: 'component', threshold: 'rpo' },
   },
   REPLICATION_UNSAFE: {
     level: 'notify',
     means: 'a database does not replicate as it must; if its standby takes over, the network can fork',
     serve: true,
-    aws: {
-      ...measured,
-      metric: createGaugeMetric('ReplicationFaults'),
-      each: 'replicated node',
-      breaches: 'above',
-      threshold: 0,
-    },
+    aws: { ...measured, metric: createGaugeMetric('ReplicationFaults'), each: 'replicated node' },
   },
   REPLICA_FAILING: {
     level: 'page',
@@ -189,11 +174,7 @@ export const ALARMS = {
     level: 'notify',
     means: 'old backups could not be removed; the vault grows until they are',
     serve: true,
-    aws: {
-      metric: { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' },
-      ...eventCountRule,
-      each: 'network',
-    },
+    aws: { ...eventCountRule, metric: lambdaErrors, each: 'network' },
   },
   RETENTION_SILENT: {
     level: 'notify',
@@ -234,8 +215,8 @@ export const ALARMS = {
     means: 'the locks of kept backups could not be extended; once they end, these backups can be deleted',
     serve: true,
     aws: {
-      metric: { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' },
       ...eventCountRule,
+      metric: lambdaErrors,
       // It is tried every hour, and half of each lock's period is left.
       periodSeconds: 3600,
       periods: 2,
@@ -247,8 +228,8 @@ export const ALARMS = {
     means: 'the deployed config could not be stored in the vault',
     serve: false,
     aws: {
-      metric: { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' },
       ...eventCountRule,
+      metric: lambdaErrors,
       // It is tried every hour, and one failure harms nothing.
       periodSeconds: 3600,
       periods: 2,
@@ -274,13 +255,7 @@ export const ALARMS = {
     level: 'notify',
     means: 'a run was due more than 15 minutes ago, and has not started',
     serve: false,
-    aws: {
-      ...measured,
-      metric: createGaugeMetric('ScheduleSilence'),
-      each: 'node',
-      breaches: 'above',
-      threshold: 900,
-    },
+    aws: { ...measured, metric: createGaugeMetric('ScheduleSilence'), each: 'node', threshold: 900 },
   },
   SCHEDULE_UNDELIVERED: {
     level: 'notify',
@@ -296,11 +271,7 @@ export const ALARMS = {
     level: 'notify',
     means: 'a run failed, and the step that records the reason in the vault failed too',
     serve: false,
-    aws: {
-      metric: { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' },
-      ...eventCountRule,
-      each: 'workflow',
-    },
+    aws: { ...eventCountRule, metric: lambdaErrors, each: 'workflow' },
   },
   CONSENSUS_STALLED: {
     level: 'page',
@@ -374,25 +345,13 @@ export const ALARMS = {
     level: 'notify',
     means: 'a secret with the node’s identities cannot be used, or does not match the newest backup',
     serve: false,
-    aws: {
-      ...measured,
-      metric: createGaugeMetric('IdentityFaults'),
-      each: 'node',
-      breaches: 'above',
-      threshold: 0,
-    },
+    aws: { ...measured, metric: createGaugeMetric('IdentityFaults'), each: 'node' },
   },
   KEY_ENDANGERED: {
     level: 'page',
     means: 'a key that backups need is disabled or scheduled for deletion; without it every copy is lost',
     serve: true,
-    aws: {
-      ...measured,
-      metric: createGaugeMetric('KeysEndangered'),
-      each: 'network',
-      breaches: 'above',
-      threshold: 0,
-    },
+    aws: { ...measured, metric: createGaugeMetric('KeysEndangered'), each: 'network' },
   },
   KEY_UNCONFIRMED: {
     level: 'notify',
@@ -407,8 +366,7 @@ export const ALARMS = {
     aws: {
       metric: createGaugeMetric('DrillFailed'),
       each: 'drilled node',
-      breaches: 'above',
-      threshold: 0,
+      ...aboveZero,
       periodSeconds: WATCH_SECONDS,
       periods: 1,
       missing: 'ignore',
@@ -444,13 +402,7 @@ export const ALARMS = {
     level: 'notify',
     means: 'more than 70 % of the account’s quota of manual snapshots is used; at 100 % no run succeeds',
     serve: false,
-    aws: {
-      ...measured,
-      metric: createGaugeMetric('SnapshotQuotaUsed'),
-      each: 'network',
-      breaches: 'above',
-      threshold: 70,
-    },
+    aws: { ...measured, metric: createGaugeMetric('SnapshotQuotaUsed'), each: 'network', threshold: 70 },
   },
   CLOCK_WRONG: {
     level: 'page',
