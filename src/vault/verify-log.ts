@@ -11,7 +11,7 @@ import { getManifestKey, getManifestsPrefix, getTombstoneKey, getTombstonesPrefi
 import { type ManifestFields, type ManifestLog, SETS } from './manifest-log.ts';
 import { readTombstone, type StoredManifest } from './manifests.ts';
 import { listDocumentNumbers, type NumberedKeys } from './numbered.ts';
-import { checkTrustedSignature, type EvidenceReader, type Trust } from './trust.ts';
+import { checkTrustedSignature, type EvidenceReader } from './trust.ts';
 
 /** One number of a log: its manifest, if it could be read, and what is wrong with it. */
 export interface LogEntry {
@@ -41,21 +41,19 @@ export interface CheckpointBaseline<T> {
  * what came after it.
  */
 export async function verifyManifestLog(
-  vault: Vault,
-  node: string,
-  network: string | undefined,
-  trust: Trust,
+  context: VerifyContext,
   known?: CheckpointBaseline<KnownLog>,
 ): Promise<VerifiedLog> {
+  const { vault, node } = context;
   const manifests = known?.log.manifests ?? [];
   const seqs = await listDocumentNumbers(vault, getManifestsPrefix(node));
   const head = seqs.at(-1) ?? 0;
   const entries: LogEntry[] = [];
-  const context: VerifyContext = { vault, node, network, trust, slots: mapSlotsToSeqs(manifests) };
+  const slots = mapSlotsToSeqs(manifests);
   const after = seqs.filter((seq) => seq > manifests.length);
   let before: PreviousManifestDigest | undefined = manifests.at(-1);
   for (const read of await mapConcurrent(after, (seq) => verifyStoredEntry(context, seq))) {
-    entries.push(addLinkCheckToEntry(context, read, before));
+    entries.push(addLinkCheckToEntry(read, before, slots));
     before = read.manifest;
   }
   const expired = seqs.filter((seq) => seq <= manifests.length && known?.isNew(getTombstoneKey(node, seq)) === true);
@@ -69,10 +67,7 @@ export async function verifyManifestLog(
 }
 
 /** Replaces the entries of missing manifests by a note about the whole log, if an operator has accepted their gap. */
-export async function withoutAcceptedGaps(
-  context: Omit<VerifyContext, 'slots'>,
-  log: VerifiedLog,
-): Promise<VerifiedLog> {
+export async function withoutAcceptedGaps(context: VerifyContext, log: VerifiedLog): Promise<VerifiedLog> {
   const gaps = await mapConcurrent(log.entries, async ({ seq, findings }) =>
     findings.some(({ code }) => code === 'MANIFEST_MISSING') ? findAcceptedGap(context, context.node, seq) : undefined,
   );
@@ -89,6 +84,7 @@ export const reportManifestNumberZero = (seqs: readonly number[], zeroKey: strin
     ? [createViolation('MANIFEST_FOREIGN', zeroKey, `${zeroKey} is not a manifest: they are numbered from 1`)]
     : [];
 
+/** Maps each slot seen so far to the number of its manifest, to detect two manifests for one slot. */
 export const mapSlotsToSeqs = (manifests: KnownLog['manifests']): Map<string, number> =>
   new Map(manifests.map(({ slot }, n) => [slot, n + 1]));
 
@@ -97,17 +93,11 @@ type PreviousManifestDigest = Pick<StoredManifest, 'sha256'>;
 
 export interface VerifyContext extends EvidenceReader {
   readonly node: string;
-  /** Maps each slot seen so far to the number of its manifest, to detect two manifests for one slot. */
-  readonly slots: Map<string, number>;
 }
 
 /** Verifies one manifest. `before` is the previous manifest, if readable. */
-export async function verifyLogEntry(
-  context: VerifyContext,
-  seq: number,
-  before: StoredManifest | undefined,
-): Promise<LogEntry> {
-  return addLinkCheckToEntry(context, await verifyStoredEntry(context, seq), before);
+export async function verifyLogEntry(context: VerifyContext, seq: number, before?: StoredManifest): Promise<LogEntry> {
+  return addLinkCheckToEntry(await verifyStoredEntry(context, seq), before, new Map());
 }
 
 type UnlinkedEntry = Omit<LogEntry, 'findings'> & {
@@ -123,11 +113,11 @@ async function verifyStoredEntry(context: VerifyContext, seq: number): Promise<U
 }
 
 function addLinkCheckToEntry(
-  context: VerifyContext,
   { own, ofTombstone, ...entry }: UnlinkedEntry,
   before: PreviousManifestDigest | undefined,
+  slots: Map<string, number>,
 ): LogEntry {
-  const ofLink = verifyManifestLink(context, entry.manifest, entry.seq, before);
+  const ofLink = verifyManifestLink(slots, entry.manifest, entry.seq, before);
   return { ...entry, findings: [...own, ...ofLink, ...ofTombstone] };
 }
 
@@ -137,6 +127,12 @@ interface LinkedManifestFields extends ManifestFields {
   readonly previous: string | null;
   readonly signer: string;
 }
+
+const isInPlace = (
+  value: Pick<LinkedManifestFields, 'network' | 'node' | 'seq'>,
+  { network = value.network, node }: Pick<VerifyContext, 'network' | 'node'>,
+  seq: number,
+): boolean => value.seq === seq && value.node === node && value.network === network;
 
 /** Verifies a manifest's number, node and signature. Does not check its link to the previous manifest. */
 export async function verifyManifestOrigin<M extends LinkedManifestFields>(
@@ -151,11 +147,7 @@ export async function verifyManifestOrigin<M extends LinkedManifestFields>(
     findings.push(...(await verifyNewerManifest(context, key)));
   if (manifest === undefined) return { manifest, findings };
   const { value } = manifest;
-  if (
-    value.seq !== seq ||
-    value.node !== node ||
-    (context.network !== undefined && value.network !== context.network)
-  ) {
+  if (!isInPlace(value, context, seq)) {
     const text = `${key} holds manifest ${value.seq} of ${value.node} in ${value.network}: moved or replayed`;
     findings.push(createViolation('MANIFEST_FOREIGN', key, text));
   }
@@ -173,7 +165,7 @@ async function verifyNewerManifest(context: VerifyContext, key: string): Promise
 
 /** Verifies that a manifest cites the one before it, and that no other has its slot. Call it oldest first. */
 export function verifyManifestLink<M extends LinkedManifestFields>(
-  { slots }: Pick<VerifyContext, 'slots'>,
+  slots: Map<string, number>,
   manifest: Document<M> | undefined,
   seq: number,
   before: PreviousManifestDigest | undefined,
@@ -204,13 +196,7 @@ async function verifyTombstone(
   const tombstone = await readOrAddFinding(own, key, () => readTombstone(context.vault, node, seq));
   if (tombstone !== undefined) {
     own.push(...(await verifyDocumentSignature(context, tombstone, tombstone.value.signer)));
-    const recorded = tombstone.value;
-    if (
-      recorded.manifest !== manifest.sha256 ||
-      recorded.seq !== seq ||
-      recorded.node !== node ||
-      recorded.network !== network
-    ) {
+    if (tombstone.value.manifest !== manifest.sha256 || !isInPlace(tombstone.value, { network, node }, seq)) {
       own.push(createViolation('TOMBSTONE_FOREIGN', key, `${key} is about another manifest`));
     }
   }

@@ -17,7 +17,7 @@ import { verifyChainManifestsOfOtherCopy } from '../../vault/chain/other-history
 import { readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { resolveTrustedKeys, type Trust } from '../../vault/trust.ts';
-import { type VerifyOptions, type VerifyReport, withVaultFindings } from '../../vault/verify/verify.ts';
+import { getLogHeads, type VerifyOptions, type VerifyReport, withVaultFindings } from '../../vault/verify/verify.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -81,10 +81,7 @@ export async function verifyAgainstBaselines(
     ...(seen === undefined ? [] : verifyNoRollbackOrFork(seen, report.network, report.trails)),
     ...copies.flatMap((copy) => [...copy.findings, ...compareManifestLogs(copy.where, copy.trails, report.trails)]),
   ];
-  const compared = copies.map(({ where, trails }) => ({
-    with: where,
-    chains: trails.flatMap(({ node, seals }) => seals.slice(-1).map((head) => ({ node, ...head }))),
-  }));
+  const compared = copies.map(({ where, trails }) => ({ with: where, chains: getLogHeads(trails) }));
   if (file === undefined) return { findings, compared };
   const combined = withVaultFindings(report, findings);
   const conflicts = await saveSeenManifestsIfVerified(ctx, file, combined);

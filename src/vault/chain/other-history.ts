@@ -24,7 +24,8 @@ export async function verifyChainManifestsOfOtherCopy(
   const trails: SeenLog[] = [];
   const findings: Finding[] = [];
   for (const node of await listVaultSubfolderNames(vault, 'chain')) {
-    const context = { vault, node, network: undefined, trust, slots: new Map<string, number>() };
+    const context = { vault, node, network: undefined, trust };
+    const slots = new Map<string, number>();
     const seals: Seal[] = [];
     const warnings: Finding[] = [];
     let before: Document<ChainManifest> | undefined;
@@ -34,7 +35,7 @@ export async function verifyChainManifestsOfOtherCopy(
       return verifyManifestOrigin(context, HISTORY, seq);
     });
     for (const [index, { manifest, findings: own }] of entries.entries()) {
-      const found = [...own, ...verifyManifestLink(context, manifest, index + 1, before)];
+      const found = [...own, ...verifyManifestLink(slots, manifest, index + 1, before)];
       before = manifest;
       if (before !== undefined) assertSameNetwork(vault, network, before.value.network);
       warnings.push(...found);

@@ -92,7 +92,8 @@ interface RecordWithManifestSeq {
 export async function verifyHistory(node: string, options: HistoryOptions): Promise<VerifiedHistory> {
   const { vault, network, trust } = options;
   const known = options.known?.log ?? { manifests: [], files: 0, orphaned: 0, head: null };
-  const context: VerifyContext = { vault, node, network, trust, slots: mapSlotsToSeqs(known.manifests) };
+  const context: VerifyContext = { vault, node, network, trust };
+  const slots = mapSlotsToSeqs(known.manifests);
   const findings: Finding[] = [];
   const knownRecords = new Map<string, RecordWithManifestSeq>();
   /** Records that are part of the chain so far. */
@@ -114,12 +115,12 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
   const { branchSeq = Number.POSITIVE_INFINITY } = options;
   const branchHead = entries.findLast(({ seq, manifest }) => seq <= branchSeq && manifest !== undefined)?.manifest;
   for (const { seq, manifest, findings: own, records, agreement } of entries) {
-    findings.push(...own, ...verifyManifestLink(context, manifest, seq, before));
+    findings.push(...own, ...verifyManifestLink(slots, manifest, seq, before));
     before = manifest;
     if (manifest === undefined) continue;
     const { value, sha256 } = manifest;
     signers.add(value.signer);
-    const applied = applyManifestRecords(context, value, records, { knownRecords, canonical });
+    const applied = applyManifestRecords(context, value, records, knownRecords, canonical);
     if (manifest === branchHead) branch = { head: manifest, records: canonical.map(({ record }) => record.value) };
     findings.push(...applied.findings, ...agreement.findings);
     for (const { record } of records) {
@@ -129,18 +130,9 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
       findings.push(...noteOmittedValidators(manifest.key, agreed, agreement.agreement));
       agreed = agreement.agreement;
     }
-    units.push(
-      buildManifestObjectList(
-        manifest,
-        value.records.flatMap((record) => knownRecords.get(record.sha256)?.record.value ?? []),
-      ),
-    );
-    findings.push(
-      ...verifyBlockContinuity(HISTORY.getKey(node, seq), canonical, applied.changedFrom, {
-        from: known.head,
-        to: value.head,
-      }),
-    );
+    const added = value.records.flatMap((record) => knownRecords.get(record.sha256)?.record.value ?? []);
+    units.push(buildManifestObjectList(manifest, added));
+    findings.push(...verifyBlockContinuity(manifest, canonical, applied.changedFrom, known.head));
     manifests.push({
       seq: Seq.parse(seq),
       sha256,
@@ -194,10 +186,8 @@ function applyManifestRecords(
   { node, network }: VerifyContext,
   value: ChainManifest,
   records: readonly ReadRecord[],
-  {
-    knownRecords,
-    canonical,
-  }: { readonly knownRecords: Map<string, RecordWithManifestSeq>; readonly canonical: RecordWithManifestSeq[] },
+  knownRecords: Map<string, RecordWithManifestSeq>,
+  canonical: RecordWithManifestSeq[],
 ): { readonly findings: readonly Finding[]; readonly changedFrom: number } {
   const findings: Finding[] = [];
   let changedFrom = canonical.length;
@@ -234,14 +224,14 @@ function applyManifestRecords(
 }
 
 /**
- * Checks that the canonical files cover all blocks after `from` (null: from genesis) up to `to`, and that each file
- * continues the previous one.
+ * Checks that the canonical files cover all blocks after `from` (null: from genesis) up to the manifest's head, and that
+ * each file continues the previous one.
  */
 function verifyBlockContinuity(
-  manifestKey: string,
+  { key: manifestKey, value: { head } }: Document<ChainManifest>,
   canonical: readonly RecordWithManifestSeq[],
   firstChangedIndex: number,
-  { from, to: head }: { readonly from: BlockRef | null; readonly to: BlockRef | null },
+  from: BlockRef | null,
 ): Finding[] {
   const findings: Finding[] = [];
   let before: BlockRef | null = canonical[firstChangedIndex - 1]?.record.value.end ?? from;
@@ -305,11 +295,8 @@ function noteIfAllChainFilesMissing(
   knownRecords: readonly RecordWithManifestSeq[],
   sizes: ReadonlyMap<string, number>,
 ): Finding[] {
-  if (
-    knownRecords.length === 0 ||
-    knownRecords.some(({ record }) => sizes.has(getChainFileKey(node, record.value.file.name)))
-  )
-    return [];
+  const keys = knownRecords.map(({ record }) => getChainFileKey(node, record.value.file.name));
+  if (keys.length === 0 || keys.some((key) => sizes.has(key))) return [];
   const text = `no chain file of ${node} is here. If this copy takes no chain files, run \`verify --no-chain-files\``;
   return [createNote('NO_CHAIN_FILES', getChainPrefix(node), text)];
 }

@@ -58,19 +58,19 @@ export async function listMemberHeads(vault: Vault): Promise<MemberHeads[]> {
 
 /**
  * Verifies the receipts and proofs of members, one member at a time. They must be numbered without a gap, signed by
- * a trusted key, cite the one before them, and match what `units` add. Resolves to the reports and the signers.
+ * a trusted key, cite the one before them, and match what `units` add. Resolves to the reports.
  */
 export async function verifyMemberDeliveries(
-  context: MemberVerifyContext,
+  context: DeliveriesContext,
   heads: readonly MemberHeads[],
   units: readonly ManifestUnit[],
-): Promise<{ readonly members: readonly MemberReport[]; readonly signers: ReadonlySet<string> }> {
-  const members: MemberReport[] = [];
-  const signers = new Set<string>();
-  if (heads.length === 0) return { members, signers };
+): Promise<MemberReport[]> {
+  if (heads.length === 0) return [];
   const shared = await buildDeliverableObjectIndex(context.vault, units);
-  for (const each of heads) members.push(await verifyMemberRecords({ ...context, shared, signers }, each));
-  return { members, signers };
+  return Array.fromAsync(heads, async (each) => {
+    const registry = await verifyMemberVersions(context, each.member);
+    return verifyMemberRecords({ ...context, shared, registry }, each);
+  });
 }
 
 /** Verifies the registry versions of members that have no deliveries yet. */
@@ -85,20 +85,19 @@ export async function verifyRegistryOfUndeliveredMembers(
   );
 }
 
-interface DeliveryContext extends MemberVerifyContext {
-  readonly shared: DeliverableIndex;
+export interface DeliveriesContext extends MemberVerifyContext {
+  /** Collects the signers of the receipts and proofs. */
   readonly signers: Set<string>;
 }
 
-interface MemberContext extends DeliveryContext {
+interface MemberContext extends DeliveriesContext {
+  readonly shared: DeliverableIndex;
   readonly registry: VerifiedRegistry;
 }
 
-async function verifyMemberRecords(shared: DeliveryContext, heads: MemberHeads): Promise<MemberReport> {
+async function verifyMemberRecords(context: MemberContext, heads: MemberHeads): Promise<MemberReport> {
   const found = createCappedFindingCollector();
-  const registry = await verifyMemberVersions(shared, heads.member);
-  found.add(registry.findings);
-  const context: MemberContext = { ...shared, registry };
+  found.add(context.registry.findings);
   const newest = await verifyDeliveryReceipts(context, heads, found);
   await verifyReadBacks(context, heads, newest, found);
   const findings = found.list();

@@ -142,7 +142,7 @@ async function readLog(request: InventoryRequest, network: string | undefined, s
   const context = { vault, node, network, trust };
   if (named === undefined && request.verifiesLinks === true) return verifyOpenLog(context, summary);
   const seqs = named?.toSorted((a, b) => a - b) ?? (await listOpenSeqs(request.vault, node, summary));
-  const entries = await mapConcurrent(seqs, (seq) => verifyLogEntry({ ...context, slots: new Map() }, seq, undefined));
+  const entries = await mapConcurrent(seqs, (seq) => verifyLogEntry(context, seq));
   return withoutAcceptedGaps(context, { entries, findings: [] });
 }
 

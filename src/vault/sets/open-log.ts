@@ -19,19 +19,17 @@ import {
 import { listOpenSeqs } from './kept.ts';
 import { EXPIRED_PER_SUMMARY } from './summary.ts';
 
-type LogContext = Omit<VerifyContext, 'slots'>;
-
 /**
  * Verifies a node's manifest log like `verifyManifestLog`, but leaves out the backups that the summary shows as expired.
  * Each remaining one gets the findings that it has in the whole log. `alsoSeqs` are verified even if they have expired.
  */
 export async function verifyOpenLog(
-  context: LogContext,
+  context: VerifyContext,
   summary: RetentionSummary | undefined,
   alsoSeqs: readonly number[] = [],
 ): Promise<VerifiedLog> {
-  const { vault, node, network, trust } = context;
-  if (summary === undefined) return verifyManifestLog(vault, node, network, trust);
+  const { vault, node } = context;
+  if (summary === undefined) return verifyManifestLog(context);
   const listed = await listOpenSeqs(vault, node, summary);
   const head = Math.max(summary.seq, listed.at(-1) ?? 0);
   // The successor of each newer manifest is read too, so that a gap shows.
@@ -39,16 +37,16 @@ export async function verifyOpenLog(
   const seqs = [...new Set([...listed, ...successors, ...alsoSeqs.filter((seq) => seq > 0 && seq <= summary.seq)])]
     .filter((seq) => seq <= head)
     .sort((a, b) => a - b);
-  const unlinked = await mapConcurrent(seqs, (seq) => verifyLogEntry({ ...context, slots: new Map() }, seq, undefined));
+  const unlinked = await mapConcurrent(seqs, (seq) => verifyLogEntry(context, seq));
   if ((await mapConcurrent(unlinked, (entry) => maySealExpiredSlotAgain(vault, entry, summary))).includes(true))
-    return verifyManifestLog(vault, node, network, trust);
+    return verifyManifestLog(context);
   return withoutAcceptedGaps(context, {
     entries: await addLinkFindings(context, unlinked),
     findings: await findTombstonesAfter(vault, node, head),
   });
 }
 
-async function addLinkFindings({ vault, node }: LogContext, entries: readonly LogEntry[]): Promise<LogEntry[]> {
+async function addLinkFindings({ vault, node }: VerifyContext, entries: readonly LogEntry[]): Promise<LogEntry[]> {
   const predecessors = await mapConcurrent(entries.entries(), async ([index, { seq }]) => {
     const before = entries[index - 1];
     if (before?.seq === seq - 1) return before.manifest;
@@ -56,7 +54,7 @@ async function addLinkFindings({ vault, node }: LogContext, entries: readonly Lo
   });
   const slots = new Map<string, number>();
   return entries.map((entry, index) => {
-    const found = verifyManifestLink({ slots }, entry.manifest, entry.seq, predecessors[index]);
+    const found = verifyManifestLink(slots, entry.manifest, entry.seq, predecessors[index]);
     // The first manifest has no predecessor, so its link is verified already.
     return entry.seq === 1 ? entry : { ...entry, findings: [...entry.findings, ...found] };
   });

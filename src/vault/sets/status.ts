@@ -55,17 +55,14 @@ export async function verifySetWithoutReadingArtifacts(
   options: SetStatusOptions,
 ): Promise<SetStatus> {
   const { network, trust, lookupProtocol } = options;
-  const context: VerifyContext = { vault, node, network, trust, slots: new Map() };
+  const context: VerifyContext = { vault, node, network, trust };
   const key = getManifestKey(node, seq - 1);
   const { document: before, findings = [] } =
     seq === 1 ? {} : await readLogEntry(vault, key, Manifest, 'MANIFEST_MISSING', 'manifests');
   const entry = await verifyLogEntry(context, seq, before);
   const isGapAccepted = findings.length > 0 && (await findAcceptedGap(context, node, seq - 1)) !== undefined;
-  return verifyEntry(
-    vault,
-    { ...entry, findings: [...(isGapAccepted ? [] : findings), ...entry.findings] },
-    lookupProtocol,
-  );
+  const ofLog = isGapAccepted ? entry.findings : [...findings, ...entry.findings];
+  return verifyEntry(vault, { ...entry, findings: ofLog }, lookupProtocol);
 }
 
 export interface SetSelection {

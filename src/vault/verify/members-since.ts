@@ -27,8 +27,7 @@ import {
   requireSignedDocument,
   type SignedDocument,
 } from '../members/documents.ts';
-import type { MemberHeads } from '../members/verify-deliveries.ts';
-import type { MemberVerifyContext } from '../members/verify-documents.ts';
+import type { DeliveriesContext, MemberHeads } from '../members/verify-deliveries.ts';
 import { verifyDestinationMatchesRegistration, verifyMemberVersions } from '../members/verify-registry.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
@@ -58,39 +57,33 @@ export async function buildMemberCheckpoints(
  * wrong; the full verification that follows gives the exact cause.
  */
 export async function verifyMembersSinceCheckpoint(
-  context: MemberVerifyContext,
+  context: DeliveriesContext,
   heads: readonly MemberHeads[],
   units: readonly ManifestUnit[],
   known: readonly KnownMember[],
-): Promise<{ readonly members: readonly MemberReport[]; readonly signers: ReadonlySet<string> }> {
-  const inputs = { units, shared: await buildDeliverableObjectIndex(context.vault, units), signers: new Set<string>() };
-  const members = await mapConcurrent(heads, async (each): Promise<MemberReport> => {
+): Promise<MemberReport[]> {
+  const shared = await buildDeliverableObjectIndex(context.vault, units);
+  return mapConcurrent(heads, async (each): Promise<MemberReport> => {
     const before = known.find(({ member }) => member === each.member);
     const findings: Finding[] = [];
     const newest =
       before &&
       (await readOrAddFinding(findings, each.member, () =>
-        verifyMemberSinceCheckpoint(context, each, inputs, before, findings),
+        verifyMemberSinceCheckpoint(context, each, units, shared, before, findings),
       ));
     if (newest === undefined)
       findings.push(createViolation('LINK_MISSING', each.member, `${each.member} is not in the checkpoint`));
     const head = newest === undefined ? null : { seq: newest.value.seq, sha256: newest.sha256 };
     return { ...each, status: getWorstFindingStatus(findings), totals: newest?.value.totals ?? null, head, findings };
   });
-  return { members, signers: inputs.signers };
-}
-
-interface SharedInputs {
-  readonly units: readonly ManifestUnit[];
-  readonly shared: DeliverableIndex;
-  readonly signers: Set<string>;
 }
 
 /** Resolves to the newest receipt. Rejects with `NotADocument`. */
 async function verifyMemberSinceCheckpoint(
-  context: MemberVerifyContext,
+  context: DeliveriesContext,
   { member, receipts, proofs }: MemberHeads,
-  { units, shared, signers }: SharedInputs,
+  units: readonly ManifestUnit[],
+  shared: DeliverableIndex,
   known: KnownMember,
   findings: Finding[],
 ): Promise<Document<DeliveryReceipt>> {
@@ -102,7 +95,7 @@ async function verifyMemberSinceCheckpoint(
   const newReceipts = readDocumentsSinceCheckpoint(context, RECEIPTS, member, known.receipts, receipts, findings);
   for await (const receipt of newReceipts) {
     const { key, value } = receipt;
-    signers.add(value.signer);
+    context.signers.add(value.signer);
     if (newest === undefined) state = buildContextAfterReceipt(value, shared, units);
     else {
       const { since: registered } = newest.value;
@@ -124,7 +117,7 @@ async function verifyMemberSinceCheckpoint(
   let last: ReadBack | undefined;
   const newProofs = readDocumentsSinceCheckpoint(context, PROOFS, member, known.proofs, proofs, findings);
   for await (const { key, value } of newProofs) {
-    signers.add(value.signer);
+    context.signers.add(value.signer);
     if (value.seq !== known.proofs?.seq) {
       findings.push(...verifyDestinationMatchesRegistration(key, value, registry));
       findings.push(...verifyReadBackFollowsPrevious(key, value, last?.since === value.since ? last : undefined));
@@ -144,7 +137,7 @@ async function verifyMemberSinceCheckpoint(
 
 /** The newest document of the checkpoint, and all later ones, each with a good signature by a trusted key. */
 async function* readDocumentsSinceCheckpoint<T extends MemberDocument>(
-  { vault, network, trust }: MemberVerifyContext,
+  { vault, network, trust }: DeliveriesContext,
   kind: DocumentKind<T>,
   member: string,
   checkpointHead: KnownMember['proofs'],

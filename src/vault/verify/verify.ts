@@ -33,7 +33,7 @@ import { listSetObjects } from '../sets/open-log.ts';
 import { verifyReceiptContents } from '../sets/verify-receipts.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifyBackupContents } from '../sets/verify-set.ts';
-import { resolveTrustedKeys, type Trust } from '../trust.ts';
+import { type EvidenceReader, resolveTrustedKeys } from '../trust.ts';
 import { describeNestedVaults, noteObjectsOutsideVaultLayout } from '../uncited.ts';
 import { type BytesOptions, listArtifactsWithTheirChunks, verifySize } from '../verify-files.ts';
 import { type CheckpointBaseline, type LogEntry, readOrAddFinding, verifyManifestLog } from '../verify-log.ts';
@@ -108,8 +108,7 @@ interface ResumeState {
 
 /** What the steps of `verifyVault` have found so far. */
 interface VerifyState {
-  readonly network: NetworkName | undefined;
-  readonly trust: Trust;
+  readonly reader: EvidenceReader;
   readonly findings: Finding[];
   readonly trails: SeenLog[];
   readonly signers: Set<string>;
@@ -132,10 +131,9 @@ export async function verifyVault(options: VerifyOptions): Promise<VerifyReport>
   // The vault has a newer format, so this version cannot interpret anything in it.
   if (findings.some(({ level }) => level === 'unknown')) return createEmptyReport(findings);
   findings.push(...(await findNewerFormatMarkers(vault)));
-  const trust = await resolveTrustedKeys(vault, options.publicKeys);
+  const reader = { vault, network, trust: await resolveTrustedKeys(vault, options.publicKeys) };
   const found: VerifyState = {
-    network,
-    trust,
+    reader,
     findings,
     signers: new Set(options.known?.log.signers),
     trails: [],
@@ -144,15 +142,15 @@ export async function verifyVault(options: VerifyOptions): Promise<VerifyReport>
     reached: [],
     stored: [],
   };
-  const sets = await verifySetsOfAllNodes(options, found);
+  const nodes = await listVaultSubfolderNames(vault);
+  const sets = (await Array.fromAsync(nodes, (node) => verifySetsOfNode(node, options, found))).flat();
   const newest = options.newest === true && sets.length > 0;
   const { chains, units } = isWhole ? await verifyHistories({ ...options, newest }, found) : { chains: [], units: [] };
-  const context = { ...options, network, trust };
-  const { members, signers: memberSigners } = await (options.known === undefined
+  const context = { ...options, ...reader, signers: found.signers };
+  const members = await (options.known === undefined
     ? verifyMemberDeliveries(context, memberHeads, units)
     : verifyMembersSinceCheckpoint(context, memberHeads, units, options.known.log.members));
-  for (const signer of memberSigners) found.signers.add(signer);
-  if (isWhole) findings.push(...(await verifyRegistryOfUndeliveredMembers({ vault, network, trust }, memberHeads)));
+  if (isWhole) findings.push(...(await verifyRegistryOfUndeliveredMembers(reader, memberHeads)));
   const unread = await verifyAuxiliaryObjects(options, found);
   if (sets.length + chains.length === 0) findings.push(await buildNothingToVerifyFinding(vault));
   findings.push(...verifyExpectedManifestPresent(options, found));
@@ -217,18 +215,11 @@ function addVerifiedLogToState(
   found.reached.push({ kind, node: NodeName.parse(node), manifests, files, orphaned, head });
 }
 
-/** Verifies the log of every node, and those of its sets that were asked for. */
-async function verifySetsOfAllNodes(options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
-  const sets: SetReport[] = [];
-  for (const node of await listVaultSubfolderNames(options.vault))
-    for (const each of await verifySetsOfNode(node, options, found)) sets.push(each);
-  return sets;
-}
-
+/** Verifies a node's log, and those of its sets that were asked for. */
 async function verifySetsOfNode(node: string, options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
   const { vault } = options;
   const known = findCheckpointLog(options.known, 'sets', node);
-  const log = await verifyManifestLog(vault, node, found.network, found.trust, known);
+  const log = await verifyManifestLog({ ...found.reader, node }, known);
   const read = new Map<string, Promise<Finding[]>>();
   found.findings.push(...log.findings);
   const manifests: VerifiedManifest[] = [];
@@ -258,10 +249,9 @@ async function verifySetsOfNode(node: string, options: VerifyOptions, found: Ver
 async function verifyHistories(options: VerifyOptions, found: VerifyState) {
   const chains: HistoryReport[] = [];
   const units: ManifestUnit[] = [];
-  const { network, trust } = found;
   for (const node of await listVaultSubfolderNames(options.vault, 'chain')) {
     const known = findCheckpointLog(options.known, 'chain', node);
-    const history = await verifyHistory(node, { ...options, network, trust, known });
+    const history = await verifyHistory(node, { ...options, ...found.reader, known });
     const { report, manifests } = history;
     // If a chain's first run was interrupted or has not arrived yet, there is nothing to verify.
     if (manifests.length > 0 || report.status !== 'proven') chains.push(report);
@@ -278,24 +268,23 @@ async function verifyAuxiliaryObjects(options: VerifyOptions, found: VerifyState
   const { vault, publicKeys, known } = options;
   const isNew = known?.isNew ?? (() => true);
   const isRead = options.depth === 'bytes' && options.sets === undefined && options.newest !== true;
-  const { findings, signers, newestSigners, trust, sealed } = found;
-  const records = verifyLedgerRecords({ ...options, network: found.network, trust, isRead });
+  const { findings, signers, newestSigners, reader, sealed } = found;
+  const { network, trust } = reader;
+  const records = verifyLedgerRecords({ ...options, ...reader, isRead });
   const rest = [
     verifyPublicKeys(vault, trust, signers),
     verifyLeases(vault, sealed, isNew),
-    verifyDrills({ vault, network: found.network, trust }, isNew),
+    verifyDrills(reader, isNew),
     verifyRestoreLog(vault, trust),
-    verifyStoredReports({ vault, network: found.network, trust }, isNew),
+    verifyStoredReports(reader, isNew),
     readStoredConfigs(vault, trust).then((each) => each.findings),
-    verifyUnsignedRecords(vault, found.network),
+    verifyUnsignedRecords(vault, network),
     records.then((each) => each.findings),
     noteObjectsOutsideVaultLayout(vault),
   ];
-  findings.push(
-    ...(await withoutAcceptedLosses({ vault, network: found.network, trust }, (await Promise.all(rest)).flat())),
-  );
+  findings.push(...(await withoutAcceptedLosses(reader, (await Promise.all(rest)).flat())));
   findings.push(...listSignerNotes(signers, newestSigners, trust, publicKeys));
-  const isKnown = found.network !== undefined || findings.some(({ about }) => about === FORMAT_KEY);
+  const isKnown = network !== undefined || findings.some(({ about }) => about === FORMAT_KEY);
   if (found.trails.length > 0 && !isKnown) {
     findings.push(createViolation('FORMAT_MISSING', FORMAT_KEY, `${FORMAT_KEY} is missing`));
   }
@@ -327,7 +316,7 @@ export function withVaultFindings(report: VerifyReport, extraFindings: readonly 
 const collectAllFindings = (report: Pick<VerifyReport, 'findings' | 'sets' | 'chains' | 'members'>): Finding[] =>
   [report, ...report.sets, ...report.chains, ...report.members].flatMap(({ findings }) => findings);
 
-const getLogHeads = (trails: readonly SeenLog[]): VerifyReport['heads'] =>
+export const getLogHeads = (trails: readonly SeenLog[]): VerifyReport['heads'] =>
   trails.flatMap(({ node, seals }) => seals.slice(-1).map(({ seq, sha256 }) => ({ node, seq, sha256 })));
 
 /** The sizes of a node's stored objects, and cached results of reading them. */
@@ -370,10 +359,8 @@ async function buildSetReport(
       missing.length > 0 ? undefined : await verifyArtifactsAtRequestedDepth(proof, parts, manifest, stored, options);
     // Data outside the vault is deleted when the first vault's backup expires.
     const isOutsideDue = read !== undefined && (entry.tombstone === undefined || options.sets !== undefined);
-    findings.push(
-      ...(read?.findings ?? []),
-      ...((isOutsideDue && (await options.findOutsideData?.(manifest.value))) || []),
-    );
+    findings.push(...(read?.findings ?? []));
+    if (isOutsideDue && options.findOutsideData) findings.push(...(await options.findOutsideData(manifest.value)));
     bytes = read?.bytes ?? 0;
   }
   return {
