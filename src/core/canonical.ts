@@ -13,6 +13,8 @@ export function toCanonicalBytes(value: unknown): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
+export const isSameJson = (one: object, other: object): boolean => canonicalize(one) === canonicalize(other);
+
 /**
  * Serializes parsed JSON canonically. Returns undefined if it contains a lone surrogate. Most documents are already
  * sorted, and checking that is much faster than sorting.

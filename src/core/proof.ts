@@ -63,10 +63,7 @@ function verifyReceiptPair(
   end: HashedReceipt<EndReceipt>,
 ): Finding[] {
   const found: Finding[] = [];
-  for (const [half, { value }] of [
-    ['start', start],
-    ['end', end],
-  ] as const) {
+  for (const [half, { value }] of Object.entries({ start, end })) {
     const foreign = (['network', 'node', 'slot', 'fence'] as const).filter((field) => value[field] !== run[field]);
     if (value.component !== component || foreign.length > 0) {
       const what = `the ${half} receipt of ${component} belongs to ${value.component} of ${value.node}, backup for ${value.slot}`;

@@ -1,4 +1,4 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
+import { isSameJson } from '../../core/canonical.ts';
 import {
   ChainAgreement,
   type ChainManifest,
@@ -50,16 +50,13 @@ export function verifyRecordEvidence(
   agreement: ChainAgreement | undefined,
 ): Finding[] {
   const { evidence, end } = record;
-  if (agreement !== undefined && isSameEvidence(evidence, agreement.evidence)) return [];
+  if (agreement !== undefined && isSameJson(evidence, agreement.evidence)) return [];
   const errors = findEvidenceErrors(evidence);
   if (evidence.end.number < end.number || (evidence.end.number === end.number && evidence.end.hash !== end.hash)) {
     errors.push(`the validators agreed on another block than ${end.number}, with which the file ends`);
   }
   return errors.map((error) => createViolation('EVIDENCE_WRONG', key, `${key}: ${error}`));
 }
-
-const isSameEvidence = (a: EndEvidence, b: EndEvidence): boolean =>
-  Buffer.compare(toCanonicalBytes(a), toCanonicalBytes(b)) === 0;
 
 /** Checks that each validator answered once, and that enough answers name the agreed block. */
 function findEvidenceErrors({ end, answers, rule }: EndEvidence): string[] {

@@ -1,4 +1,4 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
+import { isSameJson, toCanonicalBytes } from '../../core/canonical.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { MemberDestination } from '../../core/members/destination.ts';
 import { applyMemberAction, Member, type MemberAction, MemberId, TooManyActs } from '../../core/members/members.ts';
@@ -166,7 +166,7 @@ async function* readVersionsNewestFirst(
 const isActiveMember = ({ state }: Member): boolean => state !== 'suspended' && state !== 'left';
 
 const hasSameDestination = ({ destination: there }: Member, requested: MemberDestination): boolean =>
-  there !== null && Buffer.compare(toCanonicalBytes(there), toCanonicalBytes(requested)) === 0;
+  there !== null && isSameJson(there, requested);
 
 /** Rejects with `TooManyActs` if a member was changed too often within a day. */
 export async function assertChangeRateLimit({ vault, clock }: RegistryPorts, id: string): Promise<void> {

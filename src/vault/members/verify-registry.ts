@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { toCanonicalBytes } from '../../core/canonical.ts';
+import { isSameJson } from '../../core/canonical.ts';
 import type { DeliveryReceipt } from '../../core/members/delivery.ts';
 import { getStoreUrl, type MemberDestination } from '../../core/members/destination.ts';
 import { Member } from '../../core/members/members.ts';
@@ -61,7 +61,7 @@ function verifyRegistryVersion(
       ? now.destination !== null && now.since === value.n
       : value.what === 'invite'
         ? now.destination === null && now.since === 0
-        : Buffer.compare(toCanonicalBytes(was), toCanonicalBytes(now)) === 0;
+        : isSameJson(was, now);
   if (isRight) return findings;
   const text = `${key} has a destination, or a \`since\`, that does not fit its action \`${value.what}\``;
   return [...findings, createViolation('REGISTRY_WRONG', key, text)];

@@ -1,4 +1,4 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
+import { isSameJson } from '../../core/canonical.ts';
 import { ChainManifest } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
@@ -77,7 +77,8 @@ export async function verifyBackupContents(
   const { laws, sameIdentity } = protocol;
   const verdict = evaluateInvariants({ laws, sameIdentity, readings, order: planned?.order ?? [] });
   findings.push(...toVerdictFindings(verdict, key));
-  if (Buffer.compare(toStableVerdictBytes(verdict), toStableVerdictBytes(manifest.verdict)) !== 0) {
+  // Only these parts of a verdict must not differ between versions of this software. Texts may.
+  if (verdict.status !== manifest.verdict.status || !isSameJson(verdict.comparisons, manifest.verdict.comparisons)) {
     findings.push(createViolation('VERDICT_WRONG', key, `${key} has a verdict that does not match its receipts`));
   }
   return { protocol, findings, comparisons: verdict.comparisons, artifacts, receipts };
@@ -138,33 +139,24 @@ function reportAbsentComponents(
   });
 }
 
-/** The parts of a verdict that must not differ between versions of this software. Texts may. */
-const toStableVerdictBytes = ({ status, comparisons }: Verdict): Uint8Array =>
-  toCanonicalBytes({ status, comparisons });
+const HALVES = ['start', 'end'] as const;
 
 export async function loadCitedReceipts(vault: Vault, manifest: Manifest, findings: Finding[]): Promise<Receipts> {
   const pairs = new Map<string, ReceiptPair>();
-  for (const { component, start, end } of manifest.components) {
-    for (const [half, cited] of [
-      ['start', start],
-      ['end', end],
-    ] as const) {
-      if (cited.key !== getReceiptKey(manifest, component, half)) {
-        findings.push(
-          createViolation('RECEIPT_FOREIGN', cited.key, `${cited.key} is not the ${half} receipt of this attempt`),
-        );
-      }
+  for (const part of manifest.components) {
+    const { component } = part;
+    const keys = { start: part.start.key, end: part.end.key };
+    for (const half of HALVES) {
+      const key = keys[half];
+      if (key !== getReceiptKey(manifest, component, half))
+        findings.push(createViolation('RECEIPT_FOREIGN', key, `${key} is not the ${half} receipt of this attempt`));
     }
-    const read = await readOrAddFinding(findings, start.key, () =>
-      readReceipts(vault, { start: start.key, end: end.key }),
-    );
-    for (const [cited, found] of [
-      [start, read?.start],
-      [end, read?.end],
-    ] as const) {
+    const read = await readOrAddFinding(findings, keys.start, () => readReceipts(vault, keys));
+    for (const half of HALVES) {
+      const cited = part[half];
       if (read === undefined && !findings.some(({ code }) => code === 'FORMAT_UNKNOWN')) continue;
       // A receipt that claims to be of a newer release must still be the cited one.
-      const digest = read === undefined ? await vault.get(cited.key).then((all) => all && sha256(all)) : found?.sha256;
+      const digest = read ? read[half]?.sha256 : await vault.get(cited.key).then((all) => all && sha256(all));
       if (digest === cited.sha256) continue;
       const text = digest === undefined ? `${cited.key} is missing` : `${cited.key} has changed since it was stored`;
       findings.push(createViolation(digest === undefined ? 'RECEIPT_MISSING' : 'RECEIPT_CHANGED', cited.key, text));
@@ -183,7 +175,7 @@ function checkCitedArtifacts(
   return manifest.components.flatMap(({ component, role, artifacts }) => {
     const stored = receipts.get(component)?.end?.value.artifacts ?? [];
     const brief = stored.map(({ key, size, sha256 }) => ({ key, size, sha256 }));
-    if (stored.length > 0 && Buffer.compare(toCanonicalBytes(brief), toCanonicalBytes(artifacts)) !== 0) {
+    if (stored.length > 0 && !isSameJson(brief, artifacts)) {
       findings.push(
         createViolation('ARTIFACTS_DIFFER', component, `manifest and receipt of ${component} name different files`),
       );
@@ -225,8 +217,7 @@ function checkDeclaredOrder(
   }
   try {
     const planned: WavePlan = sortIntoWaves(manifest.components, protocol);
-    const ours = toCanonicalBytes({ waves: planned.waves, order: planned.order });
-    if (Buffer.compare(ours, toCanonicalBytes({ waves: manifest.waves, order: manifest.order })) !== 0) {
+    if (!isSameJson(planned.waves, manifest.waves) || !isSameJson(planned.order, manifest.order)) {
       findings.push(
         createViolation('ORDER_VIOLATED', key, `${key} was taken in another order than ${protocol.title} needs`),
       );
@@ -251,12 +242,7 @@ export async function verifyChainManifestsCitedByReceipts(
   for (const [component, { end }] of receipts) {
     const chainCoverage = parseChainCoverageNotes(end?.value.notes ?? {});
     if (chainCoverage === undefined) continue;
-    if (chainCoverage !== 'unreadable')
-      findings.push(...(await verifyChainManifestCitedByComponent(vault, component, chainCoverage)));
-    else
-      findings.push(
-        createViolation('CHAIN_NOT_FOLLOWED', component, `${component} does not say which blocks it was taken after`),
-      );
+    findings.push(...(await verifyChainManifestCitedByComponent(vault, component, chainCoverage)));
   }
   return findings;
 }
@@ -264,8 +250,12 @@ export async function verifyChainManifestsCitedByReceipts(
 async function verifyChainManifestCitedByComponent(
   vault: Vault,
   component: string,
-  chainCoverage: ChainCoverage,
+  chainCoverage: ChainCoverage | 'unreadable',
 ): Promise<Finding[]> {
+  if (chainCoverage === 'unreadable')
+    return [
+      createViolation('CHAIN_NOT_FOLLOWED', component, `${component} does not say which blocks it was taken after`),
+    ];
   const { chain, seq, manifest, block, hash } = chainCoverage;
   const key = getChainManifestKey(chain, seq);
   const findings: Finding[] = [];

@@ -1,4 +1,4 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
+import { isSameJson } from '../../core/canonical.ts';
 import { ALWAYS_VERIFIED_MANIFESTS, CHECKPOINT_DAYS, Checkpoint } from '../../core/checkpoint.ts';
 import type { Clock } from '../../core/ports.ts';
 import { DAY_MS } from '../../core/time/day.ts';
@@ -92,10 +92,5 @@ async function isCheckpointUsable(
   if (hasSets ? newest !== true : depth === 'bytes' && !previous.filesRead) return false;
   const trust = await resolveTrustedKeys(vault, publicKeys);
   if (!previous.signers.every((signer) => trust.has(signer))) return false;
-  return (
-    Buffer.compare(
-      toCanonicalBytes(computeListingDigest(listing, previous.listed.upTo) ?? {}),
-      toCanonicalBytes(previous.listed),
-    ) === 0
-  );
+  return isSameJson(computeListingDigest(listing, previous.listed.upTo) ?? {}, previous.listed);
 }

@@ -1,17 +1,10 @@
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Artifact, Encoding } from '../../core/sets/receipts.ts';
-import type { Vault } from '../../core/vault.ts';
 import { ArtifactDamaged, openDecodedArtifactStream } from '../artifact.ts';
 import { type BytesOptions, verifyStoredSha256 } from '../verify-files.ts';
 
 /** Whether an encoding can be undone without an identity. */
 const isCompression = (encoding: Encoding): boolean => encoding === 'gzip' || encoding === 'zstd';
-
-/** Decodes the outer encodings and discards the encrypted rest, whose size is not known. */
-const checkOuterEncodings = (vault: Vault, artifact: Artifact, outer: readonly Encoding[]): AsyncIterable<Uint8Array> =>
-  openDecodedArtifactStream(vault, { ...artifact, encodings: ['age', ...outer], plain: { size: 0 } }, drainStream, {
-    reuseBuffer: true,
-  });
 
 // oxlint-disable-next-line require-yield -- the encrypted bytes are discarded
 async function* drainStream(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -28,9 +21,11 @@ export async function verifyArtifactWithoutDecrypting(artifact: Artifact, option
   if (outer.length === 0) return verifyStoredSha256(artifact, options);
   const isOpen = outer.length === encodings.length;
   try {
-    const opened = isOpen
-      ? openDecodedArtifactStream(options.vault, artifact, undefined, { reuseBuffer: true })
-      : checkOuterEncodings(options.vault, artifact, outer);
+    // Decodes the outer encodings and discards the encrypted rest, whose size is not known.
+    const decoded: Artifact = isOpen ? artifact : { ...artifact, encodings: ['age', ...outer], plain: { size: 0 } };
+    const opened = openDecodedArtifactStream(options.vault, decoded, isOpen ? undefined : drainStream, {
+      reuseBuffer: true,
+    });
     for await (const bytes of opened) {
       options.signal?.throwIfAborted();
       options.onBytes?.(bytes.length, key);

@@ -6,7 +6,7 @@ import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
-import { HISTORY } from '../chain/history.ts';
+import { getManifestLog } from '../chain/history.ts';
 import { SeenProgress } from '../copies/seen-progress.ts';
 import { type Document, readDocument } from '../documents.ts';
 import {
@@ -20,7 +20,7 @@ import {
 } from '../layout.ts';
 import { readLease } from '../leases.ts';
 import { listKeys } from '../listing.ts';
-import { findSlotManifest, SETS } from '../manifest-log.ts';
+import { findSlotManifest } from '../manifest-log.ts';
 import { readLog } from '../numbered.ts';
 import {
   checkTrustedSignature,
@@ -34,7 +34,7 @@ import { readOrAddFinding, SIGNER_UNTRUSTED } from '../verify-log.ts';
 /** Checks that every public key matches its name, every signer's key exists, and trusted endorsements are valid. */
 export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: ReadonlySet<string>): Promise<Finding[]> {
   const found: Finding[] = [];
-  const missing = new Set(signers);
+  const missing = new Set(Array.from(signers, getPublicKeyObjectKey));
   for await (const { key } of vault.list('keys/')) {
     const bytes = (await vault.get(key)) ?? new Uint8Array();
     const endorsement = parseEndorsementKey(key);
@@ -44,7 +44,7 @@ export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: Read
         found.push(
           createViolation('KEY_CHANGED', key, `${key} does not contain the public key that its name refers to`),
         );
-      } else missing.delete(fingerprint);
+      } else missing.delete(key);
       continue;
     }
     const endorser = trust.get(endorsement.by);
@@ -55,12 +55,8 @@ export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: Read
       );
     }
   }
-  return [
-    ...found,
-    ...[...missing].map((each) =>
-      createViolation('KEY_MISSING', getPublicKeyObjectKey(each), `${getPublicKeyObjectKey(each)} is missing`),
-    ),
-  ];
+  for (const key of missing) found.push(createViolation('KEY_MISSING', key, `${key} is missing`));
+  return found;
 }
 
 /** Returns notes if a successor of a given key signs the newest manifests, or if a signer's key is not trusted. */
@@ -96,7 +92,6 @@ export async function verifyLeases(
   sealedSlots: ReadonlySet<string>,
   isNew: (key: string) => boolean,
 ): Promise<Finding[]> {
-  let before: { slot: string; n: number } | undefined;
   const keys = await listKeys(vault, 'leases/');
   const read = await mapConcurrent(keys.filter(isNew), async (key) => {
     const leaseFindings: Finding[] = [];
@@ -108,16 +103,8 @@ export async function verifyLeases(
       leaseFindings.push(...(await verifySealedLeaseHasManifest(vault, key, lease.value.head, sealedSlots)));
     return leaseFindings;
   });
-  const found = read.flat();
-  for (const key of keys) {
-    const n = parseKeyNumber(key);
-    const slot = key.slice(0, key.lastIndexOf('/'));
-    if (n === undefined) continue;
-    if (n !== (before?.slot === slot ? before.n : 0) + 1)
-      found.push(createViolation('LEASE_MISSING', key, `a version before ${key} is missing`));
-    before = { slot, n };
-  }
-  return found;
+  const toGapFinding = (key: string) => createViolation('LEASE_MISSING', key, `a version before ${key} is missing`);
+  return [...read.flat(), ...listKeysAfterGaps(keys).map(toGapFinding)];
 }
 
 /** Reports a lease that says "sealed" but has no manifest. That is written first, so it was removed or not copied. */
@@ -131,22 +118,14 @@ async function verifySealedLeaseHasManifest(
   if (sealedSlots.has(`${node}/${slot}`)) return [];
   // The slot may have been sealed since the manifests were read. Damaged manifests were already reported.
   const damage: Finding[] = [];
-  const manifest = await readOrAddFinding(damage, key, () =>
-    findManifestInAnyLog(vault, { node, slot }, newestSeqAtClaim),
-  );
+  const findIn = (kind: 'sets' | 'chain') =>
+    findSlotManifest(vault, getManifestLog({ kind }), { node, slot }, newestSeqAtClaim);
+  // Searches both manifest logs, because a lease does not say whether its node has sets or a chain.
+  const manifest = await readOrAddFinding(damage, key, async () => (await findIn('sets')) ?? findIn('chain'));
   if (manifest !== undefined || damage.length > 0) return [];
   const text = `${key} says that the backup for ${slot} finished, but its manifest is missing: removed, or not copied yet`;
   return [createUnknownFinding('SET_MISSING', key, text)];
 }
-
-/** Searches both manifest logs, because a lease does not say whether its node has sets or a chain. */
-const findManifestInAnyLog = async (
-  vault: Vault,
-  slot: { readonly node: string; readonly slot: string },
-  newestSeqAtClaim: number,
-) =>
-  (await findSlotManifest(vault, SETS, slot, newestSeqAtClaim)) ??
-  (await findSlotManifest(vault, HISTORY, slot, newestSeqAtClaim));
 
 /** Verifies the signed records of restore drills, and their numbering. Reads only those whose key passes `isNew`. */
 export async function verifyDrills(
@@ -168,17 +147,18 @@ export async function verifyDrills(
       ];
     },
   );
-  return [...findDrillGaps(keys), ...results.flat()];
+  const toGapFinding = (key: string) =>
+    createViolation('LINK_MISSING', key, `the restore test record before ${key} is missing`);
+  return [...listKeysAfterGaps(keys).map(toGapFinding), ...results.flat()];
 }
 
-/** Finds removed drill records. `keys` is the listing of `drills/`. Nothing shows that the newest was removed. */
-function findDrillGaps(keys: readonly string[]): Finding[] {
+/** The numbered keys of a listing whose predecessor in their folder was removed. Nothing shows that the newest was. */
+function listKeysAfterGaps(keys: readonly string[]): string[] {
   const records = keys.filter((key) => parseKeyNumber(key) !== undefined);
-  return records.flatMap((key, at) => {
+  return records.filter((key, at) => {
     const before = records[at - 1] ?? '';
     const previous = getFolder(before) === getFolder(key) ? (parseKeyNumber(before) ?? 0) : 0;
-    if (parseKeyNumber(key) === previous + 1) return [];
-    return [createViolation('LINK_MISSING', key, `the restore test record before ${key} is missing`)];
+    return parseKeyNumber(key) !== previous + 1;
   });
 }
 
