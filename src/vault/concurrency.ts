@@ -1,4 +1,4 @@
-import { DEFAULT_CONCURRENCY } from '../io/async/map-concurrent.ts';
+import { DEFAULT_CONCURRENCY, mapConcurrent } from '../io/async/map-concurrent.ts';
 
 /** Like `mapConcurrent`, but lazily, for callers that may stop early. Batch sizes double from `firstBatchSize`. */
 export async function* mapLazilyInGrowingBatches<T, R>(
@@ -13,6 +13,12 @@ export async function* mapLazilyInGrowingBatches<T, R>(
   ) {
     yield* await Promise.all(items.slice(at, at + size).map(work));
   }
+}
+
+/** Like `mapConcurrent`, but keeps the items that pass a test. */
+export async function filterConcurrent<T>(items: readonly T[], test: (item: T) => Promise<boolean>): Promise<T[]> {
+  const passed = await mapConcurrent(items, test);
+  return items.filter((_, index) => passed[index]);
 }
 
 export const createSeqRange = (lastSeq: number): number[] => Array.from({ length: lastSeq }, (_, n) => n + 1);

@@ -8,6 +8,7 @@ import { listFolders } from '../core/vault-folders.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { memoize } from '../io/async/memoize.ts';
 import { sha256 } from '../io/digest.ts';
+import { filterConcurrent } from './concurrency.ts';
 import { type Document, putSigned, readIfIntact } from './documents.ts';
 import { getManifestKey, getManifestsPrefix, getTombstonesPrefix, parseKeyNumber } from './layout.ts';
 import { listKeys } from './listing.ts';
@@ -82,13 +83,12 @@ const Citation = z.looseObject({ head: z.int().optional(), set: z.string().optio
 /** Removes the findings about a node's other records that follow from an accepted gap. The gap's own note stays. */
 export async function withoutAcceptedLosses(reader: EvidenceReader, findings: readonly Finding[]): Promise<Finding[]> {
   const readGaps = memoize((node: string) => readAcceptedGaps(reader, node));
-  const remaining = await mapConcurrent(findings, async (finding) => {
-    if (finding.code !== 'SET_MISSING' && finding.code !== 'LINK_MISSING') return [finding];
+  return filterConcurrent(findings, async (finding) => {
+    if (finding.code !== 'SET_MISSING' && finding.code !== 'LINK_MISSING') return true;
     for (const { value } of await readGaps(finding.about.split('/')[1] ?? ''))
-      if (await followsFromGap(reader.vault, finding, value)) return [];
-    return [finding];
+      if (await followsFromGap(reader.vault, finding, value)) return false;
+    return true;
   });
-  return remaining.flat();
 }
 
 async function followsFromGap(vault: Vault, { code, about }: Finding, gap: AcceptedGap): Promise<boolean> {

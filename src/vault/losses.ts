@@ -2,9 +2,9 @@ import * as z from 'zod';
 import { ignoreViolation } from '../core/errors.ts';
 import { Instant, NetworkName, Sha256, toInstant } from '../core/names.ts';
 import type { Vault } from '../core/vault.ts';
-import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import type { NodeLog } from './audit/backups.ts';
 import { getManifestLog } from './chain/history.ts';
+import { filterConcurrent } from './concurrency.ts';
 import { readSealedManifest } from './manifest-log.ts';
 import { appendRecord, readLog, toLog } from './numbered.ts';
 import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from './trust.ts';
@@ -33,8 +33,8 @@ const LOSSES = toLog('losses/');
 
 async function readAcceptedLosses(vault: Vault, trust: Trust) {
   const records = await readLog(vault, LOSSES.prefix, AcceptedLoss);
-  const isSigned = await mapConcurrent(records, (each) => isSignedByTrustedKey(vault, trust, each));
-  return records.filter((_, index) => isSigned[index]).map(({ value }) => value);
+  const signed = await filterConcurrent(records, (each) => isSignedByTrustedKey(vault, trust, each));
+  return signed.map(({ value }) => value);
 }
 
 /** The store's time up to which deletions and overwrites are accepted, in milliseconds. */
@@ -47,7 +47,7 @@ export async function findLostKnownBackups(
   known: readonly KnownBackup[],
   readTrust: () => Promise<Trust>,
 ): Promise<KnownBackup[]> {
-  const gone = (await mapConcurrent(known, async (each) => ((await isGone(vault, each)) ? [each] : []))).flat();
+  const gone = await filterConcurrent(known, (each) => isGone(vault, each));
   const accepted = gone.length === 0 ? [] : await readAcceptedLosses(vault, await readTrust());
   return gone.filter(({ sha256 }) => !accepted.some(({ manifests }) => manifests.includes(sha256)));
 }

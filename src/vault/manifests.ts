@@ -9,7 +9,7 @@ import type { ComponentReading } from '../core/sets/positions.ts';
 import { EndReceipt, StartReceipt } from '../core/sets/receipts.ts';
 import type { Vault } from '../core/vault.ts';
 import { mapLazilyInGrowingBatches } from './concurrency.ts';
-import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
+import { type Document, NotADocument, readDocument, readIfIntact, UnknownFormat } from './documents.ts';
 import { getManifestKey, getManifestsPrefix, getTombstoneKey, parseKeyNumber } from './layout.ts';
 import { listFolderNames } from './listing.ts';
 import { findHeadSeq, SETS } from './manifest-log.ts';
@@ -74,6 +74,9 @@ export async function* listManifestSeqsNewestFirst(vault: Vault, node: string): 
 export const readManifest = (vault: Vault, node: string, seq: number): Promise<StoredManifest | undefined> =>
   readDocument(vault, getManifestKey(node, seq), Manifest);
 
+export const readManifestIfIntact = (vault: Vault, node: string, seq: number): Promise<StoredManifest | undefined> =>
+  readIfIntact(vault, getManifestKey(node, seq), Manifest);
+
 export const readTombstone = (vault: Vault, node: string, seq: number): Promise<Document<Tombstone> | undefined> =>
   readDocument(vault, getTombstoneKey(node, seq), Tombstone);
 
@@ -128,12 +131,8 @@ async function readSet(vault: Vault, node: string, seq: number): Promise<StoredS
 export async function requireSetBySelector(vault: Vault, selector: string, node?: string): Promise<StoredSet> {
   const [first, second, third] = selector.split('/');
   if (third !== undefined) throw new NoSuchSet(selector, []);
-  const nodes =
-    second !== undefined && first !== undefined
-      ? [first]
-      : node !== undefined
-        ? [node]
-        : await listVaultSubfolderNames(vault);
+  const owner = second === undefined ? node : first;
+  const nodes = owner === undefined ? await listVaultSubfolderNames(vault) : [owner];
   const rest = second ?? selector;
   const found: StoredSet[] = [];
   for (const each of nodes) {

@@ -26,8 +26,8 @@ import {
 import { isInFuture } from '../core/time/future.ts';
 import type { Vault, VaultPorts } from '../core/vault.ts';
 import { readDocument, readIfIntact } from './documents.ts';
-import { getManifestKey, getRollbacksPrefix } from './layout.ts';
-import { readManifest, readReceipts, type StoredManifest } from './manifests.ts';
+import { getRollbacksPrefix } from './layout.ts';
+import { readManifestIfIntact, readReceipts, type StoredManifest } from './manifests.ts';
 import { appendRecord, toLog } from './numbered.ts';
 import { readRestoresNewestFirst } from './restores.ts';
 import { findNewestManifest } from './sets/newest.ts';
@@ -103,7 +103,7 @@ type NewBackup = Pick<Manifest, 'node' | 'reason' | 'components' | 'facts'>;
 async function* readEarlierBackups(vault: Vault, node: string, newestSeq: number): AsyncGenerator<StoredManifest> {
   let budget = BASELINE_SEARCH_BUDGET;
   for (let seq = newestSeq; seq > 0 && budget > 0; seq -= 1) {
-    const earlier = await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
+    const earlier = await readManifestIfIntact(vault, node, seq);
     budget -= getBaselineSearchCost(earlier?.value);
     if (earlier !== undefined) yield earlier;
     if (earlier?.value.reason === 'config-change') return;
@@ -173,12 +173,8 @@ async function listUnloggedRestores(
     const origin = findOrigin(facts, component);
     if (origin === undefined || Date.parse(origin.at) < since.time) continue;
     const later = logged.filter(({ at }) => Date.parse(at) >= Date.parse(origin.at));
-    if (
-      later.some(({ databases = [], sources = [] }) =>
-        [...databases, ...sources].some((each) => each.component === component),
-      )
-    )
-      continue;
+    const moved = later.flatMap(({ databases = [], sources = [] }) => [...databases, ...sources]);
+    if (moved.some((each) => each.component === component)) continue;
     for await (const { value, sha256: manifest } of readEarlierBackups(vault, node, since.seq)) {
       if (manifest !== origin.manifest) continue;
       // Components that share an instance have the tag of the first.
@@ -233,10 +229,8 @@ async function recordFallenPositions(ports: VaultPorts, backup: NewBackup, newes
       const capturedAt = Math.min(...positions.map(({ startedAt }) => Date.parse(startedAt)));
       const [move] = await listMovesSince(ports, backup, capturedAt, newestSeqBefore);
       // Positions below those of the restored backup mean that the node has gone back afterwards.
-      if (
-        move ? !(await isBelowRestoredBackup(vault, move, unchecked)) : await isTakenOverSince(ports, node, capturedAt)
-      )
-        return;
+      if (move !== undefined && !(await isBelowRestoredBackup(vault, move, unchecked))) return;
+      if (move === undefined && (await isTakenOverSince(ports, node, capturedAt))) return;
       await appendRollback(ports, { node, seq: earlier.value.seq, manifest: earlier.sha256, drops });
     }
     for (const { component, isImported } of positions) if (!isImported) unchecked.delete(component);
@@ -300,7 +294,7 @@ async function isBelowRestoredBackup(
 ): Promise<boolean> {
   const seq = Number(set.split('/')[1]);
   if (act !== 'restored' || !(seq > 0)) return false;
-  const restored = await readOrAddFinding([], set, () => readManifest(vault, node, seq));
+  const restored = await readManifestIfIntact(vault, node, seq);
   if (restored === undefined || restored.sha256 !== manifest) return false;
   // A restore to a point in time takes only its settings from the backup.
   const fromBackup = restored.value.components.filter(({ component }) =>

@@ -49,9 +49,8 @@ export function openTaskState<State>(place: StatePlace, schema: z.ZodType<State>
   async function readRecord(n: number): Promise<State | undefined> {
     const record = await readIfIntact(vault, getKey(n), StateRecord);
     if (record?.value.n !== n) return undefined;
-    const { state, signer = '' } = record.value;
-    const isTrusted = !signing || (await isSignedByTrustedKey(vault, signing.trust, { ...record, value: { signer } }));
-    return isTrusted ? state : undefined;
+    const isTrusted = !signing || (await isSignedByTrustedKey(vault, signing.trust, record));
+    return isTrusted ? record.value.state : undefined;
   }
 
   async function readNewest(): Promise<{ readonly n: number; readonly state: State }> {

@@ -45,18 +45,14 @@ export async function resolveTrustedKeys(vault: Vault, pemsOrFingerprints: reado
     const pem = isFingerprint(key) ? await readStoredPublicKey(vault, key) : key;
     if (pem !== undefined) trust.set(computeKeyFingerprint(pem), pem);
   }
-  const endorsements: { key: string; fingerprint: string; by: string }[] = [];
-  for await (const { key } of vault.list('keys/')) {
-    const endorsement = parseEndorsementKey(key);
-    if (endorsement !== undefined) endorsements.push({ key, ...endorsement });
-  }
+  const endorsements = (await listKeys(vault, 'keys/')).flatMap((key) => parseEndorsementKey(key) ?? []);
   for (let before = -1; before !== trust.size; ) {
     before = trust.size;
-    for (const { key, fingerprint, by } of endorsements) {
+    for (const { fingerprint, by } of endorsements) {
       const endorser = trust.get(by);
       if (endorser === undefined || trust.has(fingerprint)) continue;
       const pem = await vault.get(getPublicKeyObjectKey(fingerprint));
-      const signature = await vault.get(key);
+      const signature = await vault.get(getEndorsementKey(fingerprint, by));
       if (pem === undefined || signature === undefined || !verifySignature(endorser, pem, signature)) continue;
       const text = Buffer.from(pem).toString();
       if (computeKeyFingerprint(text) === fingerprint) trust.set(fingerprint, text);
@@ -110,8 +106,8 @@ export async function checkTrustedSignature(
 export const isSignedByTrustedKey = async (
   vault: Vault,
   trust: Trust,
-  document: Document<{ readonly signer: string }>,
-): Promise<boolean> => (await checkTrustedSignature(vault, trust, document, document.value.signer)) === 'good';
+  document: Document<{ readonly signer?: string | undefined }>,
+): Promise<boolean> => (await checkTrustedSignature(vault, trust, document, document.value.signer ?? '')) === 'good';
 
 /** Undefined if the document is missing or damaged, is not in its place, or no trusted key has signed it. */
 export async function readIfTrusted<T extends { readonly signer: string }>(

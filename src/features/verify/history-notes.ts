@@ -1,9 +1,7 @@
 import { listHistoryGaps } from '../../core/history/gaps.ts';
 import { hasPruned } from '../../core/history/range.ts';
 import { createNote, type Finding } from '../../core/proof.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
-import { readIfIntact } from '../../vault/documents.ts';
-import { getManifestKey } from '../../vault/layout.ts';
+import { readManifestIfIntact } from '../../vault/manifests.ts';
 import { listFoundDamage } from '../../vault/verify/found-damage.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
@@ -20,8 +18,8 @@ export async function listHistoryNotes(ctx: VaultContext, report: VerifyReport):
   for (const { node, seals } of trails.filter(({ kind }) => kind === 'sets')) {
     // This reads the manifest of every kept backup, which a checkpoint is there to avoid.
     if (findHistoryPeriod(ctx, node) === undefined) {
-      const key = getManifestKey(node, seals.at(-1)?.seq ?? 0);
-      const newest = checkpoint === undefined ? await readIfIntact(vault, key, Manifest) : undefined;
+      const seq = seals.at(-1)?.seq ?? 0;
+      const newest = checkpoint === undefined ? await readManifestIfIntact(vault, node, seq) : undefined;
       if (newest === undefined || !hasPruned(newest.value)) continue;
     }
     // This verification has looked in RDS already, if it was asked to.

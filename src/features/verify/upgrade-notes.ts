@@ -2,9 +2,8 @@ import { isChainNode } from '../../config/order.ts';
 import { formatSetId } from '../../core/names.ts';
 import { createNote, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readManifest } from '../../vault/manifests.ts';
+import { readManifestIfIntact } from '../../vault/manifests.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
-import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { describeUpgradeSinceSet } from '../shared/network-upgrade.ts';
 
@@ -20,8 +19,8 @@ export async function listNetworkUpgradesSinceNewestSets(
   for (const node of nodes ?? []) {
     const seq = newestManifestPerNode.find((each) => each.node === node.name)?.seq;
     if (seq === undefined || isChainNode(node)) continue;
-    // Findings are discarded here (`[]`): the main verification has already reported an unreadable manifest.
-    const manifest = await readOrAddFinding([], node.name, () => readManifest(vault, node.name, seq));
+    // The main verification has already reported an unreadable manifest.
+    const manifest = await readManifestIfIntact(vault, node.name, seq);
     const upgrade = manifest && (await describeUpgradeSinceSet(node, manifest.value, ctx.signal));
     if (upgrade === undefined) continue;
     const set = formatSetId(node.name, seq);

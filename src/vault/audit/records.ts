@@ -37,8 +37,7 @@ export async function readAuditRecord(place: AuditPlace, trust: Trust): Promise<
     isBlocked ||= n === MAX_SEQ;
     const record = await readIfIntact(firstVault, getAuditKey(role, n), AuditRecord);
     if (record?.value.n !== n) continue;
-    const signed = { ...record, value: { signer: record.value.signer ?? '' } };
-    if (role !== 'own' && trust.size > 0 && !(await isSignedByTrustedKey(firstVault, trust, signed))) continue;
+    if (role !== 'own' && trust.size > 0 && !(await isSignedByTrustedKey(firstVault, trust, record))) continue;
     if (role === 'second' && record.value.vault !== getVaultId(vault)) return undefined;
     return isBlocked ? addBlockage(record.value, role) : record.value;
   }

@@ -26,11 +26,12 @@ import { appendRecord, readLog, toLog } from '../numbered.ts';
 import { RetentionRefused } from '../retention/retain.ts';
 import { recordRollbacks } from '../rollbacks.ts';
 import { listActiveHolds, placeRetentionHold } from '../sets/holds.ts';
-import { checkTrustedSignature, type SigningPorts, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { copyWithinVault } from './apply.ts';
 import { CatchUpRefused } from './branches.ts';
 
 interface CarryOverPorts extends SigningPorts {
+  /** Only what a trusted key has signed is signed again. */
   readonly trust: Trust;
   readonly signal: AbortSignal;
 }
@@ -101,10 +102,6 @@ interface Move {
   readonly now?: Manifest;
 }
 
-/** Only what a trusted key has signed is signed again. */
-const isTrusted = async ({ vault, trust }: CarryOverPorts, document: Document<unknown>, signer: string) =>
-  (await checkTrustedSignature(vault, trust, document, signer)) === 'good';
-
 const digestOf = (value: unknown) => sha256(toCanonicalBytes(value));
 
 async function planMoves(ports: CarryOverPorts, fork: string, node: string): Promise<Move[]> {
@@ -124,7 +121,7 @@ async function planMoves(ports: CarryOverPorts, fork: string, node: string): Pro
     if (sameSlot !== undefined) {
       const isCarried = digestOf(sameSlot.components) === digestOf(value.components);
       moves.push({ was, ...(isCarried && { now: sameSlot }) });
-    } else if ((await isTrusted(ports, was, value.signer)) && (await hasAllFiles(vault, value))) {
+    } else if ((await isSignedByTrustedKey(vault, ports.trust, was)) && (await hasAllFiles(vault, value))) {
       head = Manifest.parse({ ...value, signer, seq: (head?.seq ?? 0) + 1, previous });
       previous = digestOf(head);
       moves.push({ was, now: head });
@@ -185,7 +182,7 @@ async function appendRecords(
   const current = await readLog(vault, prefix, schema);
   for (const document of await readLog(vault, `${fork}/${prefix}`, schema)) {
     const { value } = document;
-    if (value.signer !== undefined && !(await isTrusted(ports, document, value.signer))) continue;
+    if (value.signer !== undefined && !(await isSignedByTrustedKey(vault, ports.trust, document))) continue;
     const content = await updateCitation(vault, value, moves);
     if (content === undefined || current.some((each) => toContent(each.value) === toContent(content))) continue;
     const last = current.at(-1);

@@ -2,6 +2,7 @@ import { Rollback } from '../../core/sets/rollback.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { findFolder, listFolders } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { filterConcurrent } from '../concurrency.ts';
 import { listNamesInFolders } from '../copies/copy-vault.ts';
 import { readDocument } from '../documents.ts';
 import {
@@ -87,7 +88,7 @@ async function planFolder(
   const otherKeys = new Set(other.map(({ key }) => key));
   const conflicts = await listConflicts(vault, copy, own, other);
   if (top === 'lightning' && conflicts.length > 0) throw createLightningForkError(copy, conflicts);
-  const citing = findFolder(top)?.citesManifests ? await listCitingKeys(vault, own, replaced) : [];
+  const citing = findFolder(top)?.citesManifests ? await listCitingKeys(vault, ownKeys, replaced) : [];
   const ownOnly = ownKeys.filter((key) => !otherKeys.has(key));
   if (top === 'rollbacks' && replaced.some(({ value }) => value.node === name && 'components' in value))
     citing.push(...(await listExpiredRollbacks(vault, copy, ownOnly)));
@@ -136,23 +137,21 @@ async function listConflicts(
   return conflicts;
 }
 
-async function listCitingKeys(vault: Vault, own: readonly StoredObject[], manifests: readonly { sha256: string }[]) {
+async function listCitingKeys(vault: Vault, keys: readonly string[], manifests: readonly { sha256: string }[]) {
   if (manifests.length === 0) return [];
-  const documents = own.filter(({ key }) => parseKeyNumber(key) !== undefined);
-  const citing = await mapConcurrent(documents, async ({ key }) => {
+  const documents = keys.filter((key) => parseKeyNumber(key) !== undefined);
+  return filterConcurrent(documents, async (key) => {
     const text = Buffer.from((await vault.get(key)) ?? []).toString();
-    return manifests.some(({ sha256 }) => text.includes(sha256)) ? [key] : [];
+    return manifests.some(({ sha256 }) => text.includes(sha256));
   });
-  return citing.flat();
 }
 
 /** The vault's rollbacks whose kept backup has expired in the copy. */
 async function listExpiredRollbacks(vault: Vault, copy: Vault, keys: readonly string[]): Promise<string[]> {
-  const expired = await mapConcurrent(keys, async (key) => {
+  return filterConcurrent(keys, async (key) => {
     const rollback = (await readDocument(vault, key, Rollback))?.value;
-    return rollback && (await copy.stat(getTombstoneKey(rollback.node, rollback.seq))) ? [key] : [];
+    return rollback !== undefined && (await copy.stat(getTombstoneKey(rollback.node, rollback.seq))) !== undefined;
   });
-  return expired.flat();
 }
 
 const createLightningForkError = ({ url }: Vault, [key]: readonly string[]) =>

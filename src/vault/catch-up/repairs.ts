@@ -7,7 +7,7 @@ import { isSameVault, ObjectTooLarge, type StoredObject, type Vault } from '../.
 import { findFolder } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { matchesKeyFingerprint } from '../../io/signatures.ts';
-import { createSeqRange } from '../concurrency.ts';
+import { createSeqRange, filterConcurrent } from '../concurrency.ts';
 import { type CitedObject, hashObject, listCitedObjects } from '../copies/cited-objects.ts';
 import { type Document, readIfIntact } from '../documents.ts';
 import { FORMAT_KEY, getSignatureKey, getTombstoneKey } from '../layout.ts';
@@ -66,9 +66,8 @@ async function listDoubtfulObjects(context: RepairContext, manifest: Document<An
   const { node, seq } = manifest.value;
   const readTombstone = async (from: Vault) => {
     const found = await readIfIntact(from, getTombstoneKey(node, seq), Tombstone);
-    return found?.value.manifest === manifest.sha256 && (await isSignedByTrustedKey(from, trust, found))
-      ? found
-      : undefined;
+    if (found?.value.manifest !== manifest.sha256) return undefined;
+    return (await isSignedByTrustedKey(from, trust, found)) ? found : undefined;
   };
   const isExpired = 'components' in manifest.value && (await readTombstone(vault)) !== undefined;
   const theirs = isExpired || !('components' in manifest.value) ? undefined : await readTombstone(copy.vault);
@@ -107,10 +106,8 @@ export async function listRecordRepairs({ vault, copy, histories }: RepairContex
     return !(await looksIntact(vault, key)) && looksIntact(copy.vault, key);
   };
   const objects = await Array.fromAsync(copy.vault.list(''));
-  return citeKeys(
-    copy.vault,
-    (await mapConcurrent(objects, async (each) => ((await isLost(each)) ? each.key : []))).flat(),
-  );
+  const lostKeys = (await filterConcurrent(objects, isLost)).map(({ key }) => key);
+  return citeKeys(copy.vault, lostKeys);
 }
 
 /** Leases are never locked, so an attacker can leave junk in their place, and destroy the originals. */
@@ -120,7 +117,7 @@ export async function listJunkLeases({ vault, copy, histories }: RepairContext):
   const keys = [...histories].flatMap(([key, [current]]) =>
     key.startsWith('leases/') && key.endsWith('.json') && !current?.isDeleteMarker ? key : [],
   );
-  return (await mapConcurrent(keys, async (key) => ((await isJunk(key)) ? key : []))).flat();
+  return filterConcurrent(keys, isJunk);
 }
 
 /** Whether an object is a public key or a document, and matches the digest in its own name or in that of its signature. */

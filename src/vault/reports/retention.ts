@@ -12,10 +12,9 @@ import {
 import { createCalendar } from '../../core/time/calendar.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { isGivenUp, listGivenUpSince, tryReadTombstone } from '../history/given-up.ts';
-import { readManifest } from '../manifests.ts';
+import { readManifestIfIntact } from '../manifests.ts';
 import { listKeptByData } from '../policy/further-kept.ts';
 import type { BackupRow } from '../sets/inventory.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 import {
   buildNodeRows,
   citeEnds,
@@ -103,7 +102,7 @@ async function chooseBackups(facts: ReportFacts, node: ReportedNode, keep: Reten
   );
   if (keep.monthly === undefined && keep.yearly === undefined) return chosen;
   const givenUp = await mapConcurrent(await listGivenUpSince(vault, node.node, period.from), ({ seq }) =>
-    readOrAddFinding([], node.node, () => readManifest(vault, node.node, seq)),
+    readManifestIfIntact(vault, node.node, seq),
   );
   const newestFirst = [
     ...listKeptRows(node).map((row) => ({ manifest: row.manifest, isSound: isIntact(row) !== false })),
@@ -130,7 +129,7 @@ async function explainAbsence(
     return [
       { isBreach: true, text: `${id}, ${reason}, ${row.opens === false ? 'opens with no known key' : 'is damaged'}` },
     ];
-  const manifest = await readOrAddFinding([], id, () => readManifest(vault, node, parseSetSeq(id)));
+  const manifest = await readManifestIfIntact(vault, node, parseSetSeq(id));
   // No rule counts the backups that the scheduler has added.
   if (manifest !== undefined && isExtraBackup(manifest.value)) return [];
   const tombstone = await tryReadTombstone(vault, node, parseSetSeq(id));

@@ -6,8 +6,7 @@ import { listSetKmsKeys, replaceEncryptionKeys } from '../../core/rotation/node-
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { listUncopiedComponents, readSnapshotCopyRecord } from '../copies/usable-copy.ts';
-import { getManifestKey } from '../layout.ts';
-import { listVaultSubfolderNames, readManifest, type StoredManifest } from '../manifests.ts';
+import { listVaultSubfolderNames, readManifestIfIntact, type StoredManifest } from '../manifests.ts';
 import { listOpenSeqsAndTombstones } from '../sets/kept.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
@@ -53,7 +52,7 @@ async function readRetainedSetsByKmsKey(
     await mapConcurrent(kept, async (seq) => {
       const id = formatSetId(node, seq);
       if (keysBySet.has(id)) return;
-      const manifest = await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
+      const manifest = await readManifestIfIntact(vault, node, seq);
       if (manifest !== undefined) keysBySet.set(id, await listNeededKeys(vault, manifest, place));
     });
     for (const id of kept.map((seq) => formatSetId(node, seq))) {

@@ -4,8 +4,7 @@ import { hasStartedNode } from '../../core/restore/step-states.ts';
 import { buildTimeline, type Timeline } from '../../core/restore/timeline.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readManifest } from '../manifests.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { readManifestIfIntact } from '../manifests.ts';
 import { readRestoreLog } from './backup-guard.ts';
 
 /** The histories of a node's components that were ever restored, by name. */
@@ -16,7 +15,7 @@ export async function readTimelines(vault: Vault, node: string, log?: readonly R
   const restores = entries.filter(({ act }) => act === 'restored');
   const sealed = new Map(
     await mapConcurrent(new Set(restores.flatMap(({ set }) => set ?? [])), async (set) => {
-      const manifest = await readOrAddFinding([], set, () => readManifest(vault, node, parseSetSeq(set)));
+      const manifest = await readManifestIfIntact(vault, node, parseSetSeq(set));
       return [set, manifest && Date.parse(manifest.value.sealedAt)] as const;
     }),
   );

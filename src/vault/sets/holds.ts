@@ -5,7 +5,7 @@ import { getRollbackKind } from '../../core/sets/rollback.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault, VaultPorts } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { createSeqRange } from '../concurrency.ts';
+import { createSeqRange, filterConcurrent } from '../concurrency.ts';
 import { NotADocument, readDocument } from '../documents.ts';
 import { getHoldKey, getHoldsPrefix } from '../layout.ts';
 import { appendRecord, toLog } from '../numbered.ts';
@@ -98,8 +98,7 @@ async function readHolds(vault: Vault, node: string, now: Date, summary: Retenti
     n = Math.max(n, hold.n);
   }
   const active = listActiveHolds(holds, now);
-  const haveEnded = await mapConcurrent(active, (hold) => hasRecoveryHoldEnded(vault, hold));
-  return { n, active: active.filter((_, at) => haveEnded[at] !== true) };
+  return { n, active: await filterConcurrent(active, async (hold) => !(await hasRecoveryHoldEnded(vault, hold))) };
 }
 
 /** `holds`: oldest first, because a holder's newest hold on a set counts. */

@@ -3,9 +3,9 @@ import type { Finding } from '../../core/proof.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { getManifestKey, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
-import { listManifestSeqs, readManifest, readTombstone, type StoredSet } from '../manifests.ts';
+import { filterConcurrent, mapLazilyInGrowingBatches } from '../concurrency.ts';
+import { getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
+import { listManifestSeqs, readManifestIfIntact, readTombstone, type StoredSet } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { readRetentionSummary } from './summary.ts';
@@ -25,8 +25,7 @@ interface KeptOptions {
 /** Numbers of a node's kept backups, ascending. Verifies neither manifests nor tombstones. */
 export async function listKeptSeqs(vault: Vault, node: string, options: KeptOptions = {}): Promise<number[]> {
   const { seqs, tombstones } = await listOpenSeqsAndTombstones(vault, node, options.trust);
-  const kept = await mapConcurrent(seqs, async (seq) => !tombstones.has(seq) || isKept(vault, node, seq, options));
-  return seqs.filter((_, index) => kept[index]);
+  return filterConcurrent(seqs, async (seq) => !tombstones.has(seq) || isKept(vault, node, seq, options.damaged));
 }
 
 /** Like `listOpenSeqs` with the newest summary, and the numbers among them that have a tombstone. Reads none. */
@@ -68,20 +67,15 @@ async function listTombstoneSeqs(vault: Vault, node: string, group: readonly num
 }
 
 /** Lazily yields a node's kept backups, newest first. Skips unreadable manifests, and verifies nothing. */
-export async function* readKeptSetsNewestFirst(
-  vault: Vault,
-  node: string,
-  options: KeptOptions = {},
-): AsyncGenerator<StoredSet> {
+export async function* readKeptSetsNewestFirst(vault: Vault, node: string): AsyncGenerator<StoredSet> {
   const readIfKept = async (seq: number): Promise<StoredSet | undefined> => {
-    if (!(await isKept(vault, node, seq, options))) return undefined;
-    const key = getManifestKey(node, seq);
-    const manifest = await readOrAddFinding(options.damaged ?? [], key, () => readManifest(vault, node, seq));
+    if (!(await isKept(vault, node, seq))) return undefined;
+    const manifest = await readManifestIfIntact(vault, node, seq);
     return manifest && { id: formatSetId(node, seq), manifest, tombstone: undefined };
   };
-  const seqs = await listOpenSeqs(vault, node, await readRetentionSummary(vault, node, options));
+  const seqs = await listOpenSeqs(vault, node, await readRetentionSummary(vault, node));
   for await (const set of mapLazilyInGrowingBatches(seqs.toReversed(), readIfKept, 1)) if (set) yield set;
 }
 
-const isKept = async (vault: Vault, node: string, seq: number, { damaged = [] }: KeptOptions): Promise<boolean> =>
+const isKept = async (vault: Vault, node: string, seq: number, damaged: Finding[] = []): Promise<boolean> =>
   (await readOrAddFinding(damaged, getTombstoneKey(node, seq), () => readTombstone(vault, node, seq))) === undefined;

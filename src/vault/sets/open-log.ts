@@ -1,10 +1,9 @@
-import { Manifest } from '../../core/sets/manifest.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readIfIntact } from '../documents.ts';
-import { getAttemptPrefix, getChunksPrefix, getLeaseKey, getManifestKey } from '../layout.ts';
+import { getAttemptPrefix, getChunksPrefix, getLeaseKey } from '../layout.ts';
 import { readLease } from '../leases.ts';
+import { readManifestIfIntact } from '../manifests.ts';
 import {
   findTombstonesAfter,
   type LogEntry,
@@ -50,7 +49,7 @@ async function addLinkFindings({ vault, node }: VerifyContext, entries: readonly
   const predecessors = await mapConcurrent(entries.entries(), async ([index, { seq }]) => {
     const before = entries[index - 1];
     if (before?.seq === seq - 1) return before.manifest;
-    return seq === 1 ? undefined : readIfIntact(vault, getManifestKey(node, seq - 1), Manifest);
+    return seq === 1 ? undefined : readManifestIfIntact(vault, node, seq - 1);
   });
   const slots = new Map<string, number>();
   return entries.map((entry, index) => {

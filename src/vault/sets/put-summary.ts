@@ -1,14 +1,13 @@
 import { toInstant } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
 import { continuesPositions, RetentionSummary } from '../../core/sets/summary.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { putSigned, readIfCited, readIfIntact } from '../documents.ts';
-import { getManifestKey, getManifestsPrefix, getTombstonesPrefix } from '../layout.ts';
-import type { StoredManifest } from '../manifests.ts';
+import { putSigned, readIfCited } from '../documents.ts';
+import { getManifestsPrefix, getTombstonesPrefix } from '../layout.ts';
+import { readManifestIfIntact, type StoredManifest } from '../manifests.ts';
 import { storeSignerPublicKey } from '../trust.ts';
 import { readHoldsToCarry } from './holds.ts';
 import { computeVaultDigest, EXPIRED_PER_SUMMARY, getSummaryKey } from './summary.ts';
@@ -83,7 +82,7 @@ async function findPositionBreaks(
   previous: RetentionSummary | undefined,
   manifests: readonly StoredManifest[],
 ): Promise<number[]> {
-  const last = previous && (await readIfIntact(vault, getManifestKey(previous.node, previous.seq), Manifest));
+  const last = previous && (await readManifestIfIntact(vault, previous.node, previous.seq));
   const compared = [...(last ? [last] : []), ...manifests.filter(({ value }) => value.seq > (previous?.seq ?? 0))];
   const readEndReceipts = async ({ value }: StoredManifest) => {
     const endReceipts = await Promise.all(value.components.map(({ end }) => readIfCited(vault, end, EndReceipt)));

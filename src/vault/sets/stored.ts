@@ -1,22 +1,19 @@
 import { getReadAt, listDamage } from '../../core/evidence/queries.ts';
 import { type Evidence, NO_EVIDENCE, type Result } from '../../core/evidence/record.ts';
 import { listData } from '../../core/kinds/kinds.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { readIfIntact } from '../documents.ts';
 import { FORMAT_KEY, getAttemptPrefix, getManifestKey, getTombstoneKey } from '../layout.ts';
+import { readManifestIfIntact, type StoredSet } from '../manifests.ts';
 import { isArtifactKey } from './expire.ts';
 import { listOpenSeqs } from './kept.ts';
 import { readRetentionSummary } from './summary.ts';
 
 /** Lazily yields the backups that this vault has not deleted itself, newest first. A tombstone may be another vault's. */
-export async function* readUndeletedSets(
-  vault: Vault,
-  node: string,
-): AsyncGenerator<{ manifest: { value: Manifest } }> {
+export async function* readUndeletedSets(vault: Vault, node: string): AsyncGenerator<Pick<StoredSet, 'manifest'>> {
   const seqs = await listOpenSeqs(vault, node, await readRetentionSummary(vault, node, { isOwnOnly: true }));
-  const read = (seq: number) => readIfIntact(vault, getManifestKey(node, seq), Manifest);
+  const read = (seq: number) => readManifestIfIntact(vault, node, seq);
   for await (const manifest of mapLazilyInGrowingBatches(seqs.toReversed(), read, 1)) if (manifest) yield { manifest };
 }
 
@@ -63,7 +60,7 @@ export async function listCopiedSeqs(pair: VaultPair, node: string): Promise<num
 /** Whether a backup has expired in the first vault, and the second need not have it either. */
 export async function hasCopyExpired(pair: VaultPair, node: string, seq: number): Promise<boolean> {
   if ((await pair.first.stat(getTombstoneKey(node, seq))) === undefined) return false;
-  const manifest = await readIfIntact(pair.first, getManifestKey(node, seq), Manifest);
+  const manifest = await readManifestIfIntact(pair.first, node, seq);
   return manifest === undefined || !(await isCopyExpected(pair, manifest.value));
 }
 
