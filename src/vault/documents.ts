@@ -18,11 +18,17 @@ export interface Document<T> {
 }
 
 /** The document is damaged, or was not written by us. */
-export const NotADocument = defineError('NotADocument', 'violation');
+export const NotADocument = defineError('NotADocument', 'violation', (message: string, remedy?: string) => [
+  message,
+  remedy ?? 'Compare the object with another copy of the vault.',
+]);
 export type NotADocument = InstanceType<typeof NotADocument>;
 
 /** The document has a newer format, or requires a feature, that this version does not know. */
-export const UnknownFormat = defineError('UnknownFormat', 'unknown');
+export const UnknownFormat = defineError('UnknownFormat', 'unknown', (message: string, remedy?: string) => [
+  message,
+  remedy ?? 'Use a newer version of ledgerhold.',
+]);
 export type UnknownFormat = InstanceType<typeof UnknownFormat>;
 
 /** Undefined if there is no such key. Rejects with `NotADocument` or `UnknownFormat` if the document cannot be read. */
@@ -76,10 +82,7 @@ function parseNewerDocument<S extends z.ZodType>(key: string, bytes: Uint8Array,
   // This release knows no feature that a document can require.
   const features = mayGrow ? listRequiredFeatures(json) : [];
   if (features.length > 0)
-    throw new UnknownFormat(
-      `${key} was written by a newer release, and requires ${features.join(', ')}`,
-      'Use a newer version of ledgerhold.',
-    );
+    throw new UnknownFormat(`${key} was written by a newer release, and requires ${features.join(', ')}`);
   const parsed = mayGrow ? parseKnownFields(schema, json) : schema.safeParse(json);
   if (!parsed.success) assertNotOtherFormatVersion(key, json, schema);
   return requireValid(key, bytes, json, parsed);
@@ -94,21 +97,17 @@ function requireValid<T>(key: string, bytes: Uint8Array, json: unknown, parsed: 
   if (!parsed.success) {
     const issue = parsed.error.issues[0];
     const where = issue === undefined ? '' : ` at ${issue.path.join('.') || 'its root'}: ${issue.message}`;
-    throw new NotADocument(
-      `${key} is not a valid document${where}`,
-      'Compare the object with another copy of the vault.',
-    );
+    throw new NotADocument(`${key} is not a valid document${where}`);
   }
   if (!Buffer.from(serializeCanonicalJson(json) ?? '').equals(bytes)) {
-    throw new NotADocument(`${key} is not in canonical form`, 'Compare the object with another copy of the vault.');
+    throw new NotADocument(`${key} is not in canonical form`);
   }
   return parsed.data;
 }
 
 function parseJson(key: string, bytes: Uint8Array): unknown {
   const json = tryParseJson(bytes, { fatal: true });
-  if (json === undefined)
-    throw new NotADocument(`${key} is not JSON in UTF-8`, 'Compare the object with another copy of the vault.');
+  if (json === undefined) throw new NotADocument(`${key} is not JSON in UTF-8`);
   return json;
 }
 
@@ -119,10 +118,7 @@ function assertNotOtherFormatVersion(key: string, json: unknown, schema: z.ZodTy
   if (typeof format !== 'string' || typeof ours !== 'string' || format === ours) return;
   const kind = ours.slice(0, ours.lastIndexOf('/') + 1);
   if (!format.startsWith(kind) || !/^\d+$/.test(format.slice(kind.length))) return;
-  throw new UnknownFormat(
-    `${key} has the format ${format}, but this version reads ${ours}`,
-    'Use a newer version of ledgerhold.',
-  );
+  throw new UnknownFormat(`${key} has the format ${format}, but this version reads ${ours}`);
 }
 
 /**

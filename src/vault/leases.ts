@@ -22,12 +22,11 @@ export async function readLease(vault: Vault, key: string): Promise<Document<Lea
   const lease = await readDocument(vault, key, Lease);
   if (lease === undefined) return undefined;
   const { node, slot, n } = lease.value;
-  const remedy = 'Compare the object with another copy of the vault.';
   if (getLeaseKey(node, slot, n) !== key) {
-    throw new NotADocument(`${key} holds version ${n} of the run for ${slot} of ${node}: moved or replayed`, remedy);
+    throw new NotADocument(`${key} holds version ${n} of the run for ${slot} of ${node}: moved or replayed`);
   }
   if (computeLeaseChecksum(lease.value) !== lease.value.check)
-    throw new NotADocument(`${key} does not match its checksum`, remedy);
+    throw new NotADocument(`${key} does not match its checksum`);
   return lease;
 }
 

@@ -34,8 +34,7 @@ async function* readTakeoversNewestFirst(vault: Vault, node: string): AsyncGener
   for (let n = newest; n > 0; n -= 1) {
     const key = getTakeoverKey(node, n);
     const found = (await readDocument(vault, key, Takeover))?.value;
-    if (found?.node !== node || found.n !== n)
-      throw new NotADocument(`${key} is missing or moved`, 'Compare the object with another copy of the vault.');
+    if (found?.node !== node || found.n !== n) throw new NotADocument(`${key} is missing or moved`);
     yield found;
   }
 }

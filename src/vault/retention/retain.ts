@@ -86,8 +86,7 @@ async function assertLogVerified({ request: { vault, node }, log }: Inventory): 
   const findings = [...log.findings, ...log.entries.flatMap((entry) => entry.findings)];
   const problem = findings.find(({ code }) => code !== SIGNER_UNTRUSTED && code !== GAP_ACCEPTED);
   if (problem === undefined) return;
-  if (problem.code === 'FORMAT_UNKNOWN')
-    throw new UnknownFormat(`nothing of ${node} expires: ${problem.text}`, 'Use a newer version of ledgerhold.');
+  if (problem.code === 'FORMAT_UNKNOWN') throw new UnknownFormat(`nothing of ${node} expires: ${problem.text}`);
   const seq = problem.code === 'MANIFEST_MISSING' ? (parseKeyNumber(problem.about) ?? 0) : 0;
   const gap = (await listGaps(vault, node)).find((each) => coversSeq(each, seq));
   const remedy =

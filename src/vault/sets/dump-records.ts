@@ -1,3 +1,4 @@
+import type * as z from 'zod';
 import { toInstant } from '../../core/names.ts';
 import { DumpHeartbeat, type DumpRef, DumpResult, DumpTaskRivalled } from '../../core/sets/dump-task.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -39,10 +40,8 @@ export async function readNewestHeartbeat(vault: Vault, dump: DumpRef): Promise<
   for await (const each of vault.list(getTaskPrefix(dump, dump.component)))
     if (parseKeyNumber(each.key) !== undefined) newest = each;
   if (newest === undefined) return undefined;
-  const heartbeat = await readDocument(vault, newest.key, DumpHeartbeat);
-  if (heartbeat === undefined) return undefined;
-  assertSameAttempt(newest.key, heartbeat.value, dump);
-  return { bytes: heartbeat.value.bytes, seenAt: newest.modifiedAt };
+  const heartbeat = await readOwnRecord(vault, newest.key, DumpHeartbeat, dump);
+  return heartbeat && { bytes: heartbeat.bytes, seenAt: newest.modifiedAt };
 }
 
 export async function writeDumpResult(vault: Vault, dump: DumpRef, outcome: DumpResult['outcome']): Promise<void> {
@@ -52,20 +51,17 @@ export async function writeDumpResult(vault: Vault, dump: DumpRef, outcome: Dump
 
 /** Undefined while there is no result. Rejects with `NotADocument` if it is damaged or belongs to another capture. */
 export async function readDumpResult(vault: Vault, dump: DumpRef): Promise<DumpResult['outcome'] | undefined> {
-  const key = getTaskResultKey(dump, dump.component);
-  const result = await readDocument(vault, key, DumpResult);
-  if (result === undefined) return undefined;
-  assertSameAttempt(key, result.value, dump);
-  return result.value.outcome;
+  return (await readOwnRecord(vault, getTaskResultKey(dump, dump.component), DumpResult, dump))?.outcome;
 }
 
 function pickAttemptFields({ network, node, slot, fence, component }: DumpRef): DumpRef {
   return { network, node, slot, fence, component };
 }
 
-function assertSameAttempt(key: string, storedRef: DumpRef, expectedRef: DumpRef): void {
-  const [recorded, expected] = [storedRef, expectedRef].map((each) => JSON.stringify(pickAttemptFields(each)));
-  if (recorded === expected) return;
-  const remedy = 'Compare the object with another copy of the vault.';
-  throw new NotADocument(`${key} is about ${recorded}: moved or replayed`, remedy);
+async function readOwnRecord<T extends DumpRef>(vault: Vault, key: string, schema: z.ZodType<T>, dump: DumpRef) {
+  const record = (await readDocument(vault, key, schema))?.value;
+  if (record === undefined) return undefined;
+  const [recorded, expected] = [record, dump].map((each) => JSON.stringify(pickAttemptFields(each)));
+  if (recorded === expected) return record;
+  throw new NotADocument(`${key} is about ${recorded}: moved or replayed`);
 }
