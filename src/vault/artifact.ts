@@ -79,7 +79,7 @@ export async function storeArtifact(
 
 /** Passes the stream through and calls `onChunk` for each chunk. `atEnd` may throw to fail the stream. */
 export async function* tapStream(
-  source: AsyncIterable<Uint8Array>,
+  source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   onChunk: (bytes: Uint8Array) => void,
   atEnd?: () => void,
 ): AsyncGenerator<Uint8Array, void> {

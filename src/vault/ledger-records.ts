@@ -91,7 +91,9 @@ export function createLedgerRecords(ledger: string, ports: RecordPorts): LedgerR
       }
       return remains;
     },
-    open: (artifact) => openRecordArtifact(artifact, ports),
+    async *open(artifact) {
+      yield* openDecodedArtifactStream(vault, artifact, await ports.decryption());
+    },
   };
 }
 
@@ -109,11 +111,4 @@ async function readRecordRequiringTrustedSignature<S extends z.ZodType>(
     if (checked === 'missing') throw new RecordUntrusted(key, 'has no signature');
   }
   throw new RecordUntrusted(key, 'was not signed by a key that this config trusts');
-}
-
-async function* openRecordArtifact(
-  artifact: Parameters<LedgerRecords['open']>[0],
-  { vault, decryption }: RecordPorts,
-): AsyncGenerator<Uint8Array, void> {
-  yield* openDecodedArtifactStream(vault, artifact, await decryption());
 }

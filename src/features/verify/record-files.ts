@@ -15,6 +15,7 @@ import {
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
 import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
+import { tapStream } from '../../vault/artifact.ts';
 import { verifyRecordAgainstBlocks } from '../../vault/chain/verify-blocks.ts';
 import { mapLazilyInGrowingBatches } from '../../vault/concurrency.ts';
 import { getChainFileKey } from '../../vault/layout.ts';
@@ -128,7 +129,9 @@ async function verifyRecordFilesByStreaming(
     const reader = createSealReader?.();
     // Rejects bytes after the compressed data, as the threads do. The reader that restores use ignores them.
     const stored = fetched === undefined ? vault.read(getRecordChainFileKey(record)) : [fetched];
-    const blocks = decompressStream(readUntilAborted(stored, ctx.signal), record.file.compression);
+    // The seals of one file can take minutes.
+    const abortable = tapStream(stored, () => ctx.signal.throwIfAborted());
+    const blocks = decompressStream(abortable, record.file.compression);
     const findings = await verifyRangeFile(blocks, getExpectedRange(record), keccak, reader?.readBlock)
       .then((range) => verifyRecordAgainstBlocks(record, range))
       .catch((error: unknown) => [toBlockFindingOrRethrow(record, error)]);
@@ -146,15 +149,4 @@ const MAX_FETCHED_BYTES = 1 << 20;
 async function fetchIfSmall(vault: Vault, record: ChainRecord) {
   const fetch = () => vault.get(getRecordChainFileKey(record), MAX_FETCHED_BYTES).catch(() => undefined);
   return { record, fetched: record.file.size > MAX_FETCHED_BYTES ? undefined : await fetch() };
-}
-
-/** The seals of one file can take minutes. */
-async function* readUntilAborted(
-  stored: AsyncIterable<Uint8Array> | Uint8Array[],
-  signal: AbortSignal,
-): AsyncGenerator<Uint8Array> {
-  for await (const bytes of stored) {
-    signal.throwIfAborted();
-    yield bytes;
-  }
 }

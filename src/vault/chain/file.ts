@@ -28,7 +28,6 @@ export function openChainFile(
   vault: Vault,
   node: string,
   { name, compression }: Pick<ChainRecord['file'], 'name' | 'compression'>,
-  onBytes: (count: number) => void = () => {},
 ): OpenChainFile {
   const key = getChainFileKey(node, name);
   const hash = createHash('sha256');
@@ -37,7 +36,6 @@ export function openChainFile(
     for await (const bytes of vault.read(key)) {
       hash.update(bytes);
       size += bytes.length;
-      onBytes(bytes.length);
       yield bytes;
     }
   }

@@ -1,8 +1,10 @@
-import { createHash } from 'node:crypto';
 import { type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
+import { ignoreError } from '../../core/errors.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { NoSuchKey, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { computeStreamSha256 } from '../../io/digest.ts';
+import { tapStream } from '../artifact.ts';
 import { readIfCited } from '../documents.ts';
 import { getChainFileKey } from '../layout.ts';
 import { readChunksOrAddFinding } from '../verify-files.ts';
@@ -42,15 +44,6 @@ export async function hashObject(
   key: string,
   signal?: AbortSignal,
 ): Promise<string | undefined> {
-  const hash = createHash('sha256');
-  try {
-    for await (const chunk of vault.read(key, undefined, { reuseBuffer: true })) {
-      signal?.throwIfAborted();
-      hash.update(chunk);
-    }
-  } catch (error) {
-    if (error instanceof NoSuchKey) return undefined;
-    throw error;
-  }
-  return hash.digest('hex');
+  const bytes = tapStream(vault.read(key, undefined, { reuseBuffer: true }), () => signal?.throwIfAborted());
+  return computeStreamSha256(bytes).catch(ignoreError(NoSuchKey));
 }

@@ -25,11 +25,11 @@ import { readRetentionSummary } from '../sets/summary.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../trust.ts';
 import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
 import {
-  assertCopiesMatch,
   CopiesDiffer,
   type CopyContext,
   copyObjectOrMarkDamaged,
   copyWithSignature,
+  doCopiesDiffer,
 } from './copy-object.ts';
 import { hasChanged, wasWrittenAfter } from './inspect-copy.ts';
 
@@ -289,10 +289,7 @@ export async function copyUnderPrefix(
     copies ??= await listByKey(context.to, prefix);
     const copy = copies.get(object.key);
     if (copy === undefined) await copyObjectOrMarkDamaged(context, object);
-    else if (copy.size !== object.size)
-      await assertCopiesMatch(context, object.key).catch((error: unknown) => {
-        if (!(error instanceof CopiesDiffer)) throw error;
-        context.differing.add(object.key);
-      });
+    else if (copy.size !== object.size && (await doCopiesDiffer(context, object.key)))
+      context.differing.add(object.key);
   }
 }

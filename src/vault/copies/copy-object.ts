@@ -1,4 +1,4 @@
-import { defineError, LedgerholdError } from '../../core/errors.ts';
+import { defineError, ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { Hold } from '../../core/sets/hold.ts';
 import { KeyTaken, NoSuchKey, type StoredObject, type Vault } from '../../core/vault.ts';
 import { tapSha256 } from '../../io/hash-stream.ts';
@@ -63,51 +63,41 @@ export interface CopyContext {
  */
 export async function copyObjectOrMarkDamaged(
   context: CopyContext,
-  object: Pick<StoredObject, 'key' | 'size'>,
+  { key, size }: Pick<StoredObject, 'key' | 'size'>,
   sha256?: string,
 ): Promise<boolean> {
-  const { key } = object;
-  const { damaged, onObject } = context;
-  const digestMismatchError = new CopyRefused([key]);
+  const { from, to, signal, large, damaged, onObject } = context;
+  const isLarge = large !== undefined && size >= large.atLeast;
   try {
-    onObject(key, await copyObjectCheckingDigest(context, object, sha256, digestMismatchError));
+    const copied = await (isLarge ? large.copy(key, sha256, signal) : copyByStreaming(context, key, sha256));
+    if (copied === undefined) damaged.add(key);
+    else onObject(key, copied);
   } catch (error) {
     if (error instanceof NoSuchKey) return false;
-    if (error === digestMismatchError) damaged.add(key);
-    else if (error instanceof KeyTaken) await assertCopiesMatch(context, key, sha256);
-    else throw error;
+    if (!(error instanceof KeyTaken)) throw error;
+    if (await doCopiesDiffer(context, key, sha256)) throw new CopiesDiffer(key, from, to);
   }
   return true;
 }
 
-/** Copies an object and resolves to its size. Throws the given `CopyRefused` error if it does not match `sha256`. */
-async function copyObjectCheckingDigest(
-  { from, to, signal, large }: CopyContext,
-  { key, size }: Pick<StoredObject, 'key' | 'size'>,
-  sha256: string | undefined,
-  digestMismatchError: CopyRefused,
-): Promise<number> {
-  if (large === undefined || size < large.atLeast) {
-    const verified = tapSha256(from.read(key, undefined, { reuseBuffer: true }), (digest) => {
-      if (sha256 !== undefined && digest !== sha256) throw digestMismatchError;
-    });
-    return (await to.writeOnce(key, verified, signal)).size;
-  }
-  const copied = await large.copy(key, sha256, signal);
-  if (copied === undefined) throw digestMismatchError;
-  return copied;
+/** Like `LargeCopy.copy`, but through this process. */
+async function copyByStreaming({ from, to, signal }: CopyContext, key: string, sha256: string | undefined) {
+  const verified = tapSha256(from.read(key, undefined, { reuseBuffer: true }), (digest) => {
+    if (sha256 !== undefined && digest !== sha256) throw new CopyRefused([key]);
+  });
+  return (await to.writeOnce(key, verified, signal).catch(ignoreError(CopyRefused)))?.size;
 }
 
-/** Compares both copies of an object. Throws `CopiesDiffer`. Adds the key to `damaged` if `from` is damaged. */
-export async function assertCopiesMatch(
+/** Compares both copies of an object. If the one in `from` is damaged, only adds the key to `damaged`. */
+export async function doCopiesDiffer(
   { from, to, damaged }: CopyContext,
   key: string,
   sha256?: string,
-): Promise<void> {
+): Promise<boolean> {
   const ours = await hashObject(from, key);
-  if (sha256 !== undefined && ours !== sha256) damaged.add(key);
-  else if (ours !== (await hashObject(to, key)) && !(await areSeparateHolds([from, to], key)))
-    throw new CopiesDiffer(key, from, to);
+  const isDamaged = sha256 !== undefined && ours !== sha256;
+  if (isDamaged) damaged.add(key);
+  return !isDamaged && ours !== (await hashObject(to, key)) && !(await areSeparateHolds([from, to], key));
 }
 
 /** A hold takes the number of a lost one, which the copy may still have. A user's hold reaches the copy as a statement. */
@@ -130,5 +120,5 @@ export async function copyWithSignature(
   }
   if (await to.putOnce(signatureAt, signature)) onObject(signatureAt, signature.length);
   if (await to.putOnce(key, bytes)) onObject(key, bytes.length);
-  else await assertCopiesMatch(context, key);
+  else if (await doCopiesDiffer(context, key)) throw new CopiesDiffer(key, from, to);
 }

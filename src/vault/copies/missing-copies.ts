@@ -43,9 +43,11 @@ async function listUncopiedBackups(from: Vault, to: Vault, node: string): Promis
   // all.
   for await (const { value } of readManifestsNewestFirst(from, node)) {
     rank += 1;
-    const snapshots = listSnapshotReferences(value).flatMap(({ artifact: { key } }) =>
-      uncopied.delete(key) ? [toUncopiedSnapshot(node, value.seq, parseComponentFromReferenceKey(key))] : [],
-    );
+    const snapshots = listSnapshotReferences(value).flatMap(({ artifact: { key } }): UncopiedSnapshot[] => {
+      if (!uncopied.delete(key)) return [];
+      const component = ComponentName.parse(parseComponentFromReferenceKey(key));
+      return [{ node: NodeName.parse(node), seq: value.seq, component }];
+    });
     if (snapshots.length === 0) continue;
     const hasBegun = (await readLastCopyProgress(from, value)) !== undefined;
     if (hasBegun) begunAt ||= value.sealedAt;
@@ -56,12 +58,6 @@ async function listUncopiedBackups(from: Vault, to: Vault, node: string): Promis
   const { copiedAt = '' } = await findCopyLag(from, to, node);
   return backups.map((backup) => ({ ...backup, nodeServedAt: begunAt > copiedAt ? begunAt : copiedAt }));
 }
-
-const toUncopiedSnapshot = (node: string, seq: number, component: string): UncopiedSnapshot => ({
-  node: NodeName.parse(node),
-  seq: seq as UncopiedSnapshot['seq'],
-  component: ComponentName.parse(component),
-});
 
 /** Keys of snapshot references in `from` that have no copy in `to`. */
 async function listUncopiedReferences(from: Vault, to: Vault, node: string): Promise<Set<string>> {
