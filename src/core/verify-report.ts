@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { BlockRef } from './chain/chain.ts';
 import type { Json } from './json.ts';
 import { DeliveryTotals } from './members/delivery.ts';
 import { Sha256 } from './names.ts';
@@ -36,6 +37,30 @@ export const SetReport = z.object({
   bytes: z.int(),
 });
 export type SetReport = Json<typeof SetReport>;
+
+/** The result for one chain's history. */
+export const ChainReport = z.object({
+  node: z.string(),
+  status: VerifyStatusJson,
+  /** Files that are part of the chain. `orphaned` counts those that a reorganisation removed; they are verified too. */
+  files: z.int(),
+  orphaned: z.int(),
+  /** The last block; null while there is none. Has no `parentHash` if it comes from a checkpoint. */
+  head: BlockRef.extend({ parentHash: z.string().optional() }).nullable(),
+  /** Files that were not read, because only the newest ones were asked for. */
+  filesSkipped: z.int(),
+  /** File bytes read. */
+  bytes: z.int(),
+  findings: z.array(FindingJson),
+});
+
+export const SecondVaultReport = z.object({
+  vault: z.string(),
+  status: VerifyStatusJson,
+  bytes: z.int(),
+  findings: z.array(FindingJson),
+});
+export type SecondVaultReport = Json<typeof SecondVaultReport>;
 
 /** The result for one member's receipts and proofs. */
 export const MemberReport = z.object({

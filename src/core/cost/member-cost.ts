@@ -116,11 +116,9 @@ function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCos
     const { backfill, month } = computeTotals(load, measureDelivery);
     return { backfill, month: month + readings * measureDelivery(reading) };
   };
-  const [transitions, turns, seconds] = [
-    countDeliveryTransitions,
-    countDeliveryInvocations,
-    estimateDeliverySeconds,
-  ].map(computeTotalsIncludingReadBacks) as [Dollars, Dollars, Dollars];
+  const transitions = computeTotalsIncludingReadBacks(countDeliveryTransitions);
+  const turns = computeTotalsIncludingReadBacks(countDeliveryInvocations);
+  const seconds = computeTotalsIncludingReadBacks(estimateDeliverySeconds);
   const estimateLambdaCost = (kind: keyof Dollars): number =>
     (turns[kind] / 1e6) * prices.lambdaPerMillionCalls +
     seconds[kind] * LAMBDA_GIBIBYTES * prices.lambdaPerGibibyteSecond;

@@ -33,12 +33,9 @@ const DEFAULTS: readonly RetentionPolicy[] = [
   { keepLast: 1 },
 ];
 
-interface Scheduled {
+interface Scheduled extends Omit<SnapshotNode, SnapshotKind> {
   readonly run: { readonly node: string };
-  readonly everySeconds: number;
   readonly enabled: boolean;
-  readonly keep?: RetentionPolicy | undefined;
-  readonly maxGapHours?: number | undefined;
 }
 
 /** The enabled nodes with databases in RDS. */
@@ -47,15 +44,8 @@ export const listSnapshotNodes = (nodes: readonly Scheduled[], captures: Capture
     .filter(({ enabled }) => enabled)
     .map(({ run, everySeconds, keep, maxGapHours }) => {
       const kinds = listRdsSources(captures[run.node] ?? {}).map((rds) => toRdsRef(rds).kind);
-      const countRdsSourcesOfKind = (snapshotKind: SnapshotKind) =>
-        kinds.filter((kind) => kind === snapshotKind).length;
-      return {
-        everySeconds,
-        keep,
-        maxGapHours,
-        instance: countRdsSourcesOfKind('instance'),
-        cluster: countRdsSourcesOfKind('cluster'),
-      };
+      const { instance = [], cluster = [] } = Object.groupBy(kinds, (kind) => kind);
+      return { everySeconds, keep, maxGapHours, instance: instance.length, cluster: cluster.length };
     })
     .filter(({ instance, cluster }) => instance + cluster > 0);
 

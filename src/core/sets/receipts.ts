@@ -1,16 +1,10 @@
 import * as z from 'zod';
 import { defineError, type ErrorKind, type ErrorTexts, LedgerholdError } from '../errors.ts';
-import { ComponentName, Fence, Instant, NetworkName, NodeName, Sha256, Slot } from '../names.ts';
+import { attemptFields, ComponentName, Instant, Sha256 } from '../names.ts';
 import { PhysicalBackup, Reading } from './positions.ts';
 
 /** The fields that identify one component of one attempt. */
-export const captureFields = {
-  network: NetworkName,
-  node: NodeName,
-  slot: Slot,
-  fence: Fence,
-  component: ComponentName,
-};
+export const captureFields = { ...attemptFields, component: ComponentName };
 
 /** Where the captured bytes came from, for display. Never a secret. */
 export const Source = z.strictObject({

@@ -1,38 +1,31 @@
 import * as z from 'zod';
-import { BlockRef } from '../../core/chain/chain.ts';
 import { Sha256 } from '../../core/names.ts';
-import { FindingJson, Limit, MemberReport, SetReport, VerifyStatusJson } from '../../core/verify-report.ts';
+import {
+  ChainReport,
+  FindingJson,
+  Limit,
+  MemberReport,
+  SecondVaultReport,
+  SetReport,
+  VerifyStatusJson,
+} from '../../core/verify-report.ts';
 import type { Json } from '../shared/json.ts';
 import type { VerifyResult } from './verify-backups.ts';
 
 const Head = z.object({ node: z.string(), seq: z.int(), sha256: Sha256 });
-
-const ChainJson = z.object({
-  node: z.string(),
-  status: VerifyStatusJson,
-  files: z.int(),
-  orphaned: z.int(),
-  /** Has no `parentHash` if it comes from a checkpoint. */
-  head: BlockRef.extend({ parentHash: z.string().optional() }).nullable(),
-  filesSkipped: z.int(),
-  bytes: z.int(),
-  findings: z.array(FindingJson),
-});
 
 export const VerifyJson = z.object({
   vault: z.string(),
   status: VerifyStatusJson,
   heads: z.array(Head),
   sets: z.array(SetReport),
-  chains: z.array(ChainJson),
+  chains: z.array(ChainReport),
   members: z.array(MemberReport),
   findings: z.array(FindingJson),
   claimed: z.array(Limit),
   skipped: z.array(Limit),
   checkpoint: z.object({ at: z.string(), objects: z.int() }).nullable(),
-  secondVault: z
-    .object({ vault: z.string(), status: VerifyStatusJson, bytes: z.int(), findings: z.array(FindingJson) })
-    .optional(),
+  secondVault: SecondVaultReport.optional(),
   compared: z.array(z.object({ with: z.string(), chains: z.array(Head) })).optional(),
   remembered: z.object({ file: z.string(), written: z.boolean() }).optional(),
   /** Whether the result is recorded in the vault. `unrecorded` says why that was not possible. */
@@ -40,25 +33,12 @@ export const VerifyJson = z.object({
   unrecorded: z.string().optional(),
 });
 
-export function toVerifyJson({
-  vault,
-  report,
-  compared,
-  remembered,
-  secondVault,
-  recorded,
-}: VerifyResult): Json<typeof VerifyJson> {
-  const { status, heads, sets, chains, members, findings, claimed, skipped, checkpoint = null } = report;
+export function toVerifyJson(result: VerifyResult): Json<typeof VerifyJson> {
+  const { vault, report, compared, remembered, secondVault, recorded } = result;
+  const { network: _network, trails: _trails, reached: _reached, checkpoint = null, ...published } = report;
   return {
     vault,
-    status,
-    heads,
-    sets,
-    chains,
-    members,
-    findings,
-    claimed,
-    skipped,
+    ...published,
     checkpoint,
     ...(compared.length > 0 && { compared }),
     ...(secondVault && { secondVault }),

@@ -1,7 +1,7 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import type { Status } from '../../core/verify-report.ts';
+import type { SecondVaultReport } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
@@ -14,13 +14,6 @@ import { reportDamagedFiles } from '../../vault/verify/recorded-damage.ts';
 import { type VerifyOptions, verifyVault } from '../../vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { assertDiskStillMounted, openVault } from '../shared/vaults.ts';
-
-export interface SecondVaultReport {
-  readonly vault: string;
-  readonly status: Status;
-  readonly bytes: number;
-  readonly findings: readonly Finding[];
-}
 
 /**
  * Verifies the config's second vault like the first, and compares the two. Opens no artifacts or blocks: bytes that

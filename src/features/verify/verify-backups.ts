@@ -1,5 +1,6 @@
 import { isInRepository } from '../../core/kinds/kinds.ts';
 import type { Vault } from '../../core/vault.ts';
+import type { SecondVaultReport } from '../../core/verify-report.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { type BlocksVerdict, toBlockResults } from '../../vault/chain/block-evidence.ts';
 import { listVaultSubfolderNames, requireSetBySelector } from '../../vault/manifests.ts';
@@ -23,7 +24,7 @@ import {
 import { readGenesisFiles } from './genesis.ts';
 import { listHistoryNotes } from './history-notes.ts';
 import { createPhysicalBackupVerifier, withRepositoryReads } from './physical-backups.ts';
-import { type SecondVaultReport, verifySecondVault } from './second-vault.ts';
+import { verifySecondVault } from './second-vault.ts';
 import { createSnapshotExistenceVerifier } from './snapshots.ts';
 import type { TrackFiles } from './threads.ts';
 import { listNetworkUpgradesSinceNewestSets } from './upgrade-notes.ts';

@@ -1,9 +1,11 @@
 import { type BlockRef, type ChainAgreement, type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
 import type { KnownLog } from '../../core/checkpoint.ts';
+import type { Json } from '../../core/json.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { Seq } from '../../core/names.ts';
 import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Seal } from '../../core/seen.ts';
+import type { ChainReport } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
@@ -46,21 +48,7 @@ interface HistoryOptions extends EvidenceReader, BytesOptions {
   readonly branchSeq?: number | undefined;
 }
 
-/** The result for one chain's history. */
-export interface HistoryReport {
-  readonly node: string;
-  readonly status: 'proven' | 'violated' | 'unknown';
-  /** Files that are part of the chain. `orphaned` counts those that a reorganisation removed; they are verified too. */
-  readonly files: number;
-  readonly orphaned: number;
-  /** The last block; null while there is none. */
-  readonly head: BlockRef | null;
-  /** Files that were not read, because only the newest ones were asked for. */
-  readonly filesSkipped: number;
-  /** File bytes read. */
-  readonly bytes: number;
-  readonly findings: readonly Finding[];
-}
+export type HistoryReport = Json<typeof ChainReport>;
 
 /** A manifest, with the history's file counts and head block as of that manifest. */
 export interface VerifiedManifest extends Seal, Pick<KnownLog, 'files' | 'orphaned' | 'head'> {

@@ -1,5 +1,6 @@
 import type { Setting } from '../../core/checks/remedy.ts';
 import type { Finding } from '../../core/proof.ts';
+import type { Fault } from '../../core/restore/faults.ts';
 import type { ChooseSetOptions } from '../../core/restore/objections.ts';
 import type { RdsLocation } from '../../core/restore/other-region.ts';
 import type { RestoreNeeds } from '../../core/restore/rds-groups.ts';
@@ -150,17 +151,7 @@ export interface UsableBackup {
 }
 
 export interface Rejection {
-  readonly cause:
-    | 'damaged'
-    | 'archived'
-    | 'test-failed'
-    | 'unverified'
-    | 'other-source'
-    | 'replaced'
-    | 'discarded'
-    | 'too-old'
-    | 'conflict'
-    | 'not-fitting';
+  readonly cause: Fault['cause'] | 'conflict' | 'not-fitting';
   readonly text: string;
   /** The time of the backup's state, if its documents can be read. */
   readonly takenAt?: Date | undefined;
