@@ -2,7 +2,7 @@ import { listHistoryGaps } from '../../core/history/gaps.ts';
 import { hasPruned } from '../../core/history/range.ts';
 import { createNote, type Finding } from '../../core/proof.ts';
 import { readManifestIfIntact } from '../../vault/manifests.ts';
-import { listFoundDamage } from '../../vault/verify/found-damage.ts';
+import { listFoundDamage } from '../../vault/verify/recorded-damage.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { VaultContext } from '../shared/context.ts';

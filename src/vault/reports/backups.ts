@@ -186,15 +186,8 @@ async function readSets(
     const receipts = endReceipts.filter((each) => each !== undefined);
     if (manifest === undefined || receipts.length < endReceipts.length) return [{ ...backup, status: 'violated' }];
     const dataAt = Math.min(sealedAt, ...receipts.map((end) => Date.parse(getStateTime(end))));
-    return [
-      {
-        ...backup,
-        dataAt,
-        status: report.status,
-        isScheduled: manifest.reason === 'schedule',
-        set: { manifest, receipts },
-      },
-    ];
+    const isScheduled = manifest.reason === 'schedule';
+    return [{ ...backup, dataAt, status: report.status, isScheduled, set: { manifest, receipts } }];
   });
   return read.flat();
 }
@@ -214,16 +207,8 @@ async function readChainRuns(
     const point = await readOrAddFinding([], key, () => readRecoveryPoint(vault, manifest));
     const times = { sealedAt: Date.parse(manifest.sealedAt), dataAt: Date.parse(point ?? manifest.sealedAt) };
     const known = point === undefined && status === 'proven' ? 'unknown' : status;
-    return {
-      id: formatSetId(node, seq),
-      seq,
-      key,
-      sha256,
-      ...times,
-      status: known,
-      isExpired: false,
-      isScheduled: manifest.reason === 'schedule',
-    };
+    const isScheduled = manifest.reason === 'schedule';
+    return { id: formatSetId(node, seq), seq, key, sha256, ...times, status: known, isExpired: false, isScheduled };
   };
   const runs: ReportedBackup[] = [];
   for await (const run of mapLazilyInGrowingBatches(seals.toReversed(), readRun)) {

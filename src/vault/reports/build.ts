@@ -15,7 +15,7 @@ import { createHistoryReader } from '../history/read.ts';
 import { takeInventory } from '../sets/inventory.ts';
 import type { OutsideListings } from '../sets/outside.ts';
 import { resolveTrustedKeys, toFingerprint } from '../trust.ts';
-import { listFoundDamage } from '../verify/found-damage.ts';
+import { listFoundDamage } from '../verify/recorded-damage.ts';
 import { type VerifyReport, verifyVault } from '../verify/verify.ts';
 import { type ReportedNode, type ReportFacts, readNodeBackups } from './backups.ts';
 import { assessEncryption } from './encryption.ts';
@@ -118,33 +118,21 @@ function skipEmptyStart(period: Period, nodes: readonly ReportedNode[]): Period 
 
 function listLimits({ claimed, skipped }: VerifyReport, policy: ReportPolicy | undefined): string[] {
   const codes = new Set([...claimed, ...skipped].map(({ code }) => code));
-  const limits: readonly (readonly [applies: boolean, text: string])[] = [
-    [true, 'This report read no dump or chain file itself: it relies on the signed records of earlier reads.'],
-    [
-      true,
-      'A signature shows who made a statement. Dates, encryption and the results of tests are statements of the operator’s machines.',
-    ],
-    [
-      true,
-      'Removal of the newest backups with all their records shows only against an earlier report or `verify --remember`.',
-    ],
-    [
-      policy !== undefined,
-      'Backup intervals are those of today’s config, except a chain’s, whose changes the vault records.',
-    ],
-    [
-      policy === undefined,
-      'No config was given, so objectives, the second vault, and nodes without any backup are not known.',
-    ],
-    [
-      codes.has('SNAPSHOTS') || codes.has('VOLUMES'),
-      'Snapshots were only looked up in the listings of their services. Their copies in a second account were not.',
-    ],
-    [codes.has('COPIES'), 'Receipts show what was delivered. Only a member can verify what its copy holds now.'],
-    [
-      codes.has('LIGHTNING'),
-      'The replication of Core Lightning nodes is not covered: see `ledgerhold lightning status`.',
-    ],
+  const limits = [
+    'This report read no dump or chain file itself: it relies on the signed records of earlier reads.',
+    'A signature shows who made a statement. Dates, encryption and the results of tests are statements of the operator’s machines.',
+    'Removal of the newest backups with all their records shows only against an earlier report or `verify --remember`.',
+    policy === undefined
+      ? 'No config was given, so objectives, the second vault, and nodes without any backup are not known.'
+      : 'Backup intervals are those of today’s config, except a chain’s, whose changes the vault records.',
   ];
-  return limits.flatMap(([applies, text]) => (applies ? [text] : []));
+  if (codes.has('SNAPSHOTS') || codes.has('VOLUMES'))
+    limits.push(
+      'Snapshots were only looked up in the listings of their services. Their copies in a second account were not.',
+    );
+  if (codes.has('COPIES'))
+    limits.push('Receipts show what was delivered. Only a member can verify what its copy holds now.');
+  if (codes.has('LIGHTNING'))
+    limits.push('The replication of Core Lightning nodes is not covered: see `ledgerhold lightning status`.');
+  return limits;
 }

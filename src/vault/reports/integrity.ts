@@ -4,7 +4,7 @@ import { getDataReadAt, getReadAt } from '../../core/evidence/queries.ts';
 import type { Evidence } from '../../core/evidence/record.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
-import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
+import { createUnknownFinding, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { buildControl, buildRow, type Control, type Row, type RowParts } from '../../core/report/report.ts';
 import { GAP_ACCEPTED } from '../../core/sets/gap.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
@@ -91,12 +91,10 @@ async function describeAcceptedLosses({ vault, period, formatTime }: ReportFacts
   ];
 }
 
-const toUnreadableFinding = (key: string): Finding => ({
-  level: 'unknown',
-  code: 'EVIDENCE_UNREADABLE',
-  about: key,
-  text: `${key}, the record of earlier reads, is damaged or not signed by a trusted key`,
-});
+function toUnreadableFinding(key: string): Finding {
+  const text = `${key}, the record of earlier reads, is damaged or not signed by a trusted key`;
+  return createUnknownFinding('EVIDENCE_UNREADABLE', key, text);
+}
 
 /** Says next to the verdict how much of it rests on the bytes themselves. */
 function describeReads({ verified, formatTime }: ReportFacts, backups: ReportedNode, evidence: Evidence): string {

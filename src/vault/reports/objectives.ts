@@ -8,9 +8,8 @@ import { listNumberedKeys } from '../listing.ts';
 import { readScheduleRecords, toDatedSchedule } from '../schedules.ts';
 import type { ReportedBackup, ReportedNode, ReportFacts } from './backups.ts';
 
-const toMaxLoss = (enabled: boolean, everySeconds: number): number | null =>
-  enabled ? getMaxLossSeconds(everySeconds) * 1000 : null;
-const toChainMaxLoss = (settings: ChainSettings) => toMaxLoss(settings.enabled, getChainIntervalSeconds(settings));
+const toChainMaxLoss = (settings: ChainSettings): number | null =>
+  settings.enabled ? getMaxLossSeconds(getChainIntervalSeconds(settings)) * 1000 : null;
 
 /**
  * A node's objectives over time: as its manifests and schedule records have them, until a chain's settings take over.
@@ -58,10 +57,8 @@ function guessObjectives(
 ): Objective[] {
   if (configured === undefined) return [];
   const { enabled } = configured.chain ?? configured;
-  const maxLoss = toMaxLoss(
-    true,
-    configured.chain ? getChainIntervalSeconds(configured.chain) : configured.everySeconds,
-  );
+  const everySeconds = configured.chain ? getChainIntervalSeconds(configured.chain) : configured.everySeconds;
+  const maxLoss = getMaxLossSeconds(everySeconds) * 1000;
   const lastRun = backups.findLast(({ isScheduled }) => isScheduled)?.sealedAt;
   if (enabled || typeof next?.maxLoss === 'number') return [{ since: -Infinity, maxLoss }];
   const off = { since: lastRun ?? -Infinity, maxLoss: null };

@@ -1,4 +1,5 @@
-import type { Damage } from '../../core/evidence/record.ts';
+import type { Damage, Result } from '../../core/evidence/record.ts';
+import { parseSetSeq } from '../../core/names.ts';
 import { createViolation, FILE_CODES, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { VerifyReport } from './verify.ts';
@@ -10,4 +11,14 @@ export const toDamageFinding = ({ file, text, at }: Damage): Finding =>
 export function reportDamagedFiles(vault: Vault, { sets, chains }: Pick<VerifyReport, 'sets' | 'chains'>): void {
   for (const { code, about, text } of [...sets, ...chains].flatMap(({ findings }) => findings))
     if (FILE_CODES.test(code)) vault.onFileCheck?.({ file: about, outcome: 'damaged', text });
+}
+
+/** What a verification has just found in a node's backups, in the form in which an inventory takes it. */
+export function listFoundDamage({ sets }: VerifyReport, node: string): Result[] {
+  const own = sets.filter(({ set, status }) => set.startsWith(`${node}/`) && status === 'violated');
+  return own.flatMap(({ set, findings }) =>
+    findings
+      .filter(({ level }) => level === 'violation')
+      .map(({ about, text }): Result => ({ kind: 'damaged', seq: parseSetSeq(set), file: about, text })),
+  );
 }
