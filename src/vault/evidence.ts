@@ -16,9 +16,8 @@ import { NEWEST_KEYS } from './listing.ts';
 import { appendToLog, describeBlockedLog } from './numbered.ts';
 import {
   type EvidenceReader,
-  listKeyFingerprints,
   readIfTrusted,
-  resolveTrustedKeys,
+  resolveGivenOrOwnKeys,
   type SigningPorts,
   storeSignerPublicKey,
 } from './trust.ts';
@@ -42,8 +41,7 @@ export async function readEvidence(reader: EvidenceReader, node: string, now: Da
 
 /** Like `readEvidence`, for a reader that has only public keys. Without any, the vault's own still show damage. */
 export async function readEvidenceWithKeys(vault: Vault, publicKeys: readonly string[], node: string, now: Date) {
-  const keys = publicKeys.length > 0 ? publicKeys : await listKeyFingerprints(vault);
-  return readEvidence({ vault, network: undefined, trust: await resolveTrustedKeys(vault, keys) }, node, now);
+  return readEvidence({ vault, network: undefined, trust: await resolveGivenOrOwnKeys(vault, publicKeys) }, node, now);
 }
 
 /** Signs and stores what was learned about a node's backups. Resolves to the key, or to undefined if nothing is new. */

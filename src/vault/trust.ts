@@ -61,6 +61,10 @@ export async function resolveTrustedKeys(vault: Vault, pemsOrFingerprints: reado
   return trust;
 }
 
+/** Without a given key, takes the vault's own. These show damage, but no forgery. */
+export const resolveGivenOrOwnKeys = async (vault: Vault, keys: readonly string[]): Promise<Trust> =>
+  resolveTrustedKeys(vault, keys.length > 0 ? keys : await listKeyFingerprints(vault));
+
 /** The vault's copy of a public key. Undefined if it is missing or has changed. */
 export async function readStoredPublicKey(vault: Vault, fingerprint: string): Promise<string | undefined> {
   const bytes = await vault.get(getPublicKeyObjectKey(fingerprint));

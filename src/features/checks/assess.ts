@@ -9,7 +9,7 @@ import {
   toAssessment,
   toFailFinding,
 } from '../../core/checks/results.ts';
-import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
+import { getErrorMessage, ignoreError, LedgerholdError } from '../../core/errors.ts';
 import type { Assessment, Recovery } from '../../core/findings.ts';
 import { isUnderWay, type Maintenance } from '../../core/maintenance.ts';
 import { createCache } from '../../io/async/cache.ts';
@@ -17,6 +17,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { getProtocol } from '../../protocols/registry.ts';
+import { listStoredNodes } from '../../vault/audit/audit.ts';
 import { createInspector, type Inspector, toRecovery } from '../../vault/checks/inspect.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import { LOSS_CHECK, toLossFindings } from '../../vault/checks/loss.ts';
@@ -35,7 +36,7 @@ import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { createSnapshotExistenceVerifier } from '../verify/snapshots.ts';
 import { createKmsKeysCheck } from './aws/kms-keys.ts';
 import type { CheckContext } from './check.ts';
-import { listConfiguredCheckedNodes, listStoredCheckedNodes } from './checked-nodes.ts';
+import { listConfiguredCheckedNodes } from './checked-nodes.ts';
 import { openLiveNodes, REUSE } from './live-nodes.ts';
 import { checkMembers, MEMBERS_CHECK } from './members.ts';
 import { positionsCheck } from './positions.ts';
@@ -101,9 +102,10 @@ export function createCheckRunner(
     const vault = await base.openVault();
     const reads = shared ?? createVaultReads(vault, now);
     const network = ctx?.config.network ?? (await readVaultFormat(vault))?.network ?? '';
-    const all = await (ctx
+    // Without a config, the vault's folders say which nodes there are.
+    const all: CheckedNode[] = await (ctx
       ? listConfiguredCheckedNodes(ctx, live, options.watchedSince, options.queued)
-      : listStoredCheckedNodes(vault));
+      : listStoredNodes(vault));
     const selected = all.filter(
       ({ name, schedule }) => options.nodes?.some((each) => [name, schedule?.chain].includes(each)) ?? true,
     );
@@ -158,12 +160,8 @@ export function createCheckRunner(
     if (ctx === undefined && all.length === 0) jobs.push(createEmptyVaultJob(vault.url));
     const found = await runJobs(jobs.filter(({ check }) => reach.includes(check.needs)));
     const seconds = options.deadlineSeconds ?? VAULT_TIMEOUT_SECONDS;
-    const results = await withTimeLimit(seconds, signal, () => addWaits(found, selected, waitPorts)).catch(
-      (error: unknown) => {
-        if (error instanceof CheckTimedOut) return found;
-        throw error;
-      },
-    );
+    const withWaits = withTimeLimit(seconds, signal, () => addWaits(found, selected, waitPorts));
+    const results = (await withWaits.catch(ignoreError(CheckTimedOut))) ?? found;
     const hasRun = new Set(results.map(({ check }) => check.id));
     // Without a config, nothing says which of the other checks apply.
     const applicable = ctx

@@ -10,12 +10,10 @@ import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
 import { explainUntestable, getRestoreTestSeconds, WEEKLY_TESTS } from '../../config/restore-tests.ts';
 import { setting } from '../../core/checks/remedy.ts';
-import type { Vault } from '../../core/vault.ts';
 import { listMutedCounterparties } from '../../protocols/canton/counterparties.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { CheckedNode, ConfiguredSchedule } from '../../vault/checks/ports.ts';
-import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { listAllSourceAddresses, listDeployedSourceAddresses } from '../backup/source-addresses.ts';
 import type { Context } from '../shared/context.ts';
 import { readHeartbeat } from '../shared/schedules.ts';
@@ -80,12 +78,4 @@ export async function listConfiguredCheckedNodes(
       ...(secrets && { secrets }),
     };
   });
-}
-
-/** Without a config, the vault's folders say which nodes there are. */
-export async function listStoredCheckedNodes(vault: Vault): Promise<CheckedNode[]> {
-  return [
-    ...(await listVaultSubfolderNames(vault)).map((name) => ({ name, kind: 'sets' as const })),
-    ...(await listVaultSubfolderNames(vault, 'chain')).map((name) => ({ name, kind: 'chain' as const })),
-  ];
 }

@@ -8,6 +8,7 @@ import {
   toOkFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
+import { isObject } from '../../core/json.ts';
 import { ignoreNodeError } from '../../protocols/answers.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
@@ -96,8 +97,4 @@ function describeRuleComparisonSuffix(client: EthereumNode['client'], comparedNo
 }
 
 const hasGenesisConfigObject = (value: unknown): value is { readonly config: object } =>
-  typeof value === 'object' &&
-  value !== null &&
-  'config' in value &&
-  typeof value.config === 'object' &&
-  value.config !== null;
+  isObject(value) && 'config' in value && typeof value.config === 'object' && value.config !== null;

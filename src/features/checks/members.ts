@@ -54,18 +54,10 @@ export async function checkMembers(
     const behindSince = chains.map((chain) => chain.behindSince);
     const cure = fault?.remedy ?? `Run \`ledgerhold deliver --member ${id}\`.`;
     const remedy = member.state === 'suspended' ? `${cure} Then run ${resume}` : cure;
-    return Object.entries(evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, now)).flatMap(
-      ([alarm, text]): CheckFinding[] =>
-        text === undefined
-          ? []
-          : [
-              {
-                ...toWarnFinding(`${id}: ${text}`, remedy),
-                subject: id,
-                alarm: alarm as AlarmName,
-                code: fault?.name ?? '',
-              },
-            ],
+    const alarms = evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, now);
+    const about = { subject: id, code: fault?.name ?? '' };
+    return Object.entries(alarms).flatMap(([alarm, text]): CheckFinding[] =>
+      text === undefined ? [] : [{ ...toWarnFinding(`${id}: ${text}`, remedy), ...about, alarm: alarm as AlarmName }],
     );
   });
   const unknown = warnings.map((text) => toUnknownFinding(text, 'Run `ledgerhold verify --all`.'));

@@ -5,7 +5,6 @@ import {
   type DetectedReplication,
   detectReplicationMode,
   listReplicationConcerns,
-  type Mode,
   type Replicated,
 } from '../../core/replication/posture.ts';
 import { detectRdsReplication, type RdsReplicationInfo } from '../../core/replication/rds-replication.ts';
@@ -33,11 +32,8 @@ export const createReplicationCheck = (loadTopologyReader: (region?: string) => 
       const inPostgres = await queryPostgresReplication(childEnv, prepared, isProbing);
       const inRds = await queryRdsReplication(prepared, () => loadTopologyReader(config.aws?.region));
       const parts = [...inPostgres.parts, ...inRds.parts];
-      findings.push(
-        ...parts.flatMap((part) => listComponentReplicationFindings(part, parts)),
-        ...inPostgres.findings,
-        ...inRds.findings,
-      );
+      for (const part of parts) findings.push(...listComponentReplicationFindings(part, parts));
+      findings.push(...inPostgres.findings, ...inRds.findings);
     }
     return findings;
   },
@@ -96,7 +92,8 @@ async function queryRdsReplication(
     // Skips a database that cannot be queried: `rdsCheck` already reports that error.
     const topology = await readTopology?.(source).catch(ignoreError(LedgerholdError));
     if (topology === undefined) continue;
-    const found = detectRdsReplication(source, topology, getDeclaredReplicationMode(prepared, source.component));
+    const { replication } = getComponentConfig(prepared, source.component);
+    const found = detectRdsReplication(source, topology, replication?.mode);
     if (found === undefined)
       findings.push(toReplicationNotCheckedFinding(`${prepared.node.name}/${source.component}`, topology));
     else parts.push(buildComponentReplication(prepared, source.component, found));
@@ -111,16 +108,13 @@ function buildComponentReplication(
   server?: string,
 ): Replicated {
   const { node, protocol } = prepared;
-  const { role = component } = getComponentConfig(prepared, component);
+  const { role = component, replication } = getComponentConfig(prepared, component);
   const known = { id: `${node.name}/${component}`, role, laws: protocol.laws, found: detected, server };
-  return { ...known, declared: getDeclaredReplicationMode(prepared, component) };
+  return { ...known, declared: replication?.mode };
 }
 
 const getComponentConfig = ({ node }: PreparedNode, component: string): Partial<ComponentConfig> =>
   new Map<string, ComponentConfig>(Object.entries(node.components)).get(component) ?? {};
-
-const getDeclaredReplicationMode = (prepared: PreparedNode, component: string): Mode | undefined =>
-  getComponentConfig(prepared, component).replication?.mode;
 
 /** Whether a node's replication matters: its ledger compares positions, or the config declares a replication mode. */
 const needsReplicationCheck = ({ node, protocol }: PreparedNode): boolean =>

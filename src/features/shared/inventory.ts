@@ -6,7 +6,7 @@ import { readVaultFormat } from '../../vault/format.ts';
 import { type Inventory, type InventoryRequest, takeInventory } from '../../vault/sets/inventory.ts';
 import { getReason, type OutsideListings, type PlaceListing } from '../../vault/sets/outside.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
-import { listKeyFingerprints, resolveTrustedKeys } from '../../vault/trust.ts';
+import { resolveGivenOrOwnKeys } from '../../vault/trust.ts';
 import type { VaultContext } from './context.ts';
 import { openPhysicalBackupJanitors } from './janitors.ts';
 
@@ -20,11 +20,7 @@ export async function takeNodeInventory(
   options: Partial<InventoryRequest> = {},
 ): Promise<Inventory> {
   const vault = options.vault ?? (await ctx.openVault());
-  const readTrust = async () => {
-    const keys = await ctx.readTrustedKeys();
-    return resolveTrustedKeys(vault, keys.length > 0 ? keys : await listKeyFingerprints(vault));
-  };
-  const trust = options.trust ?? (await readTrust());
+  const trust = options.trust ?? (await resolveGivenOrOwnKeys(vault, await ctx.readTrustedKeys()));
   return takeInventory({ vault, node, trust, now: ctx.clock.now(), ...openListings(ctx, vault, node), ...options });
 }
 

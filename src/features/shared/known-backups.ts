@@ -5,9 +5,9 @@ import { ignoreError, ignoreViolation, LedgerholdError } from '../../core/errors
 import { getVaultId, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { NodeLog } from '../../vault/audit/backups.ts';
-import { HISTORY } from '../../vault/chain/history.ts';
+import { getManifestLog } from '../../vault/chain/history.ts';
 import { findLostKnownBackups, type KnownBackup } from '../../vault/losses.ts';
-import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
+import { readHeadManifest } from '../../vault/manifest-log.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import type { LoadedConfig } from './config.ts';
 import type { Context } from './context.ts';
@@ -49,8 +49,7 @@ export async function rememberNewestBackups(
   const remember = async ({ name, kind }: NodeLog) => {
     const known = isCaughtUp ? [] : await readKnownBackups(ctx, vault, [{ name, kind }]);
     if ((await findLostKnownBackups(vault, known, readTrust)).length > 0) return;
-    const reading = kind === 'chain' ? readHeadManifest(vault, HISTORY, name) : readHeadManifest(vault, SETS, name);
-    const head = await reading.catch(ignoreViolation);
+    const head = await readHeadManifest(vault, getManifestLog({ kind }), name).catch(ignoreViolation);
     if (head === undefined) return;
     const newest = { name, kind, seq: head.value.seq, sha256: head.sha256 };
     await openStore(ctx, name).write({ ...(await readStore(ctx, name)), [getVaultId(vault)]: newest });

@@ -80,17 +80,12 @@ interface KeptBackup {
 }
 
 async function listKeptBackups(vault: Vault, node: string): Promise<KeptBackup[]> {
-  const backups = await Array.fromAsync(readKeptSetsNewestFirst(vault, node), ({ manifest: { value } }) => ({
-    seq: value.seq,
-    ids: [
-      ...new Set(
-        listData(value)
-          .map(({ id }) => id)
-          .filter(isInRepository),
-      ),
-    ],
-  }));
-  return backups.filter(({ ids }) => ids.length > 0).toReversed();
+  const backups: KeptBackup[] = [];
+  for await (const { manifest } of readKeptSetsNewestFirst(vault, node)) {
+    const ids = listData(manifest.value).flatMap(({ id }) => (isInRepository(id) ? id : []));
+    if (ids.length > 0) backups.push({ seq: manifest.value.seq, ids: [...new Set(ids)] });
+  }
+  return backups.toReversed();
 }
 
 /** A repository that fails does not hide what the others have lost. */

@@ -107,16 +107,9 @@ export const restorableCheck: VaultCheck = {
     const text = `${name}: ${(isReplicated ?? isLossUnknown) ? age : `a restore from ${usable.id} would lose ${lost}`}`;
     const isOverdue = loss === undefined || loss > limit;
     const unfit = fitting === undefined ? rejections.find(({ cause }) => cause === 'not-fitting') : undefined;
+    const ofLimit = Number.isFinite(limit) ? [`the limit is ${formatSeconds(limit)}`] : [];
     return [
-      isOverdue
-        ? toProblem(
-            [
-              text,
-              ...(Number.isFinite(limit) ? [`the limit is ${formatSeconds(limit)}`] : []),
-              ...listStandstills(newest),
-            ].join('; '),
-          )
-        : toOkFinding(text),
+      isOverdue ? toProblem([text, ...ofLimit, ...listStandstills(newest)].join('; ')) : toOkFinding(text),
       ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(name, rejection.text)] : []),
       ...(rejection?.cause === 'archived' ? [toWarnFinding(rejection.text, remedy)] : []),
       ...(rejection?.cause === 'discarded' ? [toWarnFinding(rejection.text, remedy)] : []),

@@ -49,12 +49,8 @@ export function openCandidates(node: CheckedNode, ports: InspectorPorts): Candid
       // The newest set usually is the answer, so the others are listed only after it.
       const newest = await read(head);
       if (!newest.status.expired) yield newest;
-      for (const seq of (await listKept())
-        .filter((each) => each < head)
-        .slice(1 - MAX_SETS_SEARCHED)
-        .toReversed()) {
-        yield await read(seq);
-      }
+      const older = (await listKept()).filter((seq) => seq < head);
+      for (const seq of older.slice(1 - MAX_SETS_SEARCHED).toReversed()) yield await read(seq);
     },
   };
 }

@@ -98,15 +98,10 @@ async function findRecoveryWait({ name }: CheckedNode, { inspector: { vault, now
   const last = await findLastRecovery(vault, name);
   if (last === undefined || last.run.state === 'abandoned') return undefined;
   if (!(await isVerified(await openReader(), last, now))) return undefined;
-  const progressingSince = Date.parse(last.run.startedAt);
-  return isOpen(last)
-    ? { isOpen: true, progressingSince, until: getStallTime(last), for: 'the recovery to go on' }
-    : {
-        isOpen: false,
-        progressingSince,
-        until: getExpectedEnd(Date.parse(last.at)),
-        for: 'the backup after the recovery',
-      };
+  const wait = isOpen(last)
+    ? { until: getStallTime(last), for: 'the recovery to go on' }
+    : { until: getExpectedEnd(Date.parse(last.at)), for: 'the backup after the recovery' };
+  return { ...wait, isOpen: isOpen(last), progressingSince: Date.parse(last.run.startedAt) };
 }
 
 /** `serve` leaves one every minute. */
