@@ -1,7 +1,7 @@
 import { isChainNode } from '../../config/order.ts';
 import { type ChainRecord, hasBftBlocks } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { createNote, createViolation, type Finding } from '../../core/proof.ts';
+import { createNote, createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import type { ChainProblem } from '../../protocols/ethereum/report.ts';
@@ -45,10 +45,8 @@ export function createChainVerifier(
       return storedGenesis;
     };
     const { consensus, findings: genesisFindings } = await readConsensusFindings(vault, first, async (blocks) => {
-      const genesis = geneses.get(first.node);
-      if (genesis !== undefined) return await readVerifiedConsensus(genesis, blocks);
-      const found = await findGenesis(await findConfig(), first, useStored);
-      return found && (await readVerifiedConsensus(found, blocks));
+      const genesis = geneses.get(first.node) ?? (await findGenesis(await findConfig(), first, useStored));
+      return genesis && readVerifiedConsensus(genesis, blocks);
     });
     const verified = await verifyChainFilesAgainstRecords(ctx, records, { vault, consensus, trackFiles });
     const blockFindings = verified.flatMap((each) => each.findings);
@@ -137,14 +135,10 @@ async function readConsensusFindings(
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     const about = getRecordChainFileKey(record);
-    const text = `the blocks’ signatures are not checked: ${error.message}`;
-    return {
-      findings: [
-        error instanceof OtherGenesis
-          ? createViolation('BLOCKS_WRONG', about, `${about}: ${error.message}`)
-          : { level: 'unknown', code: 'BLOCKS_UNKNOWN', about, text: `${record.node}: ${text}` },
-      ],
-    };
+    if (error instanceof OtherGenesis)
+      return { findings: [createViolation('BLOCKS_WRONG', about, `${about}: ${error.message}`)] };
+    const text = `${record.node}: the blocks’ signatures are not checked: ${error.message}`;
+    return { findings: [createUnknownFinding('BLOCKS_UNKNOWN', about, text)] };
   }
 }
 

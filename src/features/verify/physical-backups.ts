@@ -49,11 +49,7 @@ export function withRepositoryReads(
     const own = results.filter((each) => 'seq' in each && each.seq === set.seq);
     const text = `its data in pgBackRest was not read: ${failure?.message ?? 'the backup is not among the kept ones'}`;
     if (own.length === 0) return [...findings, { level: 'unknown', code: 'REPOSITORY_UNREAD', about: id, text }];
-    return [
-      ...findings,
-      ...own.flatMap((each) =>
-        each.kind === 'damaged' ? createViolation('REPOSITORY_DAMAGED', each.file, each.text) : [],
-      ),
-    ];
+    const damaged = own.filter((each) => each.kind === 'damaged');
+    return [...findings, ...damaged.map((each) => createViolation('REPOSITORY_DAMAGED', each.file, each.text))];
   };
 }

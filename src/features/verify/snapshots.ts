@@ -10,15 +10,10 @@ import { createPhysicalBackupVerifier } from './physical-backups.ts';
 
 /** Creates a function that checks that a set's RDS snapshots and physical backups still exist. It lists them only once. */
 export function createSnapshotExistenceVerifier(ctx: VaultContext): (set: Manifest) => Promise<Finding[]> {
-  const verifyRds = createRdsSnapshotVerifier(ctx);
   const verifyPhysical = createPhysicalBackupVerifier(ctx);
-  return async (set) => [...(await verifyRds(set)), ...(await verifyPhysical(set))];
-}
-
-/** Asks the Region of the snapshots, with this machine's credentials. */
-function createRdsSnapshotVerifier(ctx: VaultContext): (set: Manifest) => Promise<Finding[]> {
+  // Asks the Region of the snapshots, with this machine's credentials.
   const listAvailable = createSnapshotLister(ctx.openVault);
-  return async (set) => {
+  const verifyRds = async (set: Manifest): Promise<Finding[]> => {
     const { component = '', artifact: reference } = listSnapshotReferences(set)[0] ?? {};
     if (reference === undefined) return [];
     try {
@@ -30,4 +25,5 @@ function createRdsSnapshotVerifier(ctx: VaultContext): (set: Manifest) => Promis
       return [toUnseenInRds(reference.key, getReason(error))];
     }
   };
+  return async (set) => [...(await verifyRds(set)), ...(await verifyPhysical(set))];
 }

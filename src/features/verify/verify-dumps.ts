@@ -62,32 +62,22 @@ async function readNodePositionsFromDump(ctx: BaseContext, file: string): Promis
   const nodeDatabases = databases.filter(({ facts }) => Object.values(facts).some((results) => results.length > 0));
   if (nodeDatabases.length === 0) {
     const text = `${file} has no table of a Canton node or of a Splice app`;
-    return {
-      nodes: [],
-      findings: [
-        createUnknownLevelFinding('OTHER_DATABASE', file, text, 'Give the dump of the database that the node uses.'),
-      ],
-    };
+    const remedy = 'Give the dump of the database that the node uses.';
+    return { nodes: [], findings: [createUnknownLevelFinding('OTHER_DATABASE', file, text, remedy)] };
   }
-  const read = nodeDatabases.map((database) => {
+  const nodes: DumpedNode[] = [];
+  const findings: DumpFinding[] = [];
+  for (const database of nodeDatabases) {
     const about = databases.length === 1 ? file : `${file}:${database.summary.database ?? '?'}`;
-    return { about, reading: readDumpPositions(database) };
-  });
-  return {
-    nodes: read.flatMap(({ about, reading }) => (reading.status === 'known' ? [{ about, reading }] : [])),
-    findings: read.flatMap(({ about, reading }) =>
-      reading.status === 'known'
-        ? []
-        : [
-            createUnknownLevelFinding(
-              'POSITIONS_MISSING',
-              about,
-              `${about} does not show how far its node had got: ${reading.reason}`,
-              'Check that the node has run with this database, and that the dump has all its tables.',
-            ),
-          ],
-    ),
-  };
+    const reading = readDumpPositions(database);
+    if (reading.status === 'known') nodes.push({ about, reading });
+    else {
+      const text = `${about} does not show how far its node had got: ${reading.reason}`;
+      const remedy = 'Check that the node has run with this database, and that the dump has all its tables.';
+      findings.push(createUnknownLevelFinding('POSITIONS_MISSING', about, text, remedy));
+    }
+  }
+  return { nodes, findings };
 }
 
 /** Protocols whose queries are tried, in order. Splice's also read older Canton participants' ledger position. */

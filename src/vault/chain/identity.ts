@@ -3,7 +3,7 @@ import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { ChainAgreement } from '../../core/chain/chain.ts';
 import { chooseNodeId, formatNodeId, NodeIds, StoredNodeFile } from '../../core/chain/identity.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { toInstant } from '../../core/names.ts';
+import { type Sha256, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -46,14 +46,10 @@ export async function readIdentityRecords<T extends IdentityRecord>(
   const keys = await listRecordKeys(vault, folder, node);
   if (keys.length === 0) return [];
   const trust = await resolveTrustedKeys(vault, publicKeys);
-  const records = await mapConcurrent(keys, (key) =>
-    readIfTrusted(
-      { vault, trust },
-      key,
-      schema,
-      (value, digest) => key === folder + getIdentityRecordName(value, digest),
-    ),
-  );
+  const records = await mapConcurrent(keys, (key) => {
+    const isInPlace = (value: T, digest: Sha256) => key === folder + getIdentityRecordName(value, digest);
+    return readIfTrusted({ vault, trust }, key, schema, isInPlace);
+  });
   return records.filter((record) => record !== undefined);
 }
 

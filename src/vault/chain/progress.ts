@@ -34,11 +34,9 @@ export async function findHeldLease(
 ): Promise<{ readonly lease: Lease; readonly since: Date } | undefined> {
   const oldest = new Date(now.getTime() - LOOKBACK_MS);
   const claims = new Map<string, { key: string; since: Date }>();
-  for await (const { key, modifiedAt } of vault.list(
-    getLeasesPrefix(node),
-    `${getLeasesPrefix(node)}${toSlot(oldest)}`,
-  )) {
-    const [slot = ''] = key.slice(getLeasesPrefix(node).length).split('/');
+  const prefix = getLeasesPrefix(node);
+  for await (const { key, modifiedAt } of vault.list(prefix, `${prefix}${toSlot(oldest)}`)) {
+    const [slot = ''] = key.slice(prefix.length).split('/');
     if (parseKeyNumber(key) === undefined || modifiedAt < oldest) continue;
     claims.set(slot, { key, since: claims.get(slot)?.since ?? modifiedAt });
   }

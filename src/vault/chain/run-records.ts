@@ -30,23 +30,20 @@ export async function listUnsealedRecordsContinuingBase(
   const before = new Map<string, Document<ChainRecord> | undefined>([[formatBlockRef(base), undefined]]);
   let furthest: Document<ChainRecord> | undefined;
   for (const record of await listUncitedRecords(vault, agreement)) {
-    const { start, end } = record.value;
-    const parent = start.number === 0 ? null : { number: start.number - 1, hash: start.parentHash };
-    if (!before.has(formatBlockRef(parent)) || before.has(formatBlockRef(end))) continue;
+    const { end } = record.value;
+    if (!before.has(formatParentRef(record.value)) || before.has(formatBlockRef(end))) continue;
     before.set(formatBlockRef(end), record);
     if (end.number > (furthest?.value.end.number ?? -1) || end.hash === evidence.end.hash) furthest = record;
   }
   const inOrder: Document<ChainRecord>[] = [];
-  for (let last = furthest; last !== undefined; ) {
-    inOrder.unshift(last);
-    const { start } = last.value;
-    last =
-      start.number === 0 ? undefined : before.get(formatBlockRef({ number: start.number - 1, hash: start.parentHash }));
-  }
+  for (let last = furthest; last !== undefined; last = before.get(formatParentRef(last.value))) inOrder.unshift(last);
   return inOrder;
 }
 
 const formatBlockRef = (end: BlockRef | null): string => (end === null ? 'nothing' : `${end.number} ${end.hash}`);
+
+const formatParentRef = ({ start }: ChainRecord): string =>
+  formatBlockRef(start.number === 0 ? null : { number: start.number - 1, hash: start.parentHash });
 
 /** Records after the base that no manifest cites, by their first block. This slot's records come first. */
 async function listUncitedRecords(vault: Vault, agreement: ChainAgreement): Promise<Document<ChainRecord>[]> {

@@ -172,29 +172,20 @@ async function readSummarizedState(
 async function addRuns(vault: Vault, state: ChainState, runs: readonly Document<ChainManifest>[]): Promise<ChainState> {
   const cited = runs.flatMap(({ value }) => value.records);
   const records = await mapConcurrent(cited, ({ key, sha256: digest }) => readCitedRecord(vault, key, digest));
-  return {
-    ...state,
-    head: runs.at(-1) ?? state.head,
-    files: state.files + records.length,
-    bytes: state.bytes + sumFileSizes(records),
-    first: state.first ?? records[0],
-    last: records.at(-1) ?? state.last,
-  };
+  return addRecords({ ...state, head: runs.at(-1) ?? state.head }, records);
 }
 
 async function readWholeState(vault: Vault, node: string): Promise<ChainState> {
   const { entries, head, reorganisations } = await readHistory(vault, node);
   const records = entries.filter(({ canonical }) => canonical).map(({ record }) => record);
-  return {
-    head,
-    files: records.length,
-    bytes: sumFileSizes(records),
-    orphaned: entries.length - records.length,
-    first: records[0],
-    last: records.at(-1),
-    reorganisations,
-  };
+  const empty = { head, files: 0, bytes: 0, first: undefined, last: undefined, reorganisations };
+  return addRecords({ ...empty, orphaned: entries.length - records.length }, records);
 }
 
-const sumFileSizes = (records: readonly Document<ChainRecord>[]): number =>
-  records.reduce((sum, { value }) => sum + value.file.size, 0);
+const addRecords = (state: ChainState, records: readonly Document<ChainRecord>[]): ChainState => ({
+  ...state,
+  files: state.files + records.length,
+  bytes: records.reduce((sum, { value }) => sum + value.file.size, state.bytes),
+  first: state.first ?? records[0],
+  last: records.at(-1) ?? state.last,
+});

@@ -65,13 +65,9 @@ async function* readReceiptsBackwards(
   let newer: SignedReceipt | undefined;
   for (let seq = newestSeq; seq > 0; seq -= concurrency) {
     const seqs = Array.from({ length: Math.min(concurrency, seq) }, (_, n) => seq - n);
-    for (const receipt of await Promise.all(
-      seqs.map((each) => readSignedDocument(vault, RECEIPTS, member, each, signers)),
-    )) {
-      if (receipt === undefined)
-        throw createMissingDocumentError(
-          getDeliveryReceiptKey(member, newer === undefined ? seq : newer.value.seq - 1),
-        );
+    const page = await Promise.all(seqs.map((each) => readSignedDocument(vault, RECEIPTS, member, each, signers)));
+    for (const [n, receipt] of page.entries()) {
+      if (receipt === undefined) throw createMissingDocumentError(getDeliveryReceiptKey(member, seq - n));
       if (newer !== undefined) assertCitesPrevious(receipt, newer);
       newer = receipt;
       if (receipt.value.seq === 1) assertCitesPrevious(undefined, receipt);

@@ -27,15 +27,9 @@ export async function* verifyMemberDocuments<T extends MemberDocument>(
   member: string,
   lastSeq: number,
 ): AsyncGenerator<VerifiedDocument<T>> {
-  const { schema, getKey } = kind;
   const inspectDocument = async (seq: number) => {
-    const { document, findings } = await readLogEntry(
-      context.vault,
-      getKey(member, seq),
-      schema,
-      'LINK_MISSING',
-      'ones',
-    );
+    const key = kind.getKey(member, seq);
+    const { document, findings } = await readLogEntry(context.vault, key, kind.schema, 'LINK_MISSING', 'ones');
     if (document !== undefined)
       findings.push(...(await verifyDocumentSignature(context, document, document.value.signer)));
     return { document, findings };

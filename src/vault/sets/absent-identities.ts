@@ -83,7 +83,7 @@ const MAX_SETS_SEARCHED = 50;
 async function findIdentitiesHistory(
   vault: Vault,
   node: string,
-): Promise<{ readonly participant?: string; readonly lastIn?: string }> {
+): Promise<{ readonly participant: string | undefined; readonly lastIn?: string | undefined }> {
   let participant: string | undefined;
   let remaining = MAX_SETS_SEARCHED;
   for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
@@ -94,9 +94,7 @@ async function findIdentitiesHistory(
     const identities = getIdentitiesState(value);
     const lastIn = identities?.state === 'held' ? formatSetId(node, value.seq) : identities?.lastIn;
     remaining -= 1;
-    if (lastIn !== undefined || remaining === 0 || identities?.state === 'missing') {
-      return { ...(participant !== undefined && { participant }), ...(lastIn !== undefined && { lastIn }) };
-    }
+    if (lastIn !== undefined || remaining === 0 || identities?.state === 'missing') return { participant, lastIn };
   }
-  return participant === undefined ? {} : { participant };
+  return { participant };
 }
