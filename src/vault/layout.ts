@@ -4,6 +4,8 @@ import { MAX_SEQ } from '../core/names.ts';
 
 const padToEightDigits = (n: number): string => String(n).padStart(8, '0');
 
+export const getNumberedKey = (prefix: string, n: number): string => `${prefix}${padToEightDigits(n)}.json`;
+
 export const FORMAT_KEY = 'format.json';
 
 /** The folder of a key, ending in `/`. */
@@ -37,7 +39,7 @@ export const getReceiptKey = (run: Attempt, component: string, half: 'start' | '
 export const getTaskPrefix = (run: Attempt, component: string): string =>
   `${getAttemptPrefix(run.node, run.slot, run.fence)}tasks/${component}/`;
 export const getHeartbeatKey = (run: Attempt, component: string, heartbeatNumber: number): string =>
-  `${getTaskPrefix(run, component)}${padToEightDigits(heartbeatNumber)}.json`;
+  getNumberedKey(getTaskPrefix(run, component), heartbeatNumber);
 export const getTaskResultKey = (run: Attempt, component: string): string =>
   `${getTaskPrefix(run, component)}result.json`;
 
@@ -51,10 +53,8 @@ export const getSnapshotCopyKey = (run: Attempt, component: string): string =>
   `${getAttemptPrefix(run.node, run.slot, run.fence)}copies/${component}.json`;
 
 export const getManifestsPrefix = (node: string): string => `sets/${node}/manifests/`;
-export const getManifestKey = (node: string, seq: number): string =>
-  `${getManifestsPrefix(node)}${padToEightDigits(seq)}.json`;
-export const getTombstoneKey = (node: string, seq: number): string =>
-  `sets/${node}/tombstones/${padToEightDigits(seq)}.json`;
+export const getManifestKey = (node: string, seq: number): string => getNumberedKey(getManifestsPrefix(node), seq);
+export const getTombstoneKey = (node: string, seq: number): string => getNumberedKey(getTombstonesPrefix(node), seq);
 /** A document's signature is stored next to it. Its name has the digest of the signed bytes. */
 export const getSignatureKey = (documentKey: string, digest: string): string =>
   documentKey.replace(/\.json$/, `-${digest}.sig`);
@@ -78,7 +78,7 @@ export function parseBlockRange(key: string): readonly [from: number, to: number
 
 export const getChainManifestsPrefix = (node: string): string => `${getChainPrefix(node)}manifests/`;
 export const getChainManifestKey = (node: string, seq: number): string =>
-  `${getChainManifestsPrefix(node)}${padToEightDigits(seq)}.json`;
+  getNumberedKey(getChainManifestsPrefix(node), seq);
 export const getChainRunsPrefix = (node: string, slot: string): string => `${getChainPrefix(node)}runs/${slot}/`;
 /** Key of the document that records up to which block an attempt exports, as agreed by the validators beforehand. */
 export const getAgreementKey = (run: Attempt): string =>
@@ -97,11 +97,10 @@ export const isGenesisKey = (key: string): boolean =>
 export const getLeasesPrefix = (node: string, slot?: string): string =>
   slot === undefined ? `leases/${node}/` : `leases/${node}/${slot}/`;
 export const getLeaseKey = (node: string, slot: string, version: number): string =>
-  `${getLeasesPrefix(node, slot)}${padToEightDigits(version)}.json`;
+  getNumberedKey(getLeasesPrefix(node, slot), version);
 
 export const getDrillsPrefix = (node: string): string => `drills/${node}/`;
-export const getDrillKey = (node: string, drillNumber: number): string =>
-  `${getDrillsPrefix(node)}${padToEightDigits(drillNumber)}.json`;
+export const getDrillKey = (node: string, n: number): string => getNumberedKey(getDrillsPrefix(node), n);
 
 export const getEvidencePrefix = (node: string): string => `evidence/${node}/`;
 /** The numbers count down, so that a listing starts with the newest record. A folder has at most 1,000 of them. */
@@ -115,11 +114,10 @@ export function parseEvidenceNumber(node: string, key: string): number | undefin
 
 export const MAINTENANCE_PREFIX = 'maintenance/';
 /** The numbers count down, so that a listing starts with the newest record. */
-export const getMaintenanceKey = (n: number): string => `${MAINTENANCE_PREFIX}${padToEightDigits(MAX_SEQ - n)}.json`;
+export const getMaintenanceKey = (n: number): string => getNumberedKey(MAINTENANCE_PREFIX, MAX_SEQ - n);
 
 export const getSchedulesPrefix = (node: string): string => `schedules/${node}/`;
-export const getScheduleKey = (node: string, n: number): string =>
-  `${getSchedulesPrefix(node)}${padToEightDigits(n)}.json`;
+export const getScheduleKey = (node: string, n: number): string => getNumberedKey(getSchedulesPrefix(node), n);
 
 export const REPORTS_PREFIX = 'reports/';
 
@@ -134,12 +132,10 @@ export function parseConfigNumber(key: string): number | undefined {
 }
 
 export const getHoldsPrefix = (node: string): string => `holds/${node}/`;
-export const getHoldKey = (node: string, holdNumber: number): string =>
-  `${getHoldsPrefix(node)}${padToEightDigits(holdNumber)}.json`;
+export const getHoldKey = (node: string, n: number): string => getNumberedKey(getHoldsPrefix(node), n);
 
 export const getTakeoversPrefix = (node: string): string => `takeovers/${node}/`;
-export const getTakeoverKey = (node: string, takeoverNumber: number): string =>
-  `${getTakeoversPrefix(node)}${padToEightDigits(takeoverNumber)}.json`;
+export const getTakeoverKey = (node: string, n: number): string => getNumberedKey(getTakeoversPrefix(node), n);
 
 export const getRollbacksPrefix = (node: string): string => `rollbacks/${node}/`;
 
@@ -147,20 +143,17 @@ export const getRollbacksPrefix = (node: string): string => `rollbacks/${node}/`
 export const FORKS_PREFIX = 'forks/';
 
 export const getRestoresPrefix = (node: string): string => `restores/${node}/`;
-export const getRestoreKey = (node: string, entryNumber: number): string =>
-  `${getRestoresPrefix(node)}${padToEightDigits(entryNumber)}.json`;
+export const getRestoreKey = (node: string, n: number): string => getNumberedKey(getRestoresPrefix(node), n);
 
 export const getSettingsPrefix = (node: string): string => `settings/${node}/`;
-/** Version `settingsVersion` of a chain's settings. */
-export const getSettingsKey = (node: string, settingsVersion: number): string =>
-  `${getSettingsPrefix(node)}${padToEightDigits(settingsVersion)}.json`;
+/** Version `n` of a chain's settings. */
+export const getSettingsKey = (node: string, n: number): string => getNumberedKey(getSettingsPrefix(node), n);
 
 export const getMembersPrefix = (member?: string): string => (member === undefined ? 'members/' : `members/${member}/`);
-export const getMemberKey = (member: string, memberVersion: number): string =>
-  `${getMembersPrefix(member)}${padToEightDigits(memberVersion)}.json`;
+export const getMemberKey = (member: string, n: number): string => getNumberedKey(getMembersPrefix(member), n);
 export const getDeliveriesPrefix = (member: string): string => `deliveries/${member}/`;
 export const getDeliveryReceiptKey = (member: string, seq: number): string =>
-  `${getDeliveriesPrefix(member)}${padToEightDigits(seq)}.json`;
+  getNumberedKey(getDeliveriesPrefix(member), seq);
 /**
  * Markers that this vault keeps about a destination that it cannot read. `begun`: this vault has started to deliver
  * there. `again`: a further delivery has continued there. `other`: another vault had delivered there first.
@@ -171,8 +164,7 @@ export const getDestinationMarkerKey = (member: string, destinationId: string, m
   `begun/${member}_${destinationId}_${marker}.json`;
 export const getReadBacksPrefix = (member: string): string => `proofs/${member}/`;
 /** The result of reading back a member's files once. */
-export const getReadBackKey = (member: string, seq: number): string =>
-  `${getReadBacksPrefix(member)}${padToEightDigits(seq)}.json`;
+export const getReadBackKey = (member: string, seq: number): string => getNumberedKey(getReadBacksPrefix(member), seq);
 
 /** Prefix of the objects that record the changes to a Core Lightning node's database. */
 export const getLightningPrefix = (node: string): string => `lightning/${node}/`;

@@ -5,7 +5,7 @@ import type { Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { type Document, putDocumentIfAbsent, readIfIntact } from './documents.ts';
-import { parseKeyNumber } from './layout.ts';
+import { getNumberedKey, parseKeyNumber } from './layout.ts';
 import { listNumberedKeys } from './listing.ts';
 
 /** Documents that are numbered from 1 under one prefix, such as a node's manifests. */
@@ -14,10 +14,7 @@ export interface NumberedKeys {
   readonly keyOf: (n: number) => string;
 }
 
-export const toLog = (prefix: string): NumberedKeys => ({
-  prefix,
-  keyOf: (n) => `${prefix}${String(n).padStart(8, '0')}.json`,
-});
+export const toLog = (prefix: string): NumberedKeys => ({ prefix, keyOf: (n) => getNumberedKey(prefix, n) });
 
 /** Stores a record, with a signature if there is a `signer`. Rejects if the key is taken: do not catch that. */
 export type PutRecord = <T>(key: string, value: T, signer?: Signer) => Promise<Document<T>>;

@@ -6,13 +6,7 @@ import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { verifySignature } from '../../io/signatures.ts';
 import { type Document, NotADocument, readDocument } from '../documents.ts';
-import {
-  getDeliveriesPrefix,
-  getDeliveryReceiptKey,
-  getReadBackKey,
-  getReadBacksPrefix,
-  getSignatureKey,
-} from '../layout.ts';
+import { getDeliveriesPrefix, getNumberedKey, getReadBacksPrefix, getSignatureKey } from '../layout.ts';
 import { findNewestNumber, type PutRecord, toLog } from '../numbered.ts';
 import { readStoredPublicKey, type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 
@@ -29,26 +23,14 @@ export interface MemberDocument {
 export interface DocumentKind<T extends MemberDocument> {
   readonly schema: z.ZodType<T>;
   readonly getPrefix: (member: string) => string;
-  readonly getKey: (member: string, seq: number) => string;
 }
 
-export const RECEIPTS: DocumentKind<DeliveryReceipt> = {
-  schema: DeliveryReceipt,
-  getPrefix: getDeliveriesPrefix,
-  getKey: getDeliveryReceiptKey,
-};
-export const PROOFS: DocumentKind<ReadBack> = {
-  schema: ReadBack,
-  getPrefix: getReadBacksPrefix,
-  getKey: getReadBackKey,
-};
+export const RECEIPTS: DocumentKind<DeliveryReceipt> = { schema: DeliveryReceipt, getPrefix: getDeliveriesPrefix };
+export const PROOFS: DocumentKind<ReadBack> = { schema: ReadBack, getPrefix: getReadBacksPrefix };
 
 /** Number of a member's newest document of a kind, for any destination; 0 if there is none. */
-export const findNewestDocumentSeq = <T extends MemberDocument>(
-  vault: Vault,
-  { getPrefix }: DocumentKind<T>,
-  member: string,
-) => findNewestNumber(vault, toLog(getPrefix(member)));
+export const findNewestDocumentSeq = (vault: Vault, { getPrefix }: DocumentKind<MemberDocument>, member: string) =>
+  findNewestNumber(vault, toLog(getPrefix(member)));
 
 /** A document whose `signature` has been verified. */
 export interface SignedDocument<T> extends Document<T> {
@@ -68,12 +50,12 @@ export const createSignerKeyCache = (vault: Vault): SignerKeys =>
  */
 export async function readSignedDocument<T extends MemberDocument>(
   vault: Vault,
-  { schema, getKey }: DocumentKind<T>,
+  { schema, getPrefix }: DocumentKind<T>,
   member: string,
   seq: number,
   signers: SignerKeys,
 ): Promise<SignedDocument<T> | undefined> {
-  const key = getKey(member, seq);
+  const key = getNumberedKey(getPrefix(member), seq);
   const document = await readDocument(vault, key, schema);
   if (document === undefined) return undefined;
   const { value, bytes, sha256 } = document;
@@ -98,7 +80,7 @@ export async function requireSignedDocument<T extends MemberDocument>(
   signers: SignerKeys = createSignerKeyCache(vault),
 ): Promise<SignedDocument<T>> {
   const found = await readSignedDocument(vault, kind, member, seq, signers);
-  if (found === undefined) throw createMissingDocumentError(kind.getKey(member, seq));
+  if (found === undefined) throw createMissingDocumentError(getNumberedKey(kind.getPrefix(member), seq));
   return found;
 }
 
@@ -117,14 +99,14 @@ export async function* readSignedDocuments<T extends MemberDocument>(
 export async function putNextDocument<T extends MemberDocument>(
   put: PutRecord,
   { vault, signer }: SigningPorts,
-  { schema, getKey }: DocumentKind<T>,
+  { schema, getPrefix }: DocumentKind<T>,
   { network, member, since }: Member,
   head: Pick<Document<T>, 'value' | 'sha256'> | undefined,
   fields: object,
 ): Promise<Document<T>> {
   const link = { network, member, since, seq: (head?.value.seq ?? 0) + 1, previous: head?.sha256 ?? null };
   const value = schema.parse({ ...link, ...fields, signer: await storeSignerPublicKey(vault, signer) });
-  return put(getKey(member, value.seq), value, signer);
+  return put(getNumberedKey(getPrefix(member), value.seq), value, signer);
 }
 
 /** Throws `NotADocument` unless `newer` cites `older`. `older` is undefined if `newer` is the first. */

@@ -1,7 +1,7 @@
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
-import { parseKeyNumber } from '../layout.ts';
+import { getNumberedKey, parseKeyNumber } from '../layout.ts';
 import type { EvidenceReader } from '../trust.ts';
 import { readLogEntry, verifyDocumentSignature } from '../verify-log.ts';
 import type { DocumentKind, MemberDocument } from './documents.ts';
@@ -27,8 +27,9 @@ export async function* verifyMemberDocuments<T extends MemberDocument>(
   member: string,
   lastSeq: number,
 ): AsyncGenerator<VerifiedDocument<T>> {
+  const prefix = kind.getPrefix(member);
   const inspectDocument = async (seq: number) => {
-    const key = kind.getKey(member, seq);
+    const key = getNumberedKey(prefix, seq);
     const { document, findings } = await readLogEntry(context.vault, key, kind.schema, 'LINK_MISSING', 'ones');
     if (document !== undefined)
       findings.push(...(await verifyDocumentSignature(context, document, document.value.signer)));
@@ -54,18 +55,13 @@ export async function* verifyMemberDocuments<T extends MemberDocument>(
     }
     // A single stray document with a high number would cost many reads, so skip the gap before it.
     if (page.every(({ document }) => document === undefined))
-      next = await findNextExistingSeq(context.vault, kind, member, next);
+      next = await findNextExistingSeq(context.vault, prefix, next);
   }
 }
 
 /** The next existing number from `seq` on; `seq` if there is none. */
-async function findNextExistingSeq<T extends MemberDocument>(
-  vault: Vault,
-  { getPrefix, getKey }: DocumentKind<T>,
-  member: string,
-  seq: number,
-): Promise<number> {
-  for await (const { key } of vault.list(getPrefix(member), getKey(member, seq - 1))) {
+async function findNextExistingSeq(vault: Vault, prefix: string, seq: number): Promise<number> {
+  for await (const { key } of vault.list(prefix, getNumberedKey(prefix, seq - 1))) {
     const found = parseKeyNumber(key);
     // Keys sort as text, so a listed key may have a lower number than `seq` if it has a different number of digits.
     if (found !== undefined && found >= seq) return found;
