@@ -8,7 +8,7 @@ import {
   listFailuresOnBase,
 } from './evidence/queries.ts';
 import { type Evidence, NO_EVIDENCE, type VaultRole } from './evidence/record.ts';
-import { type BackupKind } from './kinds/kind.ts';
+import type { BackupKind } from './kinds/kind.ts';
 import { type BackupData, isInRepository } from './kinds/kinds.ts';
 import { listRecordedFaults } from './restore/faults.ts';
 import type { KeepReason } from './retention/keep-reasons.ts';
@@ -137,10 +137,10 @@ function listLastForEarlierRecipients(newestFirst: readonly StoredBackup[]): Sto
 }
 
 /** Throws `ForeignVault` if the store belongs to another network. */
-export function assertStoreOfNetwork({ name, network: owner }: BackupStore, network: string): void {
+export function assertStoreOfNetwork({ name, network: owner }: BackupStore, network: string, remedy?: string): void {
   if (owner === undefined || owner === network) return;
   throw new ForeignVault(
     `the vault ${name} belongs to network ${owner}, not ${network}`,
-    'Use one vault for each network, or correct `network` in the config.',
+    remedy ?? 'Use one vault for each network, or correct `network` in the config.',
   );
 }

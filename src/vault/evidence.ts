@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { assertStoreOfNetwork } from '../core/deletion-gate.ts';
 import { defineError } from '../core/errors.ts';
 import { addResults } from '../core/evidence/add-results.ts';
 import { omitFutureResults } from '../core/evidence/queries.ts';
@@ -9,7 +8,7 @@ import { coversSeq } from '../core/sets/gap.ts';
 import type { Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { memoize, memoizeFirstCall } from '../io/async/memoize.ts';
-import { readVaultFormat } from './format.ts';
+import { assertVaultNetwork } from './format.ts';
 import { readAcceptedGaps } from './gaps.ts';
 import { getEvidenceKey, getManifestKey, getTombstoneKey, parseEvidenceNumber } from './layout.ts';
 import { NEWEST_KEYS } from './listing.ts';
@@ -59,7 +58,7 @@ export async function recordResults(
     const at = toInstant(clock.now());
     const evidence = addResults(before, results, at);
     if (isDeepStrictEqual(evidence, addResults(before, [], at))) return undefined;
-    assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, network);
+    await assertVaultNetwork(vault, network);
     if (newest === MAX_SEQ) throw new EvidenceBlocked(getEvidenceKey(node, newest));
     if (newest === 0 || !writer.trust.has(fingerprint)) await storeSignerPublicKey(vault, signer);
     const n = newest + 1;

@@ -30,6 +30,10 @@ export async function findVaultNetwork(vault: Vault): Promise<NetworkName | unde
   return undefined;
 }
 
+/** Rejects with `ForeignVault` if the vault belongs to another network. */
+export const assertVaultNetwork = async (vault: Vault, network: string): Promise<void> =>
+  assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, network);
+
 /** Finds `format-<version>.json` markers. A later format leaves version 1 data intact, and marks where it starts. */
 export async function findNewerFormatMarkers(vault: Vault): Promise<Finding[]> {
   const newer: Finding[] = [];

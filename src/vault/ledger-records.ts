@@ -1,5 +1,4 @@
 import type * as z from 'zod';
-import { assertStoreOfNetwork } from '../core/deletion-gate.ts';
 import { defineError } from '../core/errors.ts';
 import type { NetworkName, NodeName } from '../core/names.ts';
 import type { ByteFilter, Encryption, Signer } from '../core/ports.ts';
@@ -7,7 +6,7 @@ import type { Vault, VaultJanitor } from '../core/vault.ts';
 import type { LedgerRecords } from '../protocols/ledger-records.ts';
 import { openDecodedArtifactStream, storeArtifact } from './artifact.ts';
 import { putDocumentIfAbsent, putSigned, readDocument } from './documents.ts';
-import { initOrAssertVaultNetwork, readVaultFormat } from './format.ts';
+import { assertVaultNetwork, initOrAssertVaultNetwork } from './format.ts';
 import { getLedgerRecordKey } from './layout.ts';
 import { listKeys } from './listing.ts';
 import { checkTrustedSignature, storeSignerPublicKey, type Trust } from './trust.ts';
@@ -83,8 +82,7 @@ export function createLedgerRecords(ledger: string, ports: RecordPorts): LedgerR
     },
     remove: async (name) => {
       const { places, remains } = await ports.deletion();
-      for (const { vault: each } of places)
-        assertStoreOfNetwork({ name: each.url, network: (await readVaultFormat(each))?.network }, network);
+      for (const { vault: each } of places) await assertVaultNetwork(each, network);
       for (const location of places) {
         // The record's JSON document sorts last and so is deleted last: a retry after an interruption still finds it.
         for (const key of await listKeys(location.vault, getKey(name))) await location.janitor.remove(key);

@@ -1,12 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { assertStoreOfNetwork } from '../core/deletion-gate.ts';
 import { MAX_SEQ, Seq, Sha256 } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { readIfIntact } from './documents.ts';
 import { EvidenceBlocked, findNewestUsableRecord } from './evidence.ts';
-import { readVaultFormat } from './format.ts';
+import { assertVaultNetwork } from './format.ts';
 import { getEvidenceKey } from './layout.ts';
 import { appendToLog } from './numbered.ts';
 import { isSignedByTrustedKey, storeSignerPublicKey, type Trust } from './trust.ts';
@@ -65,8 +64,7 @@ export function openTaskState<State>(place: StatePlace, schema: z.ZodType<State>
     appendToLog(vault, async (put, conflicts) => {
       const before = conflicts === 0 ? await readKnown() : await readNewest();
       if (before.n === MAX_SEQ) throw new EvidenceBlocked(getKey(before.n));
-      if (signing?.network !== undefined)
-        assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, signing.network);
+      if (signing?.network !== undefined) await assertVaultNetwork(vault, signing.network);
       const n = before.n + 1;
       const state = change(before.state, n);
       const signer = signing?.signer && { signer: await storeSignerPublicKey(vault, signing.signer) };

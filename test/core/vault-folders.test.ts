@@ -5,7 +5,7 @@ import { planRecordChanges } from '../../src/vault/catch-up/records.ts';
 import { copyMissingVaultObjects } from '../../src/vault/copies/copy-vault.ts';
 import * as layout from '../../src/vault/layout.ts';
 import { isVaultKey } from '../../src/vault/uncited.ts';
-import { verifyUnsignedRecords } from '../../src/vault/verify/verify-unsigned.ts';
+import { verifyUnsignedRecords } from '../../src/vault/verify/verify-auxiliary.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 test('every prefix of the layout lies in a listed folder', () => {

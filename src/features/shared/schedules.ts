@@ -2,11 +2,10 @@ import * as z from 'zod';
 import { getConfiguredSchedule } from '../../config/every.ts';
 import { isChainNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
-import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readVaultFormat } from '../../vault/format.ts';
+import { assertVaultNetwork } from '../../vault/format.ts';
 import { getChainManifestKey } from '../../vault/layout.ts';
 import { updateRecordedSchedule } from '../../vault/schedules.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
@@ -48,7 +47,7 @@ export async function tryRecordSchedules(
   const { config } = ctx;
   const { network } = config;
   try {
-    assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, network);
+    await assertVaultNetwork(vault, network);
     const signer = await openSigner(ctx);
     const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(ctx, signer));
     for (const name of names) {

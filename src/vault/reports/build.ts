@@ -1,4 +1,4 @@
-import { ForeignVault } from '../../core/deletion-gate.ts';
+import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
 import { toInstant } from '../../core/names.ts';
 import { createTimeFormatter, type Period } from '../../core/report/period.ts';
 import {
@@ -9,7 +9,6 @@ import {
   type ReportPolicy,
   truncateText,
 } from '../../core/report/report.ts';
-import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { createHistoryReader } from '../history/read.ts';
 import { takeInventory } from '../sets/inventory.ts';
@@ -46,7 +45,8 @@ const PRESENT_CONTROLS: readonly Control['id'][] = ['integrity', 'retention', 'h
 export async function buildVaultReport(options: ReportOptions): Promise<Report> {
   const { vault, publicKeys, lookupProtocol, signal, policy, now } = options;
   const verified = await verifyVault({ vault, publicKeys, lookupProtocol, signal, depth: 'structure' });
-  assertSameNetwork(vault, verified, policy);
+  const remedy = 'Name another vault, or the config of that network.';
+  if (policy) assertStoreOfNetwork({ name: vault.url, network: verified.network }, policy.network, remedy);
   // Nothing else in a vault of a newer format may be interpreted.
   const isReadable = verified.network !== undefined || !verified.findings.some(({ code }) => code === 'FORMAT_UNKNOWN');
   const trust = await resolveTrustedKeys(vault, publicKeys);
@@ -103,12 +103,6 @@ export async function buildVaultReport(options: ReportOptions): Promise<Report> 
     controls,
     limits: listLimits(verified, policy),
   };
-}
-
-function assertSameNetwork(vault: Vault, { network }: VerifyReport, policy: ReportPolicy | undefined): void {
-  if (network === undefined || policy === undefined || network === policy.network) return;
-  const remedy = 'Name another vault, or the config of that network.';
-  throw new ForeignVault(`the vault ${vault.url} belongs to network ${network}, not ${policy.network}`, remedy);
 }
 
 function skipEmptyStart(period: Period, nodes: readonly ReportedNode[]): Period {

@@ -19,8 +19,7 @@ import { listArtifactsWithTheirChunks, verifySize } from '../verify-files.ts';
 import { type LogEntry, readLogEntry, readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
 import { listObjects, listSetObjects, type SetObjects, verifyOpenLog } from './open-log.ts';
 import { readRetentionSummary } from './summary.ts';
-import { verifyReceiptContents } from './verify-receipts.ts';
-import { type SetVerification, verifyBackupContents } from './verify-set.ts';
+import { type SetVerification, verifyBackupContents, verifyReceiptContents } from './verify-set.ts';
 
 /** The status of one set, from its documents, its link in the manifest log, and whether its artifacts exist. */
 export interface SetStatus {

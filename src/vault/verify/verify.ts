@@ -30,9 +30,8 @@ import {
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
 import { listSetObjects } from '../sets/open-log.ts';
-import { verifyReceiptContents } from '../sets/verify-receipts.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
-import { type SetVerification, verifyBackupContents } from '../sets/verify-set.ts';
+import { type SetVerification, verifyBackupContents, verifyReceiptContents } from '../sets/verify-set.ts';
 import { type EvidenceReader, resolveTrustedKeys } from '../trust.ts';
 import { describeNestedVaults, noteObjectsOutsideVaultLayout } from '../uncited.ts';
 import { type BytesOptions, listArtifactsWithTheirChunks, verifySize } from '../verify-files.ts';
@@ -41,9 +40,15 @@ import { listSkippedChecks, listUnverifiableClaims, type Unread } from './limits
 import { verifyMembersSinceCheckpoint } from './members-since.ts';
 import { verifyStoredReports } from './report-files.ts';
 import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
-import { listSignerNotes, verifyDrills, verifyLeases, verifyPublicKeys, verifyRestoreLog } from './verify-auxiliary.ts';
+import {
+  listSignerNotes,
+  verifyDrills,
+  verifyLeases,
+  verifyPublicKeys,
+  verifyRestoreLog,
+  verifyUnsignedRecords,
+} from './verify-auxiliary.ts';
 import { verifyLedgerRecords } from './verify-records.ts';
-import { verifyUnsignedRecords } from './verify-unsigned.ts';
 
 export interface VerifyOptions extends BytesOptions {
   /** PEM, from outside the vault. Without any, no signature can be verified, and the result is `unknown` at best. */
