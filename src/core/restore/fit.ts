@@ -91,7 +91,8 @@ export const buildReaderSourceLinks = (parts: readonly Part[], invariants: reado
         .filter(([, { role }]) => role === invariant[side].role)
         .map(([index, part]) => {
           const { counter } = invariant[side];
-          return { index, part, counter, positions: groupPositionsByScope(part, counter) };
+          const timeline = buildPartTimeline(part);
+          return { index, part, counter, timeline, positions: groupPositionsByScope(part, counter) };
         });
     const uppers = listPartsOnInvariantSide('upper');
     return listPartsOnInvariantSide('lower').flatMap((lower) =>
@@ -109,6 +110,7 @@ interface Side {
   /** The name of the counter in `positions`. */
   readonly counter: string;
   readonly positions: ReturnType<typeof groupPositionsByScope>;
+  readonly timeline: Timeline;
 }
 
 type Positions = readonly (bigint | undefined)[];
@@ -138,7 +140,7 @@ function createConflictFinder(
 ): ReaderLink['findConflict'] | undefined {
   const lower = readerSide.part;
   const upper = sourceSide.part;
-  const timeline = buildPartTimeline(upper);
+  const { timeline } = sourceSide;
   const scopes = [
     ...buildSharedScopePositions(readerSide, sourceSide),
     ...buildUpgradeScopePositions(readerSide, sourceSide, upgrades),
@@ -146,7 +148,6 @@ function createConflictFinder(
   const hasKnownReading = ({ reading }: State) => reading?.status === 'known' && !isOrderOnly(reading);
   const areRead = lower.states.every(hasKnownReading) && upper.states.every(hasKnownReading);
   if (areRead && scopes.length === 0) return undefined;
-  const lowerTimeline = buildPartTimeline(lower);
   return (readerIndex, sourceIndex) => {
     const readerState = lower.states[readerIndex];
     const sourceState = upper.states[sourceIndex];
@@ -158,11 +159,10 @@ function createConflictFinder(
     // The set's receipts prove the order, also where one backup of a server has both.
     if (isOrderOnly(readerState.reading) && areFromOneSet(readerState, sourceState)) return undefined;
     if (!areRead && !(hasKnownReading(readerState) && hasKnownReading(sourceState))) {
-      const reader = { ...readerSide, timeline: lowerTimeline };
       return (
         findConflictByCaptureTime(readerState, sourceState, timeline) ??
         findPruningConflictByTime(readerState, sourceState) ??
-        findConflictFromEarlierSourceRestore(reader, readerState, sourceState, timeline)
+        findConflictFromEarlierSourceRestore(readerSide, readerState, sourceState, timeline)
       );
     }
     for (const scopePositions of scopes) {
@@ -171,9 +171,8 @@ function createConflictFinder(
         upgrades.others.some((each) => isSurvivingSourceWithPositionInScope(each, scopePositions.scope))
       )
         continue;
-      const history = { states: upper.states, timeline, counter: sourceSide.counter };
       const found =
-        findPositionConflict(scopePositions, [readerIndex, readerState], [sourceIndex, sourceState], history) ??
+        findPositionConflict(scopePositions, [readerIndex, readerState], [sourceIndex, sourceState], sourceSide) ??
         findPruningConflict(
           scopePositions,
           readerIndex,
@@ -191,36 +190,29 @@ const areFromOneSet = ({ choice: one }: State, { choice: other }: State): boolea
 
 type Indexed = readonly [index: number, state: State];
 
-/** The candidate states and the restore timeline of a source, the component that a reader reads from. */
-interface SourceHistory {
-  readonly states: readonly State[];
-  readonly timeline: Timeline;
-  readonly counter: string;
-}
-
 function findPositionConflict(
   scopePositions: ScopePositions,
   [readerIndex, readerState]: Indexed,
   [sourceIndex, sourceState]: Indexed,
-  history: SourceHistory,
+  source: Side,
 ): StateConflict | undefined {
   const value = scopePositions.lower[readerIndex];
   const limit = scopePositions.upper[sourceIndex];
   if (value === undefined) return undefined;
   if (limit === undefined) return { kind: 'absent', scope: scopePositions.scope };
   if (value > limit) return { kind: 'ahead', by: value - limit, unit: scopePositions.unit };
-  if (hasReaderEventUndoneAtSource(scopePositions, value, [readerState, sourceState], history))
+  if (hasReaderEventUndoneAtSource(scopePositions, value, [readerState, sourceState], source))
     return { kind: 'undone' };
-  const divergence = history.timeline.findDivergence(readerState.at, sourceState.at);
+  const divergence = source.timeline.findDivergence(readerState.at, sourceState.at);
   if (divergence !== undefined) {
-    const common = findSourcePositionAtBranch(divergence, scopePositions, history);
+    const common = findSourcePositionAtBranch(divergence, scopePositions, source);
     return common === undefined || common < value ? { kind: 'undone' } : undefined;
   }
   const from = Math.min(readerState.at, sourceState.at);
   const to = Math.max(readerState.at, sourceState.at);
   const isUndone = scopePositions.drops.some((drop) => {
     const isBetween = from < drop.at && drop.at < to;
-    return isBetween && drop.value < value && history.timeline.findDivergence(drop.at, to) === undefined;
+    return isBetween && drop.value < value && source.timeline.findDivergence(drop.at, to) === undefined;
   });
   return isUndone ? { kind: 'undone' } : undefined;
 }
@@ -271,14 +263,9 @@ function findPruningConflictByTime(readerState: State, sourceState: State): Stat
   return by > 0n ? { kind: 'pruned', by, unit: bound.unit } : undefined;
 }
 
-/** A reader together with its restore timeline. */
-interface Follower extends Side {
-  readonly timeline: Timeline;
-}
-
 /** Reports a reader that may still hold events undone by a restore of its source, as it was not rolled back too. */
 function findConflictFromEarlierSourceRestore(
-  reader: Follower,
+  reader: Side,
   readerState: State,
   sourceState: State,
   sourceTimeline: Timeline,
@@ -330,13 +317,13 @@ function hasReaderEventUndoneAtSource(
   scopePositions: ScopePositions,
   readerPosition: bigint,
   [readerState, sourceState]: readonly [State, State],
-  history: SourceHistory,
+  source: Side,
 ): boolean {
   if (scopePositions.unit !== 'microseconds') return false;
   const eventTime = Math.min(Number(readerPosition) / 1000, readerState.at);
-  const branchExit = history.timeline.findBranchExit(eventTime, sourceState.at);
+  const branchExit = source.timeline.findBranchExit(eventTime, sourceState.at);
   if (branchExit === undefined) return false;
-  const common = findSourcePositionAtBranch(branchExit, scopePositions, history);
+  const common = findSourcePositionAtBranch(branchExit, scopePositions, source);
   // A timestamp long before the branch point cannot come from our clocks, so it does not show an undone event.
   return common === undefined
     ? eventTime > branchExit.at
@@ -347,9 +334,9 @@ function hasReaderEventUndoneAtSource(
 function findSourcePositionAtBranch(
   { set, position }: Branch,
   { upper, scope }: ScopePositions,
-  { states, counter }: SourceHistory,
+  { part, counter }: Side,
 ): bigint | undefined {
-  if (set !== undefined) return upper[findStateIndexOfSet(states, set)];
+  if (set !== undefined) return upper[findStateIndexOfSet(part.states, set)];
   const found = position?.find((each) => each.name === counter && (each.scope ?? '') === scope);
   return found && BigInt(found.value);
 }
@@ -378,9 +365,7 @@ const buildSharedScopePositions = (readerSide: Side, sourceSide: Side): ScopePos
   [...readerSide.positions].flatMap(([scope, { unit, values }]) => {
     const other = sourceSide.positions.get(scope);
     if (other === undefined || other.unit !== unit) return [];
-    return [
-      { scope, unit, lower: values, upper: other.values, drops: findPositionDrops(sourceSide.part, other.values) },
-    ];
+    return [{ scope, unit, lower: values, upper: other.values, drops: findPositionDrops(sourceSide, other.values) }];
   });
 
 /**
@@ -433,8 +418,7 @@ function groupPositionsByScope(
 }
 
 /** Finds positions that decreased within one branch of the timeline, where they should only grow. */
-function findPositionDrops(part: Part, positionsByState: Positions): ScopePositions['drops'] {
-  const timeline = buildPartTimeline(part);
+function findPositionDrops({ part, timeline }: Side, positionsByState: Positions): ScopePositions['drops'] {
   const seen = part.states
     .flatMap(({ at }, index) => {
       const value = positionsByState[index];
