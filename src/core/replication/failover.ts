@@ -1,5 +1,5 @@
 import { buildReaderSourceLinks, describeStateConflict, type Part } from '../restore/fit.ts';
-import { listAffectedPartsReadersFirst } from '../restore/network-plan.ts';
+import { listIdsSourcesFirst, type PartRef } from '../restore/network-plan.ts';
 import { formatStatement, type Statement } from '../restore/takeover.ts';
 import type { Invariant, Reading } from '../sets/positions.ts';
 
@@ -37,13 +37,7 @@ export function describeNoWritesEvidence(evidence: NoWritesEvidence): string {
 }
 
 /** A component after a failover: on its standby, or as it is now. */
-export interface PostFailoverComponent {
-  /** `<node>/<component>`. */
-  readonly id: string;
-  readonly node: string;
-  readonly role: string;
-  /** The node that this component reads from: see `Part`. */
-  readonly reads?: string | undefined;
+export interface PostFailoverComponent extends PartRef {
   readonly reading: Reading;
   /** Milliseconds since 1970. */
   readonly at: number;
@@ -65,13 +59,7 @@ export function assessFailover(
   invariants: readonly Invariant[],
 ): FailoverAssessment {
   const parts = successors.map(
-    ({ id, node, role, reads, reading, at }): Part => ({
-      id,
-      node,
-      role,
-      reads,
-      states: [{ choice: { kind: 'stay' }, at, reading }],
-    }),
+    ({ reading, at, ...part }): Part => ({ ...part, states: [{ choice: { kind: 'stay' }, at, reading }] }),
   );
   const links = buildReaderSourceLinks(parts, invariants);
   const forks = links.flatMap(({ lower, upper, findConflict }) => {
@@ -97,10 +85,5 @@ function listAssessmentBlockers({ id, reading, standby }: PostFailoverComponent)
 }
 
 /** Sources first: the order in which databases are promoted, and components started. */
-export const sortSourcesFirst = <T extends Pick<PostFailoverComponent, 'id' | 'node' | 'role'>>(
-  parts: readonly T[],
-  invariants: readonly Invariant[],
-): T[] =>
-  listAffectedPartsReadersFirst(parts, invariants, new Set(parts.map(({ id }) => id)))
-    .toReversed()
-    .flatMap((id) => parts.find((part) => part.id === id) ?? []);
+export const sortSourcesFirst = <T extends PartRef>(parts: readonly T[], invariants: readonly Invariant[]): T[] =>
+  listIdsSourcesFirst(parts, invariants).flatMap((id) => parts.find((part) => part.id === id) ?? []);

@@ -69,15 +69,11 @@ export async function runApply(
   const digest = Sha256.safeParse(named).data;
   const planFile =
     digest === undefined ? named : await fetchLastPlan(await loadContext(cli, flags), digest, flags.identity);
-  const { dryRun, undo, replaceClaims, identity, jobs, to, binary, genesis, accept, only, set, node } = flags;
+  const { to, binary, genesis, accept, only, set, node } = flags;
   const chainHazards = CHAIN_HAZARDS.filter((each) => accept?.includes(each));
   const request = {
+    ...flags,
     planFile,
-    dryRun,
-    undo,
-    replaceClaims,
-    identity,
-    jobs,
     fenced: toFenceConfirmation(flags),
     chain: { datadir: to, binary, genesis, accept: chainHazards.length > 0 ? chainHazards : undefined },
     acceptsLockout: accept?.includes(LOCKED_OUT),

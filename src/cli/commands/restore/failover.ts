@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { planFailover } from '../../../features/restore/failover/failover.ts';
+import { type FailoverRequest, planFailover } from '../../../features/restore/failover/failover.ts';
 import { FailoverJson, toFailoverJson } from '../../../features/restore/failover/json.ts';
 import { createFenceStatement } from '../../../features/restore/shared/fence-statement.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
@@ -8,9 +8,7 @@ import { loadContext } from '../../context.ts';
 import { formatFailoverPlan } from '../../render/restore/failover.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 
-interface FailoverFlags extends FenceFlags {
-  readonly lost?: readonly string[];
-  readonly out?: string;
+interface FailoverFlags extends FenceFlags, Pick<FailoverRequest, 'lost' | 'out'> {
   /** `--node` and `--only` are inherited from the parent command `restore`. A failover rejects them. */
   readonly node?: string;
   readonly only?: string;
@@ -39,11 +37,7 @@ async function runRestoreFailover(cli: CliContext, flags: FailoverFlags): Promis
   }
   const ctx = await loadContext(cli);
   const fenced = toFenceConfirmation(flags);
-  const result = await planFailover(ctx, {
-    lost: flags.lost,
-    out: flags.out,
-    statement: fenced && createFenceStatement(ctx, fenced),
-  });
+  const result = await planFailover(ctx, { ...flags, statement: fenced && createFenceStatement(ctx, fenced) });
   return {
     ...OUTCOMES[result.status],
     data: toFailoverJson(result),

@@ -34,26 +34,21 @@ import { formatDryRun } from '../../render/restore/dry-run.ts';
 import { formatAbandoned, formatRecoveryPreview, formatRunResult, formatStepEvent } from '../../render/restore/run.ts';
 import { createSetAsideQuestion, SET_ASIDE_OPTION } from '../../set-aside.ts';
 import { NO_CHAIN, pickChainOptions } from './client-options.ts';
-import type { FenceFlags } from './fence-options.ts';
-import { addFenceOptions, toFenceConfirmation } from './fence-options.ts';
+import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 import { addChoiceOptions } from './plan.ts';
 import { parseTolerance, TOLERANCE_OPTION } from './tolerance-option.ts';
 
 const MAX_WAIT_SECONDS = 7 * 86_400;
 
-interface RunFlags extends Omit<RestorePlanRequest, 'accept'>, VaultAccess, FenceFlags {
+type RequestFlags = Pick<RunRequest, 'done' | 'skip' | 'dryRun' | 'jobs' | 'takeOver' | 'undo'>;
+
+interface RunFlags extends Omit<RestorePlanRequest, 'accept'>, VaultAccess, FenceFlags, RequestFlags {
   readonly accept?: string[];
-  readonly done?: readonly string[];
-  readonly skip?: readonly string[];
   readonly timeout?: number;
   readonly stay?: number;
   readonly tolerance?: string;
-  readonly dryRun?: boolean;
   readonly setAside?: boolean;
-  readonly jobs?: number;
-  readonly takeOver?: boolean;
   readonly abandon?: boolean;
-  readonly undo?: boolean;
   readonly workflow?: boolean;
 }
 

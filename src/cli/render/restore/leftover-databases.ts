@@ -1,11 +1,9 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import type { RemoveResult } from '../../../features/restore/apply/remove.ts';
-import type { FoundDatabase } from '../../../features/restore/shared/leftover-databases.ts';
+import type { RemovableDatabase } from '../../../features/restore/survey/leftover-databases.ts';
 
 /** A table row for each leftover database: its name, when it may be removed, and the command that removes it. */
-export const renderLeftoverRows = (
-  leftovers: readonly (FoundDatabase & { readonly remove: string })[],
-): [string, string][] =>
+export const renderLeftoverRows = (leftovers: readonly RemovableDatabase[]): [string, string][] =>
   leftovers.map(({ database, bytes, when, remove }, index) => {
     // The databases of one restore share a command.
     const isLast = index === leftovers.findLastIndex((each) => each.removable && each.remove === remove);

@@ -22,7 +22,7 @@ import {
   listInvariants,
   readCurrentPosition,
 } from '../survey/parts.ts';
-import { queryWaitProgress } from '../survey/waits.ts';
+import { type PlannedWaits, queryWaitProgress } from '../survey/waits.ts';
 import { findMembersOutsideFailover, listPostRollbackWaits } from './follow-ups.ts';
 import { getComponentConfig, tryReadSurvivorPosition } from './successors.ts';
 
@@ -38,9 +38,7 @@ export interface CheckedFailover extends NetworkComparison {
   readonly promoted: readonly Promoted[];
 }
 
-interface WaitOptions {
-  /** Default: the protocol's tolerance. */
-  readonly toleranceSeconds?: number | undefined;
+interface WaitOptions extends Pick<PlannedWaits, 'toleranceSeconds'> {
   /**
    * Upper bound for the promotion time, in milliseconds since 1970. A server that hides its promotion time reports a
    * later one at each check.

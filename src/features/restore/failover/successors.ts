@@ -1,6 +1,7 @@
 import type { ComponentConfig } from '../../../config/nodes.ts';
 import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
 import type { NoWritesEvidence, PostFailoverComponent, StandbyState } from '../../../core/replication/failover.ts';
+import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import type { Statement } from '../../../core/restore/takeover.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import {
@@ -20,15 +21,13 @@ import { UsageError } from '../../shared/usage-error.ts';
 import { type ConfiguredPart, readCurrentPosition } from '../survey/parts.ts';
 
 /** A database that moves to its standby. */
-export interface StandbyMove extends PostFailoverComponent {
+export interface StandbyMove
+  extends PostFailoverComponent,
+    Pick<FailoverPlan['moves'][number], 'from' | 'to' | 'gone'> {
   readonly standby: StandbyState;
   readonly source: PostgresSource;
   /** The role that promotes the standby. */
   readonly superuser: string;
-  /** The old and new address, for display. */
-  readonly from: string;
-  readonly to: string;
-  readonly gone: NoWritesEvidence;
 }
 
 export const getComponentConfig = ({ config, component }: ConfiguredPart): ComponentConfig | undefined =>

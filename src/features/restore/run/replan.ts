@@ -17,8 +17,8 @@ import { findSetNode } from '../deployment/node.ts';
 import { mayReviewPoints } from '../plan/log-route.ts';
 import { type Journal, openJournal, type RunEntry } from '../records/journal.ts';
 import { readLastAct, tryRecordRestore } from '../records/record.ts';
-import { type PlanSuperseded } from '../steps/points.ts';
-import { loadPlan, packPlan } from './plans.ts';
+import type { PlanSuperseded } from '../steps/points.ts';
+import { type LoadedPlan, loadPlan, packPlan } from './plans.ts';
 import { planBestRoute } from './route.ts';
 
 const listParts = (plan: RunnablePlan): ChosenPart[] =>
@@ -31,9 +31,7 @@ export function keepPointChoice(ctx: Context, plan: RunnablePlan, choice: Restor
   return { points: PointChoice.parse({ at: 'latest', ...Object.fromEntries(given) }) };
 }
 
-interface OpenRun extends Pick<RunEntry, 'node'> {
-  readonly plan: RunnablePlan;
-  readonly nodePlans: readonly RestorePlan[];
+interface OpenRun extends Pick<RunEntry, 'node'>, LoadedPlan {
   readonly steps: readonly Step[];
   readonly journal: Journal;
   readonly identity: string | undefined;

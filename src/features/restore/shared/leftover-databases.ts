@@ -1,7 +1,8 @@
 import type { LedgerholdError } from '../../../core/errors.ts';
+import type { Json } from '../../../core/json.ts';
 import {
   findLeftoverDatabases,
-  type LeftoverDatabase,
+  type LeftoverDatabaseJson,
   wereReplacedBySameRestore,
 } from '../../../core/restore/leftover-databases.ts';
 import { type ListedDatabase, parseRestoreMark } from '../../../core/restore/state.ts';
@@ -19,10 +20,7 @@ import { ForeignSubscription, NotLeftOver, NotTheOwner } from './errors.ts';
 import { formatServerAddress, getConnectionKey } from './server-address.ts';
 
 /** A database that a restore has left. `bytes`: null if this user may not read its size. */
-export interface FoundDatabase extends LeftoverDatabase {
-  readonly server: string;
-  readonly bytes: number | null;
-}
+export type FoundDatabase = Json<typeof LeftoverDatabaseJson>;
 
 export interface LeftoverOptions extends ToolOptions {
   /** The node's vault, used to recognize its own restores: another network may have a node of the same name. */

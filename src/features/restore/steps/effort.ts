@@ -12,24 +12,19 @@ import { findNewestPassedDrill } from '../../../vault/sets/drills.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { resolveTrustedKeys } from '../../../vault/trust.ts';
 import type { StepSource } from '../contracts/recovery.ts';
+import type { RecoveredNode } from '../deployment/node.ts';
 
 /** A cautious rate for rows and indexes together, until a test has measured one. */
 const GUESSED_BYTES_PER_SECOND = 20e6;
 
-interface RestoredNode {
-  readonly name: string;
-  readonly parts: readonly { readonly component: string }[];
-  readonly sets: readonly { readonly manifest: Manifest }[];
-}
-
 /** A line for each node, with the size of its databases and the time that they will take. No fault here stops a restore. */
-export async function describeEffort(source: StepSource, nodes: readonly RestoredNode[]): Promise<string[]> {
+export async function describeEffort(source: StepSource, nodes: readonly RecoveredNode[]): Promise<string[]> {
   if (source.testFolder !== undefined) return [];
   const lines = await mapConcurrent(nodes, (node) => queryWithFallback(() => describeNode(source, node), undefined));
   return lines.flatMap(({ answer }) => answer ?? []);
 }
 
-async function describeNode({ ctx, vault }: StepSource, { name, parts, sets }: RestoredNode): Promise<string> {
+async function describeNode({ ctx, vault }: StepSource, { name, parts, sets }: RecoveredNode): Promise<string> {
   // A restore by the log has no backup of its own.
   const { components = [] } = sets[0]?.manifest ?? (await findNewestManifest(vault, name)) ?? {};
   const bytes = await sumDatabaseBytes(

@@ -80,10 +80,7 @@ test('a node’s restore runbook lists its commands in order, and how long the l
     steps: [{ name: 'restore app', milliseconds: 720_000, outcome: 'passed', text: '9 GB' }],
   });
   const undo = 'ledgerhold restore apply plan.json --fenced --undo';
-  const lines = formatNodeRunbook({
-    planned: { ...planned, drill },
-    undo,
-  });
+  const lines = formatNodeRunbook({ ...planned, drill }, undo);
   const commands = lines.filter((_, index) => lines[index - 1] === '```sh');
   expect(commands).toEqual(['docker compose stop participant', undo]);
   expect(titles(lines)).toEqual([
@@ -102,13 +99,13 @@ test('a node’s restore runbook lists its commands in order, and how long the l
 
 test('a runbook puts warnings about forking the network first', () => {
   const misfits = ['sync/sequencer: it is 3 s behind bank/participant'];
-  const lines = formatNodeRunbook({ planned: { ...planned, conflicts: misfits }, undo: undefined });
+  const lines = formatNodeRunbook({ ...planned, conflicts: misfits });
   const [title, warning, ...rest] = lines.slice(lines.indexOf('## Do not')).filter((line) => line !== '');
   expect([title, rest[0]]).toEqual(['## Do not', `- ${misfits[0]}`]);
   expect(warning).toContain('--lost bank');
 });
 
 test('a restore runbook says if no restore test has passed', () => {
-  const lines = formatNodeRunbook({ planned, undo: undefined });
+  const lines = formatNodeRunbook(planned);
   expect(lines.join('\n')).toContain('No restore test has passed yet');
 });

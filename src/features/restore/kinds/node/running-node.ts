@@ -1,5 +1,4 @@
 import { toInstant } from '../../../../core/names.ts';
-import type { ByteFilter, Clock } from '../../../../core/ports.ts';
 import type { Finding } from '../../../../core/proof.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import {
@@ -19,13 +18,11 @@ import { findFenceError } from '../../shared/errors.ts';
 import { hasEncryptedArtifact } from '../../shared/open-artifact.ts';
 import { verifyCurrentSet } from '../../shared/planned-set.ts';
 import { findCapturedNode } from '../../shared/reading.ts';
+import type { ApplyOptions } from '../dump/load/restore.ts';
 
-export interface RunningNodeOptions extends VerifySetOptions {
-  /** Absent if nothing is encrypted. */
-  readonly decrypt?: ByteFilter;
+export interface RunningNodeOptions extends VerifySetOptions, Pick<ApplyOptions, 'decrypt' | 'clock'> {
   /** The confirmation that the old node is stopped and stays stopped; absent if nobody gave one. */
   readonly statement?: Statement;
-  readonly clock: Clock;
   /** Checks that the old node can no longer act. Absent for a ledger that has no way to tell. */
   readonly fence?: {
     readonly inspect: (old: OldNode) => Promise<FenceEvidence>;

@@ -1,5 +1,4 @@
 import { formatIsoSeconds } from '../../../../core/names.ts';
-import type { Clock } from '../../../../core/ports.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { OutsideLog, type ReadLogWindow } from '../../../../core/restore/points.ts';
 import {
@@ -26,11 +25,13 @@ import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGo
 import type { CopyPreview, RestoredCopy } from '../../shared/outcomes.ts';
 import { type RestorableSet, verifyCurrentSet } from '../../shared/planned-set.ts';
 import { assertRestoredPositions, parseReadingOrThrow, type RestoredReading } from '../../shared/reading.ts';
+import type { ApplyOptions } from '../dump/load/restore.ts';
 
-export interface SnapshotRestoreOptions extends VerifySetOptions {
+export interface SnapshotRestoreOptions
+  extends VerifySetOptions,
+    Pick<ApplyOptions, 'clock' | 'fencedBy' | 'assertNoFork' | 'onBegin'> {
   readonly copies: SnapshotCopies;
   readonly readLogWindow: ReadLogWindow;
-  readonly clock: Clock;
   readonly invocation?: Invocation | undefined;
   readonly pause: (seconds: number, signal: AbortSignal | undefined) => Promise<void>;
   /** Reads the positions of a restored database; undefined if the config does not say how to reach it. */
@@ -39,12 +40,7 @@ export interface SnapshotRestoreOptions extends VerifySetOptions {
   readonly readPassword?: (secret: string, user: string | undefined) => Promise<string | undefined>;
   /** What marks the new databases as this restore's own. Default: the plan's tags. */
   readonly tags?: Readonly<Record<string, string>>;
-  readonly fencedBy?: string;
   readonly onStep?: (component: string, text: string) => void;
-  /** Rejects if the node would conflict with other nodes. */
-  readonly assertNoFork?: () => Promise<void>;
-  /** Called once all checks have passed, before anything is created. */
-  readonly onBegin?: () => Promise<void>;
 }
 
 export interface SnapshotsRestored {

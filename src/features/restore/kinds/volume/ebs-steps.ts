@@ -1,19 +1,16 @@
 import type { Command } from '../../../../core/restore/plan.ts';
 import { byHand } from '../../../../core/restore/steps.ts';
+import type { LostVolume } from '../../../../core/restore/volumes.ts';
 import type { EbsVolume } from '../../../../core/sets/volumes-ebs.ts';
 import { quoteShellArg } from '../../../../core/shell-quote.ts';
 
 /** An EBS volume that is restored from its snapshot. */
-export interface LostEbsVolume {
+export interface LostEbsVolume extends Pick<LostVolume, 'components' | 'isServer'> {
   readonly volume: EbsVolume;
   /** The id of the current volume, which the restore replaces. */
   readonly old: string;
   /** The id of the EBS snapshot to restore, such as `snap-…`. */
   readonly snapshot: string;
-  /** The components on the volume, for display. */
-  readonly components: readonly string[];
-  /** Whether the volume has the files of a PostgreSQL server. */
-  readonly isServer: boolean;
   /** Where the commands keep the id of the new volume. */
   readonly file: string;
   /** Idempotency token: EC2 creates only one volume per token. */

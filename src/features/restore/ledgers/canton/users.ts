@@ -11,15 +11,13 @@ import type { Json } from '../../../shared/json.ts';
 import { createNodePorts } from '../../../shared/ledger-ports.ts';
 import { withRecording } from '../../../shared/recording.ts';
 import { findNewestUsableSet } from '../../survey/choose-set.ts';
+import type { ComponentSource } from '../../survey/open-component.ts';
 import { findCaptureBeforeRestore } from './users/captures.ts';
 import { readVerifiedUsers, requireCantonUsersNode } from './users/read.ts';
 
-export interface RestoreUsersRequest {
-  readonly node?: string;
+export interface RestoreUsersRequest extends ComponentSource {
   /** Default: the last capture before the participant was restored. */
   readonly set?: string;
-  /** The age identity file, or `kms`. */
-  readonly identity?: string;
   readonly dryRun?: boolean;
   /** Before Canton 3.6: the operator confirms that the participant has caught up, so that parties are created too. */
   readonly caughtUp?: boolean;

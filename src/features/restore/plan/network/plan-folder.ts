@@ -5,8 +5,7 @@ import type { Decision } from '../../../../core/restore/choose-states.ts';
 import { goesBack, NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import { findEarliestRestorePoint, type groupPointsByServer } from '../../../../core/restore/points.ts';
 import { buildRestoreStepsForAllServers, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
-import type { ListedStep } from '../../../../core/restore/steps.ts';
-import { listDirections, toListedStep } from '../../../../core/restore/steps.ts';
+import { type ListedStep, listDirections, toListedStep } from '../../../../core/restore/steps.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { getWriteRemedy } from '../../../../io/file-errors.ts';
@@ -70,6 +69,10 @@ export async function writeNetworkPlan(ctx: Context, input: NetworkPlanInput): P
   return { kind: restores ? 'network' : 'servers', status, ...listed, folder: isPlanned ? folder : null, now };
 }
 
+/** These schemas drop the fields that a plan does not store. */
+const StoredPart = NetworkPlan.shape.parts.element.strip();
+const StoredRecovery = NetworkPlan.shape.recoveries.unwrap().element.strip();
+
 /** Builds the content of `network.json`, and its steps. */
 async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned: boolean): Promise<ListedNetworkPlan> {
   const { now, vault, folder, parts, restores, servers, outside, cautions, checkOptions } = input;
@@ -80,27 +83,14 @@ async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned
     createdAt: now.toISOString(),
     vault: vault.url,
     network: ctx.config.network,
-    parts: parts.map(({ node, component, role, lost, choice, rejected }) => ({
-      node,
-      component,
-      role,
-      lost,
-      choice,
-      rejected,
-    })),
+    parts: parts.map((part) => StoredPart.parse(part)),
     restores: (restores ?? []).map(toRestoreEntry),
     stop: [],
     ...(restores && { foreseen: mergePreflightItems(plans) }),
     outside,
     ...(servers && {
       servers: buildRestoreStepsForAllServers(servers),
-      recoveries: servers.map(({ parts: ids, at, recovery, logEnd, plannedAt }) => ({
-        parts: ids,
-        at,
-        recovery,
-        ...(logEnd !== undefined && { logEnd }),
-        ...(plannedAt !== undefined && { plannedAt }),
-      })),
+      recoveries: servers.map((server) => StoredRecovery.parse(server)),
     }),
     start: [],
     check: ctx.formatCommand(['restore', 'check', quoteShellPath(file)], checkOptions),

@@ -16,12 +16,6 @@ import {
   joinRunbookLines,
 } from './markdown.ts';
 
-export interface NodeRunbookInput {
-  readonly planned: PlannedNode;
-  /** The command that undoes the restore; undefined if no database is replaced. */
-  readonly undo: string | undefined;
-}
-
 /** Writes a node's runbook next to its plan. Resolves to the name of the file. */
 export async function writeNodeRunbook(ctx: BaseContext, planned: PlannedNode): Promise<string> {
   const { plan, file } = planned;
@@ -30,12 +24,12 @@ export async function writeNodeRunbook(ctx: BaseContext, planned: PlannedNode): 
     ? ctx.formatCommand(['restore', 'apply', quoteShellPath(file), '--fenced', '--undo'])
     : undefined;
   const page = `${file.replace(/\.json$/, '')}.md`;
-  await writeNewFile(ctx.resolvePath(page), joinRunbookLines(formatNodeRunbook({ planned, undo })));
+  await writeNewFile(ctx.resolvePath(page), joinRunbookLines(formatNodeRunbook(planned, undo)));
   return page;
 }
 
-/** Formats the restore of one node as a Markdown runbook. */
-export function formatNodeRunbook({ planned, undo }: NodeRunbookInput): string[] {
+/** Formats the restore of one node as a Markdown runbook. The command `undo` is absent if no database is replaced. */
+export function formatNodeRunbook(planned: PlannedNode, undo?: string): string[] {
   const { plan, names, file, until, conflicts, drill } = planned;
   const { node, set, sealedAt, createdAt, components, loses, returns = [], after } = plan;
   const others = planned.otherNodes.map(({ advice }) => advice);
