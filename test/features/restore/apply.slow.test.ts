@@ -283,12 +283,12 @@ describeWithPostgres('restore apply', () => {
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query(`CREATE ROLE few LOGIN CREATEDB CONNECTION LIMIT 2 PASSWORD '${server.password}'`);
     for (const name of ['few_app', 'few_participant']) await admin.query(`ALTER DATABASE ${name} OWNER TO few`);
-    const granted: number[] = [];
+    const warnings: string[] = [];
     const asFew: ApplyOptions = {
       ...options,
       source: (component) => ({ url: options.source(component).url.replace('//postgres:', '//few:') }),
       jobs: 50,
-      onFewerJobs: (_, jobs) => granted.push(jobs),
+      onWarning: (message) => warnings.push(message),
     };
     await expect(restorePlannedDatabases(plan, asFew)).rejects.toMatchObject({
       name: 'DatabaseUnavailable',
@@ -298,7 +298,7 @@ describeWithPostgres('restore apply', () => {
     await admin.query('ALTER ROLE few CONNECTION LIMIT 8');
     await admin.end();
     expect(await restorePlannedDatabases(plan, asFew)).toHaveLength(2);
-    expect(granted.at(-1)).toBe(2);
+    expect(warnings.findLast((each) => each.includes('--jobs'))).toMatch(/ only --jobs 2$/);
   });
 
   test('restore apply cancels a statement that a killed attempt left running in its temporary database', async () => {

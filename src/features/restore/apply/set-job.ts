@@ -8,6 +8,7 @@ import type { Context } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
+import type { RunnablePlan } from '../contracts/recovery.ts';
 import type { ApplyRequest, SetJob } from '../contracts/target.ts';
 import type { ApplyOptions } from '../kinds/dump/load/restore.ts';
 import { blockBackupsForNetworkRestore } from '../records/markers.ts';
@@ -18,10 +19,7 @@ import { describeChangesSincePlan } from '../survey/changes.ts';
 import { findConflictsWithUnrestoredDatabases, NetworkWouldFork } from '../survey/other-nodes.ts';
 
 export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: ApplyRequest): Promise<SetJob> {
-  if (ctx.config.network !== plan.network) {
-    const remedy = 'Name the config of that network with --config.';
-    throw new UsageError(`the plan is for network ${plan.network}, the config for ${ctx.config.network}`, remedy);
-  }
+  assertSameNetwork(ctx, plan);
   // The node is stopped and cannot be asked for its databases' names, so they come from the plan.
   const prepared = await prepareRestoredNode(
     ctx,
@@ -44,6 +42,7 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
     jobs: request.jobs,
     maySetAside: request.maySetAside,
     acceptsLockout: request.acceptsLockout,
+    onWarning: (message) => ctx.report({ type: 'warning', message }),
     signal: ctx.signal,
     assertNoFork: () => assertNoFork(ctx, plan, { vault, publicKeys }),
     onBegin: async () => {
@@ -55,6 +54,12 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
     ...(statement !== undefined && { fencedBy: formatStatement(statement) }),
   };
   return { ctx, plan, request, prepared, options, guard, statement };
+}
+
+export function assertSameNetwork({ config }: Context, { network }: RunnablePlan): void {
+  if (network === config.network) return;
+  const remedy = 'Name the config of that network with --config.';
+  throw new UsageError(`the plan is for network ${network}, the config for ${config.network}`, remedy);
 }
 
 async function assertNoFork(

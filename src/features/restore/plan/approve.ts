@@ -11,7 +11,7 @@ import { UsageError } from '../../shared/usage-error.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
 import { createFenceStatement } from '../shared/fence-statement.ts';
 import { readPlan } from '../shared/plan-file.ts';
-import { assertNoNewerSet, verifyPlannedSet } from '../shared/planned-set.ts';
+import { verifyPlannedSet } from '../shared/planned-set.ts';
 
 export interface ApprovalRequest {
   readonly plan: RestorePlan;
@@ -44,7 +44,6 @@ export async function approveRestore(
   };
   const signer = await openSigner(ctx);
   await verifyPlannedSet(plan, options);
-  await assertNoNewerSet(plan, options);
   const now = ctx.clock.now();
   const until = toInstant(new Date(now.getTime() + APPROVAL_HOURS * 3_600_000));
   const entry = { act: 'approved', at: toInstant(now), until, user: ctx.actor, by } as const;

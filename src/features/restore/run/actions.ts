@@ -13,7 +13,7 @@ import { LOCKED_OUT } from '../shared/errors.ts';
 import type { FenceConfirmation } from '../shared/fence-statement.ts';
 import { rememberSetAside } from '../shared/fresh-identity.ts';
 import { openArtifactStart } from '../shared/open-artifact.ts';
-import { assertNoNewerSet, assertNotTooOld, verifyPlannedSet } from '../shared/planned-set.ts';
+import { assertNotTooOld, verifyPlannedSet } from '../shared/planned-set.ts';
 import { StepFailed } from '../shared/run-errors.ts';
 import { assertSameDatabase } from '../shared/server-address.ts';
 import { assertNoChangesSincePlan } from '../survey/changes.ts';
@@ -83,7 +83,6 @@ export function createRun(ctx: Context, options: ActionOptions, fenced: FenceCon
 async function verifyJob(job: SetJob): Promise<void> {
   const { ctx, plan, prepared, options } = job;
   const set = await verifyPlannedSet(plan, options);
-  await assertNoNewerSet(plan, options);
   await assertNoChangesSincePlan(ctx, plan, prepared);
   for (const kind of RESTORE_KINDS) await kind.assertReady?.(job, set);
   assertNotTooOld(plan, set, options.clock.now());

@@ -19,6 +19,7 @@ import { createDatabaseAccess } from '../../shared/database-access.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { Yielded } from '../../shared/invocation.ts';
 import { UsageError } from '../../shared/usage-error.ts';
+import { assertSameNetwork } from '../apply/set-job.ts';
 import {
   type Inspection,
   PERMISSIONS_CHECK,
@@ -130,11 +131,7 @@ async function carryOutPlan(
 /** Builds the steps, and refuses whatever the records or the request rule out. Stores nothing. */
 async function openRun(ctx: Context, given: LoadedPlan, request: RunRequest): Promise<OpenedRun> {
   const { plan, file, nodePlans } = given;
-  if (plan.network !== ctx.config.network)
-    throw new UsageError(
-      `the plan is for network ${plan.network}, the config for ${ctx.config.network}`,
-      'Name the config of that network with --config.',
-    );
+  assertSameNetwork(ctx, plan);
   const runs = await listLastRuns(ctx);
   const { loaded, earlier, undone } = await findEarlierRun(ctx, given, request, runs);
   const options = resolveOptions(ctx, plan, request, earlier);

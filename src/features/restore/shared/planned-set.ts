@@ -19,7 +19,7 @@ import type { RestoreProtocol } from './reading.ts';
 
 export type RestorableSet = VerifiedSet & { readonly protocol: RestoreProtocol };
 
-/** Verifies the set again, and checks that it has the plan's artifacts. */
+/** Verifies the set again, and checks that it has the plan's artifacts, and that no newer set exists. */
 export async function verifyPlannedSet(plan: RestorePlan, options: VerifySetOptions): Promise<RestorableSet> {
   const set = await loadCheckedSet(plan.node, plan.seq, options);
   if (set.manifest.sha256 !== plan.manifest) throw new PlanOutdated(`${plan.set} has changed`);
@@ -28,16 +28,16 @@ export async function verifyPlannedSet(plan: RestorePlan, options: VerifySetOpti
     const cited = set.proof.artifacts.find((each) => each.component === component)?.artifact;
     if (!isDeepStrictEqual(cited, artifact)) throw new PlanOutdated(`${component} of ${plan.set} has changed`);
   }
+  await assertNoNewerSet(plan, options);
   return { ...set, protocol };
 }
 
-/** Like `verifyPlannedSet`, and rejects if a newer set exists or this one has become too old. */
+/** Like `verifyPlannedSet`, and rejects if the set has become too old. */
 export async function verifyCurrentSet(
   plan: RestorePlan,
   options: VerifySetOptions & { readonly clock: Clock },
 ): Promise<RestorableSet> {
   const set = await verifyPlannedSet(plan, options);
-  await assertNoNewerSet(plan, options);
   assertNotTooOld(plan, set, options.clock.now());
   return set;
 }
@@ -50,10 +50,11 @@ export const acceptsUnproven = ({ accepted }: RestorePlan): boolean =>
   accepted.some(({ hazard }) => hazard === 'unproven');
 
 /** Rejects if a set was sealed after the plan was made: then the node has continued to work. */
-export async function assertNoNewerSet(plan: RestorePlan, { vault }: VerifySetOptions): Promise<void> {
+async function assertNoNewerSet(plan: RestorePlan, { vault }: VerifySetOptions): Promise<void> {
   for await (const seq of listManifestSeqsNewestFirst(vault, plan.node)) {
     if (seq <= plan.seq) return;
-    const sealedAt = await readSealTime(vault, plan.node, seq);
+    // Plans skip damaged manifests.
+    const sealedAt = (await readManifest(vault, plan.node, seq).catch(ignoreError(NotADocument)))?.value.sealedAt;
     if (sealedAt === undefined) continue;
     if (Date.parse(sealedAt) <= Date.parse(plan.createdAt)) return;
     throw new PlanOutdated(
@@ -61,12 +62,6 @@ export async function assertNoNewerSet(plan: RestorePlan, { vault }: VerifySetOp
       'Stop `ledgerhold serve` and every other backup of this node. Then make a new plan with `ledgerhold restore plan`.',
     );
   }
-}
-
-/** Undefined for a damaged manifest: plans skip those. */
-async function readSealTime(vault: Vault, node: string, seq: number): Promise<string | undefined> {
-  const found = await readManifest(vault, node, seq).catch(ignoreError(NotADocument));
-  return found?.value.sealedAt;
 }
 
 /** Throws `NoSafeSet` if the plan's state has become too old, unless the plan accepts that. */

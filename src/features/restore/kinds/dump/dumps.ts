@@ -1,29 +1,16 @@
 import { isMissingRequiredObject } from '../../../../core/restore/left-out.ts';
 import { getDatabaseNamesByComponent, type RestorePlan } from '../../../../core/restore/plan.ts';
+import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
-import type { BaseContext } from '../../../shared/context.ts';
 import type { PreviewStatus, RestoredDumps, RestoreStatus } from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/target.ts';
+import { tryRecordRestore } from '../../records/record.ts';
 import type { DatabasePreview, RestoredDatabase, UndoneDatabase } from '../../shared/outcomes.ts';
 import { formatRemoveCommand } from '../../survey/leftover-databases.ts';
-import type { ApplyOptions } from './load/restore.ts';
 
 /** The components that a plan restores from dumps. */
 export const listDumpComponents = ({ components }: RestorePlan): string[] =>
   components.filter(({ target }) => target.kind === 'database').map(({ component }) => component);
-
-export const createWarningCallbacks = ({
-  report,
-}: BaseContext): Pick<ApplyOptions, 'onWarning' | 'onLockout' | 'onWriter' | 'onFewerJobs'> => ({
-  onWarning: (component, { what, why }) =>
-    report({ type: 'warning', message: `the restore of ${component} could fail: ${what}: ${why}` }),
-  onLockout: ({ why, database, sql }) =>
-    report({ type: 'warning', message: `${why}. Run this in ${database} before you start the node: ${sql.join(' ')}` }),
-  onWriter: (database, client) =>
-    report({ type: 'warning', message: `the node is not stopped: ${database} is in use by ${client}` }),
-  onFewerJobs: (server, jobs) =>
-    report({ type: 'warning', message: `${server} has free connections for only --jobs ${jobs}` }),
-});
 
 /** A dry run's status. Connected clients make it `blocked` only if the operator confirmed that the node is stopped. */
 export function getPreviewStatus(
@@ -52,6 +39,13 @@ export function addFollowUpCommands(job: SetJob, databases: readonly RestoredDat
 export function formatUndoCommand({ ctx, request }: SetJob): string {
   return ctx.formatCommand(['restore', 'apply', quoteShellPath(request.planFile), '--fenced', '--undo'], ctx.access);
 }
+
+/** Records that the job's plan was applied or undone, by whoever has confirmed that the node is stopped. */
+export const tryRecordJob = (
+  { ctx, plan, options }: SetJob,
+  act: 'restored' | 'undone',
+  databases: RestoreEntry['databases'],
+): Promise<void> => tryRecordRestore(ctx, options.vault, plan, { act, databases, by: options.fencedBy });
 
 /** The databases for the vault's record of a restore. */
 export const toRestoredRecords = (databases: readonly RestoredDatabase[]) =>

@@ -11,18 +11,17 @@ import type {
 import type { RestoreTarget, SetJob } from '../../contracts/target.ts';
 import { unblockBackupsIfAllUndone } from '../../records/markers.ts';
 import { recordAddressesReplacedByRestore } from '../../records/moves.ts';
-import { tryRecordRestore } from '../../records/record.ts';
 import { formatExtractComponentCommand } from '../../shared/commands.ts';
 import { listForksAfterUndo } from '../../survey/other-nodes.ts';
 import {
   addFollowUpCommands,
-  createWarningCallbacks,
   formatUndoCommand,
   getPreviewStatus,
   getRestoreStatus,
   listDumpComponents,
   toRestoredRecords,
   toUndoneRecords,
+  tryRecordJob,
 } from './dumps.ts';
 import { queryNextRestoreStep } from './load/destination.ts';
 import { openDestinations } from './load/destinations.ts';
@@ -57,17 +56,9 @@ export async function applyDatabases(
   const progress = await job.request.openProgress?.(listDumpComponents(plan));
   try {
     const databases = await withSetProtectedFromRetention(ctx, options.vault, plan, 'restore', () =>
-      restorePlannedDatabases(plan, {
-        ...options,
-        ...createWarningCallbacks(ctx),
-        ...(progress && { onStep: progress.onStep }),
-      }),
+      restorePlannedDatabases(plan, { ...options, ...(progress && { onStep: progress.onStep }) }),
     );
-    await tryRecordRestore(ctx, options.vault, plan, {
-      act: 'restored',
-      by: options.fencedBy,
-      databases: [...others, ...toRestoredRecords(databases)],
-    });
+    await tryRecordJob(job, 'restored', [...others, ...toRestoredRecords(databases)]);
     await recordAddressesReplacedByRestore(job.guard, plan, job.prepared, [listDumpAddressChanges]);
     const status = getRestoreStatus(databases);
     return { kind: 'databases-restored', status, plan, ...addFollowUpCommands(job, databases) };
@@ -112,16 +103,11 @@ export async function previewUndo(job: SetJob, copies: UndoPreviewed['copies'] =
   return { kind: 'undo-previewed', status: getPreviewStatus(job, [], isInUse), plan, copies, databases };
 }
 
-async function undoDatabases({ ctx, plan, request, options, guard }: SetJob): Promise<DatabasesUndone> {
+async function undoDatabases(job: SetJob): Promise<DatabasesUndone> {
+  const { ctx, plan, request, options, guard } = job;
   const databases = await undoDatabaseRestores(plan, options);
   const hasChanged = databases.some(({ outcome }) => outcome !== 'untouched');
-  if (hasChanged) {
-    await tryRecordRestore(ctx, options.vault, plan, {
-      act: 'undone',
-      databases: toUndoneRecords(plan, databases),
-      by: options.fencedBy,
-    });
-  }
+  if (hasChanged) await tryRecordJob(job, 'undone', toUndoneRecords(plan, databases));
   await unblockBackupsIfAllUndone(guard, plan, request.planFile);
   // Without an old database or an earlier undo, nothing shows whether the plan was ever applied.
   const isUndone = hasChanged || databases.some(({ takenBackAt }) => takenBackAt !== undefined);

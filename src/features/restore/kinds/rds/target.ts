@@ -5,24 +5,22 @@ import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import type { Facts } from '../../../../core/sets/facts.ts';
 import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
-import type { BaseContext, Context } from '../../../shared/context.ts';
+import type { BaseContext } from '../../../shared/context.ts';
 import { DatabaseSilent, DatabaseUnseen } from '../../../shared/database-access.ts';
 import { openRdsDatabase } from '../../../shared/database-readers.ts';
 import { pauseOrYield } from '../../../shared/invocation.ts';
-import type { PreparedNode } from '../../../shared/nodes.ts';
 import { findRdsTarget, readMasterLogin, toRdsComponent } from '../../../shared/rds-database.ts';
 import type { RdsPreviewed, RdsRestored } from '../../contracts/results.ts';
 import type { RestoreTarget, SetJob } from '../../contracts/target.ts';
 import { type PreviousAddresses, recordAddressesReplacedByRestore } from '../../records/moves.ts';
-import { tryRecordRestore } from '../../records/record.ts';
-import type { ReplacedInstanceClients, RestoredCopy, RestoredDatabase } from '../../shared/outcomes.ts';
+import type { ReplacedInstanceClients, RestoredCopy } from '../../shared/outcomes.ts';
 import {
   addFollowUpCommands,
-  createWarningCallbacks,
   getPreviewStatus,
   getRestoreStatus,
   listDumpComponents,
   toRestoredRecords,
+  tryRecordJob,
 } from '../dump/dumps.ts';
 import { previewDatabaseRestores } from '../dump/load/preview.ts';
 import { restorePlannedDatabases } from '../dump/load/restore.ts';
@@ -59,29 +57,21 @@ async function previewRds(job: SetJob): Promise<RdsPreviewed> {
 
 async function applyRds(job: SetJob): Promise<RdsRestored> {
   const { ctx, plan, options } = job;
-  const snapshotOptions = { ...(await buildSnapshotRestoreOptions(job)), onStep: createDeduplicatingStepReporter(ctx) };
+  const snapshotOptions = await buildSnapshotRestoreOptions(job);
   // Without a fence confirmation, `restoreSnapshots` refuses the restore anyway.
   if (options.fencedBy !== undefined) {
     for (const message of describeFailedClientQueries(await requireNoWritersOnOldInstances(job)))
       ctx.report({ type: 'warning', message });
   }
-  const { databases, ...snapshots } = await withSetProtectedFromRetention(
-    ctx,
-    options.vault,
-    plan,
-    'restore',
-    async () => {
-      const { readings, ...restored } = await restoreSnapshots(plan, snapshotOptions);
-      // The snapshots can take hours, so a writer may have connected meanwhile.
-      await requireNoWritersOnOldInstances(job);
-      const dumpOptions = { ...options, ...createWarningCallbacks(ctx), readings };
-      return {
-        ...restored,
-        databases: listDumpComponents(plan).length > 0 ? await restorePlannedDatabases(plan, dumpOptions) : [],
-      };
-    },
-  );
-  await recordRdsRestore(job, snapshots.copies, databases);
+  const restore = async () => {
+    const { readings, ...snapshots } = await restoreSnapshots(plan, snapshotOptions);
+    // The snapshots can take hours, so a writer may have connected meanwhile.
+    await requireNoWritersOnOldInstances(job);
+    const hasDumps = listDumpComponents(plan).length > 0;
+    return { snapshots, databases: hasDumps ? await restorePlannedDatabases(plan, { ...options, readings }) : [] };
+  };
+  const { snapshots, databases } = await withSetProtectedFromRetention(ctx, options.vault, plan, 'restore', restore);
+  await tryRecordJob(job, 'restored', [...toInstanceRecords(plan, snapshots.copies), ...toRestoredRecords(databases)]);
   const isRecorded = await recordAddressesReplacedByRestore(job.guard, plan, job.prepared, [
     listRdsAddressChanges,
     listDumpAddressChanges,
@@ -100,19 +90,13 @@ async function applyRds(job: SetJob): Promise<RdsRestored> {
   };
 }
 
-async function buildSnapshotRestoreOptions({ ctx, plan, prepared, options, request }: SetJob) {
-  const { onStep: _, ...shared } = options;
-  const copies = await openRdsClientWithClasses(plan, ctx.config, request.classes);
-  return { ...shared, copies, ...createSnapshotPorts(ctx, prepared, plan) };
-}
-
-/** The ports for a restore of snapshots. */
-function createSnapshotPorts(
-  ctx: Context,
-  { node }: PreparedNode,
-  plan: RestorePlan,
-): Pick<SnapshotRestoreOptions, 'invocation' | 'readPassword' | 'pause' | 'queryPositions' | 'readLogWindow'> {
+async function buildSnapshotRestoreOptions(job: SetJob): Promise<SnapshotRestoreOptions> {
+  const { ctx, plan, options, request } = job;
+  const { node } = job.prepared;
   return {
+    ...options,
+    copies: await openRdsClientWithClasses(plan, ctx.config, request.classes),
+    onStep: createDeduplicatingStepReporter(ctx),
     readLogWindow: readRdsWindow,
     invocation: ctx.invocation,
     pause: (seconds, signal = ctx.signal) => pauseOrYield({ ...ctx, signal }, seconds),
@@ -160,22 +144,12 @@ function createDeduplicatingStepReporter(ctx: BaseContext): (component: string, 
   };
 }
 
-function recordRdsRestore(
-  { ctx, plan, options }: SetJob,
-  copies: readonly RestoredCopy[],
-  databases: readonly RestoredDatabase[],
-): Promise<void> {
-  const instances = copies.map(({ component, identifier, old }) => {
+const toInstanceRecords = (plan: RestorePlan, copies: readonly RestoredCopy[]) =>
+  copies.map(({ component, identifier, old }) => {
     const to = findComponentRestorePoint(plan, component);
     const keptAs = findRdsTarget(plan, component)?.replaces?.keptAs ?? old;
     return { component, database: identifier, keptAs, ...(to !== undefined && { to }) };
   });
-  return tryRecordRestore(ctx, options.vault, plan, {
-    act: 'restored',
-    by: options.fencedBy,
-    databases: [...instances, ...toRestoredRecords(databases)],
-  });
-}
 
 /** Whether a snapshot is in another account or Region than its source was. */
 function hasCopiedSnapshot({ components }: RestorePlan): boolean {

@@ -2,8 +2,8 @@ import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import type { ApplyResult } from '../../contracts/results.ts';
 import type { RestoreTarget, SetJob } from '../../contracts/target.ts';
-import { tryRecordRestore } from '../../records/record.ts';
 import type { VolumeDatabase } from '../../shared/outcomes.ts';
+import { tryRecordJob } from '../dump/dumps.ts';
 import { applyDatabases, databasesTarget } from '../dump/target.ts';
 import { acceptRestoredVolumes, compareVolumeDatabasesWithSet, describeVolumePositionMatch } from './restore.ts';
 
@@ -34,7 +34,7 @@ async function finishVolumeRestore(job: SetJob): Promise<ApplyResult> {
   );
   const databases = volumes.map(({ component, database }) => ({ component, database, keptAs: null }));
   if (!hasOnlyVolumeOrFileTargets(plan)) return applyDatabases(prepareDumpJob(job, volumes), databases);
-  await tryRecordRestore(ctx, options.vault, plan, { act: 'restored', databases, by: options.fencedBy });
+  await tryRecordJob(job, 'restored', databases);
   return { kind: 'volumes-restored', status: 'restored', plan, databases };
 }
 

@@ -5,8 +5,7 @@ import type { TargetDatabase } from './destination.ts';
 export interface JobOptions {
   /** How many statements run at once on each server. Default: by the number of cores. */
   readonly jobs?: number | undefined;
-  /** Called if a server has too few free connections for `jobs`. */
-  readonly onFewerJobs?: (server: string, jobs: number) => void;
+  readonly onWarning?: (message: string) => void;
   readonly signal?: AbortSignal;
 }
 
@@ -24,7 +23,7 @@ export async function runSideBySide(
     // Each user of a server may have a connection limit of its own.
     const capacities = await Promise.all(databases.map(({ server }) => server.queryCapacity()));
     const jobs = Math.min(...capacities.map((capacity) => chooseJobs(options.jobs, capacity, databases.length)));
-    if (jobs < (options.jobs ?? 0)) options.onFewerJobs?.(address, jobs);
+    if (jobs < (options.jobs ?? 0)) options.onWarning?.(`${address} has free connections for only --jobs ${jobs}`);
     servers.push({ databases, jobs });
   }
   const failed = new AbortController();

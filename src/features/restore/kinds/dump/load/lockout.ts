@@ -7,14 +7,14 @@ import { findMissingRoleMembership } from '../../../../../io/postgres/restores/p
 import { chooseDatabaseOwner } from '../../../../../io/postgres/servers/database-server.ts';
 import type { ServerFacts } from '../../../../../io/postgres/servers/facts.ts';
 import type { VerifiedSet } from '../../../../../vault/verify/verified-set.ts';
-import { type Lockout, NodeLockedOut } from '../../../shared/errors.ts';
+import { NodeLockedOut } from '../../../shared/errors.ts';
 import { queryNextStepOrThrow, type TargetDatabase } from './destination.ts';
 
 export interface LockoutOptions {
   /** The user has accepted that the node may lack permissions afterwards. */
   readonly acceptsLockout?: boolean | undefined;
   /** Called for each lockout that was accepted. */
-  readonly onLockout?: (lockout: Lockout) => void;
+  readonly onWarning?: (message: string) => void;
 }
 
 /** The tables that hold the ledger's positions. The role that writes to them is the node's. */
@@ -65,7 +65,7 @@ export async function assertOwnersRestorable(
 export async function assertNodeKeepsPermissions(
   destinations: readonly TargetDatabase[],
   set: VerifiedSet,
-  { acceptsLockout = false, onLockout }: LockoutOptions,
+  { acceptsLockout = false, onWarning }: LockoutOptions,
 ): Promise<void> {
   for (const destination of destinations) {
     const { next, names } = await queryNextStepOrThrow(destination);
@@ -81,6 +81,6 @@ export async function assertNodeKeepsPermissions(
     const why = `the restored database lacks permissions that ${roles.join(', ')} had in ${names.database}`;
     const lockout = { component: destination.component.component, why, database: repaired, sql: statements };
     if (!acceptsLockout) throw new NodeLockedOut(lockout);
-    onLockout?.(lockout);
+    onWarning?.(`${why}. Run this in ${repaired} before you start the node: ${statements.join(' ')}`);
   }
 }

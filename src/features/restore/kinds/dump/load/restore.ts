@@ -1,6 +1,5 @@
 import { LedgerholdError } from '../../../../../core/errors.ts';
 import type { ByteFilter, Clock } from '../../../../../core/ports.ts';
-import type { LeftOut } from '../../../../../core/restore/left-out.ts';
 import type { RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { LoadProgress } from '../../../../../core/restore/progress.ts';
 import { matchesRecordedReading, type Reading } from '../../../../../core/sets/positions.ts';
@@ -18,13 +17,7 @@ import type { VerifiedSet, VerifySetOptions } from '../../../../../vault/verify/
 import { FenceMissing, PlanOutdated } from '../../../shared/errors.ts';
 import { openArtifactForRestore } from '../../../shared/open-artifact.ts';
 import type { RestoredDatabase } from '../../../shared/outcomes.ts';
-import {
-  acceptsUnproven,
-  assertNoNewerSet,
-  assertNotTooOld,
-  type RestorableSet,
-  verifyPlannedSet,
-} from '../../../shared/planned-set.ts';
+import { acceptsUnproven, assertNotTooOld, type RestorableSet, verifyPlannedSet } from '../../../shared/planned-set.ts';
 import {
   assertRestoredPositions,
   getAttestedPositions,
@@ -50,7 +43,7 @@ import { type JobOptions, runSideBySide } from './jobs.ts';
 import { assertNodeKeepsPermissions, type LockoutOptions } from './lockout.ts';
 import { assertTargetNotForeignDatabase, type SetAsideOptions } from './other-node.ts';
 import { listPendingRestores, requireRestoreReadiness } from './readiness.ts';
-import { type WatchOptions, type WriterWatch, watchWriters } from './watch-writers.ts';
+import { type WriterWatch, watchWriters } from './watch-writers.ts';
 
 export interface ApplyOptions
   extends VerifySetOptions,
@@ -64,10 +57,6 @@ export interface ApplyOptions
   readonly fencedBy?: string;
   readonly clock: Clock;
   readonly onStep?: (step: RestoreStep) => void;
-  /** Called before the first restore, with each reason why it could fail. */
-  readonly onWarning?: (component: string, warning: LeftOut) => void;
-  /** Called when a client that may write connects to a database that is being replaced. That blocks the switch. */
-  readonly onWriter?: WatchOptions['onWriter'];
   /** Called before the first restore, unless all is in place. Rejects if the node would conflict with other nodes. */
   readonly assertNoFork?: () => Promise<void>;
   /** Called once all checks have passed, before anything is changed. Not called if all is in place. */
@@ -88,7 +77,6 @@ export type RestoreStep =
  */
 export async function restorePlannedDatabases(plan: RestorePlan, options: ApplyOptions): Promise<RestoredDatabase[]> {
   const set = await verifyPlannedSet(plan, options);
-  await assertNoNewerSet(plan, options);
   return restoreDatabasesOfSet(plan, set, options);
 }
 
@@ -110,7 +98,8 @@ export async function restoreDatabasesOfSet(
     await assertNoClients(destination, names);
   }
   const readiness = await requireRestoreReadiness(listPendingRestores(open, set), options);
-  for (const [component, { doubts }] of readiness) for (const doubt of doubts) options.onWarning?.(component, doubt);
+  for (const [component, { doubts }] of readiness)
+    for (const { what, why } of doubts) options.onWarning?.(`the restore of ${component} could fail: ${what}: ${why}`);
   // With no database left to restore, skips the content checks: the node may already run and have changed them.
   if (open.length === 0) return await swapInRestoredDatabases(destinations, fenced);
   assertNotTooOld(plan, set, options.clock.now());

@@ -24,7 +24,7 @@ export interface WriterWatch extends AsyncDisposable {
 export interface WatchOptions {
   readonly clock: Clock;
   /** Called as soon as a client that may write is seen. */
-  readonly onWriter?: ((database: string, client: string) => void) | undefined;
+  readonly onWarning?: (message: string) => void;
 }
 
 const POLL_SECONDS = 1;
@@ -43,7 +43,7 @@ interface Watched {
  */
 export async function watchWriters(
   destinations: readonly TargetDatabase[],
-  { clock, onWriter }: WatchOptions,
+  { clock, onWarning }: WatchOptions,
 ): Promise<WriterWatch> {
   const servers: DatabaseServer[] = [];
   const ended = new AbortController();
@@ -66,7 +66,7 @@ export async function watchWriters(
         for (const { text, mayWrite } of await server.listClients(name)) {
           if (!mayWrite || writers.has(text)) continue;
           writers.add(text);
-          onWriter?.(name, text);
+          onWarning?.(`the node is not stopped: ${name} is in use by ${text}`);
         }
       }
     };
