@@ -1,5 +1,5 @@
 import { defineError, ignoreError } from '../../../core/errors.ts';
-import { isAppService } from '../../../core/restore/deployments.ts';
+import { isAppService, type NodeControl } from '../../../core/restore/deployments.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import type { Context } from '../../shared/context.ts';
@@ -15,6 +15,15 @@ export const commandsOrPerson = (
   ...otherwise: Command[]
 ): Required<Pick<Step, 'action' | 'directions'>> =>
   commands === undefined ? { action: 'person', directions: otherwise } : { action: 'commands', directions: commands };
+
+/** The step that stops a node: by its deployment, or else by a person who follows `otherwise`. */
+export const defineStopStep = (name: string, control: NodeControl | undefined, ...otherwise: Command[]): Step => ({
+  id: `stop-${name}`,
+  title: `Stop ${name}`,
+  phase: 'stop',
+  ...commandsOrPerson(control?.stop, ...otherwise),
+  alwaysActs: true,
+});
 
 /**
  * Rejects if the recovery could not stop or start a node. Changes nothing. `done`: the steps that a person has confirmed.

@@ -22,6 +22,9 @@ export type Obstacle =
   | { readonly kind: 'go-back'; readonly to: readonly string[] }
   | { readonly kind: 'hand-over'; readonly direction: Command };
 
+/** Undefined if a condition holds. */
+type Verdict = Obstacle | 'waited' | undefined;
+
 /** A condition that fails a third time has a cause, such as a supervisor or a crash, that a person must remove. */
 const MAX_RESTORES = 2;
 
@@ -70,7 +73,7 @@ async function watchConditions(conditions: readonly RunCondition[], watch: Watch
 const findAnswer = ({ answeredBy }: RunCondition, { record }: Watch) =>
   answeredBy === undefined ? undefined : findOutcome(record, answeredBy);
 
-async function judgeCondition(condition: RunCondition, watch: Watch): Promise<Obstacle | 'waited' | undefined> {
+async function judgeCondition(condition: RunCondition, watch: Watch): Promise<Verdict> {
   const { id, restoredBy = [] } = condition;
   const { record, checkpoint } = watch;
   const { recent, restored } = checkpoint;
@@ -114,11 +117,7 @@ const toStep = ({ id, title }: RunCondition, action: 'person' | 'wait'): Step =>
 });
 
 /** A person's word counts for as long as the same thing cannot be read. */
-async function askPerson(
-  condition: RunCondition,
-  seen: StepCheck,
-  watch: Watch,
-): Promise<Obstacle | 'waited' | undefined> {
+async function askPerson(condition: RunCondition, seen: StepCheck, watch: Watch): Promise<Verdict> {
   const { notes } = watch.run;
   const answered = getAnsweredDoubt(notes, condition.id);
   // Notes are not encrypted, and a detail can quote a command.
@@ -131,27 +130,21 @@ async function askPerson(
     setAnsweredDoubt(notes, condition.id, doubt);
     return undefined;
   }
-  const answer = await waitForStep(toStep(condition, 'person'), seen, watch);
-  if (typeof answer === 'object') return { kind: 'stop', pending: answer };
-  setAnsweredDoubt(notes, condition.id, doubt);
-  return 'waited';
+  const end = await waitOrStop(toStep(condition, 'person'), seen, watch);
+  if (end === 'waited') setAnsweredDoubt(notes, condition.id, doubt);
+  return end;
 }
 
-async function waitOutOutage(condition: RunCondition, first: StepCheck, watch: Watch): Promise<Obstacle | 'waited'> {
+async function waitOutOutage(condition: RunCondition, first: StepCheck, watch: Watch): Promise<Verdict> {
   const check = async () => {
     const [seen, isOutage] = await readCheck(condition.read, watch.run);
     return isOutage || seen.isPassing === true ? seen : DONE;
   };
-  const end = await waitForStep({ ...toStep(condition, 'wait'), check }, first, watch);
-  return typeof end === 'object' ? { kind: 'stop', pending: end } : 'waited';
+  return waitOrStop({ ...toStep(condition, 'wait'), check }, first, watch);
 }
 
 /** A skip takes the work from the run, but the recovery does not end without it. */
-async function waitForSkippedWork(
-  condition: RunCondition,
-  seen: StepCheck,
-  watch: Watch,
-): Promise<Obstacle | 'waited'> {
+async function waitForSkippedWork(condition: RunCondition, seen: StepCheck, watch: Watch): Promise<Verdict> {
   const { answeredBy, read } = condition;
   const directions = [
     byHand(
@@ -159,6 +152,10 @@ async function waitForSkippedWork(
       `if you do it outside the deployment, add --done ${answeredBy}`,
     ),
   ];
-  const end = await waitForStep({ ...toStep(condition, 'person'), directions, check: read }, seen, watch);
+  return waitOrStop({ ...toStep(condition, 'person'), directions, check: read }, seen, watch);
+}
+
+async function waitOrStop(step: Step, first: StepCheck, watch: Watch): Promise<Verdict> {
+  const end = await waitForStep(step, first, watch);
   return typeof end === 'object' ? { kind: 'stop', pending: end } : 'waited';
 }

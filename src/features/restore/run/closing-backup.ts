@@ -29,16 +29,12 @@ export async function takeClosingBackup(ctx: Context, node: string): Promise<voi
   let status = await backUp(1);
   // Backups are named by their second.
   if (status === 'ALREADY_SEALED') status = await pause(1, ctx.signal).then(() => backUp(2));
-  if (status === 'SEALED_UNPROVEN')
-    ctx.report({
-      type: 'warning',
-      message: `the order of the new backup of ${node} is unknown: see \`ledgerhold status\``,
-    });
-  // The readiness step has passed, so this machine may just not reach the app.
-  else if (status === 'SEALED_WITHOUT_IDENTITIES')
-    ctx.report({
-      type: 'warning',
-      message: `the new backup of ${node} lacks its identities: see \`ledgerhold doctor\``,
-    });
+  const warnings: Partial<Record<typeof status, string>> = {
+    SEALED_UNPROVEN: `the order of the new backup of ${node} is unknown: see \`ledgerhold status\``,
+    // The readiness step has passed, so this machine may just not reach the app.
+    SEALED_WITHOUT_IDENTITIES: `the new backup of ${node} lacks its identities: see \`ledgerhold doctor\``,
+  };
+  const message = warnings[status];
+  if (message !== undefined) ctx.report({ type: 'warning', message });
   else if (status !== 'SEALED' && status !== 'ALREADY_SEALED') throw new BackupIncomplete(node, status);
 }

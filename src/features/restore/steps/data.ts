@@ -9,7 +9,7 @@ import { withDatabaseServer } from '../../../io/postgres/servers/database-server
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
-import type { PlannedSet, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
+import type { PlannedSet, Run, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { readLastAct } from '../records/record.ts';
 import { assertApproved } from '../shared/approval.ts';
@@ -24,17 +24,22 @@ import { APPROVAL_TITLE } from '../shared/wording.ts';
 const formatCommands = ({ ctx, identity, testConfig }: StepSource, { plan, file }: PlannedSet): ApplyCommands =>
   formatApplyCommands(ctx, (testConfig ?? ctx.findConfig())?.config, plan, file, identity);
 
+/** Rejects before the first change if something is in the way. */
+export type VerifyTarget = (run: Run) => Promise<void>;
+
 /** What must hold before the first change: the backups open, and enough people agree. */
-export function buildPlanSteps(source: StepSource, sets: readonly PlannedSet[]): Step[] {
+export function buildPlanSteps(source: StepSource, sets: readonly PlannedSet[], verifyTarget?: VerifyTarget): Step[] {
   if (sets.length === 0 || (source.testFolder ?? source.ctx.findConfig()) === undefined) return [];
+  const verifySets = async (run: Run) => {
+    for (const { plan, file } of sets) await run.verify(plan, file);
+  };
   const verify: Step = {
     id: 'verify',
     phase: 'check',
     title: 'Check the backup and the key',
-    test: {},
-    action: async (run) => {
-      for (const { plan, file } of sets) await run.verify(plan, file);
-    },
+    // Nothing is in the way in a test's empty folder.
+    test: { action: verifySets },
+    action: (run) => verifySets(run).then(() => verifyTarget?.(run)),
   };
   const directions = sets
     .flatMap((set) => formatCommands(source, set).approve ?? [])

@@ -163,13 +163,9 @@ export async function resolveRecoveredNodes(
 
 /** Sources come before what reads from them. */
 function listPartsInOrder(ctx: Context | undefined, plan: RestorePlan | NetworkPlan): ChosenPart[] {
-  const configured =
-    ctx === undefined || !('parts' in plan)
-      ? []
-      : listConfiguredDatabasesWithInvariants(
-          ctx,
-          plan.parts.map(({ node }) => node),
-        );
+  if (ctx === undefined || !('parts' in plan)) return listRestoredParts(plan);
+  const names = plan.parts.map(({ node }) => node);
+  const configured = listConfiguredDatabasesWithInvariants(ctx, names);
   const order = listIdsSourcesFirst(configured, listInvariants(configured));
   return listRestoredParts(plan).toSorted((a, b) => order.indexOf(formatPartId(a)) - order.indexOf(formatPartId(b)));
 }

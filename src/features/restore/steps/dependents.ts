@@ -12,6 +12,7 @@ export async function withDependentUnits(source: StepSource, recovery: Recovery)
     deployment?.systemd ? { name, ...deployment.systemd } : [],
   );
   const own = nodes.filter(({ name }) => recovery.nodes.some((each) => each === name));
+  const ownUnits = own.flatMap(({ units }) => units);
   const others = nodes.filter((node) => !own.includes(node)).flatMap(({ units }) => units);
   const at = recovery.steps.findIndex(({ id }) => id === 'resume-backups');
   // Such a unit pulls the node up with it, so the node must be fit to run.
@@ -20,12 +21,7 @@ export async function withDependentUnits(source: StepSource, recovery: Recovery)
   const after = [...recovery.after];
   for (const node of own) {
     const list = async (except: readonly string[]) =>
-      (
-        await queryWithFallback(
-          () => listDependentUnits(ctx, node, [...own.flatMap(({ units }) => units), ...except]),
-          [],
-        )
-      ).answer;
+      (await queryWithFallback(() => listDependentUnits(ctx, node, [...ownUnits, ...except]), [])).answer;
     const units = await list(others);
     // Another node may be ahead of the restored one, so its start is a person's decision.
     const left = others.length === 0 ? [] : (await list([])).filter((unit) => !units.includes(unit));

@@ -1,4 +1,5 @@
 import { defineError, queryWithFallback } from '../../../core/errors.ts';
+import type { NodeName } from '../../../core/names.ts';
 import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
 import { listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
@@ -150,14 +151,12 @@ async function checkFit(run: RunState, plan: CheckablePlan, nodes: readonly Reco
   if ('moves' in plan) return judgeFit(await comparePositionsAfterFailover(run.ctx, plan));
 
   const restores = nodes.flatMap(({ sets }) => sets.map((set) => omitManualComponents(set.plan)));
-  const configured = listConfiguredDatabasesWithInvariants(
-    run.ctx,
-    nodes.map(({ name }) => name),
-  ).map(({ id }) => id);
+  const names = nodes.map(({ name }) => name);
+  const configured = listConfiguredDatabasesWithInvariants(run.ctx, names).map(({ id }) => id);
   const parts =
     'parts' in plan ? plan.parts : listRestoredParts(plan).filter((part) => configured.includes(formatPartId(part)));
   const { forks, open } = await compareNetworkPositions(run.ctx, { parts, waits: [] }, restores);
-  return judgeFit({ open, forks: forks.length > 0 ? forks : await listForksOfLaterRestores(run, plan, nodes) });
+  return judgeFit({ open, forks: forks.length > 0 ? forks : await listForksOfLaterRestores(run, plan, names) });
 }
 
 function judgeFit({ forks, open }: Record<'forks' | 'open', readonly string[]>): StepCheck {
@@ -169,16 +168,11 @@ function judgeFit({ forks, open }: Record<'forks' | 'open', readonly string[]>):
 async function listForksOfLaterRestores(
   { ctx }: RunState,
   plan: RestorePlan | NetworkPlan,
-  nodes: readonly RecoveredNode[],
+  names: readonly NodeName[],
 ): Promise<string[]> {
   const vault = await ctx.openVault();
-  const others = new Set(
-    listConfiguredDatabasesWithInvariants(
-      ctx,
-      nodes.map(({ name }) => name),
-    ).map(({ node }) => node),
-  );
-  for (const { name } of nodes) others.delete(name);
+  const others = new Set(listConfiguredDatabasesWithInvariants(ctx, names).map(({ node }) => node));
+  for (const name of names) others.delete(name);
   const entries = (await mapConcurrent([...others], (node) => readRestoreLog(vault, node))).flat();
   if (!entries.some(({ act, at }) => act === 'restored' && Date.parse(at) > Date.parse(plan.createdAt))) return [];
   const planned = listPlannedChoices(plan);

@@ -8,7 +8,7 @@ import { openRdsDatabase } from '../../shared/database-readers.ts';
 import { findRdsTarget, toRdsComponent } from '../../shared/rds-database.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { isInUse, mayBeNode, requireNoOtherClients } from '../deployment/clients.ts';
-import { checkDeploymentDown, commandsOrPerson } from '../deployment/control.ts';
+import { checkDeploymentDown, defineStopStep } from '../deployment/control.ts';
 import { findSetOf, listClients, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { assertNoChangesSincePlan } from '../survey/changes.ts';
@@ -22,11 +22,7 @@ export function buildStopStep(node: RecoveredNode): Step {
     byHand('check that it has stopped', 'the network does not refuse a second copy of a running node'),
   ];
   return {
-    id: `stop-${name}`,
-    title: `Stop ${name}`,
-    phase: 'stop',
-    ...commandsOrPerson(control?.stop, ...otherwise),
-    alwaysActs: true,
+    ...defineStopStep(name, control, ...otherwise),
     check: async (run) => {
       const seen = await checkDown(run, node, 'restoredAt' in run.notes ? mayBeNode : blocksRestore);
       if (seen.state === 'not-done') Reflect.deleteProperty(run.notes, getStopTimeNote(name));

@@ -8,12 +8,12 @@ import { guardSteps } from '../../../core/restore/steps.ts';
 import { confinePath } from '../../../io/system/confine-path.ts';
 import { matchOwnerOfParent } from '../../../local/state-folder.ts';
 import { FileNotWritten } from '../../shared/new-file.ts';
-import type { PlannedSet, Recovery, Run, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
+import type { PlannedSet, Recovery, RunCondition, RunState, StepSource } from '../contracts/recovery.ts';
 import { type RecoveredNode, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
 import { writeSecretFile } from '../shared/secret-files.ts';
 import { openComponentArtifact } from '../survey/open-component.ts';
 import { buildBackupSteps } from './backups.ts';
-import { buildPlanSteps } from './data.ts';
+import { buildPlanSteps, type VerifyTarget } from './data.ts';
 import { summarizeNode } from './summary.ts';
 
 /** A ledger's own steps, which come between the pause of the backups and the new backup. */
@@ -23,8 +23,7 @@ export type WalletRecovery = (
   node: RecoveredNode,
 ) => Partial<Recovery> &
   Pick<Recovery, 'steps'> & {
-    /** Rejects before the first change if something is in the way. */
-    readonly verify: (run: Run) => Promise<void>;
+    readonly verify: VerifyTarget;
     /** What "Recovered" means. */
     readonly recovered: readonly RunCondition[];
   };
@@ -45,16 +44,7 @@ export async function buildWalletRecovery(
   const { pause, resume } = await buildBackupSteps(source, plan, [plan.node]);
   const { verify, recovered, ...own } = build(source, set, node);
   const summary = summarizeNode(plan, source.ctx.clock.now());
-  const checks = buildPlanSteps(source, [set]).map(
-    ({ action, ...step }): Step => ({
-      ...step,
-      // Nothing is in the way in an empty folder.
-      ...(step.test && typeof action === 'function' && { test: { action } }),
-      action:
-        step.id === 'verify' && typeof action === 'function' ? (run) => action(run).then(() => verify(run)) : action,
-    }),
-  );
-  const steps = [...checks, pause, ...own.steps, ...guardSteps(recovered, resume)];
+  const steps = [...buildPlanSteps(source, [set], verify), pause, ...own.steps, ...guardSteps(recovered, resume)];
   return { nodes: [plan.node], summary, facts: [], loses: plan.loses, after: plan.after, ...own, steps };
 }
 

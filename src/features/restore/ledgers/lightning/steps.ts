@@ -9,7 +9,7 @@ import { formatLightningdArgsSuffix, listFolderArgs } from '../../../lightning/u
 import { WAIT_FOR_PEERS_STEP } from '../../../lightning/use-cases/restore-steps.ts';
 import { refuseOptions } from '../../../shared/usage-error.ts';
 import type { Run, Step } from '../../contracts/recovery.ts';
-import { commandsOrPerson } from '../../deployment/control.ts';
+import { commandsOrPerson, defineStopStep } from '../../deployment/control.ts';
 import { type WalletRecovery, withFolderOwner } from '../../steps/wallet.ts';
 import { buildClosingSteps, buildCommandLineStep, listClosingConditions, requireNoOldChannels } from './closing.ts';
 import {
@@ -52,18 +52,9 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
     requires: [requireDown(target)],
   };
   const externalSteps = target.isClosing ? [buildCommandLineStep(target), files] : buildExternalSteps(target, files);
+  const stopByHand = byHand('stop the old node for good', 'two nodes with one secret can lose the channels’ funds');
   const first: Step[] = [
-    {
-      id: `stop-${name}`,
-      title: `Stop ${name}`,
-      phase: 'stop',
-      ...commandsOrPerson(
-        control?.stop,
-        byHand('stop the old node for good', 'two nodes with one secret can lose the channels’ funds'),
-      ),
-      alwaysActs: true,
-      check: requireDown(target).read,
-    },
+    { ...defineStopStep(name, control, stopByHand), check: requireDown(target).read },
     ...(isExternal ? externalSteps : [files]),
     ...buildPluginSteps(target),
   ];

@@ -5,7 +5,7 @@ import { quoteShellArg } from '../../../../core/shell-quote.ts';
 import { readTip } from '../../../../protocols/multichain/chain.ts';
 import { getDataFolder, type MultiChainNode } from '../../../../protocols/multichain/schema.ts';
 import type { PlannedSet, Run, Step } from '../../contracts/recovery.ts';
-import { commandsOrPerson } from '../../deployment/control.ts';
+import { commandsOrPerson, defineStopStep } from '../../deployment/control.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { assertMaySetAside } from '../../shared/fresh-identity.ts';
 import { buildDataStep } from '../../steps/data.ts';
@@ -144,14 +144,7 @@ async function confirmFreshFolder(run: Run, node: NewNode): Promise<boolean> {
 function buildFolderSteps(node: NewNode, folder: string, control: RecoveredNode['control']): Step[] {
   const { set } = node;
   const down = requireDown(node, folder, control !== undefined);
-  const stop: Step = {
-    id: `stop-${set.plan.node}`,
-    title: `Stop ${set.plan.node}`,
-    phase: 'stop',
-    ...commandsOrPerson(control?.stop),
-    alwaysActs: true,
-    check: down.read,
-  };
+  const stop: Step = { ...defineStopStep(set.plan.node, control), check: down.read };
   const prepare: Step = {
     id: 'folder',
     title: `Prepare ${folder}${hasPart(set, 'state') ? ' from the stored data folder' : ''}`,
