@@ -26,6 +26,15 @@ export const RegionNameMap = z.strictObject({
 export type RegionNameMap = z.infer<typeof RegionNameMap>;
 type Kind = keyof RegionNameMap;
 
+/** The subnet group comes first, because it decides the VPC. */
+export const GROUP_KINDS = {
+  subnetGroup: 'subnetGroups',
+  securityGroups: 'securityGroups',
+  parameterGroup: 'parameterGroups',
+  writerParameterGroup: 'parameterGroups',
+  optionGroup: 'optionGroups',
+} as const;
+
 /** A resource of the lost Region for which the config names no replacement. */
 export interface UnmappedName {
   readonly kind: Kind;
@@ -48,21 +57,13 @@ export function mapSettingsToRegion(
     return other === undefined ? [] : [other];
   };
   const { subnetGroup, parameterGroup, writerParameterGroup, optionGroup, securityGroups, ...same } = settings;
-  const [subnets] = mapNameOrRecordMissing('subnetGroups', subnetGroup);
-  const [parameters] = mapNameOrRecordMissing('parameterGroups', parameterGroup);
-  const [writerParameters] = mapNameOrRecordMissing('parameterGroups', writerParameterGroup);
-  const [options] = mapNameOrRecordMissing('optionGroups', optionGroup);
-  return {
-    settings: {
-      ...same,
-      ...(subnets !== undefined && { subnetGroup: subnets }),
-      ...(parameters !== undefined && { parameterGroup: parameters }),
-      ...(writerParameters !== undefined && { writerParameterGroup: writerParameters }),
-      ...(options !== undefined && { optionGroup: options }),
-      securityGroups: securityGroups.flatMap((name) => mapNameOrRecordMissing('securityGroups', name)),
-    },
-    unnamed,
-  };
+  const mapped: Omit<SourceSettings, 'securityGroups'> = same;
+  for (const field of ['subnetGroup', 'parameterGroup', 'writerParameterGroup', 'optionGroup'] as const) {
+    const [name] = mapNameOrRecordMissing(GROUP_KINDS[field], settings[field]);
+    if (name !== undefined) mapped[field] = name;
+  }
+  const groups = securityGroups.flatMap((name) => mapNameOrRecordMissing('securityGroups', name));
+  return { settings: { ...mapped, securityGroups: groups }, unnamed };
 }
 
 /** The config names no replacement for resources that existed only in the lost Region. */

@@ -1,16 +1,8 @@
 import { defineError } from '../errors.ts';
 import type { SourceSettings } from '../snapshots/snapshots.ts';
-import { isDefaultRdsGroup, type RegionNameMap, type UnmappedName } from './other-region.ts';
+import { GROUP_KINDS, isDefaultRdsGroup, type RegionNameMap, type UnmappedName } from './other-region.ts';
 
-/** The subnet group comes first, because it decides the VPC. */
-const KINDS = {
-  subnetGroup: 'subnetGroups',
-  securityGroups: 'securityGroups',
-  parameterGroup: 'parameterGroups',
-  writerParameterGroup: 'parameterGroups',
-  optionGroup: 'optionGroups',
-} as const;
-export type GroupField = keyof typeof KINDS;
+export type GroupField = keyof typeof GROUP_KINDS;
 
 export interface RestoreNeeds {
   /** The settings of the database that the config names now, if it exists. */
@@ -44,11 +36,11 @@ export async function chooseGroups(
   let settings = saved;
   const notes: string[] = [];
   const gone: UnmappedName[] = [];
-  for (const field of Object.keys(KINDS) as GroupField[]) {
+  for (const field of Object.keys(GROUP_KINDS) as GroupField[]) {
     const inUse = [present?.[field] ?? []].flat();
     const choose = async (name: string): Promise<string[]> => {
       if (wanted[field] !== undefined) {
-        if ((await exists(field, name)) === false) gone.push({ kind: KINDS[field], name });
+        if ((await exists(field, name)) === false) gone.push({ kind: GROUP_KINDS[field], name });
         notes.push(`it gets the group ${name}`);
         return [name];
       }
@@ -59,9 +51,9 @@ export async function chooseGroups(
       if (isThere === undefined) notes.push(`not checked: whether the group ${name} still exists`);
       if (isThere !== false) return [name];
       // The name may be meant for another Region.
-      const named = names[KINDS[field]]?.[name];
+      const named = names[GROUP_KINDS[field]]?.[name];
       const others = named !== undefined && (await exists(field, named)) !== false ? [named] : inUse;
-      if (others.length === 0) gone.push({ kind: KINDS[field], name });
+      if (others.length === 0) gone.push({ kind: GROUP_KINDS[field], name });
       notes.push(`it gets ${others.join(', ')} in place of the group ${name}`);
       return others;
     };

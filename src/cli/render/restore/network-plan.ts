@@ -1,4 +1,5 @@
-import { type PlanPart } from '../../../core/restore/network-plan.ts';
+import { describeChoice } from '../../../core/restore/choose-states.ts';
+import type { PlanPart } from '../../../core/restore/network-plan.ts';
 import type { NetworkPlanResult } from '../../../features/restore/plan/network/plan-folder.ts';
 import {
   describeAfterStart,
@@ -46,18 +47,14 @@ export function formatNetworkPlan(
   ];
 }
 
-function describeRejectedRestorePoint(choice: PlanPart['rejected'][number]['choice']): string {
-  if (choice.kind === 'stay') return 'as it is';
-  return choice.kind === 'time' ? `at ${choice.at}` : `from ${choice.set}`;
-}
-
 /** The maximum number of reasons shown for a part. The plan file has all of them. */
 const MAX_REASONS = 3;
 
 function formatRejectedChoices(parts: readonly PlanPart[]): string[] {
   const lines = parts.flatMap((part) => {
     const reasons = part.rejected.map(({ choice, why }) => {
-      return `${formatPartId(part)} ${describeRejectedRestorePoint(choice)}: ${why}`;
+      const state = choice.kind === 'set' ? `from ${choice.set}` : describeChoice(choice);
+      return `${formatPartId(part)} ${state}: ${why}`;
     });
     const more = reasons.length - MAX_REASONS;
     return more > 0 ? [...reasons.slice(0, MAX_REASONS), `${formatPartId(part)}: ${more} more, in the plan`] : reasons;

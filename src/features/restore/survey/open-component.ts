@@ -29,12 +29,7 @@ export async function openComponentArtifact(ctx: VaultContext, source: Component
   const selection = await applyDefaultNode(ctx, source, { withChains: false });
   const options = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
   const selected = await loadNamedOrNewestUsableSet(ctx, selection, options);
-  const set = await fallBackToSetWithComponent(
-    ctx,
-    selected,
-    { component, isNamed: source.set !== undefined },
-    options,
-  );
+  const set = await fallBackToSetWithComponent(ctx, selected, component, source.set !== undefined, options);
   const artifact = requireValidArtifact(set, component);
   const { set: id, status } = set.report;
   if (status !== 'proven') {
@@ -66,7 +61,8 @@ async function loadNamedOrNewestUsableSet(
 async function fallBackToSetWithComponent(
   ctx: BaseContext,
   set: VerifiedSet,
-  { component, isNamed }: { readonly component: string; readonly isNamed: boolean },
+  component: string,
+  isNamed: boolean,
   options: VerifySetOptions,
 ): Promise<VerifiedSet> {
   const stored = set.proof.artifacts.find((each) => each.component === component);

@@ -7,12 +7,13 @@ import { formatPasswordHintIfLoginRole, parseCreatedRole } from '../../../../io/
 import { quoteIdentifier } from '../../../../io/postgres/quote.ts';
 import { listManualRestoreSteps, listMissingReplacePermission } from '../../../../io/postgres/restores/preflight.ts';
 import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
-import type { ServerFacts } from '../../../../io/postgres/servers/facts.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
 import { resolvePlanSources } from '../../shared/sources.ts';
 
 type PreflightItems = NonNullable<RestorePlan['foreseen']>;
+type Fixes = ReturnType<typeof listManualRestoreSteps>;
+type Notes = Readonly<Record<string, string>>;
 
 /**
  * Lists what each restored database will be missing, with the SQL that adds it. Also works if a server is unreachable.
@@ -30,17 +31,11 @@ export async function predictMissingObjects(
     const source = sources?.get(component);
     const notes = proof.receipts.get(component)?.end?.value.notes ?? {};
     const database = target.kind === 'database' ? target.database : '';
-    const { facts, missing } =
+    const items =
       ctx === undefined || source === undefined
-        ? { facts: undefined, missing: [] }
-        : await queryTargetServer(ctx, source, database);
-    return [
-      ...missing.map((each) => ({ component, ...each, when: 'before' as const })),
-      ...(facts === undefined
         ? listFixesForUnreachableServer(notes, source, database)
-        : listManualRestoreSteps(notes, facts, database)
-      ).map((each) => ({ component, ...each })),
-    ];
+        : await listFixesForServer(ctx, notes, source, database);
+    return items.map((each) => ({ component, ...each }));
   });
   return dedupeStatementsPerServer(plan, [...all.flat(), ...listRoleStatementsForFileTargets(plan, proof)]);
 }
@@ -48,11 +43,7 @@ export async function predictMissingObjects(
 /**
  * Lists the items for an unreachable server. It may be the old server or a new one, so each statement works on both.
  */
-function listFixesForUnreachableServer(
-  notes: Readonly<Record<string, string>>,
-  source: PostgresSource | undefined,
-  database: string,
-): ReturnType<typeof listManualRestoreSteps> {
+function listFixesForUnreachableServer(notes: Notes, source: PostgresSource | undefined, database: string): Fixes {
   const all = listManualRestoreSteps(notes, undefined, database);
   const user = source && parseConnection(source).user;
   const userRole = all.find(({ make }) => parseCreatedRole(make) === user);
@@ -100,28 +91,23 @@ function listRoleStatementsForFileTargets(
 
 const NEW_SERVER = 'If the server is lost, start a new server at this address, with the same or a newer PostgreSQL.';
 
-interface ServerResponse {
-  /** Undefined if the server does not answer; `missing` then has the reason. */
-  readonly facts: ServerFacts | undefined;
-  readonly missing: readonly LeftOut[];
-}
-
-async function queryTargetServer(ctx: Context, source: PostgresSource, database: string): Promise<ServerResponse> {
+async function listFixesForServer(
+  ctx: Context,
+  notes: Notes,
+  source: PostgresSource,
+  database: string,
+): Promise<Fixes> {
+  const toBefore = (missing: LeftOut) => ({ ...missing, when: 'before' as const });
   try {
     return await withDatabaseServer(source, { environment: ctx.childEnv }, async (server) => {
       const ownership = await server.queryOwnership(database);
-      return {
-        facts: await server.queryFacts(),
-        missing: ownership === undefined ? [] : listMissingReplacePermission(database, ownership),
-      };
+      const missing = ownership === undefined ? [] : listMissingReplacePermission(database, ownership);
+      return [...missing.map(toBefore), ...listManualRestoreSteps(notes, await server.queryFacts(), database)];
     });
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    return {
-      facts: undefined,
-      missing: [
-        { what: 'a connection to the server', why: error.message, make: `-- ${error.remedy}\n-- ${NEW_SERVER}` },
-      ],
-    };
+    const make = `-- ${error.remedy}\n-- ${NEW_SERVER}`;
+    const connection = toBefore({ what: 'a connection to the server', why: error.message, make });
+    return [connection, ...listFixesForUnreachableServer(notes, source, database)];
   }
 }

@@ -13,11 +13,7 @@ export function openDumpTest(test: SetTest): Required<KindTest> {
   const servers = new Map<string, IsolatedServer>();
   const getKey = ({ artifact, major }: TestPart): string => `${artifact.content} of ${major}`;
   const start = async (part: TestPart) => {
-    const value = await options.startServer({
-      component: part.component,
-      content: part.artifact.content,
-      major: part.major,
-    });
+    const value = await options.startServer({ ...part, content: part.artifact.content });
     servers.set(getKey(part), value);
     started.push(value);
     return { value, text: value.title };

@@ -81,7 +81,7 @@ function buildSafetyChecks({ ctx, plan, prepared: { node }, options }: SetJob) {
   const preflight = async (component: string, bytes: Uint8Array) => {
     for (const message of (await findFetchedComponent(node, component)?.preflight?.(bytes, ports)) ?? []) warn(message);
   };
-  const fence = createFenceCallbacks(node, ports, (message) => ctx.report({ type: 'warning', message }));
+  const fence = createFenceCallbacks(ctx, node, ports);
   return { options: { ...options, preflight, ...(fence && { fence }) }, ports, warnings, warn };
 }
 
@@ -101,16 +101,12 @@ function assertNodeAddressMatchesPlan({ components }: RestorePlan, node: SetNode
 }
 
 /** Creates the callbacks that check the old node and pause the new one. Undefined if the ledger has no such checks. */
-function createFenceCallbacks(
-  node: SetNode,
-  ports: NodePorts,
-  warn: (message: string) => void,
-): RunningNodeOptions['fence'] {
+function createFenceCallbacks(ctx: SetJob['ctx'], node: SetNode, ports: NodePorts): RunningNodeOptions['fence'] {
   const fence = getSetLedger(node.protocol).fence;
   if (fence === undefined) return undefined;
   const pauseNewNode = async (old: OldNode) => {
     const message = await fence.pauseNewNode(node, old, ports);
-    if (message !== undefined) warn(message);
+    if (message !== undefined) ctx.report({ type: 'warning', message });
   };
   return { inspect: (old) => fence.inspect(node, old, ports), pauseNewNode };
 }

@@ -60,11 +60,10 @@ export function applyChainPlan(
   const { datadir } = options.places;
   const work = join(datadir, WORK_FOLDER);
   const job = { ...options, places: { ...options.places, binary }, work, client: plan.client, version, records };
-  const runStep = createReportingStepRunner((message) => options.report?.({ type: 'detail', message }));
   return withDatadirLock(work, async () => {
     try {
       await forgetEmptiedDatadir(datadir);
-      const restored = await restoreChain(job, runStep);
+      const restored = await restoreChain(job, createReportingStepRunner(options));
       if (restored === undefined) throw new TypeError('a restore that neither failed nor ended');
       await markRestored(datadir, plan, restored.head);
       await rm(work, { recursive: true, force: true });
@@ -113,11 +112,11 @@ function doesPlanMatchHistory(
 
 /** Reports each step when it begins and ends. The first failure ends the restore. */
 const createReportingStepRunner =
-  (report: (text: string) => void): RunStep =>
+  ({ report }: ChainApplyOptions): RunStep =>
   async (name, work) => {
     const label = getStepLabel(name);
-    report(label);
+    report?.({ type: 'detail', message: label });
     const { value, text } = await work();
-    report(`${label}: done, ${text}`);
+    report?.({ type: 'detail', message: `${label}: done, ${text}` });
     return value;
   };

@@ -57,6 +57,8 @@ export async function resolveClientSettings(
   }
   const { genesis, binary, args = [] } = node?.restore ?? {};
   const defaultGenesis = genesis === undefined ? undefined : configured?.path(genesis);
+  const defaultBinary =
+    configured && binary !== undefined ? resolveProgramPath(binary, configured.path) : CLIENT_COMMANDS[client].program;
   const hasFile =
     overrides.genesis !== undefined ||
     (overrides.prefersStored !== true && defaultGenesis !== undefined && existsSync(defaultGenesis));
@@ -65,21 +67,13 @@ export async function resolveClientSettings(
     client,
     version: client === (node?.client ?? client) ? stored?.clientVersion : undefined,
     storedGenesis: hasFile ? undefined : stored?.text,
-    binary:
-      resolveOptionalProgramPath(overrides.binary, ctx.resolvePath) ??
-      resolveOptionalProgramPath(binary, (file) => configured?.path(file) ?? file) ??
-      CLIENT_COMMANDS[client].program,
+    binary: overrides.binary === undefined ? defaultBinary : resolveProgramPath(overrides.binary, ctx.resolvePath),
     genesis: overrides.genesis === undefined ? defaultGenesis : ctx.resolvePath(overrides.genesis),
     args: node === undefined && client === (await readNewestRecord())?.client ? (stored?.storageArgs ?? []) : args,
   };
 }
 
 const findSupportedClientByName = (name: string | undefined) => CLIENTS.find((each) => each === name);
-
-const resolveOptionalProgramPath = (
-  program: string | undefined,
-  toAbsolutePath: (file: string) => string,
-): string | undefined => (program === undefined ? undefined : resolveProgramPath(program, toAbsolutePath));
 
 /** Returns the path of the genesis file. Throws `UsageError` if there is none. */
 export function requireGenesis({ genesis }: Pick<ClientSettings, 'genesis'>): string {
