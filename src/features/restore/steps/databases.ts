@@ -22,14 +22,13 @@ import { listConfiguredDatabasesWithInvariants, listInvariants } from '../survey
 import { buildBackupSteps } from './backups.ts';
 import { selectClosingItems } from './closing.ts';
 import { buildDataStep, buildPlanSteps, requireInPlace } from './data.ts';
-import { describeEffort } from './effort.ts';
 import { listLateWriteConditions } from './late-writes.ts';
 import { describeUnseenMediators } from './moving.ts';
 import { buildPointSteps } from './points.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
 import { buildStopStep, listClientConditions, listProbeConditions, requireAlive, requireDown } from './running.ts';
 import { buildStartupSteps } from './start.ts';
-import { summarizeRecovery } from './summary.ts';
+import { describeEffort, summarizeRecovery } from './summary.ts';
 
 /** The recovery of a node with databases, or of several that must fit together. */
 export async function buildDatabaseRecovery(

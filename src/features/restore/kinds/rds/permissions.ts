@@ -1,4 +1,5 @@
 import type { Permission } from '../../../../aws/permissions.ts';
+import { queryWithFallback } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
 import { listRenames } from '../../../../core/restore/rds-names.ts';
@@ -6,7 +7,6 @@ import { DONE } from '../../../../core/restore/steps.ts';
 import type { SnapshotKind } from '../../../../core/snapshots/snapshots.ts';
 import { type Inspection, PERMISSIONS_CHECK, type RunState } from '../../contracts/recovery.ts';
 import { ConditionFailed } from '../../shared/run-errors.ts';
-import { assertWithinQuotas } from './quotas.ts';
 
 /** `line` names what could not be checked. */
 export const toPartialInspection = (line: string, ...checks: Inspection['checks']): Inspection => ({
@@ -93,4 +93,34 @@ function listPermissions(target: RdsTarget): Permission[] {
     typeof ifMissing === 'object' ? on('CreateDBInstance', to, kind) : on(ACTIONS[kind].modify, from, kind),
   );
   return [...needed, ...swap];
+}
+
+const MULTI_AZ_CLUSTER_INSTANCES = 3;
+
+function countInstances(target: RdsTarget): number {
+  if (isAuroraClusterTarget(target)) return Math.max(1, target.replaces?.members.length ?? 0);
+  return target.snapshot.kind === 'cluster' ? MULTI_AZ_CLUSTER_INSTANCES : 1;
+}
+
+/** The old databases stay beside the restored ones. Rejects with `ConditionFailed` if RDS says that these will not fit. */
+async function assertWithinQuotas(region: string, targets: ReadonlySet<RdsTarget>): Promise<void> {
+  const { fetchRdsQuotas, openSnapshotRestorer } = await import('../../../../aws/snapshots/open.ts');
+  const { answer: quotas } = await queryWithFallback(() => fetchRdsQuotas(region), []);
+  const rds = openSnapshotRestorer(region);
+  const missing: RdsTarget[] = [];
+  for (const target of quotas.length > 0 ? targets : [])
+    if ((await rds.find(target)) === undefined) missing.push(target);
+  const needed = new Map([
+    ['DBInstances', missing.reduce((sum, target) => sum + countInstances(target), 0)],
+    ['DBClusters', missing.filter(({ snapshot }) => snapshot.kind === 'cluster').length],
+  ]);
+  for (const { AccountQuotaName: name = '', Used: used = 0, Max: max = Infinity } of quotas) {
+    const more = needed.get(name) ?? 0;
+    if (more === 0 || used + more <= max) continue;
+    const remedy = 'Delete databases that nobody needs, such as those of earlier recoveries, or have the quota raised.';
+    throw new ConditionFailed(
+      { title: 'the account’s quotas in RDS allow the restored databases', remedy },
+      `${used} of ${max} ${name} are used, and the recovery needs ${more} more`,
+    );
+  }
 }

@@ -6,7 +6,7 @@ import type { SetJob } from '../../contracts/target.ts';
 import { FenceMissing } from '../../shared/errors.ts';
 import { verifyCurrentSet } from '../../shared/planned-set.ts';
 import { prepareReplacements } from './claims.ts';
-import { listVolumeComponents } from './restore.ts';
+import { listVolumeComponents } from './target.ts';
 
 const POLL_SECONDS = 2;
 /** Time for a person to start PostgreSQL, and for the storage to fill the volume. */

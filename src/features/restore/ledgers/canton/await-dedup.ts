@@ -11,7 +11,7 @@ import type { Json } from '../../../shared/json.ts';
 import { createNodePorts } from '../../../shared/ledger-ports.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { judgeWait, pollWaits, type WaitState } from '../../survey/waits.ts';
-import { requireCantonUsersNode } from './users/read.ts';
+import { requireCantonUsersNode } from './users.ts';
 
 export interface DeduplicationRequest {
   readonly node?: string;

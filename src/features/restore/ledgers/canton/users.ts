@@ -1,19 +1,25 @@
 import * as z from 'zod';
+import { isSetNode } from '../../../../config/order.ts';
+import type { Config } from '../../../../config/schema.ts';
 import { formatSetId } from '../../../../core/names.ts';
-import { UsersDocument } from '../../../../protocols/canton-users/document.ts';
+import { parseUsersDocument, UsersDocument } from '../../../../protocols/canton-users/document.ts';
 import { createLedgerApi } from '../../../../protocols/canton-users/ledger-api.ts';
 import { type RestoreUsersResult, restoreMissingResources } from '../../../../protocols/canton-users/restore-users.ts';
+import type { CantonUsersNode } from '../../../../protocols/canton-users/schema.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
+import { openDecodedArtifactStream } from '../../../../vault/artifact.ts';
 import { requireSetBySelector } from '../../../../vault/manifests.ts';
-import { loadCheckedSet, type VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
+import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
+import { requireNamedOrOnlyNode, UnknownNode } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
+import { openDecryption } from '../../../shared/decryption.ts';
 import type { Json } from '../../../shared/json.ts';
 import { createNodePorts } from '../../../shared/ledger-ports.ts';
 import { withRecording } from '../../../shared/recording.ts';
+import { assertValidSet } from '../../shared/planned-set.ts';
 import { findNewestUsableSet } from '../../survey/choose-set.ts';
 import type { ComponentSource } from '../../survey/open-component.ts';
 import { findCaptureBeforeRestore } from './users/captures.ts';
-import { readVerifiedUsers, requireCantonUsersNode } from './users/read.ts';
 
 export interface RestoreUsersRequest extends ComponentSource {
   /** Default: the last capture before the participant was restored. */
@@ -41,7 +47,7 @@ export async function restoreUsers(ctx: Context, request: RestoreUsersRequest): 
       ? await choosePreRestoreUsersCapture(ctx, node.name, options)
       : (await requireSetBySelector(vault, request.set, node.name)).manifest.value;
   const set = await loadCheckedSet(capture.node, capture.seq, options);
-  const read = async (each: Context) => readVerifiedUsers(each, set, await each.openVault(), request.identity);
+  const read = (each: Context) => readVerifiedUsers(each, set, request.identity);
   const { dryRun = false, caughtUp = false } = request;
   const users = await (dryRun ? read(ctx) : withRecording(ctx, 'restore users', read));
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
@@ -88,3 +94,28 @@ export const RestoredUsersJson = z.object({
 });
 
 export const toRestoredUsersJson = ({ status: _, ...fields }: RestoredUsers): Json<typeof RestoredUsersJson> => fields;
+
+/** The node of the config with the participant's JSON Ledger API. Throws `UnknownNode`. */
+export function requireCantonUsersNode(config: Config, name: string | undefined): CantonUsersNode {
+  const nodes = config.nodes.filter(({ protocol }) => protocol === 'canton-users');
+  if (nodes.length === 0) {
+    throw new UnknownNode(
+      'the config has no node of protocol canton-users',
+      'Add one with the `ledgerApi` of the participant: docs/protocols/canton-users.md.',
+    );
+  }
+  const node = requireNamedOrOnlyNode({ ...config, nodes }, name);
+  if (!isSetNode(node)) throw new TypeError('a canton-users node cannot be a chain');
+  return node as CantonUsersNode;
+}
+
+/** Reads the users document of a verified set. Rejects with `SetNotSound` or `UsersDamaged`. */
+async function readVerifiedUsers(ctx: Context, set: VerifiedSet, identity: string | undefined): Promise<UsersDocument> {
+  const vault = await ctx.openVault();
+  assertValidSet(set);
+  const [captured] = set.proof.artifacts;
+  if (captured === undefined) throw new TypeError(`${set.report.set} has no file`);
+  const decrypt = await openDecryption(ctx, identity);
+  const bytes = Buffer.concat(await Array.fromAsync(openDecodedArtifactStream(vault, captured.artifact, decrypt)));
+  return parseUsersDocument(bytes);
+}
