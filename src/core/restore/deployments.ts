@@ -16,6 +16,13 @@ export interface SystemdUnits {
   readonly holdDir?: string | undefined;
 }
 
+interface KubernetesWorkloads {
+  readonly namespace: string;
+  readonly deployments: readonly string[];
+  readonly context?: string | undefined;
+  readonly postgres?: readonly string[] | undefined;
+}
+
 export interface EcsServices {
   readonly cluster: string;
   readonly services: readonly string[];
@@ -26,12 +33,7 @@ export interface EcsServices {
 /** How a node is deployed, from the config. Exactly one field is set, and each `dir` is absolute. */
 export interface Deployment {
   readonly compose?: ComposeProject;
-  readonly kubernetes?: {
-    readonly namespace: string;
-    readonly deployments: readonly string[];
-    readonly context?: string | undefined;
-    readonly postgres?: readonly string[] | undefined;
-  };
+  readonly kubernetes?: KubernetesWorkloads;
   readonly ecs?: EcsServices;
   readonly systemd?: SystemdUnits;
   readonly commands?: StartAndStop & { readonly dir: string; readonly postgres?: StartAndStop | undefined };
@@ -68,10 +70,7 @@ export function buildNodeControl(
 /** Seconds to wait for PostgreSQL, as in Splice's healthcheck. */
 const POSTGRES_WAIT_SECONDS = 60;
 
-function buildComposeControl(
-  node: NonNullable<Deployment['compose']>,
-  environment: Variables | undefined,
-): NodeControl {
+function buildComposeControl(node: ComposeProject, environment: Variables | undefined): NodeControl {
   const service = quoteShellArg(node.postgresService);
   const buildCommandInNodeDir = (shellCommand: string, purpose: string): Command => ({
     run: `(cd ${quoteShellPath(node.dir)} && ${shellCommand})`,
@@ -102,13 +101,7 @@ function buildComposeControl(
   };
 }
 
-export const formatKubectl = ({
-  context,
-  namespace,
-}: {
-  readonly context?: string | undefined;
-  readonly namespace: string;
-}): string =>
+export const formatKubectl = ({ context, namespace }: Pick<KubernetesWorkloads, 'context' | 'namespace'>): string =>
   `kubectl${context === undefined ? '' : ` --context ${quoteShellArg(context)}`} -n ${quoteShellArg(namespace)}`;
 
 /** Prints each pod that has not ended, after its owner. An evicted pod stays listed, as `Failed`. */
@@ -117,7 +110,7 @@ const LIST_PODS = `get pods '--field-selector=status.phase!=Failed,status.phase!
 /** Ten times the default grace period. The pod of a lost machine never ends by itself. */
 const POD_WAIT_SECONDS = 300;
 
-function buildKubernetesControl(node: NonNullable<Deployment['kubernetes']>): NodeControl {
+function buildKubernetesControl(node: KubernetesWorkloads): NodeControl {
   const kubectl = formatKubectl(node);
   const control = (kind: 'deployment' | 'statefulset', names: readonly string[], what: string): ServiceControl => {
     const all = names.map((name) => quoteShellArg(`${kind}/${name}`)).join(' ');

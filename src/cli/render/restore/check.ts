@@ -19,7 +19,7 @@ export function formatRestoreCheck({ status, comparison, failover }: RestoreChec
     verdicts[status],
     ...forks.map((each) => `  - ${each}`),
     ...open.map((each) => `  - ${each}`),
-    ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers({ outside })),
+    ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(outside)),
     ...(waits.length === 0 ? [] : ['', 'To wait for:']),
     ...waits.flatMap(({ node, component, text, progress }) => [
       `  - ${node}/${component}: ${text}`,

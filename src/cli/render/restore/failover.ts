@@ -54,7 +54,7 @@ export function formatFailoverPlan(
       plan.promote,
     ),
     ...formatRestoreCheckInstruction(check),
-    ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(plan)),
+    ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(plan.outside)),
     '',
     'Then restore what is ahead from a backup that fits:',
     `  ${repair}`,
@@ -99,7 +99,7 @@ const formatPromotionSteps = (
   ),
   ...formatCommandSectionIfAny('Then promote, in this order:', plan.promote),
   ...formatRestoreCheckInstruction(checkCommand),
-  ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(plan)),
+  ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(plan.outside)),
   ...formatCommandSectionIfAny('Then start, in this order:', plan.start),
   ...formatLastSteps(plan, checkCommand),
   ...formatBulletSectionIfAny('And afterwards:', [

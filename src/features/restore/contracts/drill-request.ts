@@ -1,10 +1,11 @@
-import type { Client } from '../../../protocols/ethereum/clients.ts';
 import type { StartRequest } from '../drill/start-options.ts';
+import type { ClientOverrides } from '../ledgers/chain/settings.ts';
 import type { TestOptions } from '../loop/run-list.ts';
 import type { DrillOptions, SecondAccount } from './set-test.ts';
 
 export interface DrillRequest
   extends StartRequest,
+    Omit<ClientOverrides, 'prefersStored'>,
     Pick<DrillOptions, 'onStep' | 'onProgress' | 'jobs' | 'decrypt' | 'isFresh'> {
   /** An id, a number, a slot, or `latest`, which is the default. */
   readonly set?: string;
@@ -13,10 +14,6 @@ export interface DrillRequest
   readonly identity?: string;
   /** The folder for the restored data. Default: `restoreTests.dir`, or else the system's folder for temporary files. */
   readonly dir?: string;
-  /** For a chain: `client`, `binary` and `genesis` replace the config's values. */
-  readonly client?: Client;
-  readonly binary?: string;
-  readonly genesis?: string;
   /** The public half of `decrypt`, if that is a passing key. */
   readonly recipient?: string;
   readonly drillNetwork?: SecondAccount['drillNetwork'];

@@ -75,9 +75,7 @@ export async function planFailover(ctx: Context, request: FailoverRequest): Prom
       invariants,
     ),
     waits: listPostRollbackWaits(promoted),
-    after: promoted.flatMap((part) =>
-      moved.filter(({ id }) => id === part.id).flatMap((each) => listManualStepsForLostCommits(part, each)),
-    ),
+    after: moved.filter(({ id }) => !readers.includes(id)).flatMap(listManualStepsForLostCommits),
   };
   const repair = readers.length === 0 ? undefined : ctx.formatCommand(['restore', 'plan', '--lost', ...readers]);
   const fitStatus = assessment.open.length > 0 ? 'not-compared' : 'planned';

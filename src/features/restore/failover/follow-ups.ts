@@ -4,6 +4,7 @@ import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '../
 import { getReadingIfKnown, type Invariant } from '../../../core/sets/positions.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
+import type { StandbyMove } from './successors.ts';
 
 /** Lists the waits of components that are rolled back. That includes a standby that is missing the last commits. */
 export const listPostRollbackWaits = (parts: readonly ConfiguredPart[]): NetworkPlan['waits'] =>
@@ -14,10 +15,7 @@ export const listPostRollbackWaits = (parts: readonly ConfiguredPart[]): Network
   );
 
 /** Lists what the operator must do about the commits that a component's standby may be missing. */
-export function listManualStepsForLostCommits(
-  { id, role, config }: ConfiguredPart,
-  { reading }: PostFailoverComponent,
-): string[] {
+export function listManualStepsForLostCommits({ id, role, config, reading }: StandbyMove): string[] {
   const { outsideReader } = getProtocol(config.protocol).restore;
   if (outsideReader?.role !== role) return [];
   const counter = getReadingIfKnown(reading)?.counters.find(({ name }) => name === outsideReader.counter);

@@ -23,6 +23,7 @@ import { type ConfiguredPart, readCurrentPosition } from '../survey/parts.ts';
 /** A database that moves to its standby. */
 export interface StandbyMove
   extends PostFailoverComponent,
+    Pick<ConfiguredPart, 'config'>,
     Pick<FailoverPlan['moves'][number], 'from' | 'to' | 'gone'> {
   readonly standby: StandbyState;
   readonly source: PostgresSource;
@@ -57,7 +58,7 @@ export async function planStandbyMoves(
   const moved: StandbyMove[] = [];
   for (const { part, old, source, found } of inspected) {
     if ('why' in found) continue;
-    const { id, node, role, reads, config } = part;
+    const { id, config } = part;
     const ledger = { node: config, protocol: getProtocol(config.protocol) };
     const { state, result: reading } = await withStandbySnapshot(source, found.idle?.end, options, (query) =>
       readCurrentPosition(part, ledger, query),
@@ -73,7 +74,7 @@ export async function planStandbyMoves(
         `${to} still receives from ${from}, or has not noticed its end, which takes a minute`,
       ]);
     }
-    const known = { id, node, role, reads, at: ctx.clock.now().getTime(), reading };
+    const known = { ...part, at: ctx.clock.now().getTime(), reading };
     const superuser = (await readConfiguredSuperuserName(ctx, part, source)) ?? state.superuser ?? 'postgres';
     moved.push({ ...known, standby: state, source, superuser, from, to, gone: found.gone });
   }

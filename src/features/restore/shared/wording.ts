@@ -1,7 +1,7 @@
-import { type NetworkPlan, type PlanPart } from '../../../core/restore/network-plan.ts';
+import type { NetworkPlan, PlanPart } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { ListedStep } from '../../../core/restore/steps.ts';
-import { describeActionsForOutsideMembers } from '../../../core/sets/outside-members.ts';
+import { describeActionsForOutsideMembers, type OutsideMembers } from '../../../core/sets/outside-members.ts';
 
 // The sentences that the runbooks share with the printed plans.
 
@@ -15,11 +15,8 @@ export const formatForkWarning = ({ node }: RestorePlan): string =>
 
 export const OUTSIDE_MEMBERS_TITLE = 'Check the members that are not in the config';
 
-export const describeStepsForOutsideMembers = ({
-  outside = [],
-}: {
-  readonly outside?: Readonly<NetworkPlan['outside']>;
-}): string[] => outside.flatMap(describeActionsForOutsideMembers);
+export const describeStepsForOutsideMembers = (outside: readonly OutsideMembers[] = []): string[] =>
+  outside.flatMap(describeActionsForOutsideMembers);
 
 export const listOtherNodeCautionTexts = ({ cautions }: NetworkPlan): string[] =>
   cautions.filter(({ kind }) => kind === 'node').map(({ text }) => text);

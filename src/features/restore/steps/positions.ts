@@ -72,7 +72,7 @@ export function buildCompareSteps(
   const outside =
     plan.outside === undefined && 'deployment' in plan
       ? plan.deployment.start.filter(({ run }) => run === '# first')
-      : describeStepsForOutsideMembers(plan).map((why) => byHand('first', why));
+      : describeStepsForOutsideMembers(plan.outside).map((why) => byHand('first', why));
   const members: Step = {
     id: 'outside-members',
     title: OUTSIDE_MEMBERS_TITLE,
