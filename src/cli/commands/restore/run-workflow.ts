@@ -5,7 +5,6 @@ import {
 } from '../../../features/restore/run/workflow/client.ts';
 import type { FenceConfirmation } from '../../../features/restore/shared/fence-statement.ts';
 import type { Context } from '../../../features/shared/context.ts';
-import { memoize } from '../../../io/async/memoize.ts';
 import type { CliContext, CommandResult } from '../../command.ts';
 import { formatWorkflowPlan, formatWorkflowResult } from '../../render/restore/workflow.ts';
 
@@ -16,16 +15,20 @@ export async function runRestoreInWorkflow(
   request: Omit<WorkflowRequest, 'confirm'>,
   confirm: (node: string) => Promise<FenceConfirmation>,
 ): Promise<CommandResult> {
-  const warnOnce = memoize((warning: string) => cli.warn(cli.renderAdvice(warning)));
+  const warned = new Set<string>();
+  const warn = ({ warnings = [] }: { readonly warnings?: readonly string[] | undefined }) => {
+    for (const warning of warnings)
+      if (!warned.has(warning) && warned.add(warning)) cli.warn(cli.renderAdvice(warning));
+  };
   const result = await runInWorkflow(ctx, {
     ...request,
     confirm: (checked) => {
       for (const line of formatWorkflowPlan(checked, cli.renderAdvice)) cli.note(line);
-      checked.warnings?.forEach(warnOnce);
+      warn(checked);
       return confirm(String(checked.next?.node));
     },
   });
-  result.warnings?.forEach(warnOnce);
+  warn(result);
   const { status, checks = [] } = result;
   const exit = status !== 'WAITING' && checks.every(({ state }) => state === 'done') ? 0 : 3;
   return {
