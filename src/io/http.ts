@@ -1,4 +1,4 @@
-import type { Agent, IncomingMessage, RequestOptions, request } from 'node:http';
+import type { IncomingMessage, RequestOptions } from 'node:http';
 import { isNativeError } from 'node:util/types';
 import { getErrorCode, LedgerholdError } from '../core/errors.ts';
 import { MAX_HTTP_RESPONSE_BYTES } from '../core/input-limits.ts';
@@ -79,7 +79,10 @@ export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSet
     resolve = resolveWithSystemDns,
   } = settings;
   const { keepAlive = false, connections = 4, proxy = getProcessProxy()?.proxy } = settings;
-  const agents = new Map<string, Agent>();
+  const getAgent = memoize((protocol: string) => {
+    const { Agent } = loadHttpModule(protocol);
+    return new Agent({ keepAlive, maxSockets: connections, ...(proxy && { proxyEnv: proxy.variables }) });
+  });
   return async (text, { method = 'GET', headers = {}, body, signal, name, consumeBody } = {}) => {
     const url = parseAllowedUrl(text, outbound);
     const endpointLabel = name ?? `${url.origin}${url.pathname}`;
@@ -93,10 +96,7 @@ export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSet
       headers: { ...headers, 'accept-encoding': 'identity' },
       // A reused connection goes to an address that was checked, or to the proxy, which resolves names itself. The
       // guard has already checked the URL.
-      agent:
-        keepAlive || proxy !== undefined
-          ? await getOrCreateAgent(url.protocol, agents, { keepAlive, connections, proxy })
-          : false,
+      agent: keepAlive || proxy !== undefined ? getAgent(url.protocol) : false,
     } as const;
     let response: IncomingMessage | undefined;
     try {
@@ -113,32 +113,9 @@ export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSet
   };
 }
 
-interface Client {
-  readonly Agent: typeof Agent;
-  readonly request: typeof request;
-}
-
-/** Not imported at the top: `node:http` loads much of Node, which takes a third of a Lambda's cold start. */
-const loadHttpModule = memoize(
-  (protocol: string): Promise<Client> => (protocol === 'https:' ? import('node:https') : import('node:http')),
-);
-
-async function getOrCreateAgent(
-  protocol: string,
-  agents: Map<string, Agent>,
-  { keepAlive, connections, proxy }: { keepAlive: boolean; connections: number; proxy: Proxy | undefined },
-): Promise<Agent> {
-  const known = agents.get(protocol);
-  if (known !== undefined) return known;
-  const { Agent } = await loadHttpModule(protocol);
-  const agent = new Agent({
-    keepAlive,
-    maxSockets: connections,
-    ...(proxy && { proxyEnv: proxy.variables }),
-  });
-  agents.set(protocol, agent);
-  return agent;
-}
+/** An import of `node:http` would also load `fetch`, which takes a third of a Lambda's cold start. */
+const loadHttpModule = (protocol: string) =>
+  process.getBuiltinModule(protocol === 'https:' ? 'node:https' : 'node:http');
 
 /** Resolves when status and headers have arrived. */
 async function sendRequest(
@@ -149,7 +126,7 @@ async function sendRequest(
   connectMs: number,
 ): Promise<IncomingMessage> {
   const secure = url.protocol === 'https:';
-  const { request } = await loadHttpModule(url.protocol);
+  const { request } = loadHttpModule(url.protocol);
   const responded = Promise.withResolvers<IncomingMessage>();
   const call = request(url, options);
   const timer = setTimeout(() => call.destroy(new RequestTimedOut(endpointLabel, 'connect', connectMs)), connectMs);

@@ -36,6 +36,13 @@ describe('an HTTP call to an allowed host', () => {
     expect(answer.body.toString()).toBe(`POST Bearer ${SENTINEL} a=b`);
   });
 
+  test('the first calls of a client share its limit of connections', async () => {
+    await using server = await serve((request, response) => response.end(String(request.socket.remotePort)));
+    const http = createGuardedHttp(createOriginAllowlist([server.origin]), { keepAlive: true, connections: 2 });
+    const answers = await Promise.all(Array.from({ length: 6 }, () => http(server.origin)));
+    expect(new Set(answers.map(({ body }) => body.toString())).size).toBe(2);
+  });
+
   test('an HTTP call to a subdomain of localhost reaches this machine, with its own Host header', async () => {
     await using server = await serve((request, response) => response.end(request.headers.host));
     const answer = await callTo(`http://wallet.localhost:${server.port}/`);
