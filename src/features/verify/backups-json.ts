@@ -35,10 +35,17 @@ export const VerifyJson = z.object({
 
 export function toVerifyJson(result: VerifyResult): Json<typeof VerifyJson> {
   const { vault, report, compared, remembered, secondVault, recorded } = result;
-  const { network: _network, trails: _trails, reached: _reached, checkpoint = null, ...published } = report;
+  const { status, heads, sets, chains, members, findings, claimed, skipped, checkpoint = null } = report;
   return {
     vault,
-    ...published,
+    status,
+    heads,
+    sets,
+    chains,
+    members,
+    findings,
+    claimed,
+    skipped,
     checkpoint,
     ...(compared.length > 0 && { compared }),
     ...(secondVault && { secondVault }),
