@@ -5,23 +5,19 @@ import {
   HistoryDamaged,
   ReorganisedMeanwhile,
 } from '../../src/core/chain/chain.ts';
-import { LedgerholdError } from '../../src/core/errors.ts';
-import { toInstant } from '../../src/core/names.ts';
+import { ignoreViolation } from '../../src/core/errors.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { KeyTaken } from '../../src/core/vault.ts';
-import { noEncryption } from '../../src/io/no-encryption.ts';
-import { createKeccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
-import {
-  type ExpectedRange,
-  type VerifiedRange,
-  verifyBlockStream,
-  verifyRangeFile,
-} from '../../src/protocols/ethereum/export-range.ts';
+import type { ExpectedRange } from '../../src/protocols/ethereum/export-range.ts';
 import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
-import { storeArtifact } from '../../src/vault/artifact.ts';
-import { openChainFile } from '../../src/vault/chain/file.ts';
 import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
-import { type FileSeals, openFileSeals } from '../../src/vault/chain/validator-states.ts';
+import {
+  buildChainRecord,
+  type FileTarget,
+  storeChainFile,
+  type VerifiedFile,
+  verifyStoredChainFile,
+} from '../../src/vault/chain/store-file.ts';
+import { openFileSeals } from '../../src/vault/chain/validator-states.ts';
 import { putDocumentIfAbsent, readDocument } from '../../src/vault/documents.ts';
 import { getChainFileKey, getRecordKey } from '../../src/vault/layout.ts';
 import { confirmLease } from '../../src/vault/leases.ts';
@@ -34,19 +30,9 @@ export interface ExportPorts extends ChainPorts {
 }
 
 /** The export of one file. */
-interface ExportJob extends ExportPorts {
-  readonly expected: ExpectedRange;
-  /** Who must have signed the blocks, if that is known. */
-  readonly seals: FileSeals | undefined;
+interface ExportJob extends ExportPorts, FileTarget {
   readonly agreement: ChainAgreement;
   readonly source: ChainSource;
-}
-
-/** A chain file with the expected blocks, new or from an earlier attempt. */
-interface RangeFile {
-  readonly file: ChainRecord['file'];
-  readonly proven: VerifiedRange;
-  readonly adopted: boolean;
 }
 
 export async function run(
@@ -60,11 +46,11 @@ export async function run(
   const expected = await fetchExpectedRange(range, agreement, source, ports.signal);
   const { sealRules: rules } = source;
   const seals = rules && (await openFileSeals({ vault: ports.vault, node: run.node, rules }, expected));
-  const job = { ...ports, expected, seals, agreement, source };
-  const found = await reuseOrExportChainFile(job);
+  const job = { ...ports, node: agreement.node, expected, seals, agreement, source };
+  const { adopted, ...found } = await reuseOrExportChainFile(job);
   await confirmLease(ports, attempt);
   await writeChainRecord(found, job);
-  const { file, adopted } = found;
+  const { file } = found;
   return { file: file.name, blocks: range.end - range.start + 1, size: file.size, adopted };
 }
 
@@ -92,96 +78,36 @@ async function fetchExpectedRange(
  * Reuses a valid file from an earlier slot. Otherwise tries numbered file names in order: stores under a free name,
  * reuses an existing file with the same blocks, or moves on to the next name.
  */
-async function reuseOrExportChainFile(job: ExportJob): Promise<RangeFile> {
+async function reuseOrExportChainFile(job: ExportJob): Promise<VerifiedFile & { readonly adopted: boolean }> {
   const { expected, agreement, source, vault } = job;
   const { compression } = source;
   const earlier = await findReusableFileOfEarlierSlot(job);
-  if (earlier !== undefined) return earlier;
+  if (earlier !== undefined) return { ...earlier, adopted: true };
   for (let nth = 1; ; nth++) {
     const name = buildChainFileName(agreement.slot, expected, compression, nth);
     const taken = (await vault.stat(getChainFileKey(agreement.node, name))) !== undefined;
-    const stored = taken ? undefined : await exportBlocksUnlessNameTaken(name, job);
-    const found = stored ?? (await verifyStoredFileForReuse({ name, compression }, job));
-    if (found !== undefined) return found;
+    const stored = taken ? undefined : await storeChainFile({ name, compression }, streamBlocksWithProgress(job), job);
+    const found = stored ?? (await verifyStoredChainFile({ name, compression }, job).catch(ignoreViolation));
+    if (found !== undefined) return { ...found, adopted: stored === undefined };
   }
 }
 
 /** Returns undefined if no earlier slot stored these blocks, or if that slot's file has changed. */
-async function findReusableFileOfEarlierSlot(job: ExportJob): Promise<RangeFile | undefined> {
+async function findReusableFileOfEarlierSlot(job: ExportJob): Promise<VerifiedFile | undefined> {
   const { expected, agreement, vault } = job;
   const records = await listUnsealedRecordsContinuingBase(vault, agreement);
   const record = records.find(({ value }) => matchesRange(value, expected))?.value;
   if (record === undefined || record.slot === agreement.slot) return undefined;
-  const found = await verifyStoredFileForReuse(record.file, job);
+  const found = await verifyStoredChainFile(record.file, job).catch(ignoreViolation);
   return found?.file.sha256 === record.file.sha256 ? found : undefined;
 }
 
 const matchesRange = ({ start, end }: ChainRecord, expected: ExpectedRange): boolean =>
   start.number === expected.start && end.number === expected.end && end.hash === expected.endHash;
 
-/** Exports the blocks under `fileName`. Returns undefined if another writer took that name first. */
-async function exportBlocksUnlessNameTaken(
-  fileName: string,
-  { expected, seals, agreement: { node }, source: { monitor, compression }, vault, signal, onBlocks }: ExportJob,
-): Promise<RangeFile | undefined> {
-  const blocks = streamBlocksWithProgress(monitor.streamBlocks(expected.start, expected.end, signal), (count) =>
-    onBlocks?.(expected, count),
-  );
-  const check = seals?.createCheck();
-  const { bytes, getVerifiedRange } = verifyBlockStream(blocks, expected, await createKeccak256(), check);
-  const options = { content: 'rlp', compress: compression, encryption: noEncryption, context: {} };
-  try {
-    const { size, sha256, plain } = await storeArtifact(vault, getChainFileKey(node, fileName), bytes, {
-      ...options,
-      ...(signal && { signal }),
-    });
-    if (check !== undefined) await seals?.finish(check);
-    const file = { name: fileName, size, sha256, compression, blockBytes: plain.size };
-    return { file, proven: getVerifiedRange(), adopted: false };
-  } catch (error) {
-    if (error instanceof KeyTaken) return undefined;
-    throw error;
-  }
-}
-
-/** Fully verifies a stored file so it can be reused. Returns undefined if it contains different blocks. */
-async function verifyStoredFileForReuse(
-  file: Pick<ChainRecord['file'], 'name' | 'compression'>,
-  { expected, seals, agreement: { node }, vault }: ExportJob,
-): Promise<RangeFile | undefined> {
-  const { blocks, getStoredDigest } = openChainFile(vault, node, file);
-  try {
-    const check = seals?.createCheck();
-    const proven = await verifyRangeFile(blocks, expected, await createKeccak256(), check?.onHeader);
-    if (check !== undefined) await seals?.finish(check);
-    return { file: { ...file, ...getStoredDigest(), blockBytes: proven.blockBytes }, proven, adopted: true };
-  } catch (error) {
-    // A violation means that the file contains different blocks or wrong seals. Other errors are inconclusive.
-    if (error instanceof LedgerholdError && error.kind === 'violation') return undefined;
-    throw error;
-  }
-}
-
-async function writeChainRecord(
-  { file, proven }: RangeFile,
-  { agreement, source, vault, clock }: ExportJob,
-): Promise<void> {
-  const { network, node, slot, evidence } = agreement;
-  const { start, end, transactions, rules } = proven;
-  const value: ChainRecord = ChainRecord.parse({
-    format: 'ledgerhold/chain-record/1',
-    network,
-    node,
-    slot,
-    file,
-    start,
-    end,
-    transactions,
-    rules,
-    client: source.client,
-    evidence,
-    exportedAt: toInstant(clock.now()),
-  });
+async function writeChainRecord(verified: VerifiedFile, { agreement, source, vault, clock }: ExportJob): Promise<void> {
+  const value = buildChainRecord(verified, { ...agreement, client: source.client }, clock.now());
+  const { node, file } = value;
   const key = getRecordKey(node, file.name);
   const { won } = await putDocumentIfAbsent(vault, key, value);
   if (won) return;
@@ -191,17 +117,15 @@ async function writeChainRecord(
   throw new HistoryDamaged(`${key} does not match the file ${getChainFileKey(node, file.name)}`, remedy);
 }
 
-async function* streamBlocksWithProgress(
-  source: AsyncIterable<Uint8Array>,
-  onProgress: (count: number) => void,
-): AsyncGenerator<Uint8Array> {
+async function* streamBlocksWithProgress(job: ExportJob): AsyncGenerator<Uint8Array> {
+  const { source, expected, signal, onBlocks } = job;
   let count = 0;
-  for await (const block of source) {
+  for await (const block of source.monitor.streamBlocks(expected.start, expected.end, signal)) {
     yield block;
     count += 1;
-    if (count % REPORT_EVERY === 0) onProgress(count);
+    if (count % REPORT_EVERY === 0) onBlocks?.(expected, count);
   }
-  onProgress(count);
+  onBlocks?.(expected, count);
 }
 
 const REPORT_EVERY = 1000;
