@@ -17,12 +17,20 @@ export async function* readObject(
   tree: FolderTree,
   key: string,
   range?: ByteRange,
-  options: ReadOptions = {},
+  { reuseBuffer = false }: ReadOptions = {},
 ): AsyncGenerator<Uint8Array> {
   const { file, stats } = await openObject(tree, key);
   try {
     const { from, to } = clampToHalfOpenRange(stats.size, range);
-    yield* readRange(tree, file, from, to, options);
+    let buffer: Buffer | undefined;
+    for (let at = from; at < to; ) {
+      const length = Math.min(BLOCK_BYTES, to - at);
+      if (buffer === undefined || !reuseBuffer) buffer = Buffer.allocUnsafeSlow(length);
+      const { bytesRead } = await translateDiskErrors(tree.root, file.read(buffer, 0, length, at));
+      if (bytesRead === 0) return;
+      at += bytesRead;
+      yield buffer.subarray(0, bytesRead);
+    }
   } finally {
     await file.close();
   }
@@ -40,24 +48,6 @@ export async function openObject(tree: FolderTree, key: string): Promise<{ file:
   } catch (error) {
     await file.close();
     throw error;
-  }
-}
-
-async function* readRange(
-  tree: FolderTree,
-  file: FileHandle,
-  startOffset: number,
-  endOffsetExclusive: number,
-  { reuseBuffer = false }: ReadOptions,
-): AsyncGenerator<Uint8Array> {
-  let buffer: Buffer | undefined;
-  for (let at = startOffset; at < endOffsetExclusive; ) {
-    const length = Math.min(BLOCK_BYTES, endOffsetExclusive - at);
-    if (buffer === undefined || !reuseBuffer) buffer = Buffer.allocUnsafeSlow(length);
-    const { bytesRead } = await translateDiskErrors(tree.root, file.read(buffer, 0, length, at));
-    if (bytesRead === 0) return;
-    at += bytesRead;
-    yield buffer.subarray(0, bytesRead);
   }
 }
 

@@ -4,10 +4,11 @@ import { pathToFileURL } from 'node:url';
 import type { ConvertFileTime } from '../core/ports.ts';
 import { KeyTaken, type Vault, type VaultJanitor, VaultUnavailable } from '../core/vault.ts';
 import { toByteStream } from '../io/chunks.ts';
+import { hashStream } from '../io/hash-stream.ts';
 import { readSmallObject } from '../vault/get-small.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { ignoreMissing } from './disk-errors.ts';
-import { createDurableWriter, createHashingWriter } from './folder-fill.ts';
+import { createDurableWriter } from './folder-fill.ts';
 import { listObjects, readObject, statObject } from './folder-read.ts';
 import {
   createFolderTree,
@@ -51,7 +52,11 @@ export function createTreeVault(tree: FolderTree): Vault {
     putOnce: async (key, body) =>
       (await writeObjectIfAbsent(tree, key, createDurableWriter(tree, toByteStream(body)))) !== undefined,
     writeOnce: async (key, body, signal) => {
-      const written = await writeObjectIfAbsent(tree, key, createHashingWriter(tree, body, signal));
+      const written = await writeObjectIfAbsent(tree, key, async (file) => {
+        const hashed = hashStream(body);
+        const { size } = await createDurableWriter(tree, hashed.bytes, signal)(file);
+        return { size, sha256: hashed.getDigest() };
+      });
       if (written === undefined) throw new KeyTaken(key);
       return { key, ...written };
     },

@@ -31,11 +31,8 @@ async function findFirstNonVaultFile(root: string, folderKey: string): Promise<s
   for (const entry of entries) {
     const key = folderKey + entry.name;
     if (key === UNFINISHED || isSystemFile(key)) continue;
-    const found = entry.isDirectory()
-      ? await findFirstNonVaultFile(root, `${key}/`)
-      : isVaultKey(key)
-        ? undefined
-        : key;
+    if (!entry.isDirectory() && !isVaultKey(key)) return key;
+    const found = entry.isDirectory() ? await findFirstNonVaultFile(root, `${key}/`) : undefined;
     if (found !== undefined) return found;
   }
   return undefined;

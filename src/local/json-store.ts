@@ -1,6 +1,6 @@
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { getErrorCode } from '../core/errors.ts';
+import { ignoreMissingFile } from '../io/file-errors.ts';
 import { writeFileAtomically } from '../io/system/replace-file.ts';
 import { matchOwnerOfParent } from './state-folder.ts';
 
@@ -15,12 +15,8 @@ export interface ValueStore<T> {
 export function createJsonStore<T>(path: string): ValueStore<T> {
   return {
     read: async () => {
-      try {
-        return JSON.parse(await readFile(path, 'utf8')) as T;
-      } catch (error) {
-        if (getErrorCode(error) === 'ENOENT') return undefined;
-        throw error;
-      }
+      const text = await readFile(path, 'utf8').catch(ignoreMissingFile);
+      return text === undefined ? undefined : (JSON.parse(text) as T);
     },
     write: async (value) => {
       if (value === undefined) return rm(path, { force: true });

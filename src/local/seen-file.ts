@@ -5,6 +5,7 @@ import { setTimeout } from 'node:timers/promises';
 import { toCanonicalBytes } from '../core/canonical.ts';
 import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../core/errors.ts';
 import { Seen } from '../core/seen.ts';
+import { ignoreMissingFile } from '../io/file-errors.ts';
 import { syncFolder } from '../io/system/replace-file.ts';
 import { NotADocument, parseCanonicalDocument } from '../vault/documents.ts';
 
@@ -55,14 +56,16 @@ export async function updateSeenFile(
   change: (current: Seen | undefined) => Seen | undefined,
   timeoutMs = LOCK_TIMEOUT_MS,
 ): Promise<void> {
-  const target = await translateWriteErrors(path, resolveSymlinkIfExists(path));
+  // Follows a symbolic link, so that the link is not replaced.
+  const target = (await translateWriteErrors(path, realpath(path).catch(ignoreMissingFile))) ?? path;
   const lock = `${target}.lock`;
   const file = await translateWriteErrors(path, acquireLock(path, lock, timeoutMs));
   let isRenamed = false;
   try {
     const changed = change(await readSeenFile(target));
     if (changed === undefined) return;
-    await translateWriteErrors(path, writeAndSync(file, toCanonicalBytes(changed)));
+    await translateWriteErrors(path, file.writeFile(toCanonicalBytes(changed)));
+    await translateWriteErrors(path, file.sync());
     await translateWriteErrors(path, rename(lock, target));
     isRenamed = true;
     await translateWriteErrors(path, syncFolder(dirname(target)));
@@ -70,14 +73,6 @@ export async function updateSeenFile(
     await file.close();
     if (!isRenamed) await translateWriteErrors(path, unlink(lock));
   }
-}
-
-/** Follows a symbolic link, so that the link is not replaced. */
-async function resolveSymlinkIfExists(path: string): Promise<string> {
-  return realpath(path).catch((error: unknown) => {
-    if (getErrorCode(error) === 'ENOENT') return path;
-    throw error;
-  });
 }
 
 /** Creates the lock file, which also receives the new content. Only its creator may write. */
@@ -94,11 +89,6 @@ async function acquireLock(path: string, lockPath: string, timeoutMs: number): P
       await setTimeout(POLL_MS);
     }
   }
-}
-
-async function writeAndSync(file: FileHandle, bytes: Uint8Array): Promise<void> {
-  await file.writeFile(bytes);
-  await file.sync();
 }
 
 async function translateWriteErrors<T>(path: string, operation: Promise<T>): Promise<T> {

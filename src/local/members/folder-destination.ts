@@ -11,7 +11,7 @@ import {
 import type { MemberFault } from '../../core/members/members.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
-import { type Vault, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
+import { VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
 import { computeStreamSha256 } from '../../io/digest.ts';
 import { getStuckCalls } from '../../io/stuck-calls.ts';
 import { InvalidKey, UNFINISHED } from '../../vault/keys.ts';
@@ -72,7 +72,7 @@ export function createFolderDestination(
     put: async (item, body, signal) => {
       await assertCanaryOnce();
       await (swept ??= sweepUnfinishedFiles(tree));
-      return putDeliverable({ tree, vault, files }, item, body, signal);
+      return putDeliverable(tree, files, item, body, signal);
     },
     read: async (key) => {
       await assertCanaryOnce();
@@ -140,18 +140,14 @@ async function checkMemberFolder(
   }
 }
 
-interface Folder {
-  readonly tree: FolderTree;
-  readonly vault: Vault;
-  readonly files: SealedFiles | undefined;
-}
-
 async function putDeliverable(
-  { tree, vault, files }: Folder,
+  tree: FolderTree,
+  files: SealedFiles | undefined,
   item: Deliverable,
   body: () => AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): Promise<Stored> {
+  const vault = createTreeVault(tree);
   // Remembers an error from reading our own data, so that it is not reported as a failure of the member's disk.
   let sourceError: unknown;
   const failFromSource = (error: unknown): never => {
@@ -187,13 +183,9 @@ async function putDeliverable(
     if (error === sourceError || signal.aborted) throw error;
     throw toMemberDiskFullError(error, vault.url) ?? toFolderError(error);
   }
-  return verifyExistingFileDigest(vault, item.key, item.sha256);
-}
-
-async function verifyExistingFileDigest(vault: Vault, objectKey: string, sha256: string): Promise<Stored> {
-  if ((await computeStreamSha256(translateMemberStreamErrors(vault.read(objectKey)))) === sha256)
-    return { outcome: 'same' };
-  throw new MemberRefused(createTamperedFault(vault.url, objectKey));
+  const existing = await computeStreamSha256(translateMemberStreamErrors(vault.read(item.key)));
+  if (existing === item.sha256) return { outcome: 'same' };
+  throw new MemberRefused(createTamperedFault(vault.url, item.key));
 }
 
 /** Rewords a vault's full-disk error for a member's folder. Returns undefined for any other error. */
