@@ -3,7 +3,6 @@ import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import { decodeRawText } from '../raw-text.ts';
 import {
   type Fields,
-  getStreamOffset,
   INTEGER_BYTES,
   parseByteField,
   parseFieldsWhenBuffered,
@@ -202,7 +201,7 @@ interface EntryLayout {
 }
 
 function parseTocEntry(fields: Fields, { minor, offsetBytes, format, decode }: EntryLayout): TocEntry {
-  const start = getStreamOffset(fields);
+  const start = getBytesRead(fields);
   const readNextText = () => parseTextField(fields, decode);
   const id = parseIntegerField(fields);
   const hasData = parseIntegerField(fields) !== 0;
@@ -225,7 +224,7 @@ function parseTocEntry(fields: Fields, { minor, offsetBytes, format, decode }: E
   const file = format === 'files' ? readNextText() : null;
   // Offset of the entry's data in a custom archive. Streams are read in order and do not need it.
   if (format === 'custom') trySkipBytes(fields, 1 + offsetBytes);
-  const at = { start, end: getStreamOffset(fields) };
+  const at = { start, end: getBytesRead(fields) };
   const texts = { tag, kind, schema, sql, drop, copy, tablespace, accessMethod, owner };
   return { id, hasData, section, ...texts, ...(isPartitioned && { isPartitioned }), needs, file, at };
 }

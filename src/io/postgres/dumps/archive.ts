@@ -50,7 +50,11 @@ function* readArchive(
     if (largeObject !== undefined) return verifiesAllRows ? createLargeObjectVerifier(head, pending) : undefined;
     const rows =
       createRowReaderIfQueried(entry, head, factCollector) ?? (verifiesAllRows ? createRowSkipper(entry) : undefined);
-    return rows && createDecompressingRowSink(rows, entry, head, pending);
+    if (rows === undefined) return undefined;
+    const sink = { write: rows.feed, end: () => assertRowsComplete(rows, entry) };
+    if (head.compression === 'lz4')
+      throw new UnsupportedDump('its rows are compressed with lz4', CONVERT_TO_SQL_REMEDY);
+    return head.compression === 'none' ? sink : createBackgroundDecompressionSink(head.compression, sink, pending);
   });
   return summarizeArchive(head, factCollector, getBytesRead(input));
 }
@@ -150,25 +154,12 @@ export function createArchiveFactCollector({ entries }: ArchiveHead, queries: re
   return createFactCollector(queries, { shapes, parents });
 }
 
-function createDecompressingRowSink(
-  rows: RowReader,
-  entry: TocEntry,
-  head: ArchiveHead,
-  pending: PendingWork,
-): ByteSink {
-  const end = () => assertRowsComplete(rows, entry);
-  if (head.compression === 'none') return { write: rows.feed, end };
-  if (head.compression === 'lz4') throw new UnsupportedDump('its rows are compressed with lz4', CONVERT_TO_SQL_REMEDY);
-  return createBackgroundDecompressionSink(head.compression, rows.feed, end, pending);
-}
-
 /** A dump may have millions of large objects below this size, too many for a background decoder each. */
 const SMALL_OBJECT_BYTES = 16 * 1024;
 
 /** Decompresses a large object, and drops its bytes. */
 function createLargeObjectVerifier({ compression }: ArchiveHead, pending: PendingWork): ByteSink | undefined {
   if (compression === 'none' || compression === 'lz4') return undefined;
-  const ignore = () => {};
   let small = Buffer.alloc(0);
   let large: ByteSink | undefined;
   return {
@@ -176,7 +167,7 @@ function createLargeObjectVerifier({ compression }: ArchiveHead, pending: Pendin
       if (large !== undefined) return large.write(chunk);
       small = Buffer.concat([small, chunk]);
       if (small.length <= SMALL_OBJECT_BYTES) return;
-      large = createBackgroundDecompressionSink(compression, ignore, ignore, pending);
+      large = createBackgroundDecompressionSink(compression, { write: () => {}, end: () => {} }, pending);
       large.write(small);
     },
     end() {
@@ -199,9 +190,7 @@ export function createRowReaderIfQueried(
   const key = toTableKey(entry.schema, entry.tag);
   factCollector.markPresent(key);
   const isInserted = entry.copy === '';
-  const sink = isInserted
-    ? factCollector.createSink(key)
-    : factCollector.createSink(key, () => parseCopyColumns(entry.copy));
+  const sink = factCollector.createSink(key, isInserted ? undefined : () => parseCopyColumns(entry.copy));
   if (sink === undefined) return undefined;
   const encoding = head.entries.find(({ kind }) => kind === 'ENCODING')?.sql ?? '';
   if (!/'(?:UTF8|SQL_ASCII)'/.test(encoding)) throw new UnsupportedDump(`its text is not UTF-8: ${encoding.trim()}`);
@@ -229,15 +218,14 @@ const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
 /** Decompresses on a background thread, while the parser continues and earlier rows are processed. */
 function createBackgroundDecompressionSink(
   compression: 'gzip' | 'zstd',
-  onDecoded: (buffer: Buffer) => void,
-  onAllRowsDecoded: () => void,
+  output: ByteSink,
   pending: PendingWork,
 ): ByteSink {
   const decoder = (compression === 'gzip' ? createInflate : createZstdDecompress)({ chunkSize: DECODED_BYTES });
   const decoded = new Promise<void>((resolve, reject) => {
     const consumeChunk = (buffer: Buffer) => {
       try {
-        onDecoded(buffer);
+        output.write(buffer);
         detachChunkBuffer(buffer);
       } catch (error) {
         reject(error);
@@ -278,7 +266,7 @@ function createBackgroundDecompressionSink(
     end() {
       if (size > 0) flushBufferToDecoder();
       decoder.end();
-      const ended = decoded.then(onAllRowsDecoded);
+      const ended = decoded.then(output.end);
       ended.catch(() => undefined);
       pending.atEnd.push(ended);
     },

@@ -4,11 +4,7 @@ import { type Input, type Parser, requireMoreInput } from './parser.ts';
  * A cursor for parsing fields from the bytes buffered so far. If they run out, `missing` is the minimum number of bytes
  * still needed, this field and all later ones parse as empty, and the caller retries with more bytes.
  */
-export interface Fields {
-  readonly bytes: Buffer;
-  /** Offset of the buffer's first byte in the stream. */
-  readonly before: number;
-  at: number;
+export interface Fields extends Input {
   missing: number;
 }
 
@@ -44,8 +40,6 @@ function* extendInput(input: Input, minExtraBytes: number, structureName: string
   input.before = before;
   input.at = 0;
 }
-
-export const getStreamOffset = ({ before, at }: Fields): number => before + at;
 
 /** Advances by `count` bytes. Returns false, and sets `missing`, if they have not all arrived. */
 export function trySkipBytes(fields: Fields, count: number): boolean {

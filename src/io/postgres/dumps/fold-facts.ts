@@ -41,7 +41,6 @@ interface TableQueryState {
   readonly shape: TableShape;
   /** Keys (schema and name) of the tables that hold the rows: the table itself, or its leaf partitions. */
   readonly sources: readonly string[];
-  readonly queriedColumns: readonly string[];
   readonly rows: RowCollector;
 }
 
@@ -80,13 +79,7 @@ function createTableQueryState(
   const leaves = shapes.filter(({ partitioned }) => !partitioned).map(({ schema, table }) => toTableKey(schema, table));
   const rows =
     query.max === undefined ? createAllRowsCollector() : createMaxPerGroupCollector(shape.integers.has(query.max));
-  return {
-    query,
-    shape,
-    sources: leaves.filter(isSameTableOrPartition),
-    queriedColumns: getQueriedColumns(query),
-    rows,
-  };
+  return { query, shape, sources: leaves.filter(isSameTableOrPartition), rows };
 }
 
 /** With `--load-via-partition-root`, the rows of partitions are loaded through their parent table. */
@@ -109,7 +102,7 @@ const findMissingColumn = ({ query, shape }: TableQueryState): string | undefine
 function createSinkForTableQueries(queryStates: readonly TableQueryState[], columns: readonly string[]): RowSink {
   const fed = queryStates.map((fold) => ({
     fold,
-    indexes: fold.queriedColumns.map((name) => requireColumnIndex(name, columns, fold.shape)),
+    indexes: getQueriedColumns(fold.query).map((name) => requireColumnIndex(name, columns, fold.shape)),
     conditions: Object.entries(fold.query.where ?? {}).map(([name, allowed]) => ({
       index: requireColumnIndex(name, columns, fold.shape),
       allowed: new Set<string | null | undefined>(allowed.map((value) => Buffer.from(value).toString('latin1'))),
@@ -153,10 +146,9 @@ function buildTableQueryAnswer(
   if (!queryState.sources.every((tableKey) => keysOfTablesWithDumpedRows.has(tableKey))) {
     throw new UnsupportedDump(`it lacks the rows of ${schema}.${table}`);
   }
-  return buildSortedRowsAnswer(schema, queryState.queriedColumns, queryState.rows.getRows().map(decodeByteStrings));
+  const rows = queryState.rows.getRows().map((values) => values.map(decodeNullableByteString));
+  return buildSortedRowsAnswer(schema, getQueriedColumns(queryState.query), rows);
 }
-
-const decodeByteStrings = (values: readonly (string | null)[]) => values.map(decodeNullableByteString);
 
 /** Sorts the rows, so that a dump and a live database give the same order. */
 export function buildSortedRowsAnswer(

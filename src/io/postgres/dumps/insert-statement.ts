@@ -4,28 +4,8 @@ import type { FactCollector, RowSink } from './fold-facts.ts';
 import { createStatementJoiner } from './sql-statement.ts';
 import { parseIdentifierList, parseTableKey } from './table-shape.ts';
 
-/** An `INSERT` from `pg_dump`. It has only literals. */
-interface InsertStatement {
-  /** Everything before the rows. It is the same for all rows of a table. */
-  readonly head: string;
-  readonly key: string;
-  /** Empty if the statement has no column names. */
-  readonly columns: readonly string[];
-  readonly sql: string;
-}
-
+/** Everything before the rows of an `INSERT`. It is the same for all rows of a table. */
 const HEAD = /^INSERT INTO ((?:"(?:[^"]|"")+"|[^\s"])+) (?:\((.*?)\) )?(?:OVERRIDING SYSTEM VALUE )?VALUES\s+/;
-
-function parseInsertStatement(sql: string): InsertStatement {
-  const [head, table = '', columns = ''] = HEAD.exec(sql) ?? [];
-  if (head === undefined) throw new DumpDamaged(`a statement ${sql.slice(0, 60)}`);
-  return {
-    head,
-    key: parseTableKey(decodeLatin1BytesAsUtf8(table)),
-    columns: parseIdentifierList(decodeLatin1BytesAsUtf8(columns)),
-    sql,
-  };
-}
 
 /** A bracket, a comma, the first quote of a text or of bits, or an unquoted value (numbers, `true`, `NULL`, `DEFAULT`). */
 const TOKEN = /\s*(?:([(),;])|B?(')|([^\s,()';]+))/y;
@@ -37,8 +17,8 @@ function findClosingQuote(sql: string, startIndex: number): number {
   return at;
 }
 
-/** Yields each row as an array of values in COPY's format. */
-function* parseInsertedRows({ head, sql }: InsertStatement): Generator<string[]> {
+/** Yields each row as an array of values in COPY's format. `pg_dump` writes only literals. */
+function* parseInsertedRows(head: string, sql: string): Generator<string[]> {
   let row: string[] = [];
   const createMalformedInsertError = () => new DumpDamaged(`a row that cannot be read in ${head.trim()}`);
   for (let at = head.length; at < sql.length; ) {
@@ -48,7 +28,7 @@ function* parseInsertedRows({ head, sql }: InsertStatement): Generator<string[]>
     at = TOKEN.lastIndex;
     const [, mark, quote, bare] = token;
     if (mark === '(') row = [];
-    if (bare !== undefined) row.push(toCopyValue(bare));
+    if (bare !== undefined) row.push(COPY_VALUE_BY_SQL_KEYWORD[bare] ?? bare);
     if (quote !== undefined) {
       const end = findClosingQuote(sql, at);
       if (end === -1) throw createMalformedInsertError();
@@ -62,21 +42,20 @@ function* parseInsertedRows({ head, sql }: InsertStatement): Generator<string[]>
 /** Maps unquoted SQL keywords in an INSERT to the same values in COPY's text format. */
 const COPY_VALUE_BY_SQL_KEYWORD: Readonly<Record<string, string>> = { NULL: '\\N', true: 't', false: 'f' };
 
-const toCopyValue = (unquotedSqlLiteral: string): string =>
-  COPY_VALUE_BY_SQL_KEYWORD[unquotedSqlLiteral] ?? unquotedSqlLiteral;
-
 /** Passes the rows of `INSERT` statements on to the queries that need them. */
 export function createInsertToRowSinkHandler(createSink: FactCollector['createSink']): (sql: string) => void {
   /** The sink for the previous statement. The next statement usually has the same head. */
   let last: { readonly head: string; readonly sink: RowSink | undefined } | undefined;
   return (sql) => {
-    const statement = parseInsertStatement(sql);
-    const { head, key, columns } = statement;
+    const [head, table = '', columnList = ''] = HEAD.exec(sql) ?? [];
+    if (head === undefined) throw new DumpDamaged(`a statement ${sql.slice(0, 60)}`);
     if (last?.head !== head) {
+      const key = parseTableKey(decodeLatin1BytesAsUtf8(table));
+      const columns = parseIdentifierList(decodeLatin1BytesAsUtf8(columnList));
       last = { head, sink: columns.length === 0 ? createSink(key) : createSink(key, () => columns) };
     }
     const { sink } = last;
-    if (sink !== undefined) for (const row of parseInsertedRows(statement)) sink.addRow(row.map(toSlice));
+    if (sink !== undefined) for (const row of parseInsertedRows(head, sql)) sink.addRow(row.map(toSlice));
   };
 }
 

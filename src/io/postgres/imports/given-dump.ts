@@ -36,31 +36,18 @@ export async function verifyGivenDump(file: string, options: DumpFileOptions): P
   const streamDumpFileBytes = () => streamDecompressedDump(file, options);
   const plain =
     format === 'plain' ? await extractTocFromPlainDump(splitPlainDumpIntoParts(streamDumpFileBytes())) : undefined;
-  const streamAsCustomFormat = (dumpedAt: Date): AsyncIterable<Uint8Array> => {
+  const convert = (dumpedAt: Date): AsyncIterable<Uint8Array> => {
     if (plain !== undefined)
-      return mergeSmallChunks(
-        convertPlainDumpToCustomFormat(plain, splitPlainDumpIntoParts(streamDumpFileBytes()), dumpedAt),
-        options.signal,
-      );
-    if (format === 'custom') return streamDumpFileBytes();
-    return mergeSmallChunks(
-      format === 'tar' ? convertTarDumpToCustomFormat(streamDumpFileBytes()) : convertFolderDumpToCustomFormat(file),
-      options.signal,
-    );
+      return convertPlainDumpToCustomFormat(plain, splitPlainDumpIntoParts(streamDumpFileBytes()), dumpedAt);
+    return format === 'tar'
+      ? convertTarDumpToCustomFormat(streamDumpFileBytes())
+      : convertFolderDumpToCustomFormat(file);
   };
-  const reading = await runDumpReader(
-    createRowVerifyingArchiveReader(options.queries),
-    streamAsCustomFormat(new Date(0)),
-  );
+  const open = (dumpedAt: Date) =>
+    format === 'custom' ? streamDumpFileBytes() : mergeSmallChunks(convert(dumpedAt), options.signal);
+  const reading = await runDumpReader(createRowVerifyingArchiveReader(options.queries), open(new Date(0)));
   const createdAt = plain ? parseStartTime(plain.about.get('Started on')) : reading.summary.createdAt;
-  return {
-    file,
-    format,
-    queries: options.queries,
-    reading,
-    createdAt: createdAt ?? undefined,
-    open: streamAsCustomFormat,
-  };
+  return { file, format, queries: options.queries, reading, createdAt: createdAt ?? undefined, open };
 }
 
 /** Converts `Started on` to ISO 8601. Keeps UTC and numeric offsets; drops other zone names, which are ambiguous. */
