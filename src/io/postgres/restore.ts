@@ -99,7 +99,8 @@ export async function restoreOpenedDump(
   };
   dump.watchBytes((bytes) => onProgress({ bytes }));
   const setup = buildSessionSetupSql(archive?.head.entries ?? [], jobLimit.concurrency);
-  await using runner = createStatementRunner(connection, role, { ...options, setup });
+  const openRunner = () => createStatementRunner(connection, role, { ...options, setup });
+  await using runner = openRunner();
   const finish = async (leftOut: LeftOut[]) => {
     await options.onLoaded?.(leftOut, runner);
     return leftOut;
@@ -115,8 +116,7 @@ export async function restoreOpenedDump(
   const filler = new DatabaseFiller(entries, runner, context);
   const checks = new SuspendedChecks(runner);
   const runStep = filler.runLoadStep.bind(filler);
-  if (retry === undefined)
-    await applyDumpedSettings(createStatementRunner(connection, role, { ...options, setup }), database, dump.database);
+  if (retry === undefined && dump.database) await applyDumpedSettings(openRunner, database, dump.database);
   await filler.createPreDataObjects();
   const steps = filler.listLoadSteps();
   await new DatabaseLoader(archive, steps, { database, runner, runStep, checks, jobLimit, onProgress }).load();
@@ -145,18 +145,14 @@ function selectEntriesToRetry(entries: readonly TocEntry[], leftOut: readonly Le
 
 /**
  * Applies the database's settings before anything is computed under them, such as a materialized view in its time zone.
- * Closes the runner, because only new connections get them. They are applied again at the end, which reports refusals.
+ * Has its own runner, since only new connections get them. They are applied again at the end, which reports refusals.
  */
-async function applyDumpedSettings(runner: StatementRunner, database: string, dumped: DumpedDatabase | undefined) {
-  try {
-    for (const statement of dumped?.statements ?? []) {
-      const name = parseSettingName(statement);
-      // `role` would change who restores.
-      if (dumped && name !== undefined && name !== 'role')
-        await runner.run(replaceDatabaseName(statement, dumped, database));
-    }
-  } finally {
-    await runner.close();
+async function applyDumpedSettings(openRunner: () => StatementRunner, database: string, dumped: DumpedDatabase) {
+  await using runner = openRunner();
+  for (const statement of dumped.statements) {
+    const name = parseSettingName(statement);
+    // `role` would change who restores.
+    if (name !== undefined && name !== 'role') await runner.run(replaceDatabaseName(statement, dumped, database));
   }
 }
 

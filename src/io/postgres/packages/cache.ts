@@ -15,10 +15,8 @@ export function getCacheFolder(environment: NodeJS.ProcessEnv): string {
 
 /** Lists the cached `bin` folders, newest major version first. Older ledgerhold versions also wrote `programs-…`. */
 export async function listCachedToolFolders(environment: NodeJS.ProcessEnv): Promise<string[]> {
-  const caches =
-    environment['LEDGERHOLD_CACHE'] === undefined
-      ? [getCacheFolder(environment), SHARED_CACHE]
-      : [getCacheFolder(environment)];
+  const caches = [getCacheFolder(environment)];
+  if (environment['LEDGERHOLD_CACHE'] === undefined) caches.push(SHARED_CACHE);
   const folders = [...new Set(caches)].map(async (cache) =>
     (await readdir(cache).catch(() => [])).flatMap((name) => {
       const [, major] = /^(?:server|programs)-(\d+)/.exec(name) ?? [];

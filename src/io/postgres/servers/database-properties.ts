@@ -96,27 +96,14 @@ export async function buildSqlToCopyDatabaseAccess(
   const revoked = ['PUBLIC', quoteIdentifier(owner ?? '')].map(
     (who) => `REVOKE ALL ON DATABASE ${database} FROM ${who}`,
   );
-  return [
-    'BEGIN',
-    ...limited,
-    ...revoked,
-    ...(await buildSqlToCopyDatabaseGrants(session, sourceDatabase, database)),
-    'COMMIT',
-  ];
-}
-
-async function buildSqlToCopyDatabaseGrants(
-  session: Session,
-  sourceDatabase: string,
-  quotedTargetDatabase: string,
-): Promise<string[]> {
   const rows = await session.queryRows(
     `SELECT rolname, privilege_type, is_grantable
      FROM pg_database, aclexplode(datacl) LEFT JOIN pg_roles ON pg_roles.oid = grantee
      WHERE datname = ${quoteLiteral(sourceDatabase)}`,
   );
-  return rows.map(([role, privilege, grantable]) => {
+  const granted = rows.map(([role, privilege, grantable]) => {
     const whom = role ? quoteIdentifier(role) : 'PUBLIC';
-    return `GRANT ${privilege} ON DATABASE ${quotedTargetDatabase} TO ${whom}${grantable === 't' ? ' WITH GRANT OPTION' : ''}`;
+    return `GRANT ${privilege} ON DATABASE ${database} TO ${whom}${grantable === 't' ? ' WITH GRANT OPTION' : ''}`;
   });
+  return ['BEGIN', ...limited, ...revoked, ...granted, 'COMMIT'];
 }

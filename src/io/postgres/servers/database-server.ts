@@ -1,4 +1,4 @@
-import { defineError } from '../../../core/errors.ts';
+import { defineError, ignoreError } from '../../../core/errors.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { ListedDatabase } from '../../../core/restore/state.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
@@ -160,12 +160,8 @@ export async function withDatabaseServer<T>(
 
 /** Connects to `postgres`, or else `template1`. Every server has one of them, unless somebody dropped both. */
 async function openMaintenanceSession(connection: Connection, options: ToolOptions): Promise<OwnedSession> {
-  try {
-    return await openSession({ ...connection, database: 'postgres' }, options);
-  } catch (error) {
-    if (!(error instanceof NoSuchDatabase)) throw error;
-    return openSession({ ...connection, database: 'template1' }, options);
-  }
+  const open = (database: string) => openSession({ ...connection, database }, options);
+  return (await open('postgres').catch(ignoreError(NoSuchDatabase))) ?? open('template1');
 }
 
 type Connect = () => Promise<OwnedSession>;

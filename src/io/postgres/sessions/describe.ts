@@ -4,19 +4,6 @@ import { formatDatabaseOptions, queryDatabaseOptions } from '../servers/database
 import { queryRequiredValue, quoteLiteral } from './session.ts';
 import { type Session } from './session-port.ts';
 
-/** Keys of a receipt's notes about a database. A note is a size, or lines of SQL or names; never a setting's value. */
-const DATABASE_NOTES = [
-  'database',
-  'bytes',
-  'roles',
-  'extensions',
-  'settings',
-  'superuser',
-  'undumped',
-  'provider',
-  'largestIndex',
-] as const;
-
 /** SQL condition: the member may act as the role. From version 16 on, a role's creator is a member who may not. */
 const MAY_ACT_AS_ROLE = `coalesce(to_jsonb(a)->>'set_option', to_jsonb(a)->>'inherit_option', 'true') = 'true'`;
 
@@ -38,7 +25,8 @@ const SUBSCRIPTIONS = `SELECT format('CREATE SUBSCRIPTION %I CONNECTION ''…'' 
   FROM pg_subscription JOIN pg_database d ON d.oid = subdbid
   WHERE datname = current_database() AND current_setting('is_superuser') =`;
 
-const NOTE_QUERIES: Readonly<Record<Exclude<(typeof DATABASE_NOTES)[number], 'database' | 'bytes'>, string>> = {
+/** A receipt's notes about a database, by key. A note is a size, or lines of SQL or names; never a setting's value. */
+const NOTE_QUERIES: Readonly<Record<string, string>> = {
   // Only a role's built-in settings are recorded, because custom ones may be secrets.
   roles: `WITH named AS (${ROLES})
     SELECT format('CREATE ROLE %I%s%s%s;', rolname, CASE WHEN rolcanlogin THEN ' LOGIN' END,

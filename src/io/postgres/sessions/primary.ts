@@ -37,13 +37,8 @@ export async function connectToPrimary(given: Connection, connect: Connect): Pro
     (each) => performance.now() - (silentSince.get(formatHosts(each)) ?? -Infinity) > SKIP_MS,
   );
   const answers = await askHosts(responsive, connect);
-  if (!answers.some(isPrimary))
-    answers.push(
-      ...(await askHosts(
-        all.filter((each) => !responsive.includes(each)),
-        connect,
-      )),
-    );
+  const skipped = all.filter((each) => !responsive.includes(each));
+  if (!answers.some(isPrimary)) answers.push(...(await askHosts(skipped, connect)));
   const hosts = answers.filter((answer): answer is Host => 'session' in answer);
   const primary = hosts.find(isPrimary);
   const rival = primary && hosts.find((host) => contradicts(host, primary));

@@ -1,3 +1,4 @@
+import { ignoreError } from '../../../core/errors.ts';
 import type { QueryFacts } from '../../../core/ports.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { ReplicaSource } from '../../../core/sets/waves.ts';
@@ -72,10 +73,6 @@ async function queryDatabaseNotesOrEmpty(
   options: ToolOptions,
 ): Promise<{ readonly notes: Record<string, string>; readonly primary: Connection }> {
   await using session = await openSession(connection, options);
-  try {
-    return { notes: await queryDatabaseNotesForReceipt(session), primary: session.connection };
-  } catch (error) {
-    if (error instanceof CaptureFailed) return { notes: {}, primary: session.connection };
-    throw error;
-  }
+  const notes = await queryDatabaseNotesForReceipt(session).catch(ignoreError(CaptureFailed));
+  return { notes: notes ?? {}, primary: session.connection };
 }

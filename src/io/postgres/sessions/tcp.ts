@@ -22,13 +22,11 @@ const AS_TEXT: pg.CustomTypesConfig = { getTypeParser: () => (value: string) => 
 export async function openTcpSession(connection: Connection): Promise<Session> {
   const client = await connectWithTlsFallback(connection);
   const oneAtATime = pLimit(1);
-  const withClassifiedErrors = async <T>(work: () => Promise<T>): Promise<T> => {
-    try {
-      return await oneAtATime(work);
-    } catch (cause) {
-      throw toCaptureFailure(cause, connection);
-    }
-  };
+  const withClassifiedErrors = <T>(work: () => Promise<T>): Promise<T> =>
+    oneAtATime(work).catch((cause: unknown) => {
+      const code = getErrorCode(cause) ?? '';
+      throw createClassifiedPostgresError(getErrorMessage(cause), connection, { code, cause });
+    });
   const session: Session = {
     run: (command) => withClassifiedErrors(() => runCommand(client, command)),
     queryRows: async (query) => {
@@ -196,6 +194,3 @@ function getErrorMessage(error: unknown): string {
     ? [error.errors].flat().map(getErrorMessage).join('; ')
     : error.message;
 }
-
-const toCaptureFailure = (cause: unknown, connection: Connection) =>
-  createClassifiedPostgresError(getErrorMessage(cause), connection, { code: getErrorCode(cause) ?? '', cause });

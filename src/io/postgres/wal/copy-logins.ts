@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import type { PgBackRestReference } from '../../../core/sets/pgbackrest.ts';
 import { parseConnection } from '../connection.ts';
 import type { DatabaseLogin } from '../servers/isolated.ts';
@@ -12,12 +11,6 @@ export interface CopyAddress {
   /** The same for all owners, since one may have several databases. */
   readonly password: string;
 }
-
-export const toCopyAddress = (socketDir: string, port: number): CopyAddress => ({
-  socketDir,
-  port,
-  password: randomBytes(18).toString('base64url'),
-});
 
 /** The socket is private, and asks for no password. */
 export const formatSocketUrl = ({ socketDir, port }: CopyAddress, user: string, database: string): string =>

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { PgBackRestReference } from '../../../core/sets/pgbackrest.ts';
@@ -13,7 +14,7 @@ import {
   ThrowawayPostgresFailed,
 } from '../servers/server.ts';
 import { confineConfig, listIsolatingSettings, moveBelow, moveConfigBelow, writeBlankConfig } from './copy-config.ts';
-import { type CopyAddress, toCopyAddress } from './copy-logins.ts';
+import type { CopyAddress } from './copy-logins.ts';
 import { completeSettings, readSettings } from './needs.ts';
 import { LONG_TIMEOUT_SECONDS, type RepositoryOptions } from './repository.ts';
 import { openServerShell, ServerCommandFailed } from './server-shell.ts';
@@ -85,7 +86,7 @@ export function openServerCopy(backup: PgBackRestReference, given: CopyOptions):
     if (typeof started === 'string')
       throw new ThrowawayPostgresFailed(`PostgreSQL did not start on ${backup.label}: ${started}`);
     server = started;
-    state.address = toCopyAddress(folder, started.port);
+    state.address = { socketDir: folder, port: started.port, password: randomBytes(18).toString('base64url') };
   };
 
   const start = async (args: readonly string[]): Promise<void> => {
