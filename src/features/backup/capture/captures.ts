@@ -61,12 +61,8 @@ export function createLocalCaptures(
     },
     poll: async (handle, waitSeconds) => {
       const job = requireCaptureJob(handle);
-      const ended = await waitAtMost(
-        job.ended.then(() => true),
-        waitSeconds * 1000,
-        () => false,
-      );
-      return { ended, progress: job.progress };
+      const captured = await waitAtMost(job.ended, waitSeconds * 1000);
+      return { ended: captured !== undefined, progress: job.progress };
     },
     finish: async (handle) => requireCaptureJob(handle).ended,
     // Nothing to confirm: local captures are stored in the vault, which was already checked.
