@@ -154,9 +154,13 @@ async function probeWriteOutsidePrefix(target: MemberBucket): Promise<void> {
 }
 
 /** Policies on non-AWS servers cannot deny overwriting. There it is enough that versioning keeps the old object. */
-async function probeOverwrite(target: MemberBucket, overwriteRequest: PutObjectCommand): Promise<'kept' | 'lost'> {
+async function probeOverwrite(target: MemberBucket, overwriteRequest: PutObjectCommand): Promise<void> {
   const { VersionId } = await target.client.send(overwriteRequest);
-  return target.otherServer === true && VersionId !== undefined && VersionId !== 'null' ? 'kept' : 'lost';
+  if (target.otherServer === true && VersionId !== undefined && VersionId !== 'null') throw new OldVersionRetained();
+}
+
+class OldVersionRetained extends Error {
+  override readonly name = 'OldVersionRetained';
 }
 
 type ExcessPermission = Parameters<typeof createExcessPermissionFault>[1];
@@ -169,9 +173,10 @@ async function reportFaultUnlessDenied(
   signal: AbortSignal | undefined,
 ): Promise<MemberFault | undefined> {
   try {
-    const outcome = await withS3Retry(target, signal, attempt);
-    return outcome === 'kept' ? undefined : createExcessPermissionFault(target, name, '');
+    await withS3Retry(target, signal, attempt);
+    return createExcessPermissionFault(target, name, '');
   } catch (error) {
+    if (error instanceof OldVersionRetained) return undefined;
     const translated = translateMemberS3Error(target, error);
     if (!(translated instanceof MemberRefused)) throw translated;
     return getHttpStatus(error) === 403 ? undefined : createExcessPermissionFault(target, name, formatS3Error(error));

@@ -35,8 +35,8 @@ export function createS3Destination(options: S3DestinationOptions, clock: Clock)
       signal.throwIfAborted();
       assertValidBucketSettings(target);
       try {
-        // In-memory bytes are uploaded with their digest, which a server-side copy would not check. An empty object has no
-        // parts to copy.
+        // In-memory bytes are uploaded with their digest, which a server-side copy would not check. An empty object
+        // has no parts to copy.
         if (vaultBucket === undefined || item.bytes !== undefined || item.size === 0)
           return await uploadIfAbsent(target, { item, signal }, wrapBodyErrors(item, body));
         return await copySealedObject(target, vaultBucket, { item, signal });

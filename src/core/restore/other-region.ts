@@ -57,13 +57,21 @@ export function mapSettingsToRegion(
     return other === undefined ? [] : [other];
   };
   const { subnetGroup, parameterGroup, writerParameterGroup, optionGroup, securityGroups, ...same } = settings;
-  const mapped: Omit<SourceSettings, 'securityGroups'> = same;
-  for (const field of ['subnetGroup', 'parameterGroup', 'writerParameterGroup', 'optionGroup'] as const) {
-    const [name] = mapNameOrRecordMissing(GROUP_KINDS[field], settings[field]);
-    if (name !== undefined) mapped[field] = name;
-  }
-  const groups = securityGroups.flatMap((name) => mapNameOrRecordMissing('securityGroups', name));
-  return { settings: { ...mapped, securityGroups: groups }, unnamed };
+  const [subnets] = mapNameOrRecordMissing('subnetGroups', subnetGroup);
+  const [parameters] = mapNameOrRecordMissing('parameterGroups', parameterGroup);
+  const [writerParameters] = mapNameOrRecordMissing('parameterGroups', writerParameterGroup);
+  const [options] = mapNameOrRecordMissing('optionGroups', optionGroup);
+  return {
+    settings: {
+      ...same,
+      ...(subnets !== undefined && { subnetGroup: subnets }),
+      ...(parameters !== undefined && { parameterGroup: parameters }),
+      ...(writerParameters !== undefined && { writerParameterGroup: writerParameters }),
+      ...(options !== undefined && { optionGroup: options }),
+      securityGroups: securityGroups.flatMap((name) => mapNameOrRecordMissing('securityGroups', name)),
+    },
+    unnamed,
+  };
 }
 
 /** The config names no replacement for resources that existed only in the lost Region. */

@@ -144,7 +144,7 @@ type FreshReads = Pick<RetentionRequest, 'inspected' | 'repositoryResults'>;
 
 interface RetentionTarget extends RetentionSubject {
   readonly location: VaultLocation;
-  /** For the backups that the ledger's history relies on. Default: as much as between two runs. */
+  /** For the backups that the ledger's history relies on. */
   readonly maxReadBytes: number;
 }
 

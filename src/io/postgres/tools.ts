@@ -33,12 +33,17 @@ export interface ToolOptions {
 export const startTool = (...call: ToolCall): Promise<Program> => startConnectedTool(startProgram, call);
 
 /** Like `startTool`, for programs that write gigabytes. */
-export function startToolWithLargeOutput(...call: ToolCall): Promise<LargeOutputProgram> {
-  const [, { via }] = call;
+export function startToolWithLargeOutput(
+  tool: Tool,
+  connection: Connection,
+  args: readonly string[],
+  options: ToolOptions,
+): Promise<LargeOutputProgram> {
+  const { via } = connection;
   // A `via` command is the user's own, and is run as it is.
   const start = (command: ProgramCommand) =>
     startProgramWithLargeOutput(via.length > 0 ? command : { ...command, argv: withLargeWrites(command.argv) });
-  return startConnectedTool(start, call);
+  return startConnectedTool(start, [tool, connection, args, options]);
 }
 
 type ToolCall = [tool: Tool, connection: Connection, args: readonly string[], options: ToolOptions];

@@ -38,29 +38,41 @@ export async function verifySetContents(
   const findings: Finding[] = [];
   const reread: ComponentReading[] = [];
   let bytes = 0;
-  const { protocol, artifacts, receipts } = verification;
-  const parts = protocol ? artifacts : await listArtifactsWithTheirChunks(options.vault, artifacts, findings);
-  for (const part of parts) {
-    const { component, role, artifact } = part;
+  const isKnown = verification.protocol !== undefined;
+  const parts = isKnown
+    ? verification.artifacts
+    : await listArtifactsWithTheirChunks(options.vault, verification.artifacts, findings);
+  for (const { component, role, artifact } of parts) {
     options.signal?.throwIfAborted();
     bytes += artifact.size;
-    const end = receipts.get(component)?.end?.value;
-    const isSnapshot = getKindOfArtifact(artifact) === RDS;
-    if (protocol !== undefined && !isSnapshot && !isAbsentIdentitiesArtifact(artifact)) {
-      const reading = await verifyArtifactPositions(part, { protocol, receipts }, options, findings);
-      reread.push({ component, role, reading, physical: end?.physical });
+    if (verification.protocol === undefined) {
+      findings.push(...(await verifyStoredSha256(artifact, options)));
       continue;
     }
-    findings.push(...(await verifyStoredSha256(artifact, options)));
-    if (protocol === undefined) continue;
-    if (isSnapshot) {
-      findings.push(...(await verifySnapshotReference(options.vault, artifact, { ...manifest, component })));
+    if (getKindOfArtifact(artifact) === RDS) {
+      findings.push(
+        ...(await verifyStoredSha256(artifact, options)),
+        ...(await verifySnapshotReference(options.vault, artifact, { ...manifest, component })),
+      );
       // An RDS snapshot cannot be read without restoring it, so use the position that its receipt records.
-      reread.push(toRecordedPosition(part, end));
-    } else reread.push({ component, role, reading: undefined, absent: true });
+      reread.push(toRecordedPosition({ component, role }, verification.receipts.get(component)?.end?.value));
+      continue;
+    }
+    if (isAbsentIdentitiesArtifact(artifact)) {
+      findings.push(...(await verifyStoredSha256(artifact, options)));
+      reread.push({ component, role, reading: undefined, absent: true });
+      continue;
+    }
+    const reading = await verifyArtifactPositions(
+      { component, role, artifact },
+      { ...verification, protocol: verification.protocol },
+      options,
+      findings,
+    );
+    reread.push({ component, role, reading, physical: verification.receipts.get(component)?.end?.value.physical });
   }
-  if (protocol === undefined) return { findings, bytes };
-  const { laws, sameIdentity } = protocol;
+  if (verification.protocol === undefined) return { findings, bytes };
+  const { laws, sameIdentity } = verification.protocol;
   const verdict = evaluateInvariants({ laws, sameIdentity, readings: reread, order: manifest.order });
   return { findings: [...findings, ...toVerdictFindings(verdict, key)], bytes };
 }

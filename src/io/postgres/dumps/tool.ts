@@ -108,7 +108,7 @@ const createToolTooOldError = (toolVersion: string, serverVersion: string, toolL
     remedy,
   );
 
-/** Runs `tool --version` through the connection's `via` command. */
+/** Runs `pg_dump --version` through the connection's `via` command. */
 async function queryVersionViaCommand(connection: Connection, options: ToolOptions): Promise<string> {
   const [stdout, end] = await runToEnd(await startVersionCommand('pg_dump', connection, options), connection);
   if (end.status !== 0 || !/\d/.test(stdout)) throw createToolError('pg_dump --version', end, connection);

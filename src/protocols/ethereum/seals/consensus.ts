@@ -1,6 +1,11 @@
 import * as z from 'zod';
 import { ISTANBUL_MIX } from '../blocks/hash-rules.ts';
-import { createBlankHeaderFields, createEmptyBlockLayout, FIELD, parseHeaderOffsetsIntoLayout } from '../blocks/layout.ts';
+import {
+  createBlankHeaderFields,
+  createEmptyBlockLayout,
+  FIELD,
+  parseHeaderOffsetsIntoLayout,
+} from '../blocks/layout.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
 import { type Fork, listForks } from './forks.ts';
 import { readListedValidators } from './read-seals.ts';
