@@ -7,8 +7,8 @@ import {
   toOkFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
+import { ignoreNodeError } from '../../protocols/answers.ts';
 import { fetchHeadsOfRespondingNodes } from '../../protocols/ethereum/nodes/agreement.ts';
-import { ignoreNodeFailure } from '../../protocols/ethereum/nodes/backlog.ts';
 import type { NodeHead } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { fetchConsensusHeader } from '../../protocols/ethereum/nodes/consensus-header.ts';
 import { fetchNodeIds, fetchValidatorTest } from '../../protocols/ethereum/nodes/node-id.ts';
@@ -99,7 +99,7 @@ async function maySign(
   heads: readonly NodeHead[],
 ): Promise<boolean> {
   const own = heads.find(({ node }) => node.name === name);
-  const header = own && (await fetchConsensusHeader(own.node, own.head, signal).catch(ignoreNodeFailure));
+  const header = own && (await ignoreNodeError(fetchConsensusHeader(own.node, own.head, signal)));
   if (own === undefined || header?.isFinal !== true) return false;
   const known = id ?? (await fetchNodeIds([own.node], signal)).get(name);
   const isValidator = known === undefined ? undefined : (await fetchValidatorTest(own.node, own.head, signal))(known);

@@ -1,7 +1,7 @@
 import { describeValidatorAnswer, type EndEvidence } from '../../../core/chain/chain.ts';
 import type { Backlog } from '../../../core/chain/observations.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { type Instant, toInstant } from '../../../core/names.ts';
+import { ignoreNodeError } from '../../answers.ts';
 import { systemRetryTiming } from '../../retry.ts';
 import { parseBlockLayout } from '../blocks/layout.ts';
 import { readTimestamp, toMilliseconds } from '../blocks/timestamp.ts';
@@ -72,15 +72,13 @@ async function fetchTimeOfBlockAfterAgreedEnd(
   signal: AbortSignal,
 ): Promise<Instant> {
   const next = await (nodeWithNextBlock &&
-    readBlockTimestamp(nodeWithNextBlock, end.number + 1, signal).catch(ignoreNodeFailure));
+    ignoreNodeError(readBlockTimestamp(nodeWithNextBlock, end.number + 1, signal)));
   const timestamp = next ?? (await readBlockTimestamp(monitor, end.number, signal));
   return toInstant(new Date(Math.min(toMilliseconds(timestamp), LATEST_MS)));
 }
 
 /** Caps the timestamp of an unconfirmed block, which could be any number. */
 const LATEST_MS = Date.UTC(9999, 0);
-
-export const ignoreNodeFailure = ignoreError(LedgerholdError);
 
 /** The timestamp in a block's header, in the chain's own unit. */
 export async function readBlockTimestamp(node: ChainNode, number: number, signal?: AbortSignal): Promise<number> {

@@ -1,6 +1,6 @@
 import { createECDH } from 'node:crypto';
+import { ignoreNodeError } from '../../answers.ts';
 import { createKeccak256, toHex } from '../blocks/keccak.ts';
-import { ignoreNodeFailure } from './backlog.ts';
 import type { ChainNode } from './chain-node.ts';
 import { fetchConsensusHeader } from './consensus-header.ts';
 
@@ -44,7 +44,7 @@ export async function fetchValidatorTest(
   number: number,
   signal?: AbortSignal,
 ): Promise<(id: string) => boolean | undefined> {
-  const { validators = [] } = (await fetchConsensusHeader(node, number, signal).catch(ignoreNodeFailure)) ?? {};
+  const { validators = [] } = (await ignoreNodeError(fetchConsensusHeader(node, number, signal))) ?? {};
   const keccak = await createKeccak256();
   return (id) =>
     validators.length === 0 ? undefined : validators.includes(toHex(keccak(Buffer.from(id, 'hex')).slice(12)));

@@ -1,5 +1,5 @@
 import type { Split } from '../../../core/chain/observations.ts';
-import { ignoreNodeFailure } from './backlog.ts';
+import { ignoreNodeError } from '../../answers.ts';
 import type { ChainNode } from './chain-node.ts';
 import { fetchConsensusHeader } from './consensus-header.ts';
 
@@ -14,7 +14,7 @@ interface NodeHead {
  */
 export async function findSplit(heads: readonly NodeHead[], signal?: AbortSignal): Promise<Split | undefined> {
   const fetchHash = async ({ node }: NodeHead, number: number) =>
-    (await node.fetchHashes([number], signal).catch(ignoreNodeFailure))?.[0];
+    (await ignoreNodeError(node.fetchHashes([number], signal)))?.[0];
   const geneses = await Promise.all(heads.map((each) => fetchHash(each, 0)));
   const genesis = geneses.find((hash) => hash !== undefined);
   const [highest, ...rest] = heads.filter((_, at) => geneses[at] === genesis).toSorted((a, b) => b.head - a.head);
@@ -25,7 +25,7 @@ export async function findSplit(heads: readonly NodeHead[], signal?: AbortSignal
       return !hashes.includes(undefined) && hashes[0] !== hashes[1];
     };
     if (!(await differsAt(other.head))) return undefined;
-    const block = await fetchCommonFinalHeight(highest, other, signal).catch(ignoreNodeFailure);
+    const block = await ignoreNodeError(fetchCommonFinalHeight(highest, other, signal));
     return block !== undefined && (await differsAt(block))
       ? { block, nodes: [highest.node.name, other.node.name] }
       : undefined;

@@ -5,7 +5,7 @@ import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { CheckedStep } from '../../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { pause } from '../../../../local/timers.ts';
-import { ignoreNodeFailure } from '../../../../protocols/ethereum/nodes/backlog.ts';
+import { ignoreNodeError } from '../../../../protocols/answers.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { findChainConfig, listNamedNodes, type NamedNode, toNamedNode } from './survey.ts';
@@ -43,7 +43,7 @@ export async function checkRestoredChain(ctx: VaultContext, request: ChainCheckR
   const { plan, wait } = request;
   const nodes = listCheckedNodes(ctx, request);
   const readHead = async ({ open }: NamedNode) => (await open()).readHead();
-  const heads = await mapConcurrent(nodes, async (node) => (await readHead(node).catch(ignoreNodeFailure)) ?? 0);
+  const heads = await mapConcurrent(nodes, async (node) => (await ignoreNodeError(readHead(node))) ?? 0);
   const surviving = (plan.survivors ?? []).map(({ state, head = 0 }) => (state === 'ahead' ? head : 0));
   // Fixed once, so that the nodes of a growing chain can reach it.
   const block = Math.max(plan.head.number, plan.saved?.last.number ?? 0, ...surviving, ...heads);

@@ -2,7 +2,7 @@ import { dirname } from 'node:path';
 import type { BlockRef } from '../../../../core/chain/chain.ts';
 import { describeSplit } from '../../../../core/chain/observations.ts';
 import { DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { ignoreNodeFailure } from '../../../../protocols/ethereum/nodes/backlog.ts';
+import { ignoreNodeError } from '../../../../protocols/answers.ts';
 import { findSplit } from '../../../../protocols/ethereum/nodes/split.ts';
 import { findNewestChainManifest } from '../../../../vault/chain/newest-history.ts';
 import type { Job } from './job.ts';
@@ -29,9 +29,10 @@ const listNodes = ({ own, others = [] }: Job): NamedNode[] => [own ?? [], others
 /** For each node, whether its block of that number is this one. Undefined if it has none, or does not answer. */
 const compareBlock = (nodes: readonly Job['own'][], { number, hash }: BlockRef): Promise<(boolean | undefined)[]> =>
   Promise.all(
-    nodes.map(async (node) =>
-      (await (await tryOpen(node))?.readHash(number).catch(ignoreNodeFailure))?.startsWith(hash),
-    ),
+    nodes.map(async (node) => {
+      const live = await tryOpen(node);
+      return live && (await ignoreNodeError(live.readHash(number)))?.startsWith(hash);
+    }),
   );
 
 /** Whether the own node has every saved block, or gets it from a network that has gone on from there. */

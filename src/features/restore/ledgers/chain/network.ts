@@ -1,8 +1,8 @@
 import type { BlockRef } from '../../../../core/chain/chain.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { pause } from '../../../../local/timers.ts';
+import { ignoreNodeError } from '../../../../protocols/answers.ts';
 import { toMilliseconds } from '../../../../protocols/ethereum/blocks/timestamp.ts';
-import { ignoreNodeFailure } from '../../../../protocols/ethereum/nodes/backlog.ts';
 import { isQuorumWithoutConsensusEngine } from '../../../../protocols/ethereum/restore/import-method.ts';
 import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
 import { getLowercasedGenesisConfig, normalizeRules } from '../../../../protocols/ethereum/restore/rules.ts';
@@ -21,7 +21,7 @@ export const withLastBlock = (job: Job, check: (job: Job, last: BlockRef) => Pro
 
 /** On a new machine, the secret in another member's address may be missing. */
 export const tryOpen = async (named: Job['own']): Promise<LiveNode | undefined> =>
-  named?.open().catch(ignoreNodeFailure);
+  named && ignoreNodeError(named.open());
 
 export const tryCall = async (named: Job['own'], method: string, ...params: readonly unknown[]): Promise<unknown> =>
   (await tryOpen(named))?.tryCall?.(method, ...params);

@@ -7,8 +7,8 @@ import type { Conflict, SavedBlocks, Survivor } from '../../../../core/restore/c
 import { isSameVault, type Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { createFolderVault } from '../../../../local/folder-vault.ts';
+import { ignoreNodeError } from '../../../../protocols/answers.ts';
 import { toRpcEndpoint } from '../../../../protocols/ethereum/nodes/address.ts';
-import { ignoreNodeFailure } from '../../../../protocols/ethereum/nodes/backlog.ts';
 import { type LiveNode, openLiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
 import { findLiveRulesDifferingFromGenesis } from '../../../../protocols/ethereum/restore/rules.ts';
 import { readMembers } from '../../../../vault/members/members.ts';
@@ -153,7 +153,7 @@ export async function compareGenesisWithNodeRules(
   genesis: unknown,
 ): Promise<{ readonly compared: number; readonly problem: string | undefined }> {
   const reports = await mapConcurrent(nodes, async ({ name, open }) => {
-    const node = await open().catch(ignoreNodeFailure);
+    const node = await ignoreNodeError(open());
     return { name, config: await node?.readConfig() };
   });
   const shown = reports.filter(({ config }) => config !== undefined);

@@ -3,7 +3,7 @@ import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Survivor } from '../../../../core/restore/chain-plan.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { ignoreNodeFailure } from '../../../../protocols/ethereum/nodes/backlog.ts';
+import { ignoreNodeError } from '../../../../protocols/answers.ts';
 import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
 import { findStoredBlockHash } from '../../../../vault/chain/replaced-blocks.ts';
 
@@ -90,8 +90,8 @@ export async function markSurvivorsOffHighestBranch(
   return mapConcurrent(survivors, async (each): Promise<Survivor> => {
     const { name, state, head = 0 } = each;
     if (highest === undefined || each === highest || state !== 'ahead') return each;
-    const own = await readHash(each, head).catch(ignoreNodeFailure);
-    const other = await readHash(highest, head).catch(ignoreNodeFailure);
+    const own = await ignoreNodeError(readHash(each, head));
+    const other = await ignoreNodeError(readHash(highest, head));
     if (own === undefined || other === undefined || own === other) return each;
     const text = `${name} and ${highest.name} are both ahead of the backup, on different branches: their block ${head} differs`;
     return { ...each, state: 'other-branch', text };
