@@ -1,4 +1,5 @@
 import canonicalize from 'canonicalize';
+import { tryOrUndefined } from './errors.ts';
 import type { Sha256 } from './names.ts';
 
 /** SHA-256 of bytes. Always passed as an argument, because `core` has no crypto of its own. */
@@ -21,11 +22,7 @@ export const isSameJson = (one: object, other: object): boolean => canonicalize(
  */
 export function serializeCanonicalJson(parsed: unknown): string | undefined {
   if (isCanonicallyOrdered(parsed)) return JSON.stringify(parsed);
-  try {
-    return canonicalize(parsed);
-  } catch {
-    return undefined;
-  }
+  return tryOrUndefined(() => canonicalize(parsed));
 }
 
 /** Whether the members of all objects are sorted by their UTF-16 code units, as RFC 8785 demands, and all text is Unicode. */

@@ -64,6 +64,16 @@ export function ignoreError(...expected: (abstract new (...args: never[]) => Err
   };
 }
 
+/** Returns undefined if the synchronous `work` throws. With `Expected`, errors of other classes are rethrown. */
+export function tryOrUndefined<T>(work: () => T, Expected?: abstract new (...args: never[]) => Error): T | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (Expected === undefined || error instanceof Expected) return undefined;
+    throw error;
+  }
+}
+
 /** For `catch`: gives undefined if a check has failed, as on damage, and throws any other error. */
 export function ignoreViolation(error: unknown): undefined {
   if (!(error instanceof LedgerholdError && error.kind === 'violation')) throw error;

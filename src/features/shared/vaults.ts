@@ -1,6 +1,6 @@
 import type { VaultLocation } from '../../config/schema.ts';
 import { findSecretReferences, readSecret } from '../../config/secrets.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { LedgerholdError, tryOrUndefined } from '../../core/errors.ts';
 import { parseExactTime } from '../../core/time/parse-time.ts';
 import { isSameVault, type Vault, type VaultJanitor } from '../../core/vault.ts';
 import { assertFolderStillMounted, openStore as openFolderStore, recordFolderMount } from '../../stores/folder/open.ts';
@@ -107,12 +107,7 @@ export async function openVaultAt(ctx: AddressContext, address: string): Promise
 
 /** An address must work on the day of the loss, whatever state the config is in. */
 export function findValidConfig({ findConfig }: AddressContext): LoadedConfig | undefined {
-  try {
-    return findConfig?.();
-  } catch (error) {
-    if (error instanceof LedgerholdError) return undefined;
-    throw error;
-  }
+  return findConfig && tryOrUndefined(findConfig, LedgerholdError);
 }
 
 interface PlanVaultContext extends AddressContext {
@@ -144,12 +139,8 @@ export function parseVaultLocation(text: string, cwd: string): VaultLocation {
   // Anything that starts with a kind's scheme is a URL, so that a typo like `s3:/bucket` is not taken for a folder.
   const [name, kind] = findKindOfAddress(text) ?? [];
   if (kind === undefined && !/^[a-z0-9]+:\/\//i.test(text)) return { folder: resolveUserPath(cwd, text) };
-  let settings: unknown;
-  try {
-    settings = kind?.parseAddress(new URL(text));
-  } catch {
-    // It is no URL, or has a `%` that stands for no character of a path.
-  }
+  // Undefined if it is no URL, or has a `%` that stands for no character of a path.
+  const settings: unknown = tryOrUndefined(() => kind?.parseAddress(new URL(text)));
   if (name === undefined || settings === undefined)
     throw new UsageError(`"${text}" is not the address of a vault`, `Give ${ADDRESS_FORMS}.`);
   const location = { [name]: settings } as VaultLocation;

@@ -1,3 +1,4 @@
+import { tryOrUndefined } from '../../core/errors.ts';
 import type { FactQuery, FactRow, Facts } from '../../core/sets/facts.ts';
 import type { Counter, KnownReading } from '../../core/sets/positions.ts';
 import { getRowsOfAllSchemas, PositionUnclear, requireInteger, requireTableRows, requireText } from '../tables.ts';
@@ -105,10 +106,5 @@ function readEnabledMembers(facts: Facts): string[] {
 }
 
 export function readUnlessPositionUnclear<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof PositionUnclear) return undefined;
-    throw error;
-  }
+  return tryOrUndefined(read, PositionUnclear);
 }

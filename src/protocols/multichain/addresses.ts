@@ -1,5 +1,6 @@
 import { createECDH, createHash } from 'node:crypto';
 import { base58 } from '@scure/base';
+import { tryOrUndefined } from '../../core/errors.ts';
 
 /**
  * The chain-specific parameters for encoding addresses and keys, in hexadecimal as `getblockchainparams` returns them.
@@ -63,7 +64,7 @@ function encodeBase58Check(payload: Buffer, version: Buffer, format: ChecksumFor
 
 /** Returns the payload, or undefined if the version or the checksum does not match this chain. */
 function decodeBase58Check(text: string, version: Buffer, format: AddressFormat): Buffer | undefined {
-  const bytes = tryDecodeBase58(text);
+  const bytes = tryOrUndefined(() => Buffer.from(base58.decode(text)));
   if (bytes === undefined || bytes.length <= version.length + CHECKSUM_BYTES) return undefined;
   const body = bytes.subarray(0, -CHECKSUM_BYTES);
   const part = getPayloadBytesPerVersionByte(body.length - version.length, version);
@@ -74,14 +75,6 @@ function decodeBase58Check(text: string, version: Buffer, format: AddressFormat)
   const payload = isOurs ? Buffer.from(body.filter((_, at) => !versionOffsets.includes(at))) : undefined;
   bytes.fill(0);
   return payload;
-}
-
-function tryDecodeBase58(text: string): Buffer | undefined {
-  try {
-    return Buffer.from(base58.decode(text));
-  } catch {
-    return undefined;
-  }
 }
 
 const CHECKSUM_BYTES = 4;

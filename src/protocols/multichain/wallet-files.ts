@@ -1,6 +1,7 @@
 import { statfsSync } from 'node:fs';
 import { lstat, mkdtemp, open, readdir, readFile, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { tryOrUndefined } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
@@ -44,11 +45,8 @@ const MEMORY_FILE_SYSTEMS = new Set([0x01021994, 0x858458f6]);
 
 /** False if the folder cannot be inspected, for example because it is missing: it is then not known to be in memory. */
 export function isOnMemoryFileSystem(folder: string): boolean {
-  try {
-    return MEMORY_FILE_SYSTEMS.has(statfsSync(folder).type);
-  } catch {
-    return false;
-  }
+  const stats = tryOrUndefined(() => statfsSync(folder));
+  return stats !== undefined && MEMORY_FILE_SYSTEMS.has(stats.type);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { ignoreError } from '../../core/errors.ts';
+import { tryOrUndefined } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { ObjectVersion } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -69,8 +69,7 @@ async function readSignedManifests({ choice, trust, network }: RecordContext, ke
     const { version, signature, sha256, bytes, fields } = document;
     if (!trust.has(String(fields.signer)) && !choice.isLate(version)) unknownSuccessors.push(fields.previous);
     if (signature === undefined) continue;
-    const parse = async () => parseCanonicalDocument(key, bytes, log.schema);
-    const value = await parse().catch(ignoreError(NotADocument));
+    const value = tryOrUndefined(() => parseCanonicalDocument(key, bytes, log.schema), NotADocument);
     if (value?.network !== network || log.getKey(value.node, value.seq) !== key) continue;
     const first = signed.get(sha256) ?? { value, sha256, version, signature, isSetAside: false };
     signed.set(sha256, { ...first, isSetAside: first.isSetAside || (await choice.isSetAside(version)) });

@@ -1,4 +1,5 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
+import { tryOrUndefined } from '../../core/errors.ts';
 import { createForeignHistoryFault, type Destination, isSubscribedToChain } from '../../core/members/delivery.ts';
 import type { Member, MemberFault } from '../../core/members/members.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -53,7 +54,7 @@ export async function detectSignedManifestOnlyAtMember(
   // Read our manifest after the member's, because a concurrent delivery may have just stored the member's copy.
   const ours = await vault.get(key);
   if (ours !== undefined && Buffer.compare(ours, bytes) === 0) return undefined;
-  const signer = tryParseManifestSigner(key, bytes);
+  const signer = tryOrUndefined(() => parseCanonicalDocument(key, bytes, ChainManifest).signer, NotADocument);
   if (signer === undefined) return undefined;
   const ownKey = await vault.get(getPublicKeyObjectKey(signer));
   // Fall back to the member's copy of the key: a vault restored from before a key rotation lacks the newer key.
@@ -77,15 +78,6 @@ async function findNewestUnreceiptedManifestAtMember(
     return bytes !== undefined;
   }, session.cursors[node]?.seq);
   return newest;
-}
-
-function tryParseManifestSigner(key: string, bytes: Uint8Array): string | undefined {
-  try {
-    return parseCanonicalDocument(key, bytes, ChainManifest).signer;
-  } catch (error) {
-    if (error instanceof NotADocument) return undefined;
-    throw error;
-  }
 }
 
 /** Says what one member's copy has shown. Resolves to what any member's has shown. */

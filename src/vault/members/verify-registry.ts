@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { isSameJson } from '../../core/canonical.ts';
+import { tryOrUndefined } from '../../core/errors.ts';
 import type { DeliveryReceipt } from '../../core/members/delivery.ts';
 import { getStoreUrl, type MemberDestination } from '../../core/members/destination.ts';
 import { Member } from '../../core/members/members.ts';
@@ -104,9 +105,5 @@ export function verifyDestinationMatchesRegistration(
 /** Receipts store a folder as a `file:` URL, and Node versions differ in which characters they escape. */
 function isSameDestination(registeredAddress: string, recordedUrl: string): boolean {
   if (!recordedUrl.startsWith('file:///')) return registeredAddress === recordedUrl;
-  try {
-    return registeredAddress === decodeURIComponent(recordedUrl.slice('file://'.length));
-  } catch {
-    return false;
-  }
+  return registeredAddress === tryOrUndefined(() => decodeURIComponent(recordedUrl.slice('file://'.length)));
 }

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename } from 'node:path';
+import { tryOrUndefined } from '../../../core/errors.ts';
 
 const SUBDAEMON =
   /^lightning_(channeld|closingd|connectd|dualopend|gossipd|gossip_compactd|hsmd|onchaind|openingd|websocketd)$/;
@@ -47,13 +48,5 @@ function listOtherProcesses(): Process[] {
   });
 }
 
-/** Undefined on any error: processes end meanwhile, those of other users are hidden, and only Linux has `/proc`. */
-export function tryReadProc<Result>(read: () => Result): Result | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
-}
-
-const readOrEmpty = (read: () => string): string => tryReadProc(read) ?? '';
+/** Empty on any error: processes end meanwhile, those of other users are hidden, and only Linux has `/proc`. */
+const readOrEmpty = (read: () => string): string => tryOrUndefined(read) ?? '';

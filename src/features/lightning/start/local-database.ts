@@ -2,12 +2,11 @@ import { constants, existsSync, readdirSync, readlinkSync, readSync, statSync } 
 import { chmod, chown, copyFile, link, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { getErrorMessage } from '../../../core/errors.ts';
+import { getErrorMessage, tryOrUndefined } from '../../../core/errors.ts';
 import { syncFolder } from '../../../io/system/replace-file.ts';
 import { tryReadDatabaseVars } from '../database-vars.ts';
 import { openDescriptor } from '../log/files.ts';
 import { getSqliteCode } from '../log/rebuild.ts';
-import { tryReadProc } from '../plugin/last-plugin.ts';
 import { DatabaseUnusable } from '../restore/locked-database.ts';
 import type { DatabaseState } from './decide.ts';
 
@@ -69,11 +68,12 @@ export function inspectDatabase(file: string, isThorough: boolean): DatabaseStat
 
 /** Finds another process that has the file open, such as a lightningd that has not opened its RPC socket yet. */
 export function findProcessUsing(file: string): string | undefined {
+  // Processes end meanwhile, those of other users are hidden, and only Linux has `/proc`.
   const hasFileOpen = (pid: string) =>
-    tryReadProc(() => readdirSync(`/proc/${pid}/fd`))?.some(
-      (fd) => tryReadProc(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) === file,
+    tryOrUndefined(() => readdirSync(`/proc/${pid}/fd`))?.some(
+      (fd) => tryOrUndefined(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) === file,
     );
-  const pids = tryReadProc(() => readdirSync('/proc'))?.filter((name) => /^\d+$/.test(name));
+  const pids = tryOrUndefined(() => readdirSync('/proc'))?.filter((name) => /^\d+$/.test(name));
   return pids?.find((pid) => Number(pid) !== process.pid && hasFileOpen(pid) === true);
 }
 

@@ -3,6 +3,7 @@ import { basename, resolve } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import { toFailFinding } from '../../../core/checks/results.ts';
+import { tryOrUndefined } from '../../../core/errors.ts';
 import type { ComposeProject } from '../../../core/restore/compose-call.ts';
 import {
   deletesVolumes,
@@ -80,13 +81,7 @@ export function openCompose(
   };
 }
 
-function tryReadText(path: string): string | undefined {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return undefined;
-  }
-}
+const tryReadText = (path: string): string | undefined => tryOrUndefined(() => readFileSync(path, 'utf8'));
 
 /** The text of the script in `dir` that a command calls, if any. */
 export function readCalledScript(dir: string, command: string): string | undefined {

@@ -2,7 +2,7 @@ import { ConfigInvalid, parseConfig } from '../../../config/parse.ts';
 import type { Config } from '../../../config/schema.ts';
 import { MASK, removeSecrets } from '../../../config/without-secrets.ts';
 import { ChainManifest } from '../../../core/chain/chain.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
+import { queryWithFallback, tryOrUndefined } from '../../../core/errors.ts';
 import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import { Manifest } from '../../../core/sets/manifest.ts';
 import { toTesseraNodeName } from '../../../protocols/ethereum/payloads.ts';
@@ -53,15 +53,8 @@ export async function readTestedConfig(backup: Backup, options: TestOptions): Pr
 
 /** Undefined for that of a newer release. The masks are numbered, because the schema refuses two nodes with one address. */
 function tryParseConfig({ text }: StoredConfig): Config | undefined {
-  try {
-    return parseConfig(
-      'the stored config',
-      text.replaceAll(MASK, (mask, at) => `${mask}-${at}`),
-    );
-  } catch (error) {
-    if (!(error instanceof ConfigInvalid)) throw error;
-    return undefined;
-  }
+  const numbered = text.replaceAll(MASK, (mask, at) => `${mask}-${at}`);
+  return tryOrUndefined(() => parseConfig('the stored config', numbered), ConfigInvalid);
 }
 
 /** A chain's schedule is recorded just after its manifest. */
