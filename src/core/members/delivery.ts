@@ -2,13 +2,11 @@ import * as z from 'zod';
 import { BlockNumber, HistoryDamaged } from '../chain/chain.ts';
 import { defineError, LedgerholdError } from '../errors.ts';
 import { Instant, NetworkName, Seq, Sha256 } from '../names.ts';
+import type { WrittenObject } from '../vault.ts';
 import { type Member, type MemberFault, MemberId } from './members.ts';
 
 /** One object to deliver. It has the same key in the vault and at members. Size in bytes. */
-export interface Deliverable {
-  readonly key: string;
-  readonly size: number;
-  readonly sha256: Sha256;
+export interface Deliverable extends WrittenObject {
   /** Files and documents come before the manifest that lists them. The manifest and its signature come last. */
   readonly kind: 'file' | 'document' | 'seal';
   /** Number of the manifest that adds this object; absent if no manifest does. */

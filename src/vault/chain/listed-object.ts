@@ -1,17 +1,10 @@
 import { HistoryDamaged } from '../../core/chain/chain.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Vault, WrittenObject } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey, getSignatureKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { isChainKey } from '../uncited.ts';
 import { HISTORY, readCitedRecord } from './history.ts';
-
-/** An object with the size and digest that it was sealed with. */
-export interface ObjectSizeAndDigest {
-  readonly key: string;
-  readonly size: number;
-  readonly sha256: string;
-}
 
 /**
  * Finds an object that manifest `seq` of a chain lists: a chain file, its record, the agreement, the manifest itself or
@@ -23,7 +16,7 @@ export async function findObjectListedInManifest(
   node: string,
   seq: number,
   key: string,
-): Promise<ObjectSizeAndDigest | undefined> {
+): Promise<WrittenObject | undefined> {
   // Even if a manifest cites other files, only files of a chain's history may leave the vault.
   if (!isChainKey(node, key)) return undefined;
   const manifest = await readSealedManifest(vault, HISTORY, node, seq);
@@ -42,7 +35,7 @@ export async function findObjectListedInManifest(
   return { key, size, sha256: digest };
 }
 
-async function requireIntactObject(vault: Vault, key: string, expectedSha256?: string): Promise<ObjectSizeAndDigest> {
+async function requireIntactObject(vault: Vault, key: string, expectedSha256?: string): Promise<WrittenObject> {
   const bytes = await vault.get(key);
   const digest = bytes && sha256(bytes);
   if (bytes === undefined || digest === undefined || (expectedSha256 !== undefined && digest !== expectedSha256))
