@@ -183,8 +183,10 @@ async function callWithTimeout<T>(
   const timer = setTimeout(() => timeout.abort(new Error('silent')), patienceMs);
   const forwardAbortReason = () => timeout.abort(signal?.reason);
   signal?.addEventListener('abort', forwardAbortReason, { once: true });
+  // A node that ignores the signal must not delay the others.
+  const aborted = new Promise<never>((_, reject) => timeout.signal.addEventListener('abort', reject));
   try {
-    return { value: await raceWithAbortSignal(call(timeout.signal), timeout.signal) };
+    return { value: await Promise.race([call(timeout.signal), aborted]) };
   } catch (error) {
     signal?.throwIfAborted();
     if (timeout.signal.aborted) return { failure: `no answer within ${patienceMs} ms` };
@@ -195,15 +197,6 @@ async function callWithTimeout<T>(
     clearTimeout(timer);
     signal?.removeEventListener('abort', forwardAbortReason);
   }
-}
-
-/** A node that ignores the signal must not delay the others. */
-function raceWithAbortSignal<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const rejectWithAbortReason = () => reject(signal.reason);
-    signal.addEventListener('abort', rejectWithAbortReason, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', rejectWithAbortReason));
-  });
 }
 
 /** Combines the answers that agree on the end block with the last answers of the other validators. */
