@@ -95,6 +95,17 @@ export async function queryWithFallback<T>(
   }
 }
 
+/** Resolves to the `LedgerholdError` with which `work` fails, or to undefined if it succeeds. */
+export async function catchLedgerholdError(work: Promise<unknown>): Promise<LedgerholdError | undefined> {
+  try {
+    await work;
+    return undefined;
+  } catch (error) {
+    if (error instanceof LedgerholdError) return error;
+    throw error;
+  }
+}
+
 /** Returns a printable message for any thrown value. */
 export const getErrorMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 

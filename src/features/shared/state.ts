@@ -1,6 +1,6 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { LedgerholdError } from '../../core/errors.ts';
+import { catchLedgerholdError, type LedgerholdError } from '../../core/errors.ts';
 import { createJsonStore, type ValueStore } from '../../local/json-store.ts';
 import { findStateFolders, type StateFolders, writeInStateFolder } from '../../local/state-folder.ts';
 import type { LoadedConfig } from './config.ts';
@@ -38,17 +38,12 @@ export function createStateStore<T>(ctx: LoadedConfig, name: string): ValueStore
 export async function probeStateFolder(ctx: LoadedConfig): Promise<LedgerholdError | undefined> {
   const { current } = findConfigStateFolders(ctx);
   const file = join(current, `probe.${process.pid}`);
-  try {
-    await writeInStateFolder(current, async () => {
-      try {
-        await writeFile(file, '\n');
-      } finally {
-        await rm(file, { force: true });
-      }
-    });
-    return undefined;
-  } catch (error) {
-    if (error instanceof LedgerholdError) return error;
-    throw error;
-  }
+  const writing = writeInStateFolder(current, async () => {
+    try {
+      await writeFile(file, '\n');
+    } finally {
+      await rm(file, { force: true });
+    }
+  });
+  return catchLedgerholdError(writing);
 }

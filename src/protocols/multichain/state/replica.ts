@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
+import { catchLedgerholdError, getErrorMessage } from '../../../core/errors.ts';
 import { findLockHolderPid, isLocked } from '../../../io/system/file-locks.ts';
 import type { NodePorts, ServicePorts, StoppableService } from '../../fetched.ts';
 import { WalletDamaged } from '../errors.ts';
@@ -132,16 +132,6 @@ async function bringReplicaUp(node: MultiChainNode, state: ReplicaConfig, ports:
     failure ??= rpcError;
   }
   throw new ReplicaNotStarted(node.name, getErrorMessage(failure), { cause: failure });
-}
-
-async function catchLedgerholdError(work: Promise<unknown>): Promise<LedgerholdError | undefined> {
-  try {
-    await work;
-    return undefined;
-  } catch (error) {
-    if (error instanceof LedgerholdError) return error;
-    throw error;
-  }
 }
 
 /**
