@@ -398,4 +398,3 @@ export type ProblemJson = Json<typeof Problem>;
 export type RestoreTestJson = Json<typeof RestoreTest>;
 export type RunJson = Json<typeof Run>;
 export type SignatureJson = Json<typeof Signature>;
-export type VerificationJson = Json<typeof Verification>;

@@ -19,6 +19,9 @@ export const formatTime = (instant: string): string => `${instant.slice(0, 10)} 
 
 export const formatNumber = (value: number | bigint): string => value.toLocaleString('en-US');
 
+export const formatNumberRange = (first: number, last: number): string =>
+  `${formatNumber(first)} to ${formatNumber(last)}`;
+
 /** A ledger's counter. It may exceed 2^53, and one in microseconds is a time. */
 export function formatPosition(value: string, unit: string): string {
   if (!/^-?\d+$/.test(value)) return value;

@@ -51,19 +51,21 @@ function getView(path: string): Signal<Resource<CachedView<unknown>>> {
   return view;
 }
 
+/** Keeps the previous answer if the request fails. */
+const fetchResource = <Data>(path: string, previous: Signal<Resource<Data>>): Promise<Resource<Data>> =>
+  callApi<Data>('GET', path).then(
+    (value) => ({ value }),
+    (error: unknown) => ({ value: previous.peek().value, problem: toProblem(error) }),
+  );
+
 function loadView(path: string): Promise<void> {
   const view = getView(path);
   const request =
     loading.get(path) ??
-    callApi<CachedView<unknown>>('GET', path)
-      .then(
-        (value) => ({ value }),
-        (error: unknown) => ({ value: view.peek().value, problem: toProblem(error) }),
-      )
-      .then((resource) => {
-        loading.delete(path);
-        view.value = resource;
-      });
+    fetchResource(path, view).then((resource) => {
+      loading.delete(path);
+      view.value = resource;
+    });
   loading.set(path, request);
   return request;
 }
@@ -93,10 +95,7 @@ export async function poll(): Promise<void> {
   if (signedOut.value !== undefined) return;
   newestPoll += 1;
   const thisPoll = newestPoll;
-  const resource = await callApi<ConsoleStateJson>('GET', 'state').then(
-    (value) => ({ value, problem: undefined }),
-    (error: unknown) => ({ value: state.peek().value, problem: toProblem(error) }),
-  );
+  const resource = await fetchResource('state', state);
   if (thisPoll !== newestPoll) return;
   const { jobs = [], pollMs = RETRY_MS } = resource.value ?? {};
   if (resource.problem === undefined && resource.value !== undefined) {

@@ -2,38 +2,46 @@ import type { ComponentChildren } from 'preact';
 import { useId, useRef, useState } from 'preact/hooks';
 import type { ActionJson } from '../../../features/console/contract.ts';
 import { fetchView, type Query, saveFile } from '../api.ts';
+import { type Fields, handleSubmit } from '../form.ts';
 import { isAllowed, isRunning, showFailure, startAction } from '../store.ts';
-import { Icon } from './icon.tsx';
+import { Icon, type IconName } from './icon.tsx';
 
-interface ActionButtonProps {
-  action: ActionJson;
+interface LabelProps {
   label: string;
   /** Tells apart the buttons of several rows for a screen reader. */
-  subject?: string;
+  subject?: string | undefined;
   isPrimary?: boolean;
 }
 
-/** Absent unless the console allows the action. It is never `disabled`, which would drop the keyboard's focus. */
-export function ActionButton({ action, label, subject, isPrimary }: ActionButtonProps) {
-  if (!isAllowed(action.kind)) return null;
-  const isBusy = isRunning(action);
-  return (
-    <button
-      type="button"
-      class={isPrimary === true ? 'primary' : undefined}
-      aria-label={subject === undefined ? undefined : `${label} ${subject}`}
-      aria-disabled={isBusy}
-      onClick={() => void (isBusy || startAction(action, label))}
-    >
-      {isBusy && <Icon name="active" />}
-      {label}
-    </button>
-  );
+interface ButtonProps extends LabelProps {
+  icon?: IconName;
+  isBusy?: boolean;
+  onClick: () => unknown;
 }
 
-interface ConfirmButtonProps extends Omit<ActionButtonProps, 'action'> {
+/** It is never `disabled`, which would drop the keyboard's focus. */
+export const Button = ({ label, subject, isPrimary, icon, isBusy, onClick }: ButtonProps) => (
+  <button
+    type="button"
+    class={isPrimary === true ? 'primary' : undefined}
+    aria-label={subject === undefined ? undefined : `${label} ${subject}`}
+    aria-disabled={isBusy}
+    onClick={() => void (isBusy === true || onClick())}
+  >
+    {isBusy === true ? <Icon name="active" /> : icon && <Icon name={icon} />}
+    {label}
+  </button>
+);
+
+/** Absent unless the console allows the action. */
+export function ActionButton({ action, ...button }: LabelProps & { action: ActionJson }) {
+  if (!isAllowed(action.kind)) return null;
+  return <Button {...button} isBusy={isRunning(action)} onClick={() => startAction(action, button.label)} />;
+}
+
+interface ConfirmButtonProps extends LabelProps {
   question: string;
-  onConfirm: (form: FormData) => void;
+  onConfirm: (fields: Fields) => void;
   children: ComponentChildren;
 }
 
@@ -41,28 +49,19 @@ interface ConfirmButtonProps extends Omit<ActionButtonProps, 'action'> {
 export function ConfirmButton({ label, subject, question, onConfirm, isPrimary, children }: ConfirmButtonProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
-  const confirm = (event: SubmitEvent) => {
-    event.preventDefault();
+  const confirm = handleSubmit((fields) => {
     dialog.current?.close();
-    onConfirm(new FormData(event.target as HTMLFormElement));
-  };
+    onConfirm(fields);
+  });
   return (
     <>
-      <button
-        type="button"
-        aria-label={subject === undefined ? undefined : `${label} ${subject}`}
-        onClick={() => dialog.current?.showModal()}
-      >
-        {label}
-      </button>
+      <Button label={label} subject={subject} onClick={() => dialog.current?.showModal()} />
       <dialog ref={dialog} aria-labelledby={id}>
         <form class="stack" onSubmit={confirm}>
           <h2 id={id}>{question}</h2>
           {children}
           <div class="buttons">
-            <button type="button" onClick={() => dialog.current?.close()}>
-              Cancel
-            </button>
+            <Button label="Cancel" onClick={() => dialog.current?.close()} />
             <button type="submit" class={isPrimary === true ? 'primary' : 'danger'}>
               {label}
             </button>
@@ -73,36 +72,18 @@ export function ConfirmButton({ label, subject, question, onConfirm, isPrimary, 
   );
 }
 
-export const DownloadButton = ({
-  view,
-  query,
-  label,
-}: {
-  view: 'history' | 'template';
-  query: Query;
-  label: string;
-}) => <SaveButton label={label} save={async () => saveFile((await fetchView(view, query)).data)} />;
+type DownloadProps = LabelProps & { view: 'history' | 'template'; query: Query };
 
-export function SaveButton({
-  label,
-  subject,
-  save,
-}: Pick<ActionButtonProps, 'label' | 'subject'> & { save: () => Promise<void> }) {
+export const DownloadButton = ({ view, query, ...button }: DownloadProps) => (
+  <SaveButton {...button} save={async () => saveFile((await fetchView(view, query)).data)} />
+);
+
+export function SaveButton({ save, ...button }: LabelProps & { save: () => Promise<void> }) {
   const [isBusy, setBusy] = useState(false);
   const download = async () => {
     setBusy(true);
-    await save().catch((error: unknown) => showFailure(label, error));
+    await save().catch((error: unknown) => showFailure(button.label, error));
     setBusy(false);
   };
-  return (
-    <button
-      type="button"
-      aria-label={subject === undefined ? undefined : `${label} ${subject}`}
-      aria-disabled={isBusy}
-      onClick={() => void (isBusy || download())}
-    >
-      <Icon name={isBusy ? 'active' : 'download'} />
-      {label}
-    </button>
-  );
+  return <Button {...button} icon="download" isBusy={isBusy} onClick={download} />;
 }

@@ -93,10 +93,6 @@ function Problem({ finding }: { finding: Finding }) {
 /** The Overview's problems that concern these nodes or members. */
 export function SubjectProblems({ subjects }: { subjects: readonly string[] }) {
   const { assessment, command } = useView('overview').value?.data ?? {};
-  return (
-    <Problems
-      findings={assessment?.findings.filter(({ subject }) => subjects.includes(subject)) ?? []}
-      command={command}
-    />
-  );
+  const findings = assessment?.findings.filter(({ subject }) => subjects.includes(subject)) ?? [];
+  return <Problems findings={findings} command={command} />;
 }

@@ -40,14 +40,8 @@ export function CaptureTimeline({ captures, state }: { captures: readonly Captur
         {
           title: 'Component',
           kind: 'wide',
-          cell: ({ capture }) => (
-            <>
-              <strong>{capture.component}</strong>
-              <Note>
-                <Text text={capture.source ?? ''} />
-              </Note>
-            </>
-          ),
+          cell: ({ capture }) => <strong>{capture.component}</strong>,
+          note: ({ capture }) => <Text text={capture.source ?? ''} />,
         },
         {
           title: 'Timeline',
@@ -76,12 +70,8 @@ export function CaptureTimeline({ captures, state }: { captures: readonly Captur
         {
           title: 'Stored',
           kind: 'number',
-          cell: ({ capture }) => (
-            <>
-              {capture.bytes === null ? '–' : formatBytes(capture.bytes)}
-              <Note>{capture.encodings.join(', ')}</Note>
-            </>
-          ),
+          cell: ({ capture }) => (capture.bytes === null ? '–' : formatBytes(capture.bytes)),
+          note: ({ capture }) => capture.encodings.join(', '),
         },
       ]}
     />

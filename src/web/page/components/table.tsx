@@ -1,8 +1,11 @@
 import type { ComponentChildren } from 'preact';
+import { Note } from './text.tsx';
 
 export interface Column<Row> {
   readonly title: string;
   readonly cell: (row: Row) => ComponentChildren;
+  /** A second line, in small print. */
+  readonly note?: (row: Row) => ComponentChildren;
   /** `number` is aligned to the right. `wide` takes a whole line on a narrow screen. */
   readonly kind?: 'number' | 'wide';
 }
@@ -30,9 +33,10 @@ export function Table<Row>({ rows, getKey, columns }: TableProps<Row>) {
       <tbody>
         {rows.map((row) => (
           <tr key={getKey(row)}>
-            {shown.map(({ title, kind, cell }) => (
+            {shown.map(({ title, kind, cell, note }) => (
               <td key={title} class={kind} data-title={title}>
                 {cell(row)}
+                {note && <Note>{note(row)}</Note>}
               </td>
             ))}
           </tr>

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Confirmation } from '../../../core/findings.ts';
-import type { SignatureJson, VerificationJson } from '../../../features/console/contract.ts';
+import type { SignatureJson } from '../../../features/console/contract.ts';
 import { formatRelativeTime, formatTime } from '../format.ts';
 import { now, state } from '../store.ts';
 import { Icon } from './icon.tsx';
@@ -69,10 +69,22 @@ export const Badge = ({ tone, children }: { tone: Tone; children: ComponentChild
 
 export const Note = ({ children }: { children: ComponentChildren }) => <span class="note">{children}</span>;
 
+export const TextNote = ({ text }: { text: string }) => (
+  <Note>
+    <Text text={text} />
+  </Note>
+);
+
 export const Ago = ({ at }: { at: string }) => (
   <time dateTime={at} title={formatTime(at)}>
     {formatRelativeTime(at, now.value)}
   </time>
+);
+
+export const TimeNote = ({ label, at }: { label: string; at: string }) => (
+  <Note>
+    {label} <Ago at={at} />
+  </Note>
 );
 
 /** A time, and below it how long ago that was. */
@@ -89,8 +101,6 @@ export const Hash = ({ value }: { value: string }) => (
   </code>
 );
 
-export type BasisKind = 'verified' | 'recorded' | 'unknown';
-
 const BASIS_MEANINGS = {
   verified: 'Checked here against a trusted key',
   recorded: 'As it was recorded; not checked here',
@@ -98,7 +108,7 @@ const BASIS_MEANINGS = {
 };
 
 /** Says how far a figure can be trusted. With `at`, also when it was verified, and with which key. */
-export function BasisLabel({ kind, at }: { kind: BasisKind; at?: string | undefined }) {
+export function BasisLabel({ kind, at }: { kind: keyof typeof BASIS_MEANINGS; at?: string | undefined }) {
   const [key, ...others] = state.value.value?.keys ?? [];
   const keys = others.length > 0 ? `${others.length + 1} keys` : `key ${key?.slice(0, 8)}`;
   return (
@@ -127,13 +137,14 @@ export const Confirmed = ({ value: { state: judged, text } }: { value: Confirmat
   </Badge>
 );
 
-export function VerificationBasis({ verification }: { verification: VerificationJson }) {
-  if (verification.status === 'violated') return <Badge tone="fail">Failed verification</Badge>;
-  return <BasisLabel kind={verification.status === 'proven' ? 'verified' : 'unknown'} at={verification.at} />;
-}
-
-export const SIGNATURE_FAULTS: Readonly<Partial<Record<NonNullable<SignatureJson>, readonly [Tone, string]>>> = {
+const SIGNATURE_FAULTS: Readonly<Partial<Record<NonNullable<SignatureJson>, readonly [Tone, string]>>> = {
   wrong: ['fail', 'Wrong signature'],
   missing: ['fail', 'Signature missing'],
   untrusted: ['warn', 'Unknown signer'],
 };
+
+/** Shows a signature's fault in place of the claim that depends on it. */
+export function Signed({ signature, children }: { signature: SignatureJson; children: ComponentChildren }) {
+  const fault = signature === null ? undefined : SIGNATURE_FAULTS[signature];
+  return fault === undefined ? children : <Badge tone={fault[0]}>{fault[1]}</Badge>;
+}

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { ConfirmButton } from '../components/buttons.tsx';
+import type { Fields } from '../form.ts';
 import { isAllowed, startAction } from '../store.ts';
 
 /** The fields of each kind of destination: name, label, and whether it is required. */
@@ -12,9 +13,7 @@ const DESTINATIONS = {
   ],
 } as const;
 
-function addMember(form: FormData): void {
-  const given = [...form].map(([name, value]) => [name, (value as string).trim()] as const);
-  const { member = '', ...destination } = Object.fromEntries(given.filter(([, value]) => value !== ''));
+function addMember({ member = '', ...destination }: Fields): void {
   void startAction({ kind: 'add-member', member, ...destination }, `Add ${member}`);
 }
 

@@ -3,7 +3,7 @@ import type { ViewData } from '../../../features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Empty, Fact, Facts, Loaded, Notice, Page, Panel } from '../components/layout.tsx';
 import { CaptureTimeline } from '../components/run.tsx';
-import { Table } from '../components/table.tsx';
+import { type Column, Table } from '../components/table.tsx';
 import { Badge, BasisLabel, Note, Sentence, Text, When } from '../components/text.tsx';
 import { formatDuration, formatPosition, formatTime } from '../format.ts';
 import { linkTo } from '../route.ts';
@@ -41,7 +41,7 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
                 </Fact>
                 <Fact label="Size">{formatBytes(backup.bytes)}</Fact>
                 <Fact label="Retention">
-                  <RetentionCell backup={backup} decision={retention.value?.data.decisions[id]} />
+                  <RetentionCell backup={backup} decisions={retention.value?.data.decisions ?? {}} />
                 </Fact>
                 {backup.lock !== null && (
                   <Fact label="Locked until">
@@ -87,14 +87,11 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
 function Positions({ backup: { positions } }: { backup: Backup }) {
   const reasons =
     positions.status === 'unknown' ? positions.reasons : positions.status === 'violated' ? positions.violations : [];
-  const side = ({ component, counter, value }: Comparison['lower'], unit: string) => (
-    <>
-      <strong>{formatPosition(value, unit)}</strong>
-      <Note>
-        {component}, {counter}
-      </Note>
-    </>
-  );
+  const side = (title: string, which: 'lower' | 'upper'): Column<Comparison> => ({
+    title,
+    cell: (row) => <strong>{formatPosition(row[which].value, row.unit)}</strong>,
+    note: (row) => `${row[which].component}, ${row[which].counter}`,
+  });
   const result = ({ difference, unit }: Comparison) => {
     const distance = difference.replace('-', '');
     const gap = unit === 'microseconds' ? formatDuration(Number(distance) / 1e6) : formatPosition(distance, unit);
@@ -125,17 +122,13 @@ function Positions({ backup: { positions } }: { backup: Backup }) {
               {
                 title: 'Rule',
                 kind: 'wide',
-                cell: ({ law, scope = '' }) => (
-                  <>
-                    <Text text={law} />
-                    <Note>
-                      <span title={scope}>{scope.length > 40 ? `${scope.slice(0, 40)}…` : scope}</span>
-                    </Note>
-                  </>
+                cell: ({ law }) => <Text text={law} />,
+                note: ({ scope = '' }) => (
+                  <span title={scope}>{scope.length > 40 ? `${scope.slice(0, 40)}…` : scope}</span>
                 ),
               },
-              { title: 'Reader', cell: ({ lower, unit }) => side(lower, unit) },
-              { title: 'Source', cell: ({ upper, unit }) => side(upper, unit) },
+              side('Reader', 'lower'),
+              side('Source', 'upper'),
               { title: 'Result', kind: 'wide', cell: result },
             ]}
           />

@@ -9,8 +9,8 @@ import { Empty, Loaded, NodePage, Panel } from '../components/layout.tsx';
 import { SubjectProblems } from '../components/problems.tsx';
 import { RunPanel } from '../components/run.tsx';
 import { type Column, Table } from '../components/table.tsx';
-import { Ago, Badge, Confirmed, capitalize, Note, SIGNATURE_FAULTS, Text, When } from '../components/text.tsx';
-import { formatNumber } from '../format.ts';
+import { Ago, Badge, Confirmed, capitalize, Note, Signed, Text, TextNote, When } from '../components/text.tsx';
+import { formatNumberRange } from '../format.ts';
 import { linkTo } from '../route.ts';
 import { useView } from '../store.ts';
 import { HistoryPanel } from './history.tsx';
@@ -68,9 +68,7 @@ function BackupList({ node }: { node: NodeActivityJson }) {
             tools={
               (newer ?? older) !== null && (
                 <>
-                  <Note>
-                    {formatNumber(backups[0]?.seq ?? 0)} to {formatNumber(backups.at(-1)?.seq ?? 0)}
-                  </Note>
+                  <Note>{formatNumberRange(backups[0]?.seq ?? 0, backups.at(-1)?.seq ?? 0)}</Note>
                   {pageButton('Newer', newer)}
                   {pageButton('Older', older)}
                 </>
@@ -112,7 +110,7 @@ function OlderKept({ node, decisions, below }: { node: string; decisions: Decisi
           {
             title: 'Kept because',
             kind: 'wide',
-            cell: ({ reasons, codes }) => <Reasons reasons={reasons} codes={codes} />,
+            cell: (decision) => <Reasons {...decision} />,
           },
         ]}
       />
@@ -129,13 +127,11 @@ const listColumns = (node: string, decisions: Decisions): Column<Row>[] => [
   {
     title: 'Backup',
     cell: (row) => (
-      <>
-        <a href={linkTo('backups', node, row.seq)}>
-          <strong>{row.id}</strong>
-        </a>
-        <Note>{'problem' in row ? '' : row.reason}</Note>
-      </>
+      <a href={linkTo('backups', node, row.seq)}>
+        <strong>{row.id}</strong>
+      </a>
     ),
+    note: (row) => ('problem' in row ? '' : row.reason),
   },
   { title: 'Finished', cell: ifReadable(({ sealedAt }) => <When at={sealedAt} />) },
   {
@@ -144,9 +140,7 @@ const listColumns = (node: string, decisions: Decisions): Column<Row>[] => [
       'problem' in row ? (
         <>
           <Badge tone="fail">Unreadable</Badge>
-          <Note>
-            <Text text={`${row.problem.message}. ${row.problem.remedy}`} />
-          </Note>
+          <TextNote text={`${row.problem.message}. ${row.problem.remedy}`} />
         </>
       ) : (
         <Consistency backup={row} />
@@ -159,7 +153,7 @@ const listColumns = (node: string, decisions: Decisions): Column<Row>[] => [
   },
   {
     title: 'Retention',
-    cell: ifReadable((backup) => <RetentionCell backup={backup} decision={decisions[backup.id]} />),
+    cell: ifReadable((backup) => <RetentionCell backup={backup} decisions={decisions} />),
   },
   { title: 'Size', kind: 'number', cell: ifReadable(({ bytes }) => formatBytes(bytes)) },
 ];
@@ -179,21 +173,15 @@ export function Consistency({ backup: { verdict, lacksIdentities } }: { backup: 
   );
 }
 
-export function CheckCell({ backup: { signature, read } }: { backup: BackupSummary }) {
-  const fault = signature === null ? undefined : SIGNATURE_FAULTS[signature];
-  if (fault !== undefined) return <Badge tone={fault[0]}>{fault[1]}</Badge>;
-  return <Confirmed value={read} />;
-}
+export const CheckCell = ({ backup: { signature, read } }: { backup: BackupSummary }) => (
+  <Signed signature={signature}>
+    <Confirmed value={read} />
+  </Signed>
+);
 
-export function RetentionCell({
-  backup,
-  decision,
-}: {
-  backup: BackupSummary;
-  decision?: Decisions[string] | undefined;
-}) {
+export function RetentionCell({ backup, decisions }: { backup: BackupSummary; decisions: Decisions }) {
   const { expiredBecause, expiredAt } = backup;
-  const { keep = true, reasons = [], codes = [] } = decision ?? {};
+  const { keep = true, reasons = [], codes = [] } = decisions[backup.id] ?? {};
   const kept = codes.includes('on-hold') ? 'On hold' : codes.includes('pinned') ? 'Pinned' : 'Kept';
   return (
     <>

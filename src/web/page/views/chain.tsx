@@ -2,14 +2,15 @@ import { useState } from 'preact/hooks';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { downloadChainFile } from '../api.ts';
-import { ActionButton, DownloadButton, SaveButton } from '../components/buttons.tsx';
+import { ActionButton, Button, DownloadButton, SaveButton } from '../components/buttons.tsx';
 import { FailedRuns } from '../components/failures.tsx';
 import { Empty, Fact, Facts, Loaded, NodePage, Notice, Panel } from '../components/layout.tsx';
 import { SubjectProblems } from '../components/problems.tsx';
 import { RunPanel } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Badge, BasisLabel, Confirmed, Hash, Note, Sentence, Text, When } from '../components/text.tsx';
-import { formatFrequency, formatNumber, formatTime } from '../format.ts';
+import { Ago, Badge, BasisLabel, Confirmed, Hash, Note, Sentence, Text, TextNote, When } from '../components/text.tsx';
+import { handleSubmit } from '../form.ts';
+import { formatFrequency, formatNumber, formatNumberRange, formatTime } from '../format.ts';
 import { isAllowed, isViewer, startAction, useView } from '../store.ts';
 import { BackUpButton } from './backups.tsx';
 
@@ -94,9 +95,7 @@ function Coverage({ chain }: { chain: Chain }) {
         </Fact>
         <Fact label="Left out by that backup">
           {missing === 0 ? 'Nothing' : <Badge tone="warn">{formatNumber(missing)} blocks</Badge>}
-          <Note>
-            <Text text={backlog?.causes.join('; ') ?? ''} />
-          </Note>
+          <TextNote text={backlog?.causes.join('; ') ?? ''} />
         </Fact>
       </Facts>
       <div class="padded">
@@ -147,12 +146,9 @@ const FREQUENCIES = [1, 2, 3, 4] as const;
 function ScheduleForm({ node, schedule }: { node: string; schedule: Schedule }) {
   const [changes, setChanges] = useState<Partial<Schedule>>({});
   const { enabled, timesADay } = { ...schedule, ...changes };
-  const save = (event: SubmitEvent) => {
-    event.preventDefault();
-    void startAction({ kind: 'schedule', node, enabled, timesADay }, 'Save the schedule');
-  };
+  const save = () => void startAction({ kind: 'schedule', node, enabled, timesADay }, 'Save the schedule');
   return (
-    <form class="padded fields" onSubmit={save}>
+    <form class="padded fields" onSubmit={handleSubmit(save)}>
       <label class="choice">
         <input
           type="checkbox"
@@ -211,14 +207,8 @@ function Validators({ chain }: { chain: Chain }) {
           { title: 'Validator', cell: ({ validator }) => <Text text={validator} /> },
           {
             title: 'Answer',
-            cell: ({ outcome, detail = '' }) => (
-              <>
-                <Badge tone={ANSWERS[outcome][0]}>{ANSWERS[outcome][1]}</Badge>
-                <Note>
-                  <Text text={detail} />
-                </Note>
-              </>
-            ),
+            cell: ({ outcome }) => <Badge tone={ANSWERS[outcome][0]}>{ANSWERS[outcome][1]}</Badge>,
+            note: ({ detail = '' }) => <Text text={detail} />,
           },
           { title: 'Block hash', cell: ({ hash }) => (hash === null ? '–' : <Hash value={hash} />) },
         ]}
@@ -254,17 +244,13 @@ function Files({ node, chain, onMore }: { node: string; chain: Chain; onMore: (b
             {
               title: 'Blocks',
               kind: 'wide',
-              cell: ({ first, last, name, isCanonical }) => (
+              cell: ({ first, last, isCanonical }) => (
                 <>
-                  <strong>
-                    {formatNumber(first)} to {formatNumber(last)}
-                  </strong>{' '}
+                  <strong>{formatNumberRange(first, last)}</strong>{' '}
                   {!isCanonical && <Badge tone="warn">Replaced by a reorganisation</Badge>}
-                  <Note>
-                    <Text text={name} />
-                  </Note>
                 </>
               ),
+              note: ({ name }) => <Text text={name} />,
             },
             { title: 'Exported', cell: ({ exportedAt }) => <When at={exportedAt} /> },
             { title: 'SHA-256', cell: ({ sha256 }) => <Hash value={sha256} /> },
@@ -281,9 +267,7 @@ function Files({ node, chain, onMore }: { node: string; chain: Chain; onMore: (b
       )}
       {more !== null && (
         <div class="padded">
-          <button type="button" onClick={() => onMore(more)}>
-            Show older files
-          </button>
+          <Button label="Show older files" onClick={() => onMore(more)} />
         </div>
       )}
     </Panel>

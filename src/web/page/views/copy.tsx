@@ -4,8 +4,9 @@ import type { ViewData } from '../../../features/console/contract.ts';
 import { ActionButton, ConfirmButton, DownloadButton } from '../components/buttons.tsx';
 import { Empty, Fact, Facts, Loaded, Notice, Page, Panel, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Badge, BasisLabel, Note, Text, VerificationBasis, When } from '../components/text.tsx';
-import { formatNumber } from '../format.ts';
+import { Ago, Badge, BasisLabel, Note, Text, When } from '../components/text.tsx';
+import { handleSubmit } from '../form.ts';
+import { formatNumber, formatNumberRange } from '../format.ts';
 import { isAllowed, startAction, state, useView } from '../store.ts';
 import { Faults, formatDestination, formatTotals, MemberBacklog, MemberState } from './members.tsx';
 
@@ -89,12 +90,17 @@ function Deliveries({ status, command }: { status: OwnStatus; command: string })
 
 const VERIFICATION_TONES = { proven: 'ok', violated: 'fail', unknown: 'unknown' } as const;
 
+function VerificationBasis({ verification }: Pick<Copy, 'verification'>) {
+  if (verification?.status === 'violated') return <Badge tone="fail">Failed verification</Badge>;
+  return <BasisLabel kind={verification?.status === 'proven' ? 'verified' : 'unknown'} at={verification?.at} />;
+}
+
 function Verification({ copy: { verification, commands } }: { copy: Copy }) {
   const hasKey = (state.value.value?.keys.length ?? 0) > 0;
   return (
     <Panel
       title="Verification"
-      basis={verification === null ? <BasisLabel kind="unknown" /> : <VerificationBasis verification={verification} />}
+      basis={<VerificationBasis verification={verification} />}
       tools={<ActionButton action={{ kind: 'verify-copy' }} label="Verify my copy" />}
       command={commands.verify}
     >
@@ -137,16 +143,8 @@ function Files({ version }: { version: string }) {
                 {
                   title: 'Blocks',
                   kind: 'wide',
-                  cell: ({ firstBlock, lastBlock, key }) => (
-                    <>
-                      <strong>
-                        {formatNumber(firstBlock)} to {formatNumber(lastBlock)}
-                      </strong>
-                      <Note>
-                        <Text text={key} />
-                      </Note>
-                    </>
-                  ),
+                  cell: ({ firstBlock, lastBlock }) => <strong>{formatNumberRange(firstBlock, lastBlock)}</strong>,
+                  note: ({ key }) => <Text text={key} />,
                 },
                 { title: 'Sealed', cell: ({ sealedAt }) => <When at={sealedAt} /> },
                 {
@@ -174,18 +172,10 @@ function Bucket({ copy: { status, commands } }: { copy: Copy }) {
   const registered = status?.destination?.kind === 'bucket' ? status.destination : undefined;
   const [kind, setKind] = useState('cloudformation');
   const [bucket, setBucket] = useState(registered?.bucket ?? '');
-  const register = (event: SubmitEvent) => {
-    event.preventDefault();
-    const form = new FormData(event.target as HTMLFormElement);
-    const kmsKey = (form.get('kmsKey') as string).trim();
-    const destination = {
-      bucket,
-      region: (form.get('region') as string).trim(),
-      ...(kmsKey !== '' && { kmsKey }),
-      ...(form.has('again') && { again: true }),
-    };
+  const register = handleSubmit(({ region = '', kmsKey, again }) => {
+    const destination = { bucket, region, kmsKey, ...(again !== undefined && { again: true }) };
     void startAction({ kind: 'register-copy', destination }, 'Register the bucket');
-  };
+  });
   return (
     <Panel title={registered === undefined ? 'Set up your bucket' : 'Change your bucket'} command={commands.register}>
       <form onSubmit={register}>

@@ -6,7 +6,8 @@ import { Empty, Loaded, Notice, Page, Panel, Snippet } from '../components/layou
 import { SubjectProblems } from '../components/problems.tsx';
 import { Meter } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Badge, BasisLabel, Note, Sentence, Text } from '../components/text.tsx';
+import { Ago, Badge, BasisLabel, Note, Sentence, Text, TimeNote } from '../components/text.tsx';
+import type { Fields } from '../form.ts';
 import { formatDuration, formatNumber } from '../format.ts';
 import { isAllowed, startAction, useView } from '../store.ts';
 import { AddMemberButton } from './add-member.tsx';
@@ -72,29 +73,15 @@ const MemberTable = ({ members }: { members: readonly Member[] }) => (
       {
         title: 'Member',
         kind: 'wide',
-        cell: ({ member, destination }) => (
-          <>
-            <strong>{member}</strong>
-            <Note>
-              <Text text={formatDestination(destination)} />
-            </Note>
-          </>
-        ),
+        cell: ({ member }) => <strong>{member}</strong>,
+        note: ({ destination }) => <Text text={formatDestination(destination)} />,
       },
       {
         title: 'State',
         cell: (member) => (
           <>
             {member.isDisabled ? <Badge tone="neutral">Disabled in the config</Badge> : <MemberState {...member} />}
-            <Note>
-              {member.check === null ? (
-                'never checked'
-              ) : (
-                <>
-                  checked <Ago at={member.check.at} />
-                </>
-              )}
-            </Note>
+            {member.check === null ? <Note>never checked</Note> : <TimeNote label="checked" at={member.check.at} />}
             <details class="note">
               <summary>
                 changed <Ago at={member.at} />
@@ -200,10 +187,7 @@ export function Faults({ member }: { member: MemberFaults }) {
 function MemberActions({ member: { member, state, destination } }: { member: Member }) {
   if (state === 'left' || destination === null) return <>–</>;
   const isReceiving = state === 'active' || state === 'degraded';
-  const suspend = (form: FormData) => {
-    const reason = (form.get('reason') as string).trim();
-    void startAction({ kind: 'suspend', member, ...(reason !== '' && { reason }) }, `Suspend ${member}`);
-  };
+  const suspend = ({ reason }: Fields) => void startAction({ kind: 'suspend', member, reason }, `Suspend ${member}`);
   return (
     <div class="buttons">
       <ActionButton action={{ kind: 'check', member }} label="Check" subject={member} />

@@ -8,7 +8,18 @@ import { Empty, Loaded, Page, Panel } from '../components/layout.tsx';
 import { Problems } from '../components/problems.tsx';
 import { Meter } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Badge, BasisLabel, Confirmed, capitalize, Note, Sentence, Text, type Tone } from '../components/text.tsx';
+import {
+  Ago,
+  Badge,
+  BasisLabel,
+  Confirmed,
+  capitalize,
+  Note,
+  Sentence,
+  TextNote,
+  TimeNote,
+  type Tone,
+} from '../components/text.tsx';
 import { formatAge, formatNumber } from '../format.ts';
 import { linkToNode } from '../route.ts';
 import { now, useView } from '../store.ts';
@@ -165,29 +176,20 @@ function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeAc
 
 interface RecoveryProps {
   recovery: Recovery | undefined;
-  checkedAt: string;
 }
 
-function Restorable({ recovery }: Pick<RecoveryProps, 'recovery'>) {
+function Restorable({ recovery }: RecoveryProps) {
   const { restorable = 'unknown', backup, reason } = recovery ?? { reason: 'not in the config' };
   return (
     <>
       <Badge tone={recovery === undefined ? 'unknown' : getTone(recovery)}>{capitalize(restorable)}</Badge>
-      {backup !== undefined && (
-        <Note>
-          <Text text={`from ${backup}`} />
-        </Note>
-      )}
-      {reason !== undefined && (
-        <Note>
-          <Text text={reason} />
-        </Note>
-      )}
+      {backup !== undefined && <TextNote text={`from ${backup}`} />}
+      {reason !== undefined && <TextNote text={reason} />}
     </>
   );
 }
 
-function Evidence({ recovery }: Pick<RecoveryProps, 'recovery'>) {
+function Evidence({ recovery }: RecoveryProps) {
   const confirmations = recovery === undefined ? [] : listConfirmations(recovery).concat(recovery.copied ?? []);
   if (confirmations.length === 0) return <>–</>;
   return (
@@ -199,7 +201,7 @@ function Evidence({ recovery }: Pick<RecoveryProps, 'recovery'>) {
   );
 }
 
-function Loss({ recovery, checkedAt }: RecoveryProps) {
+function Loss({ recovery, checkedAt }: RecoveryProps & { checkedAt: string }) {
   if (recovery?.lossSeconds === undefined)
     return recovery?.restorable === 'no' ? <strong>Everything</strong> : <BasisLabel kind="unknown" />;
   if (recovery.isLossUnknown) return <BasisLabel kind="unknown" />;
@@ -221,7 +223,7 @@ function Loss({ recovery, checkedAt }: RecoveryProps) {
   );
 }
 
-interface ScheduleProps extends Pick<RecoveryProps, 'recovery'> {
+interface ScheduleProps extends RecoveryProps {
   activity: NodeActivityJson;
   everySeconds: number | null | undefined;
   maintenanceUntil: string | undefined;
@@ -242,9 +244,7 @@ function Schedule({ activity, recovery, everySeconds, maintenanceUntil, isPaused
     return (
       <>
         <Badge tone="info">Maintenance</Badge>
-        <Note>
-          ends <Ago at={maintenanceUntil} />
-        </Note>
+        <TimeNote label="ends" at={maintenanceUntil} />
       </>
     );
   }
@@ -253,20 +253,12 @@ function Schedule({ activity, recovery, everySeconds, maintenanceUntil, isPaused
   return (
     <>
       {everySeconds === undefined ? 'On' : `Every ${formatAge(everySeconds).replace(/^1 (day|week)$/, '$1')}`}
-      {nextRunAt !== undefined && (
-        <Note>
-          next <Ago at={nextRunAt} />
-        </Note>
+      {nextRunAt !== undefined && <TimeNote label="next" at={nextRunAt} />}
+      {schedulerSeenAt === undefined ? (
+        <Note>no scheduler seen</Note>
+      ) : (
+        <TimeNote label="scheduler seen" at={schedulerSeenAt} />
       )}
-      <Note>
-        {schedulerSeenAt === undefined ? (
-          'no scheduler seen'
-        ) : (
-          <>
-            scheduler seen <Ago at={schedulerSeenAt} />
-          </>
-        )}
-      </Note>
     </>
   );
 }

@@ -3,7 +3,7 @@ import type { NodeActivityJson, RestoreTestJson, ViewData } from '../../../featu
 import { ActionButton } from '../components/buttons.tsx';
 import { Empty, Loaded, NodePage, Notice, Panel, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
-import { Badge, BasisLabel, capitalize, Note, Sentence, SIGNATURE_FAULTS, Text, When } from '../components/text.tsx';
+import { Badge, BasisLabel, capitalize, Note, Sentence, Signed, Text, TextNote, When } from '../components/text.tsx';
 import { formatDuration, formatPercent, formatTime } from '../format.ts';
 import { useView } from '../store.ts';
 import { OpenRecovery } from './open-recovery.tsx';
@@ -103,12 +103,6 @@ function TestOutcome({ test: { outcome, signature } }: { test: RestoreTestJson }
   return outcome === 'failed' ? <Badge tone="fail">Failed</Badge> : <Badge tone="unknown">Inconclusive</Badge>;
 }
 
-function TestBasis({ test: { signature } }: { test: RestoreTestJson }) {
-  const fault = signature === null ? undefined : SIGNATURE_FAULTS[signature];
-  if (fault !== undefined) return <Badge tone={fault[0]}>{fault[1]}</Badge>;
-  return <BasisLabel kind={signature === 'good' ? 'verified' : 'recorded'} />;
-}
-
 const formatRecoveryTime = ({ rtoMilliseconds }: RestoreTestJson): string =>
   rtoMilliseconds === 0 ? '–' : formatDuration(rtoMilliseconds / 1000);
 
@@ -143,13 +137,11 @@ const Tests = ({ tests }: { tests: readonly RestoreTestJson[] }) => (
       { title: 'Ended', cell: ({ endedAt }) => <When at={endedAt} /> },
       {
         title: 'Result',
-        cell: (test) => (
-          <>
-            <TestOutcome test={test} />
-            <Note>
-              <TestBasis test={test} />
-            </Note>
-          </>
+        cell: (test) => <TestOutcome test={test} />,
+        note: ({ signature }) => (
+          <Signed signature={signature}>
+            <BasisLabel kind={signature === 'good' ? 'verified' : 'recorded'} />
+          </Signed>
         ),
       },
       { title: 'Backup', cell: ({ set }) => <Text text={set} /> },
@@ -169,9 +161,7 @@ function Steps({ test: { outcome, steps } }: { test: RestoreTestJson }) {
         {steps.map((step, n) => (
           <p key={n}>
             <Text text={getStepLabel(step.name)} />: {step.outcome}, {formatDuration(step.milliseconds / 1000)}
-            <Note>
-              <Text text={step.text} />
-            </Note>
+            <TextNote text={step.text} />
           </p>
         ))}
       </details>

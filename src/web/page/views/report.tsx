@@ -1,10 +1,12 @@
 import { useState } from 'preact/hooks';
 import type { ViewData } from '../../../features/console/contract.ts';
 import { type Query, saveFile } from '../api.ts';
+import { Button } from '../components/buttons.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Empty, Loaded, Page, Panel, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
 import { Ago, Badge, BasisLabel, Hash, Note, Sentence, Text } from '../components/text.tsx';
+import { handleSubmit } from '../form.ts';
 import { formatTime } from '../format.ts';
 import { useView } from '../store.ts';
 
@@ -20,13 +22,8 @@ const RESULTS = {
 export function ReportView() {
   const [period, setPeriod] = useState<Query>({});
   const view = useView('report', period, { isPolled: false });
-  const submit = (event: SubmitEvent) => {
-    event.preventDefault();
-    const form = new FormData(event.target as HTMLFormElement);
-    setPeriod({ from: (form.get('from') as string) || undefined, to: (form.get('to') as string) || undefined });
-  };
   const form = (
-    <form class="fields" onSubmit={submit}>
+    <form class="fields" onSubmit={handleSubmit(setPeriod)}>
       <label class="choice">
         From <input type="date" name="from" />
       </label>
@@ -49,10 +46,7 @@ export function ReportView() {
                   {formatTime(report.from)} to {formatTime(report.to)} · made <Ago at={report.createdAt} />
                 </p>
               </div>
-              <button type="button" onClick={() => saveFile(html)}>
-                <Icon name="download" />
-                Download, unsigned
-              </button>
+              <Button label="Download, unsigned" icon="download" onClick={() => saveFile(html)} />
             </div>
             {report.controls.map((control) => (
               <ControlPanel key={control.id} control={control} />
@@ -94,12 +88,8 @@ const ControlPanel = ({ control: { title, criterion, result, rows } }: { control
             { title: 'Subject', cell: ({ subject }) => <strong>{subject}</strong> },
             {
               title: 'Result',
-              cell: (row) => (
-                <>
-                  <Result result={row.result} />
-                  <Note>{row.result !== 'not-applicable' && <BasisLabel kind={row.basis} />}</Note>
-                </>
-              ),
+              cell: (row) => <Result result={row.result} />,
+              note: (row) => row.result !== 'not-applicable' && <BasisLabel kind={row.basis} />,
             },
             {
               title: 'Finding',
