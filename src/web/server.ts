@@ -5,6 +5,7 @@ import { getRequestListener } from '@hono/node-server';
 import { getErrorCode } from '../core/errors.ts';
 import type { Clock } from '../core/ports.ts';
 import type { ConsoleService } from '../features/console/service.ts';
+import type { Listener } from '../features/serve/listener.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
 import { createConsoleApp } from './app.ts';
 import { loadAssets } from './assets.ts';
@@ -20,16 +21,11 @@ export interface ServerOptions {
   readonly onLink: (link: string) => void;
 }
 
-export interface ConsoleServer {
-  readonly url: string;
-  close(): Promise<void>;
-}
-
 /** Serves the console on loopback. */
 export async function startConsoleServer(
   service: ConsoleService,
   { port, clock, onLink }: ServerOptions,
-): Promise<ConsoleServer> {
+): Promise<Listener> {
   const assets = await loadAssets();
   const server = createServer();
   await once(server.listen(port, HOST), 'listening').catch((cause: unknown) => {
@@ -45,7 +41,6 @@ export async function startConsoleServer(
   });
   server.on('request', (request, response) => void listener(request, response));
   return {
-    url,
     async close() {
       const closed = once(server.close(), 'close');
       server.closeAllConnections();

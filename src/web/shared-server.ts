@@ -15,34 +15,29 @@ export async function startSharedConsole(
   config: ConsoleConfig,
   address: ListenAddress,
 ): Promise<Listener | undefined> {
-  const warn = (what: string) => (error: unknown) => {
+  const warn = (what: string, error: unknown) => {
     const { message, remedy } = describeError(error);
     logWarning(ctx, `${what}: ${message}. ${remedy} Backups go on.`);
+  };
+  try {
+    const base = getBasePath(config.url);
+    const provider = createIdentityProvider(ctx, config, `${new URL(config.url).origin}${base}${CALLBACK_PATH}`);
+    const service = await openVaultConsole(ctx, { allowActions: true });
+    const app = createConsoleApp(service, createOidcSignIn(ctx, config, provider), await loadAssets(base), base);
+    const listener = await startListener(ctx, app.fetch, address, {
+      subject: 'console',
+      option: '--console-listen',
+      describe: (origin) => `the console is at ${config.url}, and listens at ${origin}`,
+    });
+    void provider.begin(false).catch((error: unknown) => warn('nobody can sign in to the console', error));
+    return {
+      async close() {
+        await listener.close();
+        await service.waitUntilIdle();
+      },
+    };
+  } catch (error) {
+    warn('no console', error);
     return undefined;
-  };
-  return listen(ctx, config, address, warn('nobody can sign in to the console')).catch(warn('no console'));
-}
-
-async function listen(
-  ctx: Context,
-  config: ConsoleConfig,
-  address: ListenAddress,
-  onProviderFailure: (error: unknown) => void,
-): Promise<Listener> {
-  const base = getBasePath(config.url);
-  const provider = createIdentityProvider(ctx, config, `${new URL(config.url).origin}${base}${CALLBACK_PATH}`);
-  const service = await openVaultConsole(ctx, { allowActions: true });
-  const app = createConsoleApp(service, createOidcSignIn(ctx, config, provider), await loadAssets(base), base);
-  const listener = await startListener(ctx, app.fetch, address, {
-    subject: 'console',
-    option: '--console-listen',
-    describe: (origin) => `the console is at ${config.url}, and listens at ${origin}`,
-  });
-  void provider.begin(false).catch(onProviderFailure);
-  return {
-    async close() {
-      await listener.close();
-      await service.waitUntilIdle();
-    },
-  };
+  }
 }
