@@ -1,8 +1,7 @@
 import type * as z from 'zod';
 import { findNearestWord } from '../core/nearest.ts';
 import { ADD_UNIT } from '../protocols/values.ts';
-import type { SourceMap } from './source-map.ts';
-import { type ConfigProblem, type Path } from './source-map.ts';
+import type { ConfigProblem, Path, SourceMap } from './source-map.ts';
 
 /** The message for a required key that is absent. */
 export const MISSING = 'is missing';

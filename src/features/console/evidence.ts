@@ -3,11 +3,8 @@ import type { Extent } from '../../core/evidence/record.ts';
 import type { Confirmation } from '../../core/findings.ts';
 import type { BackupData } from '../../core/kinds/kinds.ts';
 import type { Fault } from '../../core/restore/faults.ts';
-import { readEvidence, type StoredEvidence } from '../../vault/evidence.ts';
+import type { StoredEvidence } from '../../vault/evidence.ts';
 import type { VaultReader } from './vault-reader.ts';
-
-export const readNodeEvidence = ({ ctx, configured, vault, trust }: VaultReader, node: string) =>
-  readEvidence({ vault, trust, network: configured?.config.network }, node, ctx.clock.now());
 
 /** The first fault of a backup or of a chain's blocks, or else when they were read. */
 export function describeRead(

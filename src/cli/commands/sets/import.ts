@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { DumpFile } from '../../../features/backup/import/dump-files.ts';
-import { importDumps } from '../../../features/backup/import/import-dumps.ts';
+import { type ImportDumpsRequest, importDumps } from '../../../features/backup/import/import-dumps.ts';
 import { SetBackupJson, toSetBackupJson } from '../../../features/backup/sets/json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -8,10 +8,7 @@ import { formatSetBackup, formatSetBackupDetails } from '../../render/sets/backu
 import { createCaptureProgress } from '../../render/sets/capture-progress.ts';
 import { BACKUP_EXITS } from './backup.ts';
 
-interface Options {
-  readonly node?: string;
-  readonly dumpedAt?: string;
-}
+type Options = Pick<ImportDumpsRequest, 'node' | 'dumpedAt'>;
 
 export function define(command: Command, act: HandlerFactory): void {
   command
@@ -23,9 +20,8 @@ export function define(command: Command, act: HandlerFactory): void {
 
 async function runImportDumps(cli: CliContext, options: Options, args: readonly string[]): Promise<CommandResult> {
   const result = await importDumps(await loadContext(cli), {
-    node: options.node,
+    ...options,
     files: args.map(parseDumpArgument),
-    dumpedAt: options.dumpedAt,
     observeCaptures: async (components) => createCaptureProgress(await cli.progress(components)),
   });
   return {

@@ -92,14 +92,10 @@ export async function readRetention(
     const statements = await readHoldStatements(vault, node, trust);
     const backups = [...new Map(statements.map((each) => [each.slot, each])).values()];
     const holds = Map.groupBy(listUserHolds({ statements, plain: [] }, backups, ctx.clock.now()), ({ seq }) => seq);
-    const decisions = [...holds].map(([seq, own]) => [
-      formatSetId(node, seq),
-      toDecision(
-        seq,
-        true,
-        own.map(({ text }) => ({ code: 'on-hold', statement: text })),
-      ),
-    ]);
+    const decisions = [...holds].map(([seq, own]) => {
+      const reasons = own.map(({ text }): KeepReason => ({ code: 'on-hold', statement: text }));
+      return [formatSetId(node, seq), toDecision(seq, true, reasons)];
+    });
     return { decisions: Object.fromEntries(decisions), refused: null };
   }
   const plan = await previewRetention(configured, vault, node, policy);

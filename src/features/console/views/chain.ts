@@ -7,12 +7,13 @@ import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { HISTORY, readAgreement, readCitedRecord } from '../../../vault/chain/history.ts';
 import { readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
 import { readNewestStoredSettings } from '../../../vault/chain/settings.ts';
+import { readEvidence } from '../../../vault/evidence.ts';
 import { readSealedManifest } from '../../../vault/manifest-log.ts';
 import { readChainHistory } from '../../status/history/history.ts';
 import { toHistoryJson } from '../../status/history/json.ts';
 import { toKaleidoHistoryJson } from '../../status/history/kaleido-json.ts';
 import { MAX_CHAIN_BACKUPS, type ViewData, type ViewQuery } from '../contract.ts';
-import { describeRead, readNodeEvidence } from '../evidence.ts';
+import { describeRead } from '../evidence.ts';
 import { countDown, formatVaultCommand, listConfiguredNodes, type VaultReader } from '../vault-reader.ts';
 
 type Chain = ViewData<'chain'>;
@@ -21,7 +22,7 @@ const DEFAULT_BACKUPS = 20;
 
 /** Reads a chain's newest backups only, so that a long history costs no more than a short one. */
 export async function readChain(reader: VaultReader, query: ViewQuery<'chain'>): Promise<Chain> {
-  const { ctx, vault } = reader;
+  const { ctx, configured, vault, trust } = reader;
   const { node, backups = DEFAULT_BACKUPS } = query;
   const newest = reader.nodes.find(({ name, isChain }) => name === node && isChain)?.newest ?? 0;
   const manifests = await mapConcurrent(countDown(newest, backups), (seq) => requireManifest(vault, node, seq));
@@ -33,7 +34,7 @@ export async function readChain(reader: VaultReader, query: ViewQuery<'chain'>):
     last && readObservations(vault, last),
     last && readAgreement(vault, last),
     mapConcurrent(reorganisations, (each) => readFinalBlockReplacement(vault, each)),
-    readNodeEvidence(reader, node),
+    readEvidence({ vault, trust, network: configured?.config.network }, node, ctx.clock.now()),
   ]);
   const { vault: location } = ctx.access;
   return {

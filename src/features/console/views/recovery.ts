@@ -109,14 +109,11 @@ function listRestoreSteps(
   const file = `restore-${node}.json`;
   const plan = formatVaultCommand(reader, 'restore', 'plan', '--node', node, '--out', file);
   const config = listConfiguredNodes(configured).find(({ name }) => name === node);
+  const run = ctx.formatCommand(['restore', 'run', '--node', node], { ...ctx.access, ...identity });
   const steps = [
     { text: 'Read the steps. The plan chooses a backup, says what would be lost, and changes nothing.', command: plan },
   ];
-  if (config === undefined) return steps;
   const text =
     'Recover the node. The command asks for confirmation, minimizes data loss, and waits at each manual step.';
-  return [
-    ...steps,
-    { text, command: ctx.formatCommand(['restore', 'run', '--node', node], { ...ctx.access, ...identity }) },
-  ];
+  return config === undefined ? steps : [...steps, { text, command: run }];
 }
