@@ -1,7 +1,7 @@
 // Runs the checks that the changes since a commit affect: `npm run check -- [--slow] [COMMIT]`.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, globSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import { basename, delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { listAffectedChecks } from './affected-checks.ts';
 
@@ -13,6 +13,7 @@ const listFiles = (...args: string[]): string[] =>
 function readChange() {
   try {
     const { values, positionals } = parseArgs({ options: { slow: { type: 'boolean' } }, allowPositionals: true });
+    if (positionals.length > 1) throw new Error('Name one commit at most.');
     const [since = 'HEAD'] = positionals;
     const tracked = listFiles('diff', '-z', '--name-only', '--no-renames', since, '--');
     const changed = [...tracked, ...listFiles('ls-files', '-z', '--others', '--exclude-standard')];
@@ -23,11 +24,23 @@ function readChange() {
   }
 }
 
+/** The tests of the whole manual or repository, and the tests and helpers that name a changed page. */
+function listReadingTests(files: readonly string[]): string[] {
+  const general = globSync('test/{docs,repository}/*.test.ts', { cwd: root });
+  const pages = files.filter((file) => file.endsWith('.md')).map((file) => basename(file));
+  if (pages.length === 0) return general;
+  const naming = globSync('test/**/*.ts', { cwd: root }).filter((file) => {
+    const text = readFileSync(join(root, file), 'utf8');
+    return /^test\/scripts\/(document|generate)-/.test(file) || pages.some((page) => text.includes(page));
+  });
+  return [...general, ...naming];
+}
+
 const { since, changed, slow } = readChange();
 const checks = listAffectedChecks({
   changed,
   deleted: changed.filter((file) => !existsSync(join(root, file))),
-  readingTests: globSync('test/{docs,repository}/*.test.ts', { cwd: root }),
+  readingTests: listReadingTests(changed),
   slow,
 });
 const env = { ...process.env, PATH: [join(root, 'node_modules/.bin'), process.env['PATH']].join(delimiter) };
@@ -39,6 +52,7 @@ for (const { name, argv } of checks) {
 }
 
 if (checks.length === 0) console.log(`Nothing has changed since ${since}. To check commits: npm run check -- main`);
-else console.log(failed.length === 0 ? '\n== passed' : `\n== failed: ${failed.join(', ')}`);
+else if (failed.length > 0) console.log(`\n== failed: ${failed.join(', ')}`);
+else console.log(slow ? '\n== passed' : '\n== passed, without the slow tests');
 if (failed.includes('format')) console.log('`npm run format` corrects the format.');
 process.exitCode = failed.length === 0 ? 0 : 1;
