@@ -1,4 +1,5 @@
 import { Worker, type WorkerOptions } from 'node:worker_threads';
+import { startGuardedThread } from './thread-guard.ts';
 
 /**
  * Starts a thread from a module's path or URL, or from CommonJS text. A module gets a tenth of the default memory for
@@ -7,4 +8,4 @@ import { Worker, type WorkerOptions } from 'node:worker_threads';
 export const startThread = (code: URL | string | { readonly source: string }, options: WorkerOptions = {}): Worker =>
   typeof code === 'object' && 'source' in code
     ? new Worker(code.source, { eval: true, execArgv: [], ...options })
-    : new Worker(code, { resourceLimits: { maxYoungGenerationSizeMb: 4 }, ...options });
+    : startGuardedThread(code, { resourceLimits: { maxYoungGenerationSizeMb: 4 }, ...options });

@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
 import type secp256k1 from 'secp256k1';
+import { callAddon } from '../../../io/thread-guard.ts';
 import type { RecoverKey } from './signer.ts';
 
 /** libsecp256k1, native if npm has a binary for this machine, else in WebAssembly. */
@@ -10,14 +11,14 @@ export const loadKeyRecovery = async (): Promise<RecoverKey> =>
 export function loadNativeKeyRecovery(): RecoverKey | undefined {
   let native: Pick<typeof secp256k1, 'ecdsaRecover'>;
   try {
-    native = createRequire(import.meta.url)('secp256k1/bindings') as typeof native;
+    native = callAddon(() => createRequire(import.meta.url)('secp256k1/bindings') as typeof native);
   } catch {
     return undefined;
   }
   const key = new Uint8Array(65);
   return (hash, signature, recovery) => {
     try {
-      return native.ecdsaRecover(signature, recovery, hash, false, key);
+      return callAddon(() => native.ecdsaRecover(signature, recovery, hash, false, key));
     } catch {
       return undefined;
     }
