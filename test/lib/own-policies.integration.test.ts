@@ -331,12 +331,12 @@ describe('with the construct’s grants and the stack’s name', () => {
       AWS_EC2_METADATA_DISABLED: 'true',
       XDG_STATE_HOME: folder,
     });
-    const { exit } = await runCli(['--stack', 'Ledgerhold-acme', ...command.split(' ')], { cwd: folder });
+    const { exit, stderr } = await runCli(['--stack', 'Ledgerhold-acme', ...command.split(' ')], { cwd: folder });
     // No grant reaches the second vault or the nodes' secrets. The commands do without.
     const denials = aws.denials
       .splice(0)
       .filter((each) => !/:::second|GetSecretValue/.test(each) && !each.includes(SECOND));
-    return { exit, denials };
+    return { exit, denials, ...(exit === 4 && { stderr }) };
   }
 
   const extract = 'restore --node validator --only identities --to identities.json --identity kms';
@@ -367,7 +367,9 @@ describe('with the construct’s grants and the stack’s name', () => {
     ['backup', extract.replace('identities.json', 'refused.json'), 'kms:Decrypt'],
     ['read', 'backup --node consortium', 'states:StartExecution'],
   ])('the CDK construct’s `%s` grant does not allow the command `%s`', async (role, command, action) => {
+    const executions = deployment.countExecutions();
     const { exit, denials } = await runAs(role, command);
+    expect(deployment.countExecutions()).toBe(executions);
     expect(denials).toContainEqual(expect.stringContaining(action));
     expect(exit).not.toBe(0);
   });

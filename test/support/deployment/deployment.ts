@@ -123,6 +123,7 @@ export async function deploy(app: App, options: DeploymentOptions) {
         await waitForExecutions();
       }
     },
+    countExecutions: () => new Set([...running.keys(), ...results.keys()]).size,
     listDenials: () => listDenials(resources, aws.needs),
     async [Symbol.asyncDispose]() {
       // An execution that goes on would start new workers.

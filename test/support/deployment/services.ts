@@ -87,10 +87,10 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
       const action = `${service}:${operation}`;
       const handle = operations[action];
       if (handle === undefined) throw new Error(`${action} has no fake`);
-      const { on, context, ...output } = await handle(JSON.parse(body));
+      const { on, context, perform, ...output } = handle(JSON.parse(body));
       if (await refuses({ action, resource: on, context })) return undefined;
       record({ action, resource: on, context });
-      return response.end(JSON.stringify(output));
+      return response.end(JSON.stringify({ ...output, ...(await perform?.()) }));
     }
     const { Action: action, ...params } = decode(body) as Properties;
     const account = resources.find(({ name }) => name === role)?.account;
@@ -133,12 +133,15 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
   return Object.assign(server, { needs, denials, faults, buckets });
 }
 
-/** Each returns its output, with `on`, the resource of its permission, and that permission's `context`. */
+/**
+ * Each returns its output, with `on`, the resource of its permission, and that permission's `context`. Changes are made
+ * in `perform`, which runs only if the request is allowed, and may return more output.
+ */
 function createJsonOperations(
   resources: readonly Resource[],
   { secrets, runTask }: ServiceHooks,
   compute: Compute,
-): Readonly<Record<string, (input: Properties) => Properties | Promise<Properties>>> {
+): Readonly<Record<string, (input: Properties) => Properties>> {
   const envelopes = createFakeKms();
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const scalar = Buffer.from(privateKey.export({ format: 'jwk' }).d ?? '', 'base64url');
@@ -152,8 +155,9 @@ function createJsonOperations(
   const findSecret = (id: string) => resources.find(({ name }) => name === id)?.arn ?? id;
   const setStages = (id: string, version: string, names: readonly string[]) => {
     const on = findSecret(id);
-    stages.set(on, { ...stages.get(on), ...Object.fromEntries(names.map((name) => [name, version])) });
-    return { on, ARN: on, VersionId: version };
+    const perform = () =>
+      void stages.set(on, { ...stages.get(on), ...Object.fromEntries(names.map((name) => [name, version])) });
+    return { on, ARN: on, VersionId: version, perform };
   };
   return {
     'kms:GenerateDataKey': useKey('GenerateDataKey'),
@@ -179,7 +183,7 @@ function createJsonOperations(
     },
     'states:StartExecution': ({ stateMachineArn: on, input, name = randomUUID() }) => ({
       on,
-      executionArn: compute.start(on, JSON.parse(input), name),
+      perform: () => ({ executionArn: compute.start(on, JSON.parse(input), name) }),
     }),
     'states:ListExecutions': ({ stateMachineArn: on }) => ({
       on,
@@ -187,11 +191,11 @@ function createJsonOperations(
     }),
     'states:DescribeExecution': ({ executionArn: on }) => ({ on, ...compute.describe(on) }),
     'states:GetExecutionHistory': ({ executionArn: on }) => ({ on, events: [] }),
-    'ecs:RunTask': async ({ cluster, taskDefinition: on, overrides }) => {
+    'ecs:RunTask': ({ cluster, taskDefinition: on, overrides }) => {
       const variables: Properties[] = overrides.containerOverrides[0].environment;
-      await runTask(Object.fromEntries(variables.map(({ name, value }) => [name, value])));
+      const perform = () => runTask(Object.fromEntries(variables.map(({ name, value }) => [name, value])));
       const tasks = [{ taskArn: `${cluster.replace(':cluster/', ':task/')}/1` }];
-      return { on, context: { 'ecs:cluster': cluster }, tasks };
+      return { on, context: { 'ecs:cluster': cluster }, tasks, perform };
     },
     'ecs:DescribeTasks': ({ cluster, tasks: [on] }) => ({
       on,
