@@ -1,4 +1,16 @@
-import { DEFAULT_CONCURRENCY, mapConcurrent } from '../io/async/map-concurrent.ts';
+import { DEFAULT_CONCURRENCY, mapAbortable, mapConcurrent } from '../io/async/map-concurrent.ts';
+
+/** Bounds the documents in memory. With more, the processor is the limit even if the bucket is 30 ms away. */
+export const NODE_CONCURRENCY = 16;
+
+/**
+ * Reads nodes side by side, and resolves in their order. After a failure it starts no further node, and rejects once
+ * the running ones have ended. If `read` fans out too, give all nodes one vault from `withRequestLimit`.
+ */
+export const mapNodes = <Node, Result>(
+  nodes: Iterable<Node>,
+  read: (node: Node) => Promise<Result>,
+): Promise<Result[]> => mapAbortable([...nodes], (node) => read(node), NODE_CONCURRENCY);
 
 /** Like `mapConcurrent`, but lazily, for callers that may stop early. Batch sizes double from `firstBatchSize`. */
 export async function* mapLazilyInGrowingBatches<T, R>(
