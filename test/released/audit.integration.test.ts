@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { auditVault } from '../../src/vault/audit/audit.ts';
-import type { AuditPlace } from '../../src/vault/audit/records.ts';
+import { type AuditPlace, readAuditRecord } from '../../src/vault/audit/records.ts';
 import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { getTimeAfterReleases, RELEASES, unpackRelease } from '../support/released.ts';
@@ -42,4 +42,20 @@ test.each(RELEASES)('the vaults of the %s release have no loss in their first tw
       expect(next?.nodes).not.toEqual({});
     }
   }
+});
+
+test('an audit continues from the record of the tenth release, and finds a manifest that was lost since', async () => {
+  const folder = join(root, 'continued');
+  unpackRelease('tenth', folder);
+  const vault = loadVault(join(folder, 'vault'));
+  const trust = await resolveTrustedKeys(vault, [readFileSync(join(folder, 'public-key.pem'), 'utf8')]);
+  const place: AuditPlace = { vault, role: 'first' };
+  const previous = (await readAuditRecord(place, trust))?.audit;
+  expect(previous?.nodes).toMatchObject({ 'sets/validator-1/manifests/': { head: 5 } });
+
+  const request = { ...place, trust, clock: { now: getTimeAfterReleases }, acceptedUntil: 0, previous };
+  expect((await auditVault(request)).audit?.losses).toEqual([]);
+
+  vault.objects.delete('sets/validator-1/manifests/00000005.json');
+  expect((await auditVault(request)).audit?.losses.length).toBeGreaterThan(0);
 });

@@ -88,7 +88,7 @@ test.each([
   },
 );
 
-test.each(['fourth', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth'])(
+test.each(['fourth', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth'])(
   'upgrading a CDK app with the %s release’s construct keeps its data and outputs',
   (release) => {
     const source = readFileSync(join(RELEASED, release, 'examples/cdk-app.ts.txt'), 'utf8');
