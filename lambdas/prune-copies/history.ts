@@ -5,6 +5,7 @@ import { buildHistory } from '../../src/core/history/stretches.ts';
 import type { BackupAnswers } from '../../src/core/inventory.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
 import { toInstant } from '../../src/core/names.ts';
+import { selectKeptIfWhole, withoutDefects } from '../../src/core/retention/if-whole.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import type { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
 import type { Vault } from '../../src/core/vault.ts';
@@ -21,6 +22,7 @@ interface CopiesRequest extends Pick<HistoryFacts, 'pruningWindows'> {
 
 /** A backup in the second account. The first account has written its manifest. */
 interface CopiedBackup {
+  readonly seq: number;
   readonly manifest: Manifest | undefined;
   readonly answers: BackupAnswers | undefined;
   readonly parts: readonly { readonly copiedAt: Date }[];
@@ -33,16 +35,26 @@ interface CopiedBackup {
 export async function listCopiesForHistory(request: CopiesRequest, copies: readonly CopiedBackup[]): Promise<number[]> {
   const { vault, node, keep, pruningWindows, evidence, now } = request;
   if (keep.history === undefined) return [];
-  const choose = (recoveries: HistoryFacts['recoveries'], isByArrival: boolean) => {
-    const backups = copies.flatMap(({ manifest, answers, parts: [part] }): HistoryBackup[] => {
+
+  const choose = (recoveries: HistoryFacts['recoveries'], isByArrival: boolean, assumedWhole: readonly number[]) => {
+    const backups = copies.flatMap(({ seq, manifest, answers, parts: [part] }): HistoryBackup[] => {
       if (!manifest || !answers || !part || listData(manifest, 'aws').length > 0) return [];
       const sealedAt = isByArrival ? toInstant(part.copiedAt) : manifest.sealedAt;
-      const row = { ...answers, manifest: { ...manifest, sealedAt } };
+      const assumed = assumedWhole.includes(seq) ? withoutDefects(answers) : answers;
+      const row = { ...assumed, manifest: { ...manifest, sealedAt } };
       return [{ ...toHistoryBackup(row, { evidence, role: 'second', now }), isRead: () => true }];
     });
     return [
       ...chooseHistoryCover(buildHistory({ backups, recoveries, period: keep.history, pruningWindows })).kept.keys(),
     ];
   };
-  return [...choose(listRecoveries(node, await readRestoreLog(vault, node)), false), ...choose([], true)];
+
+  const recorded = listRecoveries(node, await readRestoreLog(vault, node));
+  const listKept = async (assumedWhole: readonly number[]) => [
+    ...choose(recorded, false, assumedWhole),
+    ...choose([], true, assumedWhole),
+  ];
+  const damaged = copies.filter(({ answers }) => answers?.isWhole === false).map(({ seq }) => seq);
+
+  return [...(await listKept([])), ...(await selectKeptIfWhole(damaged, listKept))];
 }

@@ -6,6 +6,7 @@ import { selectBackupsInPeriod } from '../../core/history/facts.ts';
 import { hasOpenLoss } from '../../core/inventory.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIfChecked, listFaults } from '../../core/restore/faults.ts';
+import { selectKeptIfWhole, withoutDefects } from '../../core/retention/if-whole.ts';
 import type { KeepReason } from '../../core/retention/keep-reasons.ts';
 import {
   decideRetention,
@@ -78,10 +79,9 @@ export async function decideBackups(request: RetentionRequest, inventory: Invent
   const basis = { request, inventory, live, intact };
   const rows = live.map(({ row }) => row);
   const history = await planHistoryOf(basis, rows);
-  const withLastCopies = lastCopies.length === 0 ? [] : await applyPolicy(basis, history, [...intact, ...lastCopies]);
   const wanted = [
     ...(await applyPolicy(basis, history, intact)),
-    ...withLastCopies.filter(({ set }) => lastCopies.includes(set)),
+    ...(await decideLastCopies(basis, history, lastCopies)),
     ...damaged.map((set) => decideDamaged(set, request)),
   ];
   const allowed = await askGate(basis, wanted);
@@ -104,7 +104,7 @@ export async function decideBackups(request: RetentionRequest, inventory: Invent
   };
 }
 
-/** `lastCopies` are damaged, and only in the second vault. Their other files may be whole, so the policy keeps them. */
+/** `lastCopies` are damaged, and only in the second vault. */
 function classify({ row }: LiveSet): 'intact' | 'damaged' | 'lastCopies' {
   if (row.isWhole !== false) return 'intact';
   return row.stored.tombstone === undefined ? 'damaged' : 'lastCopies';
@@ -138,6 +138,23 @@ async function listWantedIfWhole(basis: Basis, history: RetainedHistory, damaged
   const isWanted = ({ set, keep }: Decision) => keep || history.cover?.kept.has(set.seq) === true;
   return new Set(decided.filter(isWanted).map(({ set }) => set));
 }
+
+/** A damaged last copy stays, with its alarm, for as long as the policy would keep it whole. */
+async function decideLastCopies(
+  basis: Basis,
+  history: RetainedHistory,
+  lastCopies: readonly LiveSet[],
+): Promise<Decision[]> {
+  const wanted = await selectKeptIfWhole(lastCopies, (sets) => listWantedIfWhole(basis, history, sets));
+
+  return lastCopies.map((set) => {
+    const awaitsReplacement = history.cover?.waiting.has(set.seq) === true;
+    return { set, keep: wanted.has(set) || awaitsReplacement, reasons: explainDamage(set.row) };
+  });
+}
+
+const explainDamage = ({ defects }: BackupRow): KeepReason[] =>
+  defects.slice(0, 1).map(({ about }) => ({ code: 'damaged', about }));
 
 function listKeptByReceipts({ request, inventory, intact }: Basis, sets: readonly LiveSet[]) {
   const { vault, keep, timeZone, now, maxGapHours, maxSetAgeHours } = request;
@@ -205,8 +222,7 @@ export function getMaxGapHours(
 function decideDamaged(set: LiveSet, request: RetentionRequest): Decision {
   const { row } = set;
   const isGivenUp = request.inspected !== undefined || row.isGivenUp;
-  const reasons: KeepReason[] = row.defects.slice(0, 1).map(({ about }) => ({ code: 'damaged', about }));
-  return { set, keep: !isGivenUp || explainInUse(row, request) !== undefined, reasons };
+  return { set, keep: !isGivenUp || explainInUse(row, request) !== undefined, reasons: explainDamage(row) };
 }
 
 /** Keeps each backup that would go, but is the last good copy of something. */
@@ -268,13 +284,6 @@ function listHistoryNeeds({ facts, cover }: RetainedHistory, seq: number): KeepR
   if (!selectBackupsInPeriod(facts).some(({ manifest }) => manifest.seq === seq)) codes.push('history-long-pause');
   return reasons.filter(({ code }) => codes.includes(code));
 }
-
-const withoutDefects = (row: BackupRow): BackupRow => ({
-  ...row,
-  isWhole: true,
-  defects: [],
-  components: row.components.map((each) => ({ ...each, isWhole: true })),
-});
 
 /** A loss raises its alarm at least this long, even if the policy has no use for the backup. */
 const LEAST_ALARM_MS = 7 * DAY_MS;

@@ -109,14 +109,14 @@ async function planFromInventory(request: RetentionRequest, inventory: Inventory
   const all = rows.map((row) =>
     toLiveSet(row.seq === request.released ? withoutUserHolds(row) : row, row.isVerified ? snapshots : []),
   );
-  const { live = [], expired = [], foreign = [], copied = [] } = Object.groupBy(all, classify);
+  const { live = [], expired = [], foreign = [], copied = [] } = Object.groupBy(all, (set) => classify(set, inventory));
   const { decided, history, givenUp, outlived } = await decideBackups(request, inventory, live);
   const keepFor = (set: LiveSet, reason: KeepReason) => ({ set, keep: true, reasons: [reason] });
-  const hasFiles = ({ row }: LiveSet) =>
-    row.manifest.components.some(({ artifacts }) => artifacts.some(({ key }) => inventory.objects.sizes.has(key)));
   const sets = [
     ...decided,
-    ...foreign.filter(hasFiles).map((set) => keepFor(set, { code: 'unknown-signer', signer: set.row.manifest.signer })),
+    ...foreign
+      .filter(({ row }) => hasFiles(row, inventory))
+      .map((set) => keepFor(set, { code: 'unknown-signer', signer: set.row.manifest.signer })),
     ...copied.map((set) => keepFor(set, { code: 'snapshots-copied' })),
   ];
   const alarming = decided
@@ -140,11 +140,19 @@ async function planFromInventory(request: RetentionRequest, inventory: Inventory
  * `copied` are in a second vault that has become the first. The original snapshots are missing, and a tombstone is the
  * lost vault's, but a restore of the copies needs the set's files.
  */
-function classify({ row, snapshots }: LiveSet): 'live' | 'expired' | 'foreign' | 'copied' {
+function classify({ row, snapshots }: LiveSet, inventory: Inventory): 'live' | 'expired' | 'foreign' | 'copied' {
   if (!row.isVerified) return 'foreign';
   if (row.hasSnapshotCopies && snapshots.size === 0) return 'copied';
-  return row.shouldExist ? 'live' : 'expired';
+  if (row.shouldExist) return 'live';
+
+  // In the second vault, a lost file looks like an interrupted deletion. So the policy decides about the other files.
+  const hasDataOutside = row.components.some(({ kind }) => kind.outside);
+  const isPartialCopy = inventory.role === 'second' && !hasDataOutside && hasFiles(row, inventory);
+  return isPartialCopy ? 'live' : 'expired';
 }
+
+const hasFiles = ({ manifest }: BackupRow, { objects }: Inventory): boolean =>
+  manifest.components.some(({ artifacts }) => artifacts.some(({ key }) => objects.sizes.has(key)));
 
 const withoutUserHolds = (row: BackupRow): BackupRow => ({
   ...row,

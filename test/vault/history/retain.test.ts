@@ -5,6 +5,7 @@ import { describeKeepReason } from '../../../src/core/retention/keep-reasons.ts'
 import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { describeHistoryOfPlan } from '../../../src/features/serve/history.ts';
 import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
+import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { readNewGaps, recordNewGaps } from '../../../src/vault/history/new-gaps.ts';
 import { planRetention } from '../../../src/vault/retention/retain.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
@@ -254,4 +255,47 @@ test('in the second account, ranges add backups, whatever dates the first accoun
   expect(await listKept({ keepLast: 1 })).not.toContain(3);
   // By their own dates, only the last two are in the period. All have arrived today.
   expect(await listKept({ keepLast: 1, history: 86_400 })).toEqual(expect.arrayContaining([3, 6, 9, 10]));
+});
+
+test('the second account keeps a truncated backup that its history would keep whole', async () => {
+  const { vault, time, getDumpKey } = await backUpDaily(STEADY);
+  vault.overwrite(getDumpKey(6), Uint8Array.of(1));
+  const copies = await listCopiedFiles(vault, 'bank', new Date(-1));
+  const now = new Date(time.ms + DAY_MS);
+  const request = { vault, network: NETWORK, now, pruningWindows: undefined, calendar: createCalendar('UTC') };
+  const journal = { note: () => {}, failure: () => {} };
+
+  expect(await listProtectedBackups(copies, { ...request, keep: FOREVER, journal })).toContain('bank/6');
+});
+
+test.each([
+  { rule: 'stays if it has the only copy of a range', damaged: [3], kept: [2, 3, 4] },
+  { rule: 'does not replace a whole backup', damaged: [2], kept: [1, 2, 3, 4] },
+  { rule: 'does not replace another damaged backup', damaged: [1, 2], kept: [1, 2, 3, 4] },
+  { rule: 'expires if a whole backup has its range', damaged: [1], kept: [2, 3, 4] },
+])('a damaged backup that only the second vault has $rule', async ({ damaged, kept }) => {
+  const node = await backUpDaily([
+    [0, 10],
+    [0, 20],
+    [20, 30],
+    [30, 40],
+  ]);
+  const second = new CountingVault();
+  await copyMissingVaultObjects(node.vault, second);
+  expect((await node.prune({ keepLast: 1 })).kept).toEqual([4]);
+  await copyMissingVaultObjects(node.vault, second);
+
+  await node.record([1, 2, 3, 4].map((seq) => ({ kind: 'read', vault: 'second', seq, files: [] })));
+  await node.record(
+    damaged.map((seq) => ({ kind: 'damaged', vault: 'second', seq, file: node.getDumpKey(seq), text: 'changed' })),
+  );
+  const request = { network: NETWORK, node: 'bank', timeZone: 'UTC', publicKeys: [keys.publicKey], keep: FOREVER };
+  const { sets } = await planRetention({
+    ...request,
+    vault: second,
+    firstVault: node.vault,
+    now: new Date(node.time.ms),
+  });
+
+  expect(sets.flatMap(({ set, keep }) => (keep ? set.seq : [])).toReversed()).toEqual(kept);
 });

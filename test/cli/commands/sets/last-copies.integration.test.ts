@@ -54,6 +54,23 @@ test.each([
     });
 });
 
+test('the policy decides about the rest of a last copy that loses a file before it was ever read', async () => {
+  await folder.load([SET_NODE], { more: `${KEEP_ONE}\nsecondVault: { folder: ./second }` });
+  const firstVault = folder.openVault();
+  const vault = createFolderVault(folder.resolve('second'));
+  for (const slot of ['one', 'two']) await folder.sealSet(slot);
+  await copyMissingVaultObjects(firstVault, vault);
+  await run('prune');
+  await copyMissingVaultObjects(firstVault, vault);
+  await rm(folder.resolve('second/sets/toy-1/runs/one/1/app.bin'));
+
+  const request = { vault, firstVault, network: 'toy-net', node: 'toy-1', timeZone: 'UTC', now: BACKED_UP_AT };
+  for (const keepLast of [1, 2]) {
+    const plan = await planRetention({ ...request, publicKeys: [folder.keys.publicKey], keep: { keepLast } });
+    expect(plan).toMatchObject({ sets: [{ keep: true }, { keep: keepLast === 2 }], unfinished: [] });
+  }
+});
+
 async function expireAfterRead() {
   await folder.load([SET_NODE], { more: `${KEEP_ONE}\nsecondVault: { folder: ./second }` });
   const firstVault = folder.openVault();
