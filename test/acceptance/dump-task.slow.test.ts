@@ -52,7 +52,8 @@ import { ServiceFault, serveAwsJson } from '../support/aws-json.ts';
 import { collect } from '../support/bytes.ts';
 import type { Loopback } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { type DemoNetwork, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
+import { pollUntilDefined } from '../support/processes.ts';
+import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../support/workflows.ts';
 
@@ -204,6 +205,27 @@ describeWithPostgres('the program of the dump task', () => {
       const dump = await collect(decompress(createAgeDecryption(identity)(vault.read(key))));
       expect(String(dump.subarray(0, 5))).toBe('PGDMP');
     }
+  });
+
+  test('a Fargate task that starts during a migration dumps again, and stores the rewritten rows', async () => {
+    const { identity, recipient } = await generateAgeIdentity();
+    const order = await claimed(orderAt('migration'));
+    const node = await connectPostgres(network.participantUrl);
+    await node.query("CREATE TABLE migrated AS SELECT 1 AS id, 'a rewritten row' AS body");
+    await node.query('BEGIN; ALTER TABLE migrated ALTER id TYPE bigint');
+
+    const { ended } = start(order, { ENVELOPE_RECIPIENTS: recipient });
+    const waiters = "SELECT pid FROM pg_locks WHERE NOT granted AND relation = 'migrated'::regclass";
+    await pollUntilDefined(async () => (await node.query(waiters)).rows[0], 'the waiting dump');
+    await node.query('COMMIT');
+    await node.end();
+
+    expect(await ended).toMatchObject({ code: 0, log: expect.stringMatching(/starting again.*migrated/) });
+    const name = (await keysOf(order)).find((each) => each.startsWith('participant.dump'));
+    const stored = vault.read(`${getAttemptPrefix(order.node, order.slot, order.fence)}${name}`);
+    const decompress = createDecompressor('zstd', (cause) => new Error('not zstd', { cause }));
+    const dump = await collect(decompress(createAgeDecryption(identity)(stored)));
+    expect(dump.includes('a rewritten row')).toBe(true);
   });
 
   test('a second Fargate task started for the same dump fails, and the first keeps running', async () => {

@@ -17,7 +17,7 @@ import {
 import { type Artifact, type Captured, CaptureFailed } from '../../core/sets/receipts.ts';
 import { getPollIntervalSeconds } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
-import { DumpGaveWay } from '../../io/postgres/errors.ts';
+import { DumpGaveWay, TableChanged } from '../../io/postgres/errors.ts';
 import { getAttemptPrefix } from '../../vault/layout.ts';
 import { readDumpResult, readNewestHeartbeat } from '../../vault/sets/dump-records.ts';
 import type { CaptureTracker } from './deployed-source.ts';
@@ -140,8 +140,9 @@ async function assertArtifactStored(vault: Vault, dumpRef: DumpRef, { key, size 
 function requireSuccessfulCapture({ component, node }: DumpRef, result: DumpResult['outcome']): Captured {
   if (result.status === 'captured') return result.captured;
   const { name, message, remedy } = result;
-  // The scheduler and the checks know this cause by its name.
+  // The scheduler and the checks know these causes by their names.
   if (name === DumpGaveWay.name) throw new DumpGaveWay(message, remedy);
+  if (name === TableChanged.name) throw new TableChanged(message, remedy);
   throw new DumpFailed(`the dump of ${component} of ${node} failed in its task: ${name}: ${message}`, remedy);
 }
 

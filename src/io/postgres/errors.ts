@@ -33,6 +33,9 @@ export const TableLocked = defineCaptureFailure('TableLocked', 'external');
 /** A statement of the node waited for the dump's lock, so the dump was ended. */
 export const DumpGaveWay = defineCaptureFailure('DumpGaveWay', 'external');
 
+/** A table was truncated, rewritten, replaced or dropped after the snapshot, so its dump could lack rows. */
+export const TableChanged = defineCaptureFailure('TableChanged', 'external');
+
 /** The user may log in, but may not read everything that a dump needs. */
 export const DatabaseNotReadable = defineCaptureFailure('DatabaseNotReadable', 'external');
 

@@ -35,6 +35,9 @@ export const toErrorOptions = ({ code, why }: SqlRejection): ErrorOptions & { co
  */
 export const isEnvironmentState = (code: string): boolean => /^(?:08|0A|40|53|55P03|57|58|F0|XX)/.test(code);
 
+/** Whether a statement has named a schema (3F000), table (42P01) or column (42703) that does not exist. */
+export const isUndefinedNameState = (code: string | undefined): boolean => /^(?:3F000|42P01|42703)$/.test(code ?? '');
+
 /** With `VERBOSITY=verbose`, the code follows the severity, which is translated. Classes 00 and 01 are not errors. */
 const PSQL_ERROR = /^(?:psql:\S+ )?(?!NOTICE|WARNING)[^\s:]+: {2}(?!0[01])([0-9A-Z]{5}): (.*)/gm;
 

@@ -187,8 +187,8 @@ describe('waiting for a dump', () => {
     expect(await captures().finish(forgotten)).toEqual(captured());
   });
 
-  test('a dump task that has given way to the node fails its run under that name', async () => {
-    const failure = { name: 'DumpGaveWay', message: 'pid 7 waited', remedy: 'Wait.' };
+  test.each(['DumpGaveWay', 'TableChanged'])('a dump task’s %s fails its run under that name', async (name) => {
+    const failure = { name, message: 'pid 7 waited', remedy: 'Wait.' };
     await writeDumpResult(vault, of, { status: 'failed', ...failure });
     await expect(poll()).rejects.toMatchObject(failure);
   });

@@ -4,7 +4,7 @@ import { openS3Vault } from '../../../aws/open.ts';
 import { openDeployedEncryption } from '../../../aws/sets/kms-ciphers.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { LockPolicy } from '../../../core/object-lock.ts';
-import type { Clock, Encryption } from '../../../core/ports.ts';
+import type { Clock, Encryption, Progress } from '../../../core/ports.ts';
 import { assertBackupAllowed, deriveBackupRestrictions } from '../../../core/restore/backup-guard.ts';
 import { ARCHIVE_NOTE } from '../../../core/sets/archive.ts';
 import { DumpOrder, DumpOrderUnusable, ORDER_VARIABLE } from '../../../core/sets/dump-task.ts';
@@ -37,7 +37,7 @@ export interface DumpTaskDeps {
   log(line: Readonly<Record<string, unknown>>): void;
 }
 
-interface DumpTask extends LeasePorts {
+interface DumpTask extends LeasePorts, Pick<DumpTaskDeps, 'log'> {
   readonly order: DumpOrder;
   readonly encryption: Encryption;
   readonly env: Environment;
@@ -49,7 +49,7 @@ const PRIVATE_VARIABLES = /^(AWS_|ECS_|LEDGERHOLD_|VAULT_|ENVELOPE_)/;
 /** Takes the dump that the environment describes, and writes the result into the vault. Never rejects. */
 export async function runDumpTask({ env, clock, signal, log }: DumpTaskDeps): Promise<DumpTaskResult> {
   try {
-    const task = openTaskFromEnvironment(env, clock);
+    const task: DumpTask = { ...openTaskFromEnvironment(env, clock), log };
     const { node, slot, fence, component } = task.order;
     log({ event: 'started', node, slot, fence, component });
     const warn = (message: string) => log({ event: 'outage', message });
@@ -114,8 +114,9 @@ async function withHeartbeat<T>(
   const heartbeats = writeHeartbeatsUntilAborted(task, finished.signal, () => bytes).catch((error: unknown) =>
     leaseLost.abort(error),
   );
-  const progress = (latestProgress: { readonly bytes: number }) => {
+  const progress = (latestProgress: Progress) => {
     bytes = latestProgress.bytes;
+    if (latestProgress.message !== undefined) task.log({ event: 'progress', message: latestProgress.message });
   };
   try {
     return await work({ signal, progress });
@@ -156,7 +157,7 @@ async function writeHeartbeatsUntilAborted(
   }
 }
 
-function openTaskFromEnvironment(env: Environment, clock: Clock): DumpTask {
+function openTaskFromEnvironment(env: Environment, clock: Clock): Omit<DumpTask, 'log'> {
   const requireVariable = (name: string): string => {
     const value = env[name];
     if (value !== undefined && value !== '') return value;

@@ -1,10 +1,11 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { type Instant, toInstant } from '../../../core/names.ts';
 import type { Clock, Progress, ReadPositions } from '../../../core/ports.ts';
 import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
 import type { LargeOutputProgram } from '../../process/program.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
-import { DumpCutShort, UnsupportedDump } from '../errors.ts';
+import { DumpCutShort, TableChanged, UnsupportedDump } from '../errors.ts';
 import { createToolError } from '../failures.ts';
 import { connectWithCurrentLogin } from '../login.ts';
 import { isLockTimeout, LOCK_WAIT_SECONDS } from '../sessions/locks.ts';
@@ -13,6 +14,7 @@ import { openSnapshot, type Snapshot } from '../sessions/snapshot.ts';
 import { ANSWER_MINUTES, waitForAnswer } from '../sessions/timeout.ts';
 import { extractVersion } from '../tool-folder.ts';
 import { startToolWithLargeOutput, type ToolOptions } from '../tools.ts';
+import { assertSchemasUnchanged, assertTablesUnchanged, explainDumpFailure } from './outdated-snapshot.ts';
 import { createDumpReader } from './reader.ts';
 import { requireCompatiblePgDump } from './tool.ts';
 
@@ -34,6 +36,9 @@ export const listUnreadDumps = (facts: Readonly<Record<string, string>>): string
 /** No compression: the dump is verified here and compressed afterwards. */
 const DUMP_ARGS = ['--format=custom', '--compress=0', `--lock-wait-timeout=${LOCK_WAIT_SECONDS}s`];
 
+/** Migrations come in series, so the pauses grow. After four attempts and 7 s of pauses, the scheduler takes over. */
+const RESTART_PAUSES_MS: readonly number[] = [1_000, 2_000, 4_000];
+
 /** A snapshot that was opened before its dump begins. */
 export interface OpenedSnapshot {
   readonly snapshot: Snapshot;
@@ -49,6 +54,8 @@ export interface DumpOptions extends ToolOptions {
   readonly readPositions: ReadPositions;
   /** Stores the dump. If the stream fails, store nothing. A chunk is valid until the next one is requested. */
   readonly store: (dump: AsyncIterable<Uint8Array>) => Promise<Artifact>;
+  /** The pause before each restart after `TableChanged`. Default: 1, 2 and 4 seconds. */
+  readonly restartPausesMs?: readonly number[];
   readonly clock: Clock;
   readonly signal?: AbortSignal;
   readonly onProgress?: (progress: Progress) => void;
@@ -58,20 +65,49 @@ export interface DumpOptions extends ToolOptions {
  * Dumps a database and reads its positions, in one snapshot. Rejects with `BadPostgresSource`, `NoPostgresTools`,
  * `ReplicaSource`, a subclass of `CaptureFailed`, the error of `readPositions` or `store`, or the signal's reason.
  * Gives way to a statement that waits for its locks. No process is left running after a rejection.
+ * Starts again with a new snapshot if a table has changed, so `readPositions` and `store` may be called again.
  */
 export async function dumpDatabase(source: PostgresSource, options: DumpOptions): Promise<Captured> {
+  const { opened, signal, restartPausesMs = RESTART_PAUSES_MS } = options;
+
+  // A given snapshot shares its moment with those of other databases, so only the whole backup can start again.
+  if (opened !== undefined) return attemptDump(source, options);
+
+  for (const pauseMs of restartPausesMs) {
+    try {
+      return await attemptDump(source, options);
+    } catch (error) {
+      if (!(error instanceof TableChanged)) throw error;
+      options.onProgress?.({ bytes: 0, message: `starting again: ${error.message}` });
+    }
+
+    await sleep(pauseMs, undefined, { signal }).catch(() => signal?.throwIfAborted());
+  }
+
+  return attemptDump(source, options);
+}
+
+async function attemptDump(source: PostgresSource, options: DumpOptions): Promise<Captured> {
   options.signal?.throwIfAborted();
   const startedAt = options.opened?.at ?? toInstant(options.clock.now());
   const snapshot = options.opened?.snapshot ?? (await openSnapshot(parseConnection(source), options));
-  const captured = withCloseOnAbortOrFinish(snapshot, options.signal, async () => {
+
+  const captured = await withCloseOnAbortOrFinish(snapshot, options.signal, async () => {
     const tool = await requireCompatiblePgDump(snapshot.connection, snapshot.serverVersion, options);
-    const reading = await options.readPositions(snapshot.queryFacts);
-    const notes: Record<string, string> = { ...snapshot.notes, ...options.opened?.notes };
-    const artifact = await storePgDumpOutput(tool.connection, snapshot, options, notes);
     const versions = { server: extractVersion(snapshot.serverVersion), pg_dump: tool.version };
-    return { reading, artifacts: [artifact], notes, versions };
+    const notes: Record<string, string> = { ...snapshot.notes, ...options.opened?.notes };
+
+    try {
+      const reading = await options.readPositions(snapshot.queryFacts);
+      const artifact = await storePgDumpOutput(tool.connection, snapshot, options, notes);
+      return { reading, artifacts: [artifact], notes, versions };
+    } catch (error) {
+      options.signal?.throwIfAborted();
+      throw await explainDumpFailure(snapshot, error);
+    }
   });
-  return { startedAt, ...(await captured), endedAt: toInstant(options.clock.now()) };
+
+  return { startedAt, ...captured, endedAt: toInstant(options.clock.now()) };
 }
 
 async function storePgDumpOutput(
@@ -100,6 +136,10 @@ async function storePgDumpOutput(
   };
   return withCloseOnAbortOrFinish({ close: async () => pgDump?.stop() }, signal, async () => {
     const output = await connectWithCurrentLogin(connection, start);
+
+    // `pg_dump` locks all tables before it writes its first byte.
+    await assertTablesUnchanged(snapshot);
+
     return options.store(streamVerifiedDump(output, snapshot, options, notes));
   }).finally(() => watch.abort());
 }
@@ -127,7 +167,7 @@ async function* readOutput(
  */
 async function* streamVerifiedDump(
   { first, chunks }: { readonly first: IteratorResult<Buffer, void>; readonly chunks: AsyncIterator<Buffer, void> },
-  { bytes: estimatedTotalBytes }: Snapshot,
+  snapshot: Snapshot,
   options: DumpOptions,
   notes: Record<string, string>,
 ): AsyncGenerator<Uint8Array, void> {
@@ -146,10 +186,11 @@ async function* streamVerifiedDump(
     const chunk = next.value;
     await read(() => reader.push(chunk));
     bytes += chunk.length;
-    options.onProgress?.({ bytes, of: estimatedTotalBytes });
+    options.onProgress?.({ bytes, of: snapshot.bytes });
     yield chunk;
   }
   await read(() => reader.end());
+  await assertSchemasUnchanged(snapshot);
 }
 
 /** Runs `work`, then closes the resource. If the signal aborts, closes the resource immediately. */

@@ -9,8 +9,9 @@ import { watchForWaiter } from './give-way.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from './query-facts.ts';
 import { openSession, queryRequiredValue } from './session.ts';
 import type { Session } from './session-port.ts';
+import { type ChangeScope, findChangeSinceSnapshot } from './table-changes.ts';
 
-/** A snapshot of a database. It stays the same until it is closed. */
+/** A snapshot of a database. It stays the same until it is closed, except for what `findChange` reports. */
 export interface Snapshot extends AsyncDisposable {
   /** Leads only to the server that has the snapshot. */
   readonly connection: Connection;
@@ -23,7 +24,9 @@ export interface Snapshot extends AsyncDisposable {
   readonly queryFacts: QueryFacts;
   /** Notes about the database for the receipt. */
   readonly notes: Readonly<Record<string, string>>;
-  /** Resolves to `DumpGaveWay` once the node waits for our locks, or else when `signal` aborts. No query may overlap. */
+  /** Describes a schema change since the snapshot that would falsify its dump, if there is one. */
+  findChange(scope: ChangeScope): Promise<string | undefined>;
+  /** Resolves to `DumpGaveWay` once the node waits for our locks, or else when `signal` aborts. */
   watchForWaiter(signal: AbortSignal): Promise<CaptureFailed | undefined>;
   /** Never rejects. May be called again. */
   close(): Promise<void>;
@@ -51,6 +54,7 @@ export async function openSnapshotWithoutNotes(
       serverVersion: await queryRequiredValue(session, "SELECT current_setting('server_version')"),
       bytes: Number(await queryRequiredValue(session, 'SELECT pg_database_size(current_database())')),
       queryFacts: createFactsQuerier(session),
+      findChange: (scope) => findChangeSinceSnapshot(session, scope),
       watchForWaiter: (signal) => watchForWaiter(session, connection, signal),
       close: session.close,
       [Symbol.asyncDispose]: session.close,

@@ -1,0 +1,50 @@
+import { ignoreError } from '../../../core/errors.ts';
+import { escapeInvisible } from '../../../core/printable.ts';
+import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import { DatabaseUnavailable, DumpGaveWay, TableChanged, TableLocked } from '../errors.ts';
+import type { Snapshot } from '../sessions/snapshot.ts';
+import { getSqlState, isUndefinedNameState } from '../sql-state.ts';
+
+/** After these errors, the snapshot's session may not answer, or an immediate restart would meet the same lock. */
+const FINAL_ERRORS: readonly string[] = [
+  TableChanged.name,
+  TableLocked.name,
+  DumpGaveWay.name,
+  DatabaseUnavailable.name,
+];
+
+/** Rejects with `TableChanged`. Call it after `pg_dump` has taken its locks, which prevent later changes. */
+export async function assertTablesUnchanged(snapshot: Snapshot): Promise<void> {
+  const change = await snapshot.findChange('tables');
+  if (change !== undefined) throw createTableChangedError(snapshot, change);
+}
+
+/** Rejects with `TableChanged`. Call it after the dump, because no table lock prevents the renaming of a schema. */
+export async function assertSchemasUnchanged(snapshot: Snapshot): Promise<void> {
+  // A dump of many hours is not discarded because the snapshot's own connection was lost.
+  const change = await snapshot.findChange('schemas').catch(ignoreError(CaptureFailed));
+  if (change !== undefined) throw createTableChangedError(snapshot, change);
+}
+
+/**
+ * Returns `TableChanged` if a change since the snapshot can explain a dump's error, and otherwise that error. For
+ * example, `pg_dump` fails on a dropped table, and a rewritten table of positions looks like an empty database.
+ */
+export async function explainDumpFailure(snapshot: Snapshot, error: unknown): Promise<unknown> {
+  if (!(error instanceof CaptureFailed) || FINAL_ERRORS.includes(error.name)) return error;
+
+  // A failed query has ended the session, but it used only names that the snapshot has.
+  const change = isUndefinedNameState(getSqlState(error))
+    ? 'a table or column was dropped or renamed'
+    : await snapshot.findChange('tables').catch(ignoreError(CaptureFailed));
+
+  return change === undefined ? error : createTableChangedError(snapshot, change, { cause: error });
+}
+
+function createTableChangedError({ connection }: Snapshot, change: string, options?: ErrorOptions): CaptureFailed {
+  return new TableChanged(
+    escapeInvisible(`database ${connection.database}: ${change} after the dump’s snapshot was taken`),
+    'The dump was not stored, because it could lack rows. Run the backup again when the migration has ended; the scheduler does so by itself. If this repeats, reschedule the job that changes the table, or use snapshots or pgBackRest.',
+    options,
+  );
+}
