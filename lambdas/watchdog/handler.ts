@@ -10,6 +10,7 @@ import { readSnapshotInventory } from '../../src/aws/snapshots/inventory.ts';
 import { fetchHighestSnapshotQuotaPercent } from '../../src/aws/snapshots/quotas.ts';
 import { describeSecurityGroup } from '../../src/aws/snapshots/security-group.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
+import { withRequestLimit } from '../../src/vault/request-limit.ts';
 import { createCachedRetainedSetsReader } from '../../src/vault/rotation/retained-sets.ts';
 import { createEmfGauges } from '../emf-gauges.ts';
 import { serve } from '../serve.ts';
@@ -26,8 +27,10 @@ export const handler = serve(watchdog, run, (env, journal) => {
   const secrets = new SecretsManagerClient(LIMITS);
   const [, , , region = '', account = ''] = env.BUCKET_KEY.split(':');
   const ports = createVersionedVaultPorts(env);
+  const vault = withRequestLimit(ports.vault);
   return {
     ...ports,
+    vault,
     journal,
     lookupProtocol: getProtocol,
     gauges: createEmfGauges(),
@@ -39,7 +42,7 @@ export const handler = serve(watchdog, run, (env, journal) => {
     // The signing key is made with the stack.
     readDeploymentTime: async () => (await describeKey(kms, env.SIGNING_KEY))?.CreationDate ?? ports.clock.now(),
     inspectKey: createKeyInspector(LIMITS),
-    listRetainedSets: createCachedRetainedSetsReader(ports.vault, ports.clock, { account, region }),
+    listRetainedSets: createCachedRetainedSetsReader(vault, ports.clock, { account, region }),
     secretState: (arn) => fetchSecretVersionOrFault(secrets, arn),
     fetchSnapshotInventory: (network) => readSnapshotInventory(rds, network),
     openRestoreNeeds: async (region, ...database) =>

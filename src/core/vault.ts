@@ -70,6 +70,9 @@ export interface Vault {
    */
   list(prefix: string, startAfter?: string, expected?: number): AsyncIterable<StoredObject>;
 
+  /** The probable names of the folders in `prefix`, which ends with `/`, in one request. Any may be missing or wrong. */
+  readonly guessFolders?: (prefix: string) => Promise<string[]>;
+
   /** Only an S3 bucket has them. */
   readonly versions?: VaultVersions;
 
@@ -104,7 +107,7 @@ export interface StoredLock {
 }
 
 /** What a bucket keeps of objects that were deleted or overwritten. Without versioning, each key has one version. */
-export interface VaultVersions {
+export interface VaultVersions extends Pick<Vault, 'guessFolders'> {
   /** False if the server lacks or denies listings of versions. */
   canList(): Promise<boolean>;
   /** Like `Vault.list`, and with the keys that were deleted. */

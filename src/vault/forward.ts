@@ -10,6 +10,7 @@ export const forwardVault = (vault: Vault): Vault => ({
   read: (...args) => vault.read(...args),
   stat: (...args) => vault.stat(...args),
   list: (...args) => vault.list(...args),
+  ...(vault.guessFolders && { guessFolders: vault.guessFolders }),
   ...(vault.versions && { versions: vault.versions }),
   ...(vault.onFileCheck && { onFileCheck: vault.onFileCheck }),
 });

@@ -1,6 +1,7 @@
 import { type Execution, type Executions, isExecutionArn } from '../../core/executions.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getAttemptPrefix } from '../../vault/layout.ts';
 import type { NodeBackupStatus } from './node-status.ts';
 
@@ -22,6 +23,9 @@ export type RunningExecutions = readonly {
 /** Limits the requests to AWS: each running execution needs one. */
 const MAX_EXECUTIONS = 100;
 
+/** Few, because the whole account shares the rate limit of Step Functions. */
+const DESCRIBE_CONCURRENCY = 4;
+
 /** The error name of an execution that was stopped from outside. */
 export const EXECUTION_GONE = 'ExecutionGone';
 
@@ -30,8 +34,9 @@ export const listRunningExecutions = async (clients: readonly Executions[]): Pro
 
 async function fetchRunningExecutionDetails(executions: Executions): Promise<RunningExecutions> {
   const live: { execution: Execution; node: string; slot: string }[] = [];
-  for (const id of (await executions.listRunning()).slice(0, MAX_EXECUTIONS)) {
-    const execution = await executions.describe(id);
+  const ids = (await executions.listRunning()).slice(0, MAX_EXECUTIONS);
+
+  for (const execution of await mapConcurrent(ids, (id) => executions.describe(id), DESCRIBE_CONCURRENCY)) {
     const { node, slot } = (execution?.input as { run?: { node?: string; slot?: string } } | undefined)?.run ?? {};
     if (execution === undefined || node === undefined || slot === undefined) continue;
     live.push({ execution, node, slot });

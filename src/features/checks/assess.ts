@@ -12,7 +12,6 @@ import {
 import { getErrorMessage, ignoreError, LedgerholdError } from '../../core/errors.ts';
 import type { Assessment, Recovery } from '../../core/findings.ts';
 import { isUnderWay, type Maintenance } from '../../core/maintenance.ts';
-import { createCache } from '../../io/async/cache.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
@@ -24,9 +23,10 @@ import { LOSS_CHECK, toLossFindings } from '../../vault/checks/loss.ts';
 import { MAINTENANCE_CHECK, toMaintenanceFindings } from '../../vault/checks/maintenance.ts';
 import { createVaultCheckJobs } from '../../vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../vault/checks/ports.ts';
-import { type CheckJob, runCheckJob } from '../../vault/checks/run.ts';
+import { type CheckJob } from '../../vault/checks/run.ts';
 import { addWaits, createWaitPorts } from '../../vault/checks/waits.ts';
 import { readVaultFormat } from '../../vault/format.ts';
+import { withRequestLimit } from '../../vault/request-limit.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { findVaultLosses } from '../shared/losses.ts';
@@ -37,37 +37,29 @@ import { createSnapshotExistenceVerifier } from '../verify/snapshots.ts';
 import { createKmsKeysCheck } from './aws/kms-keys.ts';
 import type { CheckContext } from './check.ts';
 import { listConfiguredCheckedNodes } from './checked-nodes.ts';
-import { openLiveNodes, REUSE } from './live-nodes.ts';
+import { createJobRunner, type JobRunnerOptions, VAULT_TIMEOUT_SECONDS } from './job-runner.ts';
+import { openLiveNodes } from './live-nodes.ts';
 import { checkMembers, MEMBERS_CHECK } from './members.ts';
-import { positionsCheck } from './positions.ts';
 import { ALL_CHECKS, createConfigCheckJobs } from './registry.ts';
 import { createVaultReads, type VaultReads } from './vault-reads.ts';
 
-export interface AssessOptions {
+export interface AssessOptions extends Partial<JobRunnerOptions> {
   /** What the checks may use. Default: everything but probes. */
   readonly reach?: readonly Need[];
   /** The names of the nodes to check. Default: all. */
   readonly nodes?: readonly string[] | undefined;
   /** Also runs the config's checks for nodes whose schedule is off. */
   readonly includesDisabled?: boolean;
-  /** The time limit of each check of a running node. */
-  readonly timeoutSeconds?: number;
-  /** Starts all checks at once, and gives them this long. */
-  readonly deadlineSeconds?: number;
   /** When the wait for a node's first backup began. Default: when the config was last changed. */
   readonly watchedSince?: Date;
   /** The nodes for which the calling `serve` has not yet finished an attempt, each with the time of its start. */
   readonly queued?: ReadonlyMap<string, Date>;
-  /** Runs the checks one at a time, and calls this before each. */
-  readonly onCheck?: (check: CheckInfo) => void;
   /** For the probes. */
   readonly keys?: Pick<CheckContext, 'publicKeys' | 'decrypt'>;
 }
 
 const DEFAULT_REACH: readonly Need[] = ['vault', 'config', 'node', 'aws'];
 const NODE_TIMEOUT_SECONDS = 20;
-const VAULT_TIMEOUT_SECONDS = 120;
-const CHECK_CONCURRENCY = 16;
 
 /** Runs all checks once: can each node be restored now, how much would be lost, and must a person act? */
 export const assessNetwork = (ctx: VaultContext, options: AssessOptions = {}): Promise<Assessment> =>
@@ -99,7 +91,8 @@ export function createCheckRunner(
 
   return async (shared) => {
     const now = shared?.now ?? clock.now();
-    const vault = await base.openVault();
+    const vault = withRequestLimit(await base.openVault());
+    const openVault = async () => vault;
     const reads = shared ?? createVaultReads(vault, now);
     const network = ctx?.config.network ?? (await readVaultFormat(vault))?.network ?? '';
     // Without a config, the vault's folders say which nodes there are.
@@ -137,7 +130,7 @@ export function createCheckRunner(
     };
     let audits: Assessment['audits'];
     const checkLosses = async (signal: AbortSignal) => {
-      const losses = await findVaultLosses({ ...base, signal }, selected, readTrust);
+      const losses = await findVaultLosses({ ...base, openVault, signal }, selected, readTrust);
       audits = losses.vaults.flatMap(({ role, completedAt }) =>
         completedAt === undefined ? [] : { vault: role === 'first' ? role : 'second', completedAt },
       );
@@ -146,7 +139,7 @@ export function createCheckRunner(
     const jobs: CheckJob[] = [
       ...(ctx
         ? createConfigCheckJobs(
-            { ...ctx, vault, reads, isProbing: reach.includes('probe'), ...options.keys },
+            { ...ctx, vault, openVault, reads, isProbing: reach.includes('probe'), ...options.keys },
             await selectConfiguredNodes(ctx, selected, includesDisabled ? undefined : inspector),
             live,
           )
@@ -192,28 +185,6 @@ const createEmptyVaultJob = (url: string): CheckJob => ({
 });
 
 const toCheckThatNeedsConfig = (check: CheckInfo): CheckInfo => ({ ...check, needs: 'config' });
-
-/** Creates a function that runs checks within their time limits, and reuses the answers of running nodes and of AWS. */
-function createJobRunner(
-  { clock, signal }: VaultContext,
-  { timeoutSeconds, deadlineSeconds, onCheck }: AssessOptions & { readonly timeoutSeconds: number },
-): (jobs: readonly CheckJob[]) => Promise<CheckResult[]> {
-  const cache = createCache(clock);
-  const maxAgeMs = ({ findings }: CheckResult) =>
-    findings.some(({ level }) => level === 'fail') ? REUSE.failureMs : REUSE.maxAgeMs;
-  const runJob = (job: CheckJob): Promise<CheckResult> => {
-    const { id, needs } = job.check;
-    onCheck?.(job.check);
-    // The positions are read in turns, each with this limit.
-    const isOfNode = needs === 'node' && id !== positionsCheck.id;
-    const limit = deadlineSeconds ?? (isOfNode ? timeoutSeconds : Math.max(timeoutSeconds, VAULT_TIMEOUT_SECONDS));
-    const run = () => runCheckJob(job, { clock, signal, timeoutSeconds: limit });
-    if (needs !== 'node' && needs !== 'aws') return run();
-    return cache.read(`${id} ${job.subject}`, { ...REUSE, maxAgeMs }, run);
-  };
-  const concurrency = deadlineSeconds === undefined ? CHECK_CONCURRENCY : Number.POSITIVE_INFINITY;
-  return (jobs) => mapConcurrent(jobs, runJob, onCheck ? 1 : concurrency);
-}
 
 /** The config says nothing about a vault that the caller has named. */
 function findContextOfVault(base: VaultContext): Context | undefined {

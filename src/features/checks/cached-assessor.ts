@@ -7,6 +7,7 @@ import { readChainState } from '../../vault/chain/state.ts';
 import { getChainFileKey } from '../../vault/layout.ts';
 import { createListingCache } from '../../vault/listing-cache.ts';
 import { findHeadSeq, SETS } from '../../vault/manifest-log.ts';
+import { withRequestLimit } from '../../vault/request-limit.ts';
 import type { ChainBackupStatus } from '../backup/chain/status.ts';
 import type { NodeBackupStatus } from '../backup/node-status.ts';
 import type { VaultContext } from '../shared/context.ts';
@@ -24,7 +25,8 @@ export function createCachedAssessor(
   ctx: VaultContext & { readonly vault: Vault },
   options: AssessOptions,
 ): () => Promise<Assessment> {
-  const { vault, runPass, forgetDocuments } = createListingCache(ctx.vault);
+  const { vault: cached, runPass, forgetDocuments } = createListingCache(ctx.vault);
+  const vault = withRequestLimit(cached);
   const assess = createAssessor({ ...ctx, openVault: async () => vault }, options);
   const idleNodes = new Map<string, NodeBackupStatus>();
   const idleChains = new Map<string, ChainBackupStatus>();

@@ -43,6 +43,8 @@ export interface CheckContext extends Context {
   /** Those whose addresses were resolved, for a check of running nodes or a probe. The `config` check reports the others. */
   readonly nodes: readonly PreparedNode[];
   readonly chains: readonly EthereumNode[];
+  /** Resolves any node's addresses. All checks share the answer, which may cost a secret or a command. */
+  readonly prepareNode: (node: SetNode) => Promise<PreparedNode>;
   readonly readLivePositions: () => Promise<ReadonlyMap<string, LivePosition>>;
   readonly listMissingDatabases: () => Promise<ReadonlySet<string>>;
   /** Whether a check may also write, as when it times a commit. */

@@ -12,29 +12,31 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import { readNotes } from '../../core/sets/notes.ts';
 import { keepsAll } from '../../core/sets/retention-policy.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
+import { mapNodes } from '../../vault/concurrency.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { getNodeRetention } from '../backup/snapshot-budget.ts';
 import { readNodeHistory } from '../shared/history.ts';
-import type { Check } from './check.ts';
+import type { Check, CheckContext } from './check.ts';
 
 /** Reads the manifest of every kept backup, so only `doctor` runs it. */
 export const historyCheck: Check = {
   id: 'history',
   title: 'ledger history',
-  run: async (ctx) => {
-    const findings: CheckFinding[] = [];
-    for (const node of ctx.setNodes) {
-      const policy = getNodeRetention(ctx.config, node);
-      if (hasArchiveWithHistory(ctx.config, node)) continue;
-      if (policy.history !== undefined && ctx.config.readBack?.perDay === 0) findings.push(describeNoReadBack(node));
-      if (policy.history === undefined && !isPruning(node, await findNewestManifest(ctx.vault, node.name))) continue;
-      const history = await readNodeHistory(ctx, node.name);
-      if (policy.history === undefined && !keepsAll(policy)) findings.push(describeExpiringHistory(node, history));
-      else if (history !== undefined) findings.push(...checkGaps(node, history));
-    }
-    return findings;
-  },
+  run: async (ctx) => (await mapNodes(ctx.setNodes, (node) => checkHistory(ctx, node))).flat(),
 };
+
+async function checkHistory(ctx: CheckContext, node: SetNode): Promise<CheckFinding[]> {
+  const policy = getNodeRetention(ctx.config, node);
+  const keepsHistory = policy.history !== undefined;
+  if (hasArchiveWithHistory(ctx.config, node)) return [];
+  if (!keepsHistory && !isPruning(node, await findNewestManifest(ctx.vault, node.name))) return [];
+
+  const history = await readNodeHistory(ctx, node.name);
+  if (!keepsHistory && !keepsAll(policy)) return [describeExpiringHistory(node, history)];
+
+  const gaps = history === undefined ? [] : checkGaps(node, history);
+  return keepsHistory && ctx.config.readBack?.perDay === 0 ? [describeNoReadBack(node), ...gaps] : gaps;
+}
 
 const hasArchiveWithHistory = ({ nodes }: Config, { name }: SetNode): boolean =>
   nodes

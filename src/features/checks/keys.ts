@@ -15,7 +15,9 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { getRecipients, hasAllRecipients } from '../../core/evidence/recipients.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { openDecodedArtifactStream } from '../../vault/artifact.ts';
+import { mapNodes } from '../../vault/concurrency.ts';
 import { readReceipts, type StoredManifest } from '../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { toFingerprint } from '../../vault/trust.ts';
@@ -105,6 +107,9 @@ export const encryptionCheck: Check = {
   },
 };
 
+/** Few, because each download has its own buffers. */
+const FILE_CONCURRENCY = 4;
+
 /** Decrypts the smallest artifact of each node's newest set, to test the identity before a restore needs it. */
 async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly CheckFinding[]> {
   const { decrypt } = ctx;
@@ -124,7 +129,9 @@ async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly C
     for await (const _ of openDecodedArtifactStream(vault, artifact, decrypt, { reuseBuffer: true }));
     return [toOkFinding(`the identity opens ${artifact.key}`), ...(await findBackupsOfOtherKeys(ctx, manifest))];
   };
-  return (await Array.fromAsync(manifests, (each) => catchErrorAsFinding(() => testManifest(each)))).flat();
+  return (
+    await mapConcurrent(manifests, (each) => catchErrorAsFinding(() => testManifest(each)), FILE_CONCURRENCY)
+  ).flat();
 }
 
 /**
@@ -176,10 +183,7 @@ async function findSmallestEncryptedArtifact({ vault }: CheckContext, { value }:
 }
 
 async function readNewestManifests({ vault, setNodes, chains }: CheckContext): Promise<StoredManifest[]> {
-  const manifests: StoredManifest[] = [];
-  for (const node of [...setNodes, ...listChainCompanionNodes({ nodes: chains })]) {
-    const { value: newest } = await readManifestsNewestFirst(vault, node.name).next();
-    if (newest !== undefined) manifests.push(newest);
-  }
-  return manifests;
+  const nodes = [...setNodes, ...listChainCompanionNodes({ nodes: chains })];
+  const newest = await mapNodes(nodes, ({ name }) => readManifestsNewestFirst(vault, name).next());
+  return newest.flatMap(({ value }) => value ?? []);
 }

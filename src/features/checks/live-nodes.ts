@@ -48,7 +48,8 @@ export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
     cache.read(`prepare ${node.name}`, REUSE, () =>
       withTimeLimit(timeoutSeconds, ctx.signal, () => prepareSetNode(ctx, node)),
     );
-  const read = () => readLivePositions(ctx, prepare, timeoutSeconds);
+  const askedAt = new Map<string, number>();
+  const read = () => readLivePositions(ctx, prepare, timeoutSeconds, askedAt);
   const briefly = { ...REUSE, maxAgeMs: REUSE.failureMs };
   return {
     prepare,
@@ -97,8 +98,16 @@ async function readLiveCopies(ctx: Context, node: SetNode, timeoutSeconds: numbe
 /** Few, for servers with few connections. */
 const READS_PER_SERVER = 4;
 
-/** Each server has its own time limit, so that any number of silent ones delays the others only once. */
-async function readLivePositions(ctx: Context, prepare: LiveNodes['prepare'], timeoutSeconds: number) {
+/**
+ * Each server has its own time limit, so that any number of silent ones delays the others only once. `askedAt` has the
+ * time of each database's last query: those for which the time did not suffice come first in the next call.
+ */
+async function readLivePositions(
+  ctx: Context,
+  prepare: LiveNodes['prepare'],
+  timeoutSeconds: number,
+  askedAt: Map<string, number>,
+) {
   const parts = listConfiguredDatabasesWithInvariants(ctx);
   const resolved = await Promise.allSettled(
     parts.map(async (part) => {
@@ -112,6 +121,8 @@ async function readLivePositions(ctx: Context, prepare: LiveNodes['prepare'], ti
     }),
   );
   const databases = resolved.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
+  databases.sort((a, b) => (askedAt.get(a.part.id) ?? 0) - (askedAt.get(b.part.id) ?? 0));
+
   const positions = new Map<string, LivePosition>();
   const missing = new Set<string>();
   const readServer = (ofServer: typeof databases, signal: AbortSignal) =>
@@ -120,6 +131,7 @@ async function readLivePositions(ctx: Context, prepare: LiveNodes['prepare'], ti
       async ({ part, prepared, database }) => {
         signal.throwIfAborted();
         const at = ctx.clock.now();
+        askedAt.set(part.id, at.getTime());
         const reading = await readCurrentPosition(part, prepared, database.readPositions).catch((error: unknown) => {
           if (error instanceof NoSuchDatabase) missing.add(part.id);
           return undefined;

@@ -3,6 +3,7 @@ import { getObjectives } from '../../config/objectives.ts';
 import { type CheckFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { NodeObjectives } from '../../core/report/report.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { mapNodes } from '../../vault/concurrency.ts';
 import { findNewestPassedDrill } from '../../vault/sets/drills.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import type { Check, CheckContext } from './check.ts';
@@ -12,14 +13,14 @@ export const objectivesCheck: Check = {
   id: 'objectives',
   title: 'objectives',
   run: async (ctx) => {
-    const findings: CheckFinding[] = [];
-    for (const node of [...ctx.setNodes, ...ctx.chains].filter(({ enabled }) => enabled)) {
+    const nodes = [...ctx.setNodes, ...ctx.chains].filter(({ enabled }) => enabled);
+    const findings = await mapNodes(nodes, async (node) => {
       const objectives = getObjectives(ctx.config, node) ?? {};
-      findings.push(...checkDataLoss(node.name, objectives, getIntervalSeconds(node)));
-      if (objectives.recoveryTime !== undefined)
-        findings.push(await checkRecoveryTime(ctx, node.name, objectives.recoveryTime));
-    }
-    return findings;
+      const ofLoss = checkDataLoss(node.name, objectives, getIntervalSeconds(node));
+      if (objectives.recoveryTime === undefined) return ofLoss;
+      return [...ofLoss, await checkRecoveryTime(ctx, node.name, objectives.recoveryTime)];
+    });
+    return findings.flat();
   },
 };
 

@@ -9,13 +9,14 @@ import { IgnoredDatabases, mayNeedBackup, TAKE_OR_IGNORE } from '../../protocols
 import { RECOGNITION_QUERIES, recognizeDatabase } from '../../protocols/canton/recognize.ts';
 import { withDatabaseSnapshot } from '../restore/survey/parts.ts';
 import type { Context } from '../shared/context.ts';
-import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
+import { type PreparedNode } from '../shared/nodes.ts';
+import { type CheckContext } from './check.ts';
 
 /** Names the databases on a Canton node's servers that no node of the config takes or ignores. */
-export async function checkOtherDatabases(ctx: Context, prepared: PreparedNode): Promise<CheckFinding[]> {
+export async function checkOtherDatabases(ctx: CheckContext, prepared: PreparedNode): Promise<CheckFinding[]> {
   if (!isCantonLedger(prepared.protocol)) return [];
   const others = ctx.config.nodes.filter(isSetNode).filter(({ name }) => name !== prepared.node.name);
-  const resolved = await Promise.allSettled(others.map((node) => prepareSetNode(ctx, node)));
+  const resolved = await Promise.allSettled(others.map((node) => ctx.prepareNode(node)));
   const nodes = [prepared, ...resolved.flatMap((each) => (each.status === 'fulfilled' ? each.value : []))];
   const known = nodes.flatMap(listKnownDatabases);
   const findings: CheckFinding[] = [];

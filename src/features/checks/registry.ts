@@ -20,6 +20,7 @@ import { MAINTENANCE_CHECK } from '../../vault/checks/maintenance.ts';
 import { VAULT_CHECKS } from '../../vault/checks/node-checks.ts';
 import type { CheckJob } from '../../vault/checks/run.ts';
 import { findPgBackRestConfig } from '../restore/kinds/pgbackrest/plan/servers.ts';
+import { prepareSetNode } from '../shared/nodes.ts';
 import { archivesCheck } from './archives.ts';
 import { awsConfigCheck } from './aws/aws-config.ts';
 import { bucketCheck } from './aws/bucket.ts';
@@ -173,7 +174,10 @@ const isBackedUpByStack = (config: Config, node: AnyNode): boolean =>
 
 /** Creates the jobs of `CHECKS` for the given nodes. Without `live`, those that need a running node must not be run. */
 export function createConfigCheckJobs(
-  ctx: Omit<CheckContext, 'nodes' | 'setNodes' | 'chains' | 'readLivePositions' | 'listMissingDatabases'>,
+  ctx: Omit<
+    CheckContext,
+    'nodes' | 'setNodes' | 'chains' | 'prepareNode' | 'readLivePositions' | 'listMissingDatabases'
+  >,
   checked: readonly AnyNode[],
   live: LiveNodes | undefined,
 ): CheckJob[] {
@@ -195,6 +199,7 @@ export function createConfigCheckJobs(
         return await check.run({
           ...ctx,
           signal,
+          prepareNode: live?.prepare ?? ((node) => prepareSetNode(ctx, node)),
           readLivePositions,
           listMissingDatabases: live?.listMissingDatabases ?? (async () => new Set()),
           setNodes,

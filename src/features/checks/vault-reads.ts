@@ -1,7 +1,8 @@
 import type { Vault } from '../../core/vault.ts';
 import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
-import { readChainState } from '../../vault/chain/state.ts';
+import { type ListedChainState, readChainState } from '../../vault/chain/state.ts';
 import { readMembers } from '../../vault/members/members.ts';
+import { withRequestLimit } from '../../vault/request-limit.ts';
 import { readChainBackupStatus } from '../backup/chain/status.ts';
 import { readNodeBackupStatus } from '../backup/node-status.ts';
 import { readMembersOverview } from '../members/overview.ts';
@@ -9,8 +10,9 @@ import { readMembersOverview } from '../members/overview.ts';
 export type VaultReads = ReturnType<typeof createVaultReads>;
 
 /** Reads what several checks and the rows of `status` need, each thing once. Make a new one for each pass. */
-export function createVaultReads(vault: Vault, now: Date, readChain = (node: string) => readChainState(vault, node)) {
-  const readState = memoize(readChain);
+export function createVaultReads(given: Vault, now: Date, readChain?: (node: string) => Promise<ListedChainState>) {
+  const vault = withRequestLimit(given);
+  const readState = memoize(readChain ?? ((node: string) => readChainState(vault, node)));
   const readRegistry = memoizeFirstCall(() => readMembers(vault));
   return {
     now,

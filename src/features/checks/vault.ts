@@ -5,6 +5,7 @@ import { ForeignVault } from '../../core/deletion-gate.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { readFreeBytes } from '../../local/disk.ts';
 import { getBucketSettings } from '../../stores/kinds.ts';
+import { mapNodes } from '../../vault/concurrency.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { readBytesAddedByNewestSet } from '../../vault/sets/newest.ts';
@@ -102,8 +103,7 @@ export const diskCheck: Check = {
 /** The size of the newest sets of all nodes together; undefined if there is none. */
 async function sumNewestSetSizes({ vault, nodes }: CheckContext): Promise<number | undefined> {
   let bytes: number | undefined;
-  for (const { node } of nodes) {
-    const size = await readBytesAddedByNewestSet(vault, node.name);
+  for (const size of await mapNodes(nodes, ({ node }) => readBytesAddedByNewestSet(vault, node.name))) {
     if (size !== undefined) bytes = (bytes ?? 0) + size;
   }
   return bytes;

@@ -2,6 +2,7 @@ import { pathToFileURL } from 'node:url';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
+import { withRequestLimit } from '../../vault/request-limit.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { createContext, type VaultContext } from '../shared/context.ts';
 import { readRunbook } from '../shared/runbook.ts';
@@ -41,7 +42,7 @@ export interface VaultConsoleOptions extends ConsoleOptions {
 export async function openVaultConsole(ctx: VaultContext, options: VaultConsoleOptions): Promise<ConsoleService> {
   const loaded = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
   const configured = loaded && createContext(ctx, loaded, ctx.access);
-  const vault = await ctx.openVault();
+  const vault = withRequestLimit(await ctx.openVault());
   // A mistyped --public-key ends the command. The config's key may be out of reach, which the checks then report.
   if (ctx.access.publicKey !== undefined) await ctx.readTrustedKeys();
   const secrets = await listKnownSecrets(ctx.childEnv, loaded);

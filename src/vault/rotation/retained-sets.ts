@@ -5,6 +5,7 @@ import { isInAccountAndRegion, type RdsLocation } from '../../core/restore/other
 import { listSetKmsKeys, replaceEncryptionKeys } from '../../core/rotation/node-keys.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { mapNodes } from '../concurrency.ts';
 import { listUncopiedComponents, readSnapshotCopyRecord } from '../copies/usable-copy.ts';
 import { listVaultSubfolderNames, readManifestIfIntact, type StoredManifest } from '../manifests.ts';
 import { listOpenSeqsAndTombstones } from '../sets/kept.ts';
@@ -44,9 +45,7 @@ async function readRetainedSetsByKmsKey(
   keysBySet: Map<string, readonly string[]>,
   place: RdsLocation | undefined,
 ): Promise<RetainedSets> {
-  const all: string[] = [];
-  const byKey = new Map<string, string[]>();
-  for (const node of await listVaultSubfolderNames(vault)) {
+  const keptByNode = await mapNodes(await listVaultSubfolderNames(vault), async (node) => {
     const { seqs, tombstones } = await listOpenSeqsAndTombstones(vault, node);
     const kept = seqs.filter((seq) => !tombstones.has(seq));
     await mapConcurrent(kept, async (seq) => {
@@ -55,13 +54,16 @@ async function readRetainedSetsByKmsKey(
       const manifest = await readManifestIfIntact(vault, node, seq);
       if (manifest !== undefined) keysBySet.set(id, await listNeededKeys(vault, manifest, place));
     });
-    for (const id of kept.map((seq) => formatSetId(node, seq))) {
-      all.push(id);
-      for (const key of keysBySet.get(id) ?? []) {
-        const sets = byKey.get(key) ?? [];
-        sets.push(id);
-        byKey.set(key, sets);
-      }
+    return kept.map((seq) => formatSetId(node, seq));
+  });
+
+  const all = keptByNode.flat();
+  const byKey = new Map<string, string[]>();
+  for (const id of all) {
+    for (const key of keysBySet.get(id) ?? []) {
+      const sets = byKey.get(key) ?? [];
+      sets.push(id);
+      byKey.set(key, sets);
     }
   }
   return { all, byKey };

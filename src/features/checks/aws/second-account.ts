@@ -9,6 +9,7 @@ import {
 import { queryWithFallback } from '../../../core/errors.ts';
 import { NamesMissing, type RdsLocation } from '../../../core/restore/other-region.ts';
 import { chooseGroups } from '../../../core/restore/rds-groups.ts';
+import { mapNodes } from '../../../vault/concurrency.ts';
 import { findSnapshotsRestorableInLocation } from '../../../vault/copies/usable-copy.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { placeCopy } from '../../restore/kinds/rds/other-region.ts';
@@ -17,18 +18,21 @@ import type { CheckContext } from '../check.ts';
 
 /** What a recovery in the second vault's account would lack. Only a config for that account can ask RDS there. */
 export async function checkSecondAccount(ctx: CheckContext): Promise<CheckFinding[]> {
+  return (await mapNodes([...ctx.setNodes, ...ctx.chains], ({ name }) => checkNode(ctx, name))).flat();
+}
+
+async function checkNode(ctx: CheckContext, name: string): Promise<CheckFinding[]> {
   const { config, vault } = ctx;
   const { aws } = config;
   const findings: CheckFinding[] = [];
-  for (const { name } of [...ctx.setNodes, ...ctx.chains]) {
-    if (aws !== undefined && usesFormerSecondVault(config))
-      findings.push(...(await catchErrorAsFinding(() => checkCopies(ctx, name, aws))));
-    if (moveToSecondAccount(config) === undefined) continue;
-    const { listRecoveryGaps } = await import('../../restore/drill/recovery-gaps.ts');
-    // Other checks report a vault that cannot be read.
-    const { answer: gaps } = await queryWithFallback(() => listRecoveryGaps(config, vault, name), []);
-    findings.push(...gaps.map(({ text, remedy }) => toWarnFinding(text, remedy)));
-  }
+  if (aws !== undefined && usesFormerSecondVault(config))
+    findings.push(...(await catchErrorAsFinding(() => checkCopies(ctx, name, aws))));
+  if (moveToSecondAccount(config) === undefined) return findings;
+
+  const { listRecoveryGaps } = await import('../../restore/drill/recovery-gaps.ts');
+  // Other checks report a vault that cannot be read.
+  const { answer: gaps } = await queryWithFallback(() => listRecoveryGaps(config, vault, name), []);
+  findings.push(...gaps.map(({ text, remedy }) => toWarnFinding(text, remedy)));
   return findings;
 }
 

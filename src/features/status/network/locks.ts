@@ -1,8 +1,8 @@
 import { isChainNode } from '../../../config/order.ts';
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import type { Assessment, Recovery } from '../../../core/findings.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { HISTORY } from '../../../vault/chain/history.ts';
+import { mapNodes } from '../../../vault/concurrency.ts';
 import { readBackupLock } from '../../../vault/locks.ts';
 import { readSealedManifest, SETS } from '../../../vault/manifest-log.ts';
 import type { Context } from '../../shared/context.ts';
@@ -26,5 +26,5 @@ export async function addLocks(ctx: Context, assessment: Assessment): Promise<As
   };
   // The checks report a vault that cannot be read.
   const tryAddLock = async (each: Recovery) => (await addLock(each).catch(ignoreError(LedgerholdError))) ?? each;
-  return { ...assessment, recovery: await mapConcurrent(assessment.recovery, tryAddLock, 4) };
+  return { ...assessment, recovery: await mapNodes(assessment.recovery, tryAddLock) };
 }

@@ -13,10 +13,11 @@ import { formatIsoSeconds } from '../../../core/names.ts';
 import { classifySetAge, type SetAge } from '../../../core/restore/set-age.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { isCantonLedger } from '../../../protocols/canton/ordering.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
+import { mapNodes } from '../../../vault/concurrency.ts';
+import { withRequestLimit } from '../../../vault/request-limit.ts';
 import {
   listRunningExecutions,
   markAbortedExecutionsFailed,
@@ -55,7 +56,7 @@ export async function readNodeStatuses(
 ): Promise<NodeStatus[]> {
   const { config } = ctx;
   const { now } = reads;
-  const vault = await ctx.openVault();
+  const vault = withRequestLimit(await ctx.openVault());
   const executions = await queryRunningAwsExecutions(config);
   const readStatus = async (node: SetNode): Promise<NodeStatus> => {
     const checked = await reads.readNodeStatus(node.name);
@@ -78,10 +79,8 @@ export async function readNodeStatuses(
     };
   };
   const nodes = [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)];
-  return mapConcurrent(nodes, readStatus, NODE_CONCURRENCY);
+  return mapNodes(nodes, readStatus);
 }
-
-const NODE_CONCURRENCY = 8;
 
 /** A chain's private payloads follow its settings in the vault. */
 async function readScheduleInForce(vault: Vault, node: SetNode): Promise<Pick<NodeStatus, 'everySeconds' | 'enabled'>> {

@@ -3,6 +3,8 @@ import { RDS } from '../../../core/kinds/rds.ts';
 import { parseSetSeq } from '../../../core/names.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { mapAbortable } from '../../../io/async/map-concurrent.ts';
+import { NODE_CONCURRENCY } from '../../../vault/concurrency.ts';
 import {
   isReadable,
   listManifestSeqs,
@@ -11,11 +13,12 @@ import {
   type StoredSet,
   type UnreadableSet,
 } from '../../../vault/manifests.ts';
+import { withRequestLimit } from '../../../vault/request-limit.ts';
 import type { BackupRow, Inventory } from '../../../vault/sets/inventory.ts';
 import { listKeptSeqs } from '../../../vault/sets/kept.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../../../vault/trust.ts';
 import { withReadCache } from '../../../vault/verify/read-cache.ts';
-import type { VaultContext } from '../../shared/context.ts';
+import type { ProgressEvent, VaultContext } from '../../shared/context.ts';
 import { identifyVault } from '../../shared/history.ts';
 import { takeNodeInventory } from '../../shared/inventory.ts';
 import { findValidConfig } from '../../shared/vaults.ts';
@@ -55,21 +58,25 @@ interface SetListRequest {
   readonly kept?: boolean;
 }
 
+/** Each node lists the account's snapshots, and RDS allows only a few such calls a second. */
+const RDS_CONCURRENCY = 4;
+
 /** Lists the sets of one node, or of all. Looks for their physical backups, and verifies signatures if keys are given. */
-export async function listVaultSets(ctx: VaultContext, request: SetListRequest = {}): Promise<SetList> {
-  const vault = await ctx.openVault();
-  const stored: (StoredSet | UnreadableSet)[] = [];
-  const rows = new Map<string, BackupRow>();
-  const keptFor = new Map<string, readonly string[]>();
-  for (const node of request.node === undefined ? await listVaultSubfolderNames(vault) : [request.node]) {
-    const seqs = await (request.kept === true ? listKeptSeqs(vault, node) : listManifestSeqs(vault, node));
-    if (seqs.length === 0) continue;
-    const inventory = await takeListedInventory(ctx, node);
-    for (const row of inventory.rows) rows.set(row.stored.id, row);
-    for (const set of await readSets(inventory, seqs)) stored.push(set);
-    for (const [id, reasons] of await explainKeptSets(ctx, inventory)) keptFor.set(id, reasons);
-  }
+export async function listVaultSets(base: VaultContext, request: SetListRequest = {}): Promise<SetList> {
+  const vault = withRequestLimit(await base.openVault());
+  const ctx: VaultContext = { ...base, openVault: async () => vault };
+
+  const names = request.node === undefined ? await listVaultSubfolderNames(vault) : [request.node];
+  const asksRds = findValidConfig(ctx)?.config.aws !== undefined;
+  const concurrency = asksRds ? RDS_CONCURRENCY : NODE_CONCURRENCY;
+  const nodes = await mapAbortable(names, (node) => readNodeList(ctx, node, request), concurrency);
+  for (const event of nodes.flatMap(({ events }) => events)) ctx.report(event);
+
+  const stored = nodes.flatMap((node) => node.stored);
+  const rows = new Map(nodes.flatMap((node) => node.rows).map((row) => [row.stored.id, row]));
+  const keptFor = new Map(nodes.flatMap((node) => [...node.keptFor]));
   const signatures = await checkSignaturesIfKeysGiven(ctx, stored.filter(isReadable));
+
   const sets = stored.map((set): ListedSet => {
     if (isReadable(set))
       return {
@@ -85,6 +92,27 @@ export async function listVaultSets(ctx: VaultContext, request: SetListRequest =
     areSignaturesChecked: signatures !== undefined,
     chains: (await listVaultSubfolderNames(vault, 'chain')).filter((name) => name === (request.node ?? name)),
   };
+}
+
+interface NodeList {
+  readonly stored: readonly (StoredSet | UnreadableSet)[];
+  readonly rows: readonly BackupRow[];
+  readonly keptFor: ReadonlyMap<string, readonly string[]>;
+  /** Held back, so that warnings keep the order of the nodes. */
+  readonly events: readonly ProgressEvent[];
+}
+
+async function readNodeList(base: VaultContext, node: string, { kept }: SetListRequest): Promise<NodeList> {
+  const events: ProgressEvent[] = [];
+  const ctx: VaultContext = { ...base, report: (event) => void events.push(event) };
+  const vault = await ctx.openVault();
+
+  const seqs = await (kept === true ? listKeptSeqs(vault, node) : listManifestSeqs(vault, node));
+  if (seqs.length === 0) return { stored: [], rows: [], keptFor: new Map(), events };
+
+  const inventory = await takeListedInventory(ctx, node);
+  const stored = await readSets(inventory, seqs);
+  return { stored, rows: inventory.rows, keptFor: await explainKeptSets(ctx, inventory), events };
 }
 
 /** Reads only the backups that the inventory has not verified: those that expired long ago, and damaged ones. */

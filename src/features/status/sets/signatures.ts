@@ -1,4 +1,6 @@
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { Document } from '../../../vault/documents.ts';
+import { MAX_OPEN_REQUESTS } from '../../../vault/request-limit.ts';
 import { checkTrustedSignature, resolveTrustedKeys } from '../../../vault/trust.ts';
 import type { VaultContext } from '../../shared/context.ts';
 
@@ -12,9 +14,14 @@ export async function checkSignaturesIfKeysGiven(
   if (ctx.access.publicKey === undefined) return undefined;
   const vault = await ctx.openVault();
   const trust = await resolveTrustedKeys(vault, await ctx.readTrustedKeys());
-  const signatures = new Map<string, SignatureStatus>();
-  for (const { id, manifest } of sets) {
-    signatures.set(id, await checkTrustedSignature(vault, trust, manifest, manifest.value.signer));
-  }
-  return signatures;
+
+  const signatures = await mapConcurrent(
+    sets,
+    async ({ id, manifest }) => {
+      const status = await checkTrustedSignature(vault, trust, manifest, manifest.value.signer);
+      return [id, status] as const;
+    },
+    MAX_OPEN_REQUESTS,
+  );
+  return new Map(signatures);
 }
