@@ -1,5 +1,5 @@
 import { queryWithFallback } from '../../../../core/errors.ts';
-import { byHand, cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
+import { byHand } from '../../../../core/restore/steps.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
@@ -10,15 +10,15 @@ import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import type { LedgerNeeds } from '../../contracts/ledger.ts';
 import type { RunState, Step, StepSource } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
-import { readInstalledSplice } from '../../deployment/query-deployment.ts';
 import { warnOnFailure } from '../../records/entries.ts';
 import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
 import { buildReadinessStep, describeLockedOutUsers, listUncheckedReadiness } from './splice-app.ts';
+import { buildVersionStep, type VersionedBackup } from './splice-version.ts';
 
 /** What a Splice node needs besides its data. */
 export async function buildSpliceNeeds({ vault, checksOnly }: StepSource, node: RecoveredNode): Promise<LedgerNeeds> {
   const { name, deployment } = node;
-  const { answer: version } = await queryWithFallback(() => readSpliceVersion(vault, node), undefined);
+  const { answer: backup } = await queryWithFallback(() => readVersionedBackup(vault, node), undefined);
   const hasServer = Object.values(node.config?.components ?? {}).some(({ postgres }) => postgres !== undefined);
   const databases = deployment.kubernetes === undefined || !hasServer ? [] : [buildHelmDatabaseStep(node)];
   const app = {
@@ -28,39 +28,26 @@ export async function buildSpliceNeeds({ vault, checksOnly }: StepSource, node: 
       ...(await describeLockedOutUsers(run, node)),
     ],
   };
-  if (version === undefined) return { facts: [], version: [], databases, ...app };
-  const step: Step = {
-    id: `version-${name}`,
-    title: `Make sure that Splice ${version} is installed for ${name}`,
-    action: 'person',
-    directions: [
-      byHand(
-        `install Splice ${version}, or choose a backup of the installed version with --set`,
-        'an older Splice cannot use these databases, and a newer one migrates them',
-      ),
-    ],
-    isSkippable: true,
-    check: async ({ ctx }) => {
-      const installed = await readInstalledSplice(deployment, ctx.childEnv);
-      if (installed === undefined) return cannotTell('the deployment does not say its version');
-      return installed.replace(/^v/, '') === version ? DONE : notDone(`Splice ${installed} is installed`);
-    },
-  };
+  if (backup === undefined) return { facts: [], version: [], databases, ...app };
+
   const facts = [
-    `The ${node.sets.length === 0 ? 'newest ' : ''}backup of ${name} is from Splice ${version}: start it with that version.`,
+    `The ${node.sets.length === 0 ? 'newest ' : ''}backup of ${name} is from Splice ${backup.version}: start it with that version, or with a newer one if the network requires it.`,
   ];
   return {
     facts,
-    version: (deployment.compose ?? deployment.kubernetes) === undefined ? [] : [step],
+    version: (deployment.compose ?? deployment.kubernetes) === undefined ? [] : [buildVersionStep(node, backup)],
     databases,
     ...app,
   };
 }
 
-async function readSpliceVersion(vault: Vault, { name, sets }: RecoveredNode): Promise<string | undefined> {
+async function readVersionedBackup(vault: Vault, { name, sets }: RecoveredNode): Promise<VersionedBackup | undefined> {
   const manifest = sets[0]?.manifest ?? (await findNewestManifest(vault, name));
   const identities = manifest?.components.find(({ role }) => role === 'identities');
-  return identities && (await readDocument(vault, identities.end.key, EndReceipt))?.value.versions['splice'];
+  if (manifest === undefined || identities === undefined) return undefined;
+
+  const version = (await readDocument(vault, identities.end.key, EndReceipt))?.value.versions['splice'];
+  return version === undefined ? undefined : { version, facts: manifest.facts };
 }
 
 const buildHelmDatabaseStep = ({ name, prepared, parts }: RecoveredNode): Step => ({
