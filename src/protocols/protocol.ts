@@ -97,7 +97,7 @@ export interface Protocol extends ProtocolOrdering {
     /** Describes what a new node can do with the captured node's identity, in one sentence for the plan. */
     readonly identityNote?: (identity: string) => string;
     /** Why a node does not work although its health check has answered with 2xx and this body. */
-    readonly findHealthProblem?: (body: string) => string | undefined;
+    readonly findHealthProblem?: (body: string, request: HealthRequest) => string | undefined;
     /** Manual steps for the operator after a restore. */
     readonly after: readonly string[];
     /** By item of `after`: the role that it concerns, and the step that makes it needless in a run. */
@@ -120,4 +120,13 @@ export interface Protocol extends ProtocolOrdering {
   };
   /** Default interval between backups, in hours, if the node's config has no `every`. */
   readonly everyHours: number;
+}
+
+/** The health check of a restore test: its URL, and the backup that the node was started from. */
+export interface HealthRequest {
+  readonly url: string;
+  readonly backup: {
+    readonly components: readonly { readonly component: string; readonly role: string }[];
+    readonly facts: Readonly<Record<string, string>>;
+  };
 }

@@ -147,7 +147,9 @@ function openTemporaryServers(
     if (restored.length === parts.length) await runStep('check positions and identity', compare, { kind: 'check' });
     return TESTED;
   };
-  const start = options.start && { ...options.start, findHealthProblem: set.proof.protocol?.restore.findHealthProblem };
+  const findHealthProblem = (body: string, url: string): string | undefined =>
+    set.proof.protocol?.restore.findHealthProblem?.(body, { url, backup: set.manifest.value });
+  const start = options.start && { ...options.start, findHealthProblem };
   const runStartStep: RunStep = (name, work) => runStep(name, work, { kind: 'start' });
   return {
     verify: async () => {

@@ -6,7 +6,6 @@ import type { DatabaseLogin } from '../../../io/postgres/servers/isolated.ts';
 import { splitShellWords } from '../../../io/postgres/shell-words.ts';
 import { type ProgramGroup, startProgramGroup } from '../../../io/process/program-group.ts';
 import { pause } from '../../../local/timers.ts';
-import type { Protocol } from '../../../protocols/protocol.ts';
 import type { RunStep, StepOptions } from '../shared/drill-steps.ts';
 
 /** How a drill starts the node's software on the restored databases. */
@@ -20,7 +19,7 @@ export interface StartOptions {
   readonly cwd: string;
   readonly environment: NodeJS.ProcessEnv;
   /** Reads the body of a 2xx answer. */
-  readonly findHealthProblem?: Protocol['restore']['findHealthProblem'];
+  readonly findHealthProblem?: (body: string, url: string) => string | undefined;
   /** Called when the reason changes why the node is not healthy yet. */
   readonly onWaiting?: (problem: string) => void;
 }
@@ -151,8 +150,8 @@ async function fetchHealthProblem(
   try {
     const http = createGuardedHttp({ origins: [new URL(url).origin] }, { totalMs: RESPONSE_TIMEOUT_MS });
     const { status, body } = await http(url, { signal });
-    const problem = findHealthProblem?.(body.toString());
-    if (problem !== undefined) return `${url} says "${toPrintableLine(problem)}"`;
+    const problem = findHealthProblem?.(body.toString(), url);
+    if (problem !== undefined) return `${url} reports ${toPrintableLine(problem)}`;
     return status >= 200 && status < 300 ? undefined : `${url} answers with ${status}`;
   } catch (error) {
     signal.throwIfAborted();
