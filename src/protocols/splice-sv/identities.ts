@@ -14,6 +14,7 @@ import { catchFetchFailure, describeIdentities, type IdentitiesApi, isJsonObject
 import { AppNotReady, ForeignParticipant, KeysNotGivenOut, ValidatorFailed } from '../splice/identities-errors.ts';
 import { formatIssuePath, type IdentitiesFacts, parseIdentitiesFacts } from '../splice/identities-schema.ts';
 import { fetchScanFacts } from '../splice/scan.ts';
+import { describeTokenAudience } from '../splice/token-audience.ts';
 import { NotSvIdentities, SvIdentitiesNotServed } from './errors.ts';
 
 /** `Artifact.content` of the stored identities. */
@@ -83,7 +84,8 @@ export async function fetchSvIdentities(
     if (status !== 200) {
       const { readiness } = await fetchReadiness(source.url, http, signal);
       if (status === 404 && readiness === 'not-ready') throw new AppNotReady(endpoint, status);
-      throw new SvIdentitiesNotServed(endpoint, status, readiness === 'ready');
+      const hint = status === 401 || status === 403 ? describeTokenAudience(token, auth) : undefined;
+      throw new SvIdentitiesNotServed(endpoint, status, readiness === 'ready', hint);
     }
     const facts = parseSvIdentities(body, endpoint);
     if (registered !== undefined && facts.id !== registered)

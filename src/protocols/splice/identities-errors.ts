@@ -1,4 +1,5 @@
 import { defineError } from '../../core/errors.ts';
+import { type AudienceHint, addAudienceHint } from './token-audience.ts';
 
 /** Remedy that says how to allow key downloads, with the Helm and Compose setting names of Splice 0.10. */
 const ENABLE_KEY_DOWNLOAD =
@@ -33,10 +34,16 @@ export const KeysNotGivenOut = defineError('KeysNotGivenOut', 'external', (where
   `If a validator’s participant is backed up as a dump, that has the keys: add \`fromDump: true\` to \`identities\` in the config. Otherwise ${ENABLE_KEY_DOWNLOAD} Or ${KEPT_ELSEWHERE}`,
 ]);
 
-export const NotAnAdministrator = defineError('NotAnAdministrator', 'usage', (where: string, status: number) => [
-  `${where} answered ${status}: the token does not belong to this validator's operator, or a proxy forbids this path`,
-  "Use the validator's own client: the token's subject must be its ledger-api-user, its audience the validator's.",
-]);
+export const NotAnAdministrator = defineError(
+  'NotAnAdministrator',
+  'usage',
+  (where: string, status: number, hint?: AudienceHint) =>
+    addAudienceHint(
+      hint,
+      `${where} answered ${status}: the token does not belong to this validator's operator, or a proxy forbids this path`,
+      "Use the validator's own client: the token's subject must be its ledger-api-user, its audience the validator's.",
+    ),
+);
 
 export const ValidatorFailed = defineError('ValidatorFailed', 'external', (where: string, status: number) => [
   `${where} answered ${status}`,

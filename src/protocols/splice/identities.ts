@@ -19,6 +19,7 @@ import {
   ValidatorFailed,
 } from './identities-errors.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from './identities-schema.ts';
+import { describeTokenAudience } from './token-audience.ts';
 
 /** Address of a validator's identities, and their expected owner. */
 export interface IdentitiesApi {
@@ -63,6 +64,8 @@ export async function fetchIdentities(
   const token = await createTokenProvider(source.auth, endpoint, http, now)(signal);
   const response = await http(endpoint, { headers: { authorization: `Bearer ${token}` }, ...aborting });
   try {
+    if (response.status === 401 || response.status === 403)
+      throw new NotAnAdministrator(endpoint, response.status, describeTokenAudience(token, source.auth));
     if (NOT_SERVED_STATUSES.includes(response.status)) {
       const { readiness } = await fetchReadiness(source.url, http, signal);
       if (readiness === 'not-ready') throw new AppNotReady(endpoint, response.status);
@@ -88,7 +91,6 @@ function validateIdentitiesResponse(
   { status, body }: HttpResponse,
   expectedParticipantId: string | undefined,
 ): IdentitiesFacts {
-  if (status === 401 || status === 403) throw new NotAnAdministrator(endpoint, status);
   // Splice responds with 400 and a JSON object if the participant refuses. A 400 from another server looks different.
   if (status === 400 && isJsonObject(body)) throw new KeysNotGivenOut(endpoint, status);
   if (status === 429 || status >= 500) throw new ValidatorFailed(endpoint, status);

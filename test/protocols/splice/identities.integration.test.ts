@@ -48,6 +48,28 @@ describe('fetchIdentities', () => {
     for (const { keyPair } of dump.keys as { keyPair: string }[]) expect(JSON.stringify(facts)).not.toContain(keyPair);
   });
 
+  test.each([
+    [['ledger-api', 'account'], 'audience is ledger-api, account, although validator was requested'],
+    [undefined, 'has no audience, although validator was requested'],
+    ['validator', 'audience is validator'],
+    ['two\nlines', 'audience is two\\nlines, although validator was requested'],
+    [7, 'a proxy forbids this path'],
+  ])('the error about a refused token shows its audience %j, and nothing else of it', async (aud, ending) => {
+    const payload = Buffer.from(JSON.stringify({ aud, sub: SENTINEL })).toString('base64url');
+    const grant = answering({ token_type: 'Bearer', access_token: `header.${payload}.${SENTINEL}` });
+    await using server = await serve((request, response) =>
+      (request.url === '/token' ? grant : answering('', 401))(request, response),
+    );
+    const client = { clientId: 'backend', clientSecret: async () => SENTINEL, audience: 'validator' };
+    const auth = { ...client, tokenUrl: `${server.origin}/token` };
+
+    const error = await captureRejection(fetchIdentities({ ...sourceAt(server), auth }, callsTo(server)));
+
+    expect(error.name).toBe('NotAnAdministrator');
+    expect(error.message.slice(-ending.length)).toBe(ending);
+    expect(dumpError(error)).not.toMatch(new RegExp(`${SENTINEL}|${payload}`));
+  });
+
   const factsOf = async (dump: object) => {
     await using server = await serve(answering(dump));
     return await fetchIdentities(sourceAt(server), callsTo(server));
