@@ -8,6 +8,7 @@ import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/
 import { CopyDamaged, CopyRefused, copyMissingVaultObjects } from '../../vault/copies/copy-vault.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
+import { createCopyProgress } from '../shared/copy-progress.ts';
 import { runAsTransfer } from '../shared/outages.ts';
 import { createStateStore } from '../shared/state.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -74,7 +75,7 @@ async function syncSecondVault(
   // Without a retention of its own, this machine should not have permission to delete from a second bucket.
   const mayDelete = location.folder !== undefined || ctx.config.secondVault?.retention !== undefined;
   const janitor = mayDelete ? await openJanitor(location, ctx) : undefined;
-  const options = { signal, onObject, janitor };
+  const options = { signal, onObject, janitor, progress: createCopyProgress(ctx, 'second vault: copied') };
   const copy = (to: Vault, only: readonly string[] | undefined) =>
     copyMissingVaultObjects(ctx.vault, to, { ...options, ...(only ? { nodes: only } : { recheck: 'documents' }) });
   const expire = (only: readonly string[] | undefined, isFull = false) =>

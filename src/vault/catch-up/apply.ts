@@ -7,15 +7,26 @@ import {
   VaultUnavailable,
 } from '../../core/vault.ts';
 import { hashObject } from '../copies/cited-objects.ts';
-import { CopiesDiffer, copyObjectOrMarkDamaged } from '../copies/copy-object.ts';
-import { FORKS_PREFIX } from '../layout.ts';
+import {
+  CopiesDiffer,
+  type CopyProgress,
+  copyObjectOrMarkDamaged,
+  readAhead,
+  sumSizes,
+} from '../copies/copy-object.ts';
+import { copySideBySide } from '../copies/copy-order.ts';
+import { FORKS_PREFIX, FORMAT_KEY } from '../layout.ts';
 import { CatchUpRefused } from './branches.ts';
+import type { ObjectToTake } from './check-objects.ts';
 import type { CatchUpPlan } from './plan.ts';
 
 export interface CatchUpPorts extends VaultPorts {
   readonly janitor: Pick<VaultJanitor, 'remove'>;
   readonly signal: AbortSignal;
-  readonly onObject: (key: string, size: number) => void;
+  readonly onObject?: (key: string, size: number) => void;
+  readonly progress?: CopyProgress;
+  /** Is told of damage in a file that the plan has not read. If it throws, the file's manifest is not copied. */
+  readonly onDamaged?: (object: ObjectToTake) => void;
 }
 
 /**
@@ -23,20 +34,34 @@ export interface CatchUpPorts extends VaultPorts {
  * `forks/`. After an interruption, a new plan continues. Resolves to the folder's key, if anything was set aside.
  */
 export async function applyCatchUp(plan: CatchUpPlan, copy: Vault, ports: CatchUpPorts): Promise<string | undefined> {
-  const { vault, signal, onObject } = ports;
   const fork = plan.remove.length === 0 ? undefined : await setAside(plan, ports);
-  const context = { from: copy, to: vault, signal, onObject, damaged: new Set<string>(), large: undefined };
-  for (const { key, sha256 } of plan.take) {
-    signal.throwIfAborted();
-    const isCopied = await copyObjectOrMarkDamaged(context, { key, size: 0 }, sha256).catch(async (error: unknown) => {
-      if (!(error instanceof CopiesDiffer) || (await vault.stat(key)) !== undefined) throw error;
-      const message = `the server of ${vault.url} refuses to write ${key} again, although it was deleted`;
-      throw new CatchUpRefused(message, 'Fill a new vault instead, as in docs/attack.md.');
-    });
-    if (isCopied && context.damaged.size === 0) continue;
-    throw new CatchUpRefused(`${key} in ${copy.url} has changed since it was verified`, 'Run this again.');
-  }
+  const prepare = async (object: ObjectToTake, signal: AbortSignal) => {
+    const loaded = await readAhead(copy, object);
+    return () => takeObject(loaded, copy, { ...ports, signal });
+  };
+
+  ports.progress?.expect(sumSizes(plan.take));
+  // Until a place has the format, it is not a vault.
+  const { format = [], rest = [] } = Object.groupBy(plan.take, ({ key }) => (key === FORMAT_KEY ? 'format' : 'rest'));
+  await copySideBySide(format, prepare, ports.signal);
+  await copySideBySide(rest, prepare, ports.signal);
   return fork;
+}
+
+async function takeObject(object: ObjectToTake, copy: Vault, ports: CatchUpPorts): Promise<void> {
+  const { vault, signal, progress, onDamaged, onObject = () => {} } = ports;
+  const { key, sha256 } = object;
+  const context = { from: copy, to: vault, signal, onObject, progress, damaged: new Set<string>(), large: undefined };
+
+  const isCopied = await copyObjectOrMarkDamaged(context, object, sha256).catch(async (error: unknown) => {
+    if (!(error instanceof CopiesDiffer) || (await vault.stat(key)) !== undefined) throw error;
+    const message = `the server of ${vault.url} refuses to write ${key} again, although it was deleted`;
+    throw new CatchUpRefused(message, 'Fill a new vault instead, as in docs/attack.md.');
+  });
+  if (isCopied && context.damaged.size === 0) return;
+
+  if (object.isUnread === true && onDamaged !== undefined) return onDamaged(object);
+  throw new CatchUpRefused(`${key} in ${copy.url} has changed since it was verified`, 'Run this again.');
 }
 
 async function setAside({ remove, duplicate }: CatchUpPlan, ports: CatchUpPorts): Promise<string> {

@@ -97,15 +97,23 @@ export async function readBranches(
   };
   const [own, theirs] = await Promise.all([readBranch(vault, ownHead), readBranch(copy.vault, theirHead)]);
   let previous = common === 0 ? null : (await requireIntact(vault, log, node, common)).sha256;
+  const signers = new Set<string>();
+  const others: Document<AnyManifest>[] = [];
   for (const manifest of theirs) {
     signal.throwIfAborted();
     const { key, value, sha256 } = manifest;
     const isLinked = value.previous === previous || (copy.isRecovered === true && !(await exists(value.seq - 1)));
     if (!isLinked || value.network !== context.network || log.getKey(value.node, value.seq) !== key)
       throw new CatchUpRefused(`${key} in ${copy.vault.url} does not continue this history`, 'Use another copy.');
-    await assertSignedByTrustedKey(context, manifest);
+
+    // Each key may endorse the next, so the first manifest of each is verified in order.
+    if (signers.has(value.signer)) others.push(manifest);
+    else await assertSignedByTrustedKey(context, manifest);
+    signers.add(value.signer);
     previous = sha256;
   }
+
+  await mapConcurrent(others, (manifest) => assertSignedByTrustedKey(context, manifest));
   return { log, node, common, own, theirs };
 }
 

@@ -5,7 +5,7 @@ import { mayBeAbsent } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { HISTORY } from '../chain/history.ts';
-import { type CitedObject, hashObject, listCitedObjects } from '../copies/cited-objects.ts';
+import { type CitedObject, listCitedObjects } from '../copies/cited-objects.ts';
 import { listNamesInFolders } from '../copies/copy-vault.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { readVaultFormat } from '../format.ts';
@@ -26,23 +26,26 @@ import {
   listSignedKeys,
   readBranches,
 } from './branches.ts';
+import {
+  type CheckContext,
+  checkObjects,
+  deferLargeFiles,
+  dropRepeatedKeys,
+  type ObjectToTake,
+} from './check-objects.ts';
 import { planRecordChanges } from './records.ts';
-import { citeKeys, listBackupRepairs, listJunkLeases, listRecordRepairs, type Repair } from './repairs.ts';
+import { citeKeys, listBackupRepairs, listJunkLeases, listRecordRepairs } from './repairs.ts';
 import { readHistories } from './versions.ts';
 
-export interface CatchUpInput {
-  readonly vault: Vault;
-  readonly copy: Copy;
+export interface CatchUpInput extends CheckContext {
   readonly network: string;
   /** The chains to look for in a copy that cannot be listed. */
   readonly chains: readonly string[];
   readonly publicKeys: readonly string[];
   readonly lookupProtocol: (name: string) => Protocol;
-  readonly signal: AbortSignal;
-  readonly onVerified?: (key: string) => void;
+  /** The plan will be applied, so large files can be verified while they are copied. */
+  readonly readsOnce?: boolean;
 }
-
-export type ObjectToTake = Pick<Repair, 'key'> & Partial<Repair>;
 
 /** How a vault would catch up with one copy. Nothing is changed yet. */
 export interface CatchUpPlan {
@@ -60,7 +63,7 @@ export interface CatchUpPlan {
 }
 
 /**
- * Finds what only the copy has, and verifies it: signatures and links of the manifests, and every byte that they cite.
+ * Finds what only the copy has, and verifies it: signatures and links of the manifests, and the files that they cite.
  * Undefined if the vault is not behind. Rejects with `CatchUpRefused` or `CopyOnOldBranch`.
  */
 export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | undefined> {
@@ -91,15 +94,16 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
     return { branches, take, remove, incomplete, duplicate: [], damage: [] };
   }
 
-  const theirs: ObjectToTake[] = [];
-  for (const { theirs: manifests } of branches)
-    for (const manifest of manifests) theirs.push(...(await listObjectsOfBackup(context, manifest)));
+  const manifests = branches.flatMap((each) => each.theirs);
+  const theirs = (await mapConcurrent(manifests, (manifest) => listObjectsOfBackup(context, manifest))).flat();
   const own = await mapConcurrent(branches, (each) => planOwnBranch(vault, each, theirs), 1);
   const replaced = new Set([...records.remove, ...own.flatMap(({ remove }) => remove)]);
   const basics = [FORMAT_KEY, ...context.keysNeeded].map((key) => ({ key }));
   const damage = copy.isMember ? [] : await listViolationsOfCopy(request, [...context.trust.values()]);
   const wanted = [...basics, ...theirs, ...[...other, ...telling].map((key) => ({ key }))];
-  const checked = await checkObjects(request, wanted, replaced);
+  // The vault's own backups give way only to files that are known to be intact.
+  const mayDefer = request.readsOnce === true && branches.every((each) => each.own.length === 0);
+  const checked = await checkObjects(request, mayDefer ? deferLargeFiles(wanted) : wanted, replaced);
   return {
     branches,
     take: dropRepeatedKeys([...repairs.take, ...checked.take]),
@@ -135,22 +139,6 @@ const viewWithRepairs = (vault: Vault, copy: Vault, keys: ReadonlySet<string>): 
   stat: (key) => (keys.has(key) ? copy : vault).stat(key),
 });
 
-const dropRepeatedKeys = (objects: readonly ObjectToTake[]): ObjectToTake[] =>
-  [...Map.groupBy(objects, ({ key }) => key).values()].flatMap((same) => same.slice(0, 1));
-
-async function checkObjects(request: CatchUpInput, objects: readonly ObjectToTake[], replaced = new Set<string>()) {
-  const wanted = dropRepeatedKeys(objects);
-  const states = await mapConcurrent(wanted, (each) => checkObject(request, each, replaced), 4);
-  const having = (...some: ObjectState[]) => wanted.filter((_, index) => some.includes(states[index] ?? 'present'));
-  const damaged = new Set(having('damaged').map(({ key }) => key));
-  return {
-    take: having('missing', 'different'),
-    remove: having('different').map(({ key }) => key),
-    damaged: [...damaged],
-    incomplete: [...new Set(objects.flatMap(({ key, backup }) => (damaged.has(key) && backup) || []))],
-  };
-}
-
 const readTombstoneOf = async (vault: Vault, { value }: Document<AnyManifest>) =>
   'components' in value ? readDocument(vault, getTombstoneKey(value.node, value.seq), Tombstone) : undefined;
 
@@ -162,23 +150,6 @@ async function listObjectsOfBackup(context: BranchContext, manifest: Document<An
   const cited = await listCitedObjects(vault, manifest.value, tombstone !== undefined);
   const backup = formatSetId(manifest.value.node, manifest.value.seq);
   return [...cited.map((each) => ({ ...each, backup })), ...(await citeKeys(vault, documents.flatMap(listSignedKeys)))];
-}
-
-type ObjectState = 'present' | 'missing' | 'different' | 'damaged';
-
-/** `damaged` describes the copy's object; the other states describe the vault's. */
-async function checkObject(
-  { vault, copy, signal, onVerified }: CatchUpInput,
-  { key, sha256 }: ObjectToTake,
-  replaced: ReadonlySet<string>,
-): Promise<ObjectState> {
-  signal.throwIfAborted();
-  const exists = !replaced.has(key) && (await vault.stat(key)) !== undefined;
-  if (sha256 === undefined) return exists ? 'present' : 'missing';
-  if (exists && (await hashObject(vault, key, signal)) === sha256) return 'present';
-  const isIntact = (await hashObject(copy.vault, key, signal)) === sha256;
-  onVerified?.(key);
-  return isIntact ? (exists ? 'different' : 'missing') : 'damaged';
 }
 
 /** Verifies the copy's other documents. A receipt that was copied before its manifest is no damage. */

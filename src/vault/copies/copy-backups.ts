@@ -1,46 +1,28 @@
 import type * as z from 'zod';
-import type { ChainManifest } from '../../core/chain/chain.ts';
 import { coversSeq, type Gap } from '../../core/sets/gap.ts';
-import { type Manifest, Tombstone } from '../../core/sets/manifest.ts';
-import type { StoredObject, Vault, VaultJanitor } from '../../core/vault.ts';
-import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
-import { verifySignature } from '../../io/signatures.ts';
+import { Tombstone } from '../../core/sets/manifest.ts';
+import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import { HISTORY } from '../chain/history.ts';
-import { createSeqRange, mapLazilyInGrowingBatches } from '../concurrency.ts';
+import { createSeqRange } from '../concurrency.ts';
 import { type Document, NotADocument, readDocument, readIfIntact } from '../documents.ts';
 import { readAcceptedGaps } from '../gaps.ts';
-import {
-  getGenesisPrefix,
-  getLeasesPrefix,
-  getPublicKeyObjectKey,
-  getSignatureKey,
-  getTombstoneKey,
-  getTombstonesPrefix,
-  parseKeyNumber,
-} from '../layout.ts';
-import { type ManifestLog, SETS } from '../manifest-log.ts';
-import { isAsSigned, type LogComparison } from '../members/compare-logs.ts';
+import { getGenesisPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
+import { SETS } from '../manifest-log.ts';
+import type { LogComparison } from '../members/compare-logs.ts';
 import { readAcceptedLosses } from '../sets/accepted-losses.ts';
 import { readRetentionSummary } from '../sets/summary.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../trust.ts';
-import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
+import { hashObject } from './cited-objects.ts';
+import { prepareBackups } from './copy-ahead.ts';
+import { type CopyContext, copyObjectOrMarkDamaged, copyWithSignature } from './copy-object.ts';
 import {
-  CopiesDiffer,
-  type CopyContext,
-  copyObjectOrMarkDamaged,
-  copyWithSignature,
-  doCopiesDiffer,
-} from './copy-object.ts';
-import { hasChanged, wasWrittenAfter } from './inspect-copy.ts';
-
-export interface BackupCopyContext extends CopyContext {
-  readonly recheck: 'sizes' | 'documents' | undefined;
-  /** Keys in `to` whose bytes have changed. */
-  readonly damagedCopies: Set<string>;
-  /** Keys of records that differ in the two vaults. Either may be the right one. */
-  readonly differing: Set<string>;
-  readonly janitor: Pick<VaultJanitor, 'remove'> | undefined;
-}
+  type BackupCopyContext,
+  copyCitedObjects,
+  copyClosingDocuments,
+  copySignedDocument,
+  createPass,
+  removeLeftover,
+} from './copy-pass.ts';
 
 /** Copies a node's new backups and tombstones, and compares the backups that are kept. */
 export async function copySetBackups(context: BackupCopyContext, node: string, heads: LogComparison): Promise<void> {
@@ -56,18 +38,17 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
     const manifest = await readOrMarkDamaged(context, key, SETS.schema);
     if (manifest === undefined && !(await copyGapsOnce()).some((each) => coversSeq(each, seq)))
       context.damaged.add(key);
-    return { manifest, tombstone: await readOrMarkDamaged(context, getTombstoneKey(node, seq), Tombstone) };
+    const tombstone = await readOrMarkDamaged(context, getTombstoneKey(node, seq), Tombstone);
+    return manifest && { manifest, tombstone, isExpired: tombstone !== undefined || isExpiredThere(seq) };
   };
   // A backup expires in the copy only once a newer one is whole there, so that a failed copy never leaves it empty.
   const countDamage = () => context.damaged.size + context.damagedCopies.size;
   let postponed: Document<Tombstone> | undefined;
-  for await (const backup of mapLazilyInGrowingBatches(createSeqRange(heads.ours).filter(isDue), readBackup)) {
-    const { manifest } = backup;
-    if (manifest === undefined) continue;
+  for await (const backup of prepareBackups(pass, SETS, createSeqRange(heads.ours).filter(isDue), readBackup)) {
+    const { manifest, isExpired } = backup;
     const { seq } = manifest.value;
-    const isExpired = backup.tombstone !== undefined || isExpiredThere(seq);
     const damagedBefore = countDamage();
-    const absent = await copyCitedObjects(pass, SETS, manifest, isExpired);
+    const absent = await copyCitedObjects(pass, backup);
     // Retention may have added a tombstone and removed the artifacts since the listing.
     const tombstone =
       backup.tombstone ??
@@ -80,7 +61,7 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
       postponed = tombstone;
     } else if (tombstone !== undefined && (!wasCopied || context.recheck !== undefined))
       await copySignedDocument(pass, tombstone, wasCopied);
-    await copyClosingDocuments(pass, manifest);
+    await copyClosingDocuments(pass, backup);
     if (postponed === undefined || isExpired || tombstone !== undefined || countDamage() > damagedBefore) continue;
     await copySignedDocument(pass, postponed, false);
     postponed = undefined;
@@ -115,13 +96,6 @@ async function removeLeftoverTombstone(context: BackupCopyContext, node: string,
   if (digest !== undefined && digest !== tombstone.value.manifest) await removeLeftover(context, key);
 }
 
-/** Without a janitor, reports the object as damaged and resolves to false. */
-async function removeLeftover({ janitor, damagedCopies }: BackupCopyContext, key: string): Promise<boolean> {
-  if (janitor === undefined) damagedCopies.add(key);
-  else await janitor.remove(key);
-  return janitor !== undefined;
-}
-
 /** How many of a chain's copied runs are compared at each copy. */
 const NEWEST_RUNS_COMPARED = 8;
 
@@ -130,14 +104,14 @@ export async function copyChainBackups(context: BackupCopyContext, node: string,
   if (heads.ours > 0) await copyGenesis(context, node);
   const first = context.recheck === undefined ? Math.max(0, heads.theirs - NEWEST_RUNS_COMPARED) : 0;
   const pass = createPass(context, heads, `chain/${node}/`);
-  const readManifest = (seq: number) => readOrMarkDamaged(context, HISTORY.getKey(node, seq), HISTORY.schema, true);
-  for await (const manifest of mapLazilyInGrowingBatches(createSeqRange(heads.ours).slice(first), readManifest)) {
-    if (manifest === undefined) continue;
-    const { seq, slot } = manifest.value;
-    for (const key of await copyCitedObjects(pass, HISTORY, manifest, false)) context.damaged.add(key);
-    // The observations of the validators, which no manifest cites.
-    if (seq > heads.theirs) await copyUnderPrefix(context, HISTORY.getRunsPrefix(node, slot));
-    await copyClosingDocuments(pass, manifest);
+  const readRun = async (seq: number) => {
+    const manifest = await readOrMarkDamaged(context, HISTORY.getKey(node, seq), HISTORY.schema, true);
+    return manifest && { manifest, isExpired: false };
+  };
+
+  for await (const run of prepareBackups(pass, HISTORY, createSeqRange(heads.ours).slice(first), readRun)) {
+    for (const key of await copyCitedObjects(pass, run)) context.damaged.add(key);
+    await copyClosingDocuments(pass, run);
   }
 }
 
@@ -170,126 +144,5 @@ async function readOrMarkDamaged<T>(
     if (!(error instanceof NotADocument)) throw error;
     damaged.add(key);
     return undefined;
-  }
-}
-
-/** The copy of one log. */
-interface Pass extends BackupCopyContext {
-  readonly heads: LogComparison;
-  /** Looks an object up in `to`, as it was when its folder was first listed. */
-  readonly findCopy: (key: string) => Promise<StoredObject | undefined>;
-  /** Chunks that several backups share are handled once. */
-  readonly visited: Set<string>;
-}
-
-function createPass(context: BackupCopyContext, heads: LogComparison, nodePrefix: string): Pass {
-  const listOnce = memoize((prefix: string) => listByKey(context.to, prefix));
-  const findCopy = async (key: string): Promise<StoredObject | undefined> => {
-    const folder = /^sets\/[^/]+\/(?:pieces\/|runs\/[^/]+\/)/.exec(key)?.[0];
-    const prefix = context.recheck === undefined ? folder : nodePrefix;
-    return prefix === undefined ? context.to.stat(key) : (await listOnce(prefix)).get(key);
-  };
-  return { ...context, heads, findCopy, visited: new Set() };
-}
-
-const listByKey = async (vault: Vault, prefix: string): Promise<Map<string, StoredObject>> =>
-  new Map(await Array.fromAsync(vault.list(prefix), (object) => [object.key, object] as const));
-
-/** Copies or compares what a manifest cites. Resolves to the keys that neither vault has. */
-async function copyCitedObjects<M extends Manifest | ChainManifest>(
-  pass: Pass,
-  log: ManifestLog<M>,
-  { value }: Document<M>,
-  isExpired: boolean,
-): Promise<string[]> {
-  const { node, seq, slot } = value;
-  const isFirstCitedHere = (key: string) =>
-    seq > pass.heads.theirs && (!key.includes('/pieces/') || key.includes(`/${slot}/`));
-  const copiedManifest = seq <= pass.heads.theirs ? await pass.findCopy(log.getKey(node, seq)) : undefined;
-  const absent: string[] = [];
-  for (const cited of await listCitedObjects(pass.from, value, isExpired)) {
-    pass.signal.throwIfAborted();
-    if (pass.visited.has(cited.key)) continue;
-    const copy = await pass.findCopy(cited.key);
-    const isThere = copy !== undefined && !(isFirstCitedHere(cited.key) && (await removeIfLeftover(pass, cited, copy)));
-    if (isThere) await compareCopy(pass, cited, copy, copiedManifest);
-    else if (!(await copyObjectOrMarkDamaged(pass, { size: 0, ...cited }, cited.sha256))) absent.push(cited.key);
-    if (cited.key.includes('/pieces/') && absent.at(-1) !== cited.key) pass.visited.add(cited.key);
-  }
-  return absent;
-}
-
-/**
- * A file that arrived without its manifest may be of another backup: a vault that comes back from an older image uses
- * the same keys again, often for files of the same size. Resolves to true if the key is free now.
- */
-async function removeIfLeftover(pass: Pass, cited: CitedObject, copy: StoredObject): Promise<boolean> {
-  const readsBytes = copy.size < (pass.large?.atLeast ?? Infinity);
-  if (!(await hasChanged(pass.to, cited, copy, readsBytes, pass.signal))) return false;
-  return removeLeftover(pass, cited.key);
-}
-
-async function compareCopy(pass: Pass, cited: CitedObject, copy: StoredObject, manifest: StoredObject | undefined) {
-  // Where large objects bypass this process, it has no time to read them either.
-  const isSuspect =
-    manifest !== undefined && wasWrittenAfter(copy, manifest) && copy.size < (pass.large?.atLeast ?? Infinity);
-  const readsBytes = (pass.recheck === 'documents' && cited.size === undefined) || isSuspect;
-  if (await hasChanged(pass.to, cited, copy, readsBytes, pass.signal)) pass.damagedCopies.add(cited.key);
-}
-
-/** The leases come last, because one that says "sealed" needs its manifest. */
-async function copyClosingDocuments(pass: Pass, manifest: Document<Manifest | ChainManifest>): Promise<void> {
-  const { node, seq, slot } = manifest.value;
-  await copySignedDocument(pass, manifest, seq <= pass.heads.theirs);
-  if (seq >= pass.heads.theirs) await copyUnderPrefix(pass, getLeasesPrefix(node, slot));
-}
-
-/** Copies a manifest or tombstone with its signature. One that was copied before is put back or compared. */
-async function copySignedDocument(
-  pass: Pass,
-  document: Document<{ readonly signer: string }>,
-  wasCopied: boolean,
-): Promise<void> {
-  pass.signal.throwIfAborted();
-  const { key, sha256 } = document;
-  const signatureKey = getSignatureKey(key, sha256);
-  const copy = wasCopied ? await pass.findCopy(key) : undefined;
-  if (copy !== undefined && pass.recheck === undefined) return;
-  if (copy === undefined || (await pass.findCopy(signatureKey)) === undefined)
-    return copyWithSignature(pass, document).catch(async (error: unknown) => {
-      if (!(error instanceof CopiesDiffer && (await hasEquivalentTombstone(pass.to, document)))) throw error;
-    });
-  if (pass.recheck !== 'documents') return;
-  if ((await hashObject(pass.to, key)) !== sha256 && !(await hasEquivalentTombstone(pass.to, document)))
-    pass.damagedCopies.add(key);
-  // Two signatures of the same bytes may differ, and both be valid.
-  const publicKey = await pass.from.get(getPublicKeyObjectKey(document.value.signer));
-  const signature = await pass.to.get(signatureKey);
-  if (publicKey && signature && !verifySignature(Buffer.from(publicKey).toString(), document.bytes, signature))
-    pass.damagedCopies.add(signatureKey);
-}
-
-/** A vault that came back from an older image lets a backup expire a second time, with a tombstone of another date. */
-async function hasEquivalentTombstone(copy: Vault, { key, value }: Document<unknown>): Promise<boolean> {
-  const own = Tombstone.safeParse(value).data;
-  const other = own && (await readIfIntact(copy, key, Tombstone));
-  return other !== undefined && other.value.manifest === own?.manifest && isAsSigned(copy, key, other.bytes);
-}
-
-/** Copies the objects under a prefix that `to` lacks. One that has another size there is added to `differing`. */
-export async function copyUnderPrefix(
-  context: BackupCopyContext,
-  prefix: string,
-  isWanted: (key: string) => boolean = () => true,
-): Promise<void> {
-  let copies: Map<string, StoredObject> | undefined;
-  for await (const object of context.from.list(prefix)) {
-    context.signal.throwIfAborted();
-    if (!isWanted(object.key)) continue;
-    copies ??= await listByKey(context.to, prefix);
-    const copy = copies.get(object.key);
-    if (copy === undefined) await copyObjectOrMarkDamaged(context, object);
-    else if (copy.size !== object.size && (await doCopiesDiffer(context, object.key)))
-      context.differing.add(object.key);
   }
 }

@@ -1,10 +1,13 @@
 import { defineError, ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { Hold } from '../../core/sets/hold.ts';
-import { KeyTaken, NoSuchKey, type StoredObject, type Vault } from '../../core/vault.ts';
+import { KeyTaken, NoSuchKey, ObjectTooLarge, type Vault } from '../../core/vault.ts';
+import { sha256 as computeSha256 } from '../../io/digest.ts';
 import { tapSha256 } from '../../io/hash-stream.ts';
+import { tapStream } from '../artifact.ts';
 import { type Document, readIfIntact } from '../documents.ts';
 import { FORMAT_KEY, getSignatureKey } from '../layout.ts';
 import { hashObject } from './cited-objects.ts';
+import { copySideBySide } from './copy-order.ts';
 
 /** Some objects of the first vault are damaged. Everything else was copied. */
 export class CopyRefused extends LedgerholdError {
@@ -46,6 +49,25 @@ export interface LargeCopy {
   copy(key: string, sha256: string | undefined, signal: AbortSignal): Promise<number | undefined>;
 }
 
+/** Counts the bytes of a transfer. */
+export interface CopyProgress {
+  /** Adds to the total. */
+  readonly expect: (bytes: number) => void;
+  readonly advance: (bytes: number) => void;
+}
+
+export interface ObjectToCopy {
+  readonly key: string;
+  /** In bytes. A manifest gives none for a document. */
+  readonly size?: number | undefined;
+  readonly sha256?: string | undefined;
+  /** The content, if it was read ahead. */
+  readonly bytes?: Uint8Array | undefined;
+}
+
+export const sumSizes = (objects: readonly ObjectToCopy[]): number =>
+  objects.reduce((sum, { size = 0 }) => sum + size, 0);
+
 /** A running copy from one vault to another. */
 export interface CopyContext {
   readonly from: Vault;
@@ -55,6 +77,33 @@ export interface CopyContext {
   readonly damaged: Set<string>;
   readonly onObject: (key: string, size: number) => void;
   readonly large: LargeCopy | undefined;
+  readonly progress?: CopyProgress | undefined;
+}
+
+/** The largest object that is handled before its turn, in bytes. */
+export const MAX_AHEAD_BYTES = 128 * 1024;
+
+/** Adds the content of a small document or signature, so that it takes only one request when its turn comes. */
+export async function readAhead<T extends ObjectToCopy>(from: Vault, object: T): Promise<T> {
+  const { key, size = 0, bytes } = object;
+  const isSmallDocument = /\.(json|sig|entry)$/.test(key) && size <= MAX_AHEAD_BYTES;
+  if (!isSmallDocument || bytes !== undefined) return object;
+
+  return { ...object, bytes: await from.get(key).catch(ignoreError(ObjectTooLarge)) };
+}
+
+/** Like `copyObjectOrMarkDamaged`, for many objects side by side. Resolves to the keys that `from` no longer has. */
+export async function copyObjects(context: CopyContext, objects: readonly ObjectToCopy[]): Promise<string[]> {
+  const absent: string[] = [];
+  const prepare = async (object: ObjectToCopy, signal: AbortSignal) => {
+    const loaded = await readAhead(context.from, object);
+    return async (): Promise<void> => {
+      if (!(await copyObjectOrMarkDamaged({ ...context, signal }, loaded, object.sha256))) absent.push(object.key);
+    };
+  };
+
+  await copySideBySide(objects, prepare, context.signal);
+  return absent;
 }
 
 /**
@@ -63,13 +112,13 @@ export interface CopyContext {
  */
 export async function copyObjectOrMarkDamaged(
   context: CopyContext,
-  { key, size }: Pick<StoredObject, 'key' | 'size'>,
+  object: ObjectToCopy,
   sha256?: string,
 ): Promise<boolean> {
-  const { from, to, signal, large, damaged, onObject } = context;
-  const isLarge = large !== undefined && size >= large.atLeast;
+  const { from, to, damaged, onObject } = context;
+  const { key } = object;
   try {
-    const copied = await (isLarge ? large.copy(key, sha256, signal) : copyByStreaming(context, key, sha256));
+    const copied = await transferObject(context, { ...object, sha256 });
     if (copied === undefined) damaged.add(key);
     else onObject(key, copied);
   } catch (error) {
@@ -80,9 +129,22 @@ export async function copyObjectOrMarkDamaged(
   return true;
 }
 
-/** Like `LargeCopy.copy`, but through this process. */
-async function copyByStreaming({ from, to, signal }: CopyContext, key: string, sha256: string | undefined) {
-  const verified = tapSha256(from.read(key, undefined, { reuseBuffer: true }), (digest) => {
+/** Like `LargeCopy.copy`, for an object of any size. */
+async function transferObject(context: CopyContext, object: ObjectToCopy): Promise<number | undefined> {
+  const { to, signal, large, progress } = context;
+  const { key, size = 0, sha256, bytes } = object;
+  if (large !== undefined && size >= large.atLeast) return large.copy(key, sha256, signal);
+  if (bytes === undefined) return copyByStreaming(context, key, sha256);
+
+  if (sha256 !== undefined && computeSha256(bytes) !== sha256) return undefined;
+  if (!(await to.putOnce(key, bytes))) throw new KeyTaken(key);
+  progress?.advance(size);
+  return bytes.length;
+}
+
+async function copyByStreaming({ from, to, signal, progress }: CopyContext, key: string, sha256: string | undefined) {
+  const chunks = tapStream(from.read(key, undefined, { reuseBuffer: true }), ({ length }) => progress?.advance(length));
+  const verified = tapSha256(chunks, (digest) => {
     if (sha256 !== undefined && digest !== sha256) throw new CopyRefused([key]);
   });
   return (await to.writeOnce(key, verified, signal).catch(ignoreError(CopyRefused)))?.size;
@@ -107,11 +169,9 @@ async function areSeparateHolds(vaults: readonly Vault[], key: string): Promise<
 }
 
 /** Copies a document's signature, then the document. A missing signature is damage. Throws `CopiesDiffer`. */
-export async function copyWithSignature(
-  context: CopyContext,
-  { key, bytes, sha256 }: Document<unknown>,
-): Promise<void> {
+export async function copyWithSignature(context: CopyContext, document: Document<unknown>): Promise<void> {
   const { from, to, damaged, onObject } = context;
+  const { key, sha256 } = document;
   const signatureAt = getSignatureKey(key, sha256);
   const signature = await from.get(signatureAt);
   if (signature === undefined) {
@@ -119,6 +179,12 @@ export async function copyWithSignature(
     return;
   }
   if (await to.putOnce(signatureAt, signature)) onObject(signatureAt, signature.length);
+  await copyDocument(context, document);
+}
+
+/** Copies a document whose signature has arrived. Throws `CopiesDiffer`. */
+export async function copyDocument(context: CopyContext, { key, bytes }: Document<unknown>): Promise<void> {
+  const { from, to, onObject } = context;
   if (await to.putOnce(key, bytes)) onObject(key, bytes.length);
   else if (await doCopiesDiffer(context, key)) throw new CopiesDiffer(key, from, to);
 }

@@ -1,4 +1,4 @@
-import type { Vault, VaultJanitor } from '../../core/vault.ts';
+import type { StoredObject, Vault, VaultJanitor } from '../../core/vault.ts';
 import { listFolders } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { FORKS_PREFIX, FORMAT_KEY, getChainPrefix, getLeasesPrefix, parseKeyNumber } from '../layout.ts';
@@ -12,8 +12,17 @@ import {
   VaultOutdated,
 } from '../members/compare-logs.ts';
 import { findNewestNumber, toLog } from '../numbered.ts';
-import { type BackupCopyContext, copyChainBackups, copySetBackups, copyUnderPrefix } from './copy-backups.ts';
-import { CopiesDiffer, CopyDamaged, CopyRefused, copyObjectOrMarkDamaged, type LargeCopy } from './copy-object.ts';
+import { copyChainBackups, copySetBackups } from './copy-backups.ts';
+import {
+  CopiesDiffer,
+  CopyDamaged,
+  type CopyProgress,
+  CopyRefused,
+  copyObjects,
+  type LargeCopy,
+  sumSizes,
+} from './copy-object.ts';
+import { type BackupCopyContext, copyUnderPrefix, listMissingObjects } from './copy-pass.ts';
 import { copyStates, expireCopiedStates } from './copy-states.ts';
 
 export { CopiesDiffer, CopyDamaged, CopyRefused, type LargeCopy } from './copy-object.ts';
@@ -22,6 +31,7 @@ interface CopyOptions {
   readonly signal?: AbortSignal;
   /** Called after each copied object; `size` in bytes. */
   readonly onObject?: (key: string, size: number) => void;
+  readonly progress?: CopyProgress;
   /** How to copy large objects. Default: through this process, like all others. */
   readonly large?: LargeCopy;
   /**
@@ -46,7 +56,7 @@ export interface Copied {
 /**
  * Copies what `to` lacks, except files of attempts that no manifest cites. A manifest comes after all that it cites and
  * after its tombstone: a reader of the copy never sees an incomplete backup. Cited objects are hashed on the way. May
- * be repeated, interrupted or run twice at once; copies one object at a time.
+ * be repeated, interrupted or run twice at once.
  *
  * Rejects before any write with `VaultOutdated` if `to` has backups that `from` lacks, and with `CopiesDiffer` if it is
  * of another network. After copying all else, rejects with `CopiesDiffer` for a record that differs, `CopyRefused` for
@@ -59,7 +69,7 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
     total.bytes += size;
     options.onObject?.(key, size);
   };
-  const { signal = AbortSignal.any([]), large, janitor } = options;
+  const { signal = AbortSignal.any([]), large, janitor, progress } = options;
   const [ownFormat, format] = await Promise.all([from.get(FORMAT_KEY), to.get(FORMAT_KEY)]);
   if (format !== undefined && ownFormat !== undefined && Buffer.compare(format, ownFormat) !== 0)
     throw new CopiesDiffer(FORMAT_KEY, from, to);
@@ -72,18 +82,33 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
   const damage = { damaged: new Set(listKeys('vault-damaged')), damagedCopies: new Set(listKeys('copy-damaged')) };
   const recheck = options.recheck ?? (format === undefined ? 'sizes' : undefined);
   const differing = new Set<string>();
-  const context: BackupCopyContext = { from, to, signal, onObject, large, janitor, recheck, differing, ...damage };
-  for (const prefix of ['format', ...listFolders('files').map((folder) => `${folder}/`)])
-    await copyUnderPrefix(context, prefix);
-  for (const { node, sets, chain, lightning } of nodes) {
+  const context: BackupCopyContext = {
+    from,
+    to,
+    signal,
+    onObject,
+    large,
+    janitor,
+    progress,
+    recheck,
+    differing,
+    ...damage,
+  };
+  const prefixes = ['format', ...listFolders('files').map((folder) => `${folder}/`)];
+  const [formats = [], ...files] = await mapConcurrent(prefixes, (prefix) => listMissingObjects(context, prefix));
+  await copyObjects(context, formats);
+  await copyObjects(context, files.flat());
+
+  // If each copy runs out of time, no node may always be the last.
+  for (const { node, sets, chain, lightning } of nodes.toSorted((a, b) => countUncopied(b) - countUncopied(a))) {
     await copySetBackups(context, node, sets);
     await copyChainBackups(context, node, chain);
-    await copyLogEntries(context, lightning);
+    await copyLogEntries(context, [lightning]);
     await copyNodeRecords(context, node);
     if (recheck !== undefined) await copyFailedRuns(context, node, [sets, chain]);
   }
   // After the chains, because receipts cite their manifests.
-  for (const log of members) await copyLogEntries(context, log);
+  await copyLogEntries(context, members);
   if (members.length > 0) await copyUnderPrefix(context, 'begun/');
   if (recheck !== undefined) await copyUnderPrefix(context, FORKS_PREFIX);
   // Last, because they are large, and no backup should wait for them.
@@ -97,6 +122,9 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
   if (context.damagedCopies.size > 0) throw new CopyDamaged(to, [...context.damagedCopies]);
   return total;
 }
+
+const countUncopied = ({ sets, chain }: Record<'sets' | 'chain', LogComparison>): number =>
+  sets.ours - sets.theirs + (chain.ours - chain.theirs);
 
 /** The sorted names in these top folders of any of the vaults. */
 export async function listNamesInFolders(vaults: readonly Vault[], folders: readonly string[]): Promise<string[]> {
@@ -129,25 +157,37 @@ async function copyFailedRuns(context: BackupCopyContext, node: string, heads: r
   await copyUnderPrefix(context, `${getChainPrefix(node)}runs/`);
 }
 
+type LogHeads = Pick<LogComparison, 'log' | 'ours' | 'theirs'>;
+
 async function copyNodeRecords(context: BackupCopyContext, node: string): Promise<void> {
-  for (const folder of listFolders('node log')) {
+  const logs = await mapConcurrent(listFolders('node log'), async (folder): Promise<LogHeads> => {
     const log = toLog(`${folder}/${node}/`);
-    const theirs = await findNewestNumber(context.to, log);
-    await copyLogEntries(context, { log, theirs, ours: Number.POSITIVE_INFINITY });
-  }
+    return { log, theirs: await findNewestNumber(context.to, log), ours: Number.POSITIVE_INFINITY };
+  });
+  await copyLogEntries(context, logs);
 }
 
-/** Copies the entries after the copy's newest, up to number `ours`. A signature sorts before its document. */
-async function copyLogEntries(
+async function copyLogEntries(context: BackupCopyContext, logs: readonly LogHeads[]): Promise<void> {
+  const entries = await mapConcurrent(logs, (heads) => listMissingEntries(context, heads));
+  await copyObjects(context, entries.flat());
+}
+
+/** The entries after the copy's newest, up to number `ours`. A signature sorts before its document. */
+async function listMissingEntries(
   context: BackupCopyContext,
-  { log, ours, theirs }: Pick<LogComparison, 'log' | 'ours' | 'theirs'>,
-): Promise<void> {
-  if (context.recheck !== undefined && theirs > 0)
-    await copyUnderPrefix(context, log.prefix, (key) => key <= log.keyOf(Math.min(ours, theirs)));
-  if (theirs >= ours) return;
+  { log, ours, theirs }: LogHeads,
+): Promise<StoredObject[]> {
+  const isRechecked = context.recheck !== undefined && theirs > 0;
+  const wasCopied = (key: string): boolean => key <= log.keyOf(Math.min(ours, theirs));
+  const lost = isRechecked ? await listMissingObjects(context, log.prefix, wasCopied) : [];
+  if (theirs >= ours) return lost;
+
+  const added: StoredObject[] = [];
   for await (const object of context.from.list(log.prefix, log.keyOf(theirs))) {
     context.signal.throwIfAborted();
-    await copyObjectOrMarkDamaged(context, object);
-    if ((parseKeyNumber(object.key) ?? 0) >= ours) return;
+    added.push(object);
+    if ((parseKeyNumber(object.key) ?? 0) >= ours) break;
   }
+  context.progress?.expect(sumSizes(added));
+  return [...lost, ...added];
 }

@@ -8,8 +8,10 @@ import { getProtocol } from '../../../protocols/registry.ts';
 import { applyCatchUp } from '../../../vault/catch-up/apply.ts';
 import { CatchUpRefused, type Copy, CopyOnOldBranch, LeftOutBackup } from '../../../vault/catch-up/branches.ts';
 import { type CarriedBackup, carryOverForks } from '../../../vault/catch-up/carry-over.ts';
+import type { ObjectToTake } from '../../../vault/catch-up/check-objects.ts';
 import { openMemberCopy } from '../../../vault/catch-up/member-copy.ts';
 import { type CatchUpPlan, planCatchUp } from '../../../vault/catch-up/plan.ts';
+import { sumSizes } from '../../../vault/copies/copy-object.ts';
 import { FORMAT_KEY } from '../../../vault/layout.ts';
 import { listKnownChains } from '../../../vault/manifests.ts';
 import { readMembers } from '../../../vault/members/members.ts';
@@ -17,6 +19,7 @@ import { resolveTrustedKeys, UNKNOWN_SIGNER_REMEDY } from '../../../vault/trust.
 import { createDestinationOpener } from '../../members/open-destination.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
+import { createCopyProgress } from '../../shared/copy-progress.ts';
 import { describeError } from '../../shared/describe-error.ts';
 import { ErrorJson } from '../../shared/error-json.ts';
 import type { Json } from '../../shared/json.ts';
@@ -35,6 +38,7 @@ export interface CatchUpRequest {
   readonly skipDamaged?: boolean;
   /** Nobody has chosen the copy, so it is read like a default one, without its expired and replaced backups. */
   readonly isAutomatic?: boolean;
+  readonly onEstimate?: ((secondsLeft: number) => void) | undefined;
 }
 
 const CopyJson = z.object({
@@ -190,26 +194,40 @@ async function takeCopy(job: Job, target: Target, given: Copy): Promise<Omit<Out
     network: ctx.config.network,
     chains: await listKnownChains(vault, configured),
     lookupProtocol: getProtocol,
-    onVerified: createProgressReporter(ctx, 'verified'),
+    readsOnce: request.dryRun !== true,
+    progress: createCopyProgress(ctx, 'verified'),
   }).catch(ignoreError(...(earlier === undefined ? [] : [CopyOnOldBranch])));
   // The vault has the earlier history already, which a later one must not replace.
   const replaced = earlier === undefined ? [] : (planned?.branches.filter(({ own }) => own.length > 0) ?? []);
   const plan = replaced.length > 0 ? undefined : planned;
   const damaged = plan?.incomplete.map((backup) => ({ backup, reason: 'damaged' }) as const) ?? [];
   const leftOut = [...damaged, ...skipped];
-  const [first, ...more] = plan?.damage ?? [];
-  if (first !== undefined && request.skipDamaged !== true) {
-    const refusal = new CatchUpRefused(
-      `${url} is newer, but damaged: ${first}${more.length === 0 ? '' : `, and ${more.length} more`}`,
-      'Repair it, or name another copy with --from. To use it without the damaged files, add --skip-damaged.',
-    );
-    return { ...toFailure(given, refusal), leftOut };
-  }
-  const result = { ...(await applyPlan(job, target, copy, plan)), ...(ignored.length > 0 && { ignored }) };
+  const damage = [...(plan?.damage ?? [])];
+  if (damage.length > 0 && request.skipDamaged !== true)
+    return { ...toFailure(given, createDamageError(url, damage)), leftOut };
+
+  const onDamaged = ({ key, backup = key }: ObjectToTake): void => {
+    damage.push(`${key} is missing or has changed`);
+    leftOut.push({ backup, reason: 'damaged' });
+    if (request.skipDamaged !== true) throw createDamageError(url, damage);
+  };
+  const applied = await applyPlan(job, target, copy, plan, onDamaged).catch((error: unknown) => {
+    if (error instanceof CatchUpRefused) return error;
+    throw error;
+  });
+  if (applied instanceof CatchUpRefused) return { ...toFailure(given, applied), leftOut };
+
+  const result = { ...applied, damage, ...(ignored.length > 0 && { ignored }) };
   const error = findLeftOutError(url, leftOut, request);
   if (error === undefined) return { result, leftOut, earlier };
   return { result: { ...result, error: describeError(error) }, error, leftOut, earlier };
 }
+
+const createDamageError = (url: string, [first, ...more]: readonly string[]): LedgerholdError =>
+  new CatchUpRefused(
+    `${url} is newer, but damaged: ${first}${more.length === 0 ? '' : `, and ${more.length} more`}`,
+    'Repair it, or name another copy with --from. To use it without the damaged files, add --skip-damaged.',
+  );
 
 /** The rest was copied, but the command fails if a backup that should come back has not. */
 function findLeftOutError(url: string, leftOut: readonly LeftOutBackup[], request: CatchUpRequest) {
@@ -231,14 +249,19 @@ async function applyPlan(
   { vault, location }: Target,
   copy: Copy,
   plan: CatchUpPlan | undefined,
+  onDamaged: (object: ObjectToTake) => void,
 ): Promise<CopyResult> {
   const { url } = copy.vault;
   if (plan === undefined || plan.take.length + plan.remove.length + plan.branches.length + plan.damage.length === 0)
     return { url, state: 'nothing-new', ...NOTHING };
   const result = { url, state: 'newer', ...summarizePlan(plan) } as const;
   if (request.dryRun === true) return result;
+
+  const amount = `${formatCount(plan.take.length, 'file')}, ${formatBytes(sumSizes(plan.take))}`;
+  ctx.report({ type: 'progress', message: `copying ${amount}` });
+  const progress = createCopyProgress(ctx, 'copied', { onEstimate: request.onEstimate });
   const ports = { vault, janitor: await openJanitor(location, ctx), clock: ctx.clock, signal: ctx.signal };
-  const fork = await applyCatchUp(plan, copy.vault, { ...ports, onObject: createProgressReporter(ctx, 'copied') });
+  const fork = await applyCatchUp(plan, copy.vault, { ...ports, progress, onDamaged });
   return { ...result, ...(fork !== undefined && { fork }) };
 }
 
@@ -264,18 +287,4 @@ async function moveSecondVaultOffOldBranch(job: Job, vault: Vault, outcomes: Out
   const outcome: Outcome = { ...followed, copy, result: { ...followed.result, url: second.url, state } };
   const index = outcomes.findIndex((each) => isSameVault(each.copy.vault, second));
   outcomes[index === -1 ? outcomes.length : index] = outcome;
-}
-
-const PROGRESS_INTERVAL_MS = 5_000;
-
-function createProgressReporter({ report }: Context, verb: string): (key: string, size?: number) => void {
-  const total = { objects: 0, bytes: 0, reportedAt: performance.now() };
-  return (_, size = 0) => {
-    total.objects += 1;
-    total.bytes += size;
-    if (performance.now() - total.reportedAt < PROGRESS_INTERVAL_MS) return;
-    total.reportedAt = performance.now();
-    const bytes = total.bytes === 0 ? '' : `, ${formatBytes(total.bytes)}`;
-    report({ type: 'progress', message: `${formatCount(total.objects, 'object')}${bytes} ${verb}` });
-  };
 }

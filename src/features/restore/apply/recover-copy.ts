@@ -6,10 +6,12 @@ import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { memoize } from '../../../io/async/memoize.ts';
 import { unwrapAsOf, viewVaultAsOf } from '../../../vault/as-of.ts';
 import type { Copy, LeftOutBackup } from '../../../vault/catch-up/branches.ts';
+import { viewListedCopy } from '../../../vault/catch-up/listed-copy.ts';
 import { recoverBucket } from '../../../vault/catch-up/recover.ts';
 import { readHistories } from '../../../vault/catch-up/versions.ts';
 import { HISTORY } from '../../../vault/chain/history.ts';
 import type { StoredConfig } from '../../../vault/configs.ts';
+import { createReadOnce } from '../../../vault/copies/read-once.ts';
 import { FORMAT_KEY, getManifestsPrefix, getTombstoneKey } from '../../../vault/layout.ts';
 import { readLog } from '../../../vault/numbered.ts';
 import { resolveTrustedKeys } from '../../../vault/trust.ts';
@@ -29,15 +31,23 @@ interface RecoveryOptions {
 export async function recoverCopy(ctx: Context, given: Copy, { vault, publicKeys, isNamed }: RecoveryOptions) {
   const { bucket, asOf } = unwrapAsOf(given.vault);
   const versions = await findVersions(bucket);
-  if (versions === undefined) return { copy: given, leftOut: [], ignored: [] };
+  if (versions === undefined) {
+    const listed = given.isMember ? given.vault : await viewListedCopy(given.vault);
+    return { copy: { ...given, vault: listed }, leftOut: [], ignored: [] };
+  }
+
+  const readOnce = createReadOnce();
   const warnOnce = memoize((remedy: string) =>
     ctx.report({ type: 'warning', message: `some versions in ${bucket.url} cannot be read. ${remedy}` }),
   );
   const isOwn = isSameVault(vault, bucket);
   const { restartedAt, leftOut, ignored, ...recovered } = await recoverBucket(bucket, {
     histories: await readHistories(bucket),
-    // A repair deletes current versions, which then need their id.
-    read: (version, range) => versions.read(isOwn ? { ...version, isCurrent: false } : version, range),
+    read: (version, range) => {
+      // A repair deletes current versions, which then need their id.
+      const open = () => versions.read(isOwn ? { ...version, isCurrent: false } : version, range);
+      return range === undefined ? readOnce(`${version.id} ${version.key}`, version.size, open) : open();
+    },
     time: asOf === undefined ? Infinity : Date.parse(asOf),
     network: ctx.config.network,
     publicKeys: [...publicKeys, ...(await resolveTrustedKeys(vault, publicKeys)).values()],

@@ -1,0 +1,29 @@
+import type { Vault } from '../../core/vault.ts';
+import { createReadOnce } from '../copies/read-once.ts';
+import { forwardVault } from '../forward.ts';
+import { readSmallObject } from '../get-small.ts';
+import { findFirstIndex } from '../listing.ts';
+
+/** Lists a copy once, and reads each of its small objects once. An object that has arrived since is found by its key. */
+export async function viewListedCopy(copy: Vault): Promise<Vault> {
+  const objects = await Array.fromAsync(copy.list(''));
+  const byKey = new Map(objects.map((object) => [object.key, object]));
+  const readOnce = createReadOnce();
+
+  const read: Vault['read'] = (key, range) => {
+    const size = byKey.get(key)?.size;
+    if (size === undefined || range !== undefined) return copy.read(key, range);
+    return readOnce(key, size, () => copy.read(key));
+  };
+
+  return {
+    ...forwardVault(copy),
+    read,
+    get: (key, limit) => readSmallObject(read, key, limit),
+    stat: async (key) => byKey.get(key) ?? copy.stat(key),
+    async *list(prefix, startAfter = '') {
+      const start = findFirstIndex(objects, ({ key }) => key >= prefix && key > startAfter);
+      for (let at = start; objects[at]?.key.startsWith(prefix); at += 1) yield* objects.slice(at, at + 1);
+    },
+  };
+}

@@ -1,0 +1,92 @@
+import pLimit, { type LimitFunction } from 'p-limit';
+import { findFolder } from '../../core/vault-folders.ts';
+import { mapAbortable } from '../../io/async/map-concurrent.ts';
+import { getFolder } from '../layout.ts';
+
+/** Enough to hide the latency of a distant bucket. */
+export const OBJECTS_AT_ONCE = 16;
+
+/** Larger objects need more memory. The largest go alone, because a store moves each on several connections. */
+const SIZE_CLASSES = [
+  { upTo: 2 * 2 ** 20, atOnce: OBJECTS_AT_ONCE },
+  { upTo: 16 * 2 ** 20, atOnce: 4 },
+  { upTo: Infinity, atOnce: 1 },
+];
+
+/** How many objects may be unfinished. The documents among them wait in memory for their turn. */
+const WINDOW = 128;
+
+interface SizedKey {
+  readonly key: string;
+  /** In bytes. Absent for a document. */
+  readonly size?: number | undefined;
+}
+
+/** Creates the bound that all transfers of one copy share. */
+export function createTransferLimit(): <T>(object: SizedKey, transfer: () => Promise<T>) => Promise<T> {
+  const total = pLimit(OBJECTS_AT_ONCE);
+  const limits = SIZE_CLASSES.map(({ atOnce }) => pLimit(atOnce));
+
+  return ({ size = 0 }, transfer) => {
+    const ofClass = limits[SIZE_CLASSES.findIndex(({ upTo }) => size <= upTo)] as LimitFunction;
+    return ofClass(() => total(transfer));
+  };
+}
+
+const isChainRecord = (key: string): boolean => /^chain\/[^/]+\/records\//.test(key);
+
+/** Whether an object means nothing until a later one cites it, so that it may arrive at any time before that one. */
+export function mayArriveEarly(key: string): boolean {
+  const isSignature = /-[0-9a-f]{64}\.sig$/.test(key);
+  const isBackupFile = /^sets\/[^/]+\/(runs|pieces)\/|^chain\/[^/]+\/(runs\/|[^/]+$)/.test(key);
+  return isSignature || isBackupFile;
+}
+
+/** Whether `key` must wait for an object that precedes it in the list. */
+function mustFollow(key: string, earlier: string): boolean {
+  if (mayArriveEarly(key)) return false;
+  // Without its file, a record would make that file count as lost.
+  if (isChainRecord(key)) return mayArriveEarly(earlier);
+
+  const folder = findFolder(key);
+  const isSiblingLog = folder === findFolder(earlier) && getFolder(key) !== getFolder(earlier);
+  const hasIndependentLogs = folder?.kind !== 'backups' && !key.startsWith('forks/');
+  return !(isSiblingLog && hasIndependentLogs);
+}
+
+/** Prepares an object's copy, as by reading a document. Resolves to the function that stores it. */
+type PrepareCopy<T> = (object: T, signal: AbortSignal) => Promise<() => Promise<unknown>>;
+
+/**
+ * Copies objects side by side, and keeps the order of the list where a reader depends on it: a manifest follows all
+ * that precedes it, and a record follows its signature and its log. A failure aborts the other copies, and rejects
+ * once they have ended.
+ */
+export async function copySideBySide<T extends SizedKey>(
+  objects: readonly T[],
+  prepare: PrepareCopy<T>,
+  signal: AbortSignal,
+): Promise<void> {
+  const limit = createTransferLimit();
+  const unfinished = new Map<T, Promise<void>>();
+
+  const copy = async (object: T, stop: AbortSignal): Promise<void> => {
+    const predecessors = [...unfinished].filter(([earlier]) => mustFollow(object.key, earlier.key));
+    const runUnlessStopped = <R>(work: () => Promise<R>): Promise<R> => {
+      stop.throwIfAborted();
+      return work();
+    };
+
+    const store = await limit({ key: object.key }, () => runUnlessStopped(() => prepare(object, stop)));
+    await Promise.all(predecessors.map(([, copying]) => copying));
+    await limit(object, () => runUnlessStopped(store));
+    unfinished.delete(object);
+  };
+
+  const start = (object: T, _: number, stop: AbortSignal): Promise<void> => {
+    const copying = copy(object, stop);
+    unfinished.set(object, copying);
+    return copying;
+  };
+  await mapAbortable(objects, start, WINDOW, { signal });
+}
