@@ -4,9 +4,10 @@ import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
 import { isAwaited, type Member } from '../../core/members/members.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { waitAtMost } from '../../io/async/time-limit.ts';
+import { findSpoolSpace, type SharedDownloads, shareDownloads } from '../../local/members/shared-downloads.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { recheckMemberIfDiskReturned, runDestinationCheck } from '../../vault/members/check.ts';
 import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
@@ -48,11 +49,25 @@ export async function deliverLocally(
   const selected = (await listMembersServedByThisMachine(registry, members)).filter(takes);
   const behind = selected.length === 0 ? undefined : await findRunsOnlyInSecondVault(registry);
   if (behind !== undefined) return { results: [], unreadable, damages: [behind] };
-  const ports = { ...registry, signer, signal, onObject: createProgressReporter(report), ...callbacks };
+
+  const hasCommonDownloads = selected.length > 1 && !registry.vault.url.startsWith('file:');
+  await using shared = hasCommonDownloads ? await openSharedDownloads(registry.vault, report) : undefined;
+  const ports = { ...registry, ...shared, signer, signal, onObject: createProgressReporter(report), ...callbacks };
   const { results, failures } = await deliverToMembers(ports, selected, { now });
   const others = failures.filter((error) => !isDamageError(error));
   if (others.length > 0) throw others[0];
   return { results, unreadable, damages: failures.filter(isDamageError) };
+}
+
+async function openSharedDownloads(vault: Vault, report: BaseContext['report']): Promise<SharedDownloads> {
+  const space = await findSpoolSpace();
+  const message = `some files are downloaded separately for each member, because the ${formatBytes(space.maxBytes)} that deliveries may use in ${space.folder} are not enough. See docs/deliver.md#shared-downloads`;
+  let hasReported = false;
+
+  return shareDownloads(vault, space, () => {
+    if (!hasReported) report({ type: 'progress', message });
+    hasReported = true;
+  });
 }
 
 /** A second vault that is slower than this does not hold up the members. */

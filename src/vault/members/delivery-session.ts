@@ -41,6 +41,8 @@ class TakesOther extends Error {
 export interface DeliverySessionPorts extends SigningPorts {
   readonly signal: AbortSignal;
   readonly onObject?: (member: string, item: Deliverable) => void;
+  /** Reads a chain file in place of the vault, so that several members can share a download. */
+  readonly readFile?: (item: Deliverable) => AsyncIterable<Uint8Array>;
 }
 
 /** The state of one delivery to one member: what the member has, what was added, and why the delivery stopped. */
@@ -207,7 +209,8 @@ export class MemberDeliverySession {
     // These bytes were checked when they were read.
     if (item.bytes !== undefined) return yield item.bytes;
     try {
-      yield* tapSha256(this.#ports.vault.read(item.key), (digest, size) => {
+      const stored = this.#ports.readFile?.(item) ?? this.#ports.vault.read(item.key);
+      yield* tapSha256(stored, (digest, size) => {
         if (size !== item.size || digest !== item.sha256) throw createChangedObjectError(item);
       });
     } catch (error) {
