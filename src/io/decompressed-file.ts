@@ -12,7 +12,8 @@ interface DecompressedFile {
   bytes(onRead: OnRead): AsyncGenerator<Uint8Array>;
 }
 
-export type OnRead = (count: number) => void;
+/** `stored` is valid only during the call. */
+export type OnRead = (count: number, stored: Uint8Array) => void;
 
 /** Large enough that the overhead per chunk does not matter. */
 const CHUNK_BYTES = 1024 * 1024;
@@ -54,8 +55,9 @@ async function* streamFileWithReusedBuffer(file: string, onRead: OnRead): AsyncG
       throw new FileReadFailed(file, { cause });
     });
     if (bytesRead === 0) return;
-    onRead(bytesRead);
-    yield buffer.subarray(0, bytesRead);
+    const chunk = buffer.subarray(0, bytesRead);
+    onRead(bytesRead, chunk);
+    yield chunk;
   }
 }
 
@@ -63,7 +65,7 @@ async function* streamFileWithReusedBuffer(file: string, onRead: OnRead): AsyncG
 export async function* streamRawFileBytes(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
   try {
     for await (const chunk of createReadStream(file, { highWaterMark: RETAINED_CHUNK_BYTES })) {
-      onRead((chunk as Buffer).length);
+      onRead((chunk as Buffer).length, chunk as Buffer);
       yield chunk as Buffer;
     }
   } catch (error) {

@@ -28,6 +28,10 @@ export function define(command: Command, act: HandlerFactory): void {
     .addOption(new Option('--api <url>', 'for a member: the URL of the members’ API').conflicts('vault'))
     .addOption(new Option('--member <id>', 'for a member: your id in the network').conflicts('vault'))
     .option('--remember <file>', 'for a member: save the copy’s state here, so that verifying detects removed parts')
+    .option(
+      '--checkpoint <file>',
+      'for a member: save what was verified here, so that verifying reads mainly new files',
+    )
     .action(act<Options>(runConsole));
 }
 
@@ -55,7 +59,8 @@ async function runConsole(cli: CliContext, options: Options): Promise<CommandRes
 
 async function openConsole(cli: CliContext, options: Options): Promise<ConsoleService> {
   const allowActions = options.allowActions === true;
-  if (options.api === undefined && options.member === undefined && options.remember === undefined) {
+  const memberOptions = [options.api, options.member, options.remember, options.checkpoint];
+  if (memberOptions.every((option) => option === undefined)) {
     const { openVaultConsole } = await import('../../features/console/vault-console.ts');
     return openVaultConsole(await loadVaultContext(cli, options), { allowActions, offline: options.offline });
   }

@@ -33,6 +33,7 @@ const SUCCESS_CODES: Readonly<Record<VerifyMode, string>> = {
 
 export async function runVerify(cli: CliContext, flags: VerifyFlags, sets: readonly string[]): Promise<CommandResult> {
   assertValidFlags(flags, sets);
+  assertCheckpointAllowed(flags, sets);
   const ctx = await loadVaultContext(cli, flags);
   const result = await verifyBackups(ctx, {
     ...toVerifyRequest(flags, sets),
@@ -77,11 +78,19 @@ function assertValidFlags(flags: VerifyFlags, sets: readonly string[]): void {
   }
 }
 
+function assertCheckpointAllowed({ checkpoint, quick, deep }: VerifyFlags, sets: readonly string[]): void {
+  const hasOtherScope = quick === true || deep === true || sets.length > 0;
+  if (typeof checkpoint === 'string' && hasOtherScope) {
+    throw new UsageError('--checkpoint cannot be used with --quick, --deep or named backups', 'Choose one.');
+  }
+}
+
 function toVerifyRequest(
   { all, quick, deep, chainFiles, ...rest }: VerifyFlags,
   sets: readonly string[],
 ): VerifyRequest {
-  const unnamed = all === true || rest.genesis !== undefined ? 'all' : 'newest';
+  const impliesAll = rest.genesis !== undefined || typeof rest.checkpoint === 'string';
+  const unnamed = all === true || impliesAll ? 'all' : 'newest';
   const shallow = quick === true ? 'structure' : chainFiles === false ? 'without-chain-files' : 'bytes';
   return { ...rest, sets: sets.length > 0 ? sets : unnamed, mode: deep === true ? 'deep' : shallow };
 }

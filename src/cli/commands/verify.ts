@@ -17,6 +17,10 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--all', 'every backup; a vault without backups, as at a member, is always read completely')
     .option('--quick', 'only the structure, without reading the backed-up files')
     .option('--no-chain-files', 'everything but chain files, for a member that receives none')
+    .option(
+      '--checkpoint <file>',
+      'as --all, but save what was verified here: later runs read a chain’s new files and a share of the old',
+    )
     .option('--no-checkpoint', 'read everything again, also what this config’s key has verified in the last 7 days')
     .option('--deep', 'also decrypt every file, and check its contents again')
     .option('--genesis <file...>', 'as --all, and verify who committed the blocks; with several chains: CHAIN=FILE')
@@ -55,7 +59,7 @@ export function define(command: Command, act: HandlerFactory): void {
 }
 
 /** Commander may set these to true if their `--no-` options are absent. */
-const NEGATED_FLAGS = ['chainFiles', 'checkpoint', 'record'];
+const NEGATED_FLAGS = ['chainFiles', 'record'];
 
 const hasOtherInput = (flags: object, sets: readonly string[]): boolean =>
   sets.length > 0 ||

@@ -114,7 +114,9 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'member set': [['Receive only one chain', 'member set --chains consortium']],
   'member leave': [['Leave, and keep your files', 'member leave']],
   'member files': [['List the files of one chain', 'member files --chain consortium']],
-  'member verify': [['Verify your copy', 'member verify --public-key operator.pem --remember seen.json']],
+  'member verify': [
+    ['Verify your copy', 'member verify --public-key operator.pem --remember seen.json --checkpoint checkpoint.json'],
+  ],
   'nodes list': [['See the schedule of each chain', 'nodes list']],
   'nodes maintenance': [['Before an upgrade', 'nodes maintenance validator-1 --reason upgrade --for 2h']],
   'nodes end-maintenance': [['After it', 'nodes end-maintenance validator-1']],

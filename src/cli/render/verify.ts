@@ -21,6 +21,7 @@ export function formatVerifyResult(result: VerifyResult, render: RenderAdvice): 
     ...(result.mode === 'structure' || isOtherKey ? [] : formatIntactBackups(sets, render)),
     ...(hasChainFailed ? [render('What to do about each problem of a chain: docs/members.md#verify-your-copy')] : []),
     ...formatComparedCopies(result),
+    ...(result.checkpointFile?.written === true ? [`checkpoint saved in ${result.checkpointFile.file}`] : []),
     ...[...skipped, ...snapshots].map(({ text }) => `Not checked: ${render(text)}`),
   ];
 }

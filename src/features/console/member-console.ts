@@ -23,6 +23,7 @@ export interface MemberConsoleOptions extends ConsoleOptions, MemberApiAddress {
   /** The operator's keys. Without them the copy cannot be verified. */
   readonly publicKey?: readonly string[];
   readonly remember?: string;
+  readonly checkpoint?: string;
 }
 
 const MAX_FILES = 100;
@@ -35,7 +36,7 @@ const TEMPLATE_FILES = {
 
 /** Opens a member's console. This process signs the calls to the API, so the browser needs no credentials. */
 export async function openMemberConsole(ctx: BaseContext, options: MemberConsoleOptions): Promise<ConsoleService> {
-  const { publicKey = [], remember } = options;
+  const { publicKey = [], remember, checkpoint } = options;
   const client = await own.openMemberClient(ctx, options);
   const keys = (await readPublicKeys(publicKey, ctx.resolvePath)).map(toFingerprint);
   const formatCommand = (...argv: readonly string[]) =>
@@ -50,7 +51,11 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
     createTask(title, (reporting) => change(reporting).then(() => succeed(done)));
   const verify = createTask('Verify my copy', async (reporting) => {
     const at = ctx.clock.now().toISOString();
-    const request = { publicKey, ...(remember !== undefined && { remember }) };
+    const request = {
+      publicKey,
+      ...(remember !== undefined && { remember }),
+      ...(checkpoint !== undefined && { checkpoint }),
+    };
     verification = null;
     const result = await verifyOwnCopy({ ...ctx, report: reporting.report }, reporting, request);
     const outcome = describeVerification(result);
@@ -76,6 +81,7 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
         const { status, needsAttention, next } = await own.readOwnStatus(client);
         const keyFiles = publicKey.length === 0 ? ['KEY_FILE'] : publicKey.map(quoteShellPath);
         const memory = remember === undefined ? [] : ['--remember', quoteShellPath(remember)];
+        if (checkpoint !== undefined) memory.push('--checkpoint', quoteShellPath(checkpoint));
         return {
           status,
           needsAttention,

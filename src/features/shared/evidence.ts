@@ -1,5 +1,6 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Result } from '../../core/evidence/record.ts';
+import { mapNodes } from '../../vault/concurrency.ts';
 import { recordResults } from '../../vault/evidence.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { getPublicKeyObjectKey } from '../../vault/layout.ts';
@@ -37,8 +38,9 @@ export async function tryRecordResults(
     // Other readers would not trust a record by a key that has never signed here.
     if ((await vault.stat(getPublicKeyObjectKey(await signer.fingerprint()))) === undefined)
       return refuse('the config’s signing key has not signed in this vault');
-    for (const [node, ofNode] of results)
-      await recordResults({ vault, network, trust, signer, clock: ctx.clock, by }, node, ofNode);
+    await mapNodes(results, ([node, ofNode]) =>
+      recordResults({ vault, network, trust, signer, clock: ctx.clock, by }, node, ofNode),
+    );
     return { isRecorded: true };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

@@ -2,18 +2,21 @@ import type { Loss } from '../../core/audit.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
 import { readAuditRecord } from '../../vault/audit/records.ts';
-import { auditNow, recordAudit } from '../../vault/audit/schedule.ts';
+import { auditNow, hasNewestChanged, recordAudit } from '../../vault/audit/schedule.ts';
 import { describeOpenLosses } from '../../vault/checks/loss.ts';
+import type { VerifyReport } from '../../vault/verify/verify.ts';
 import { openSigner } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { type AuditedVault, formatPublicKey, openAuditedVaults } from '../shared/losses.ts';
 
 /** Audits both vaults, and records that if this machine may. The verification itself reports damaged files. */
-export async function auditDuringVerification(ctx: VaultContext): Promise<Finding[]> {
+export async function auditDuringVerification(ctx: VaultContext, verified: VerifyReport): Promise<Finding[]> {
   const loaded = ctx.access.vault === undefined && ctx.access.record !== false ? ctx.findConfig() : undefined;
   const signer = loaded && (await openSigner(loaded).catch(ignoreError(LedgerholdError)));
   const network = loaded?.config.network ?? '';
   const auditOne = async (ports: AuditedVault): Promise<Finding[]> => {
+    if (ctx.access.vault !== undefined && (await isCoveredByCheckpoint(ports, verified))) return [];
+
     const recording =
       signer && recordAudit(ports, { signer, network, isForced: true }).catch(ignoreError(LedgerholdError));
     const { audit } = (await recording) ?? (await auditNow(ports, await readAuditRecord(ports, ports.trust)));
@@ -34,4 +37,19 @@ export async function auditDuringVerification(ctx: VaultContext): Promise<Findin
     }),
   );
   return findings.flat();
+}
+
+/**
+ * An audit of a member's copy reads every manifest. The checkpoint already shows each loss, except that of a manifest
+ * that was both delivered and deleted since the last check.
+ */
+async function isCoveredByCheckpoint(
+  ports: AuditedVault,
+  { checkpoint, sets, members, chains }: VerifyReport,
+): Promise<boolean> {
+  const hasOnlyChains = sets.length + members.length === 0;
+  if (checkpoint === undefined || !hasOnlyChains) return false;
+
+  const logs = chains.map(({ node }) => ({ kind: 'chain', name: node }) as const);
+  return !(await hasNewestChanged(ports, undefined, logs));
 }

@@ -25,6 +25,8 @@ export const VerifyJson = z.object({
   claimed: z.array(Limit),
   skipped: z.array(Limit),
   checkpoint: z.object({ at: z.string(), objects: z.int() }).nullable(),
+  /** With `--checkpoint`. `ignored` says why an existing checkpoint was not used. */
+  checkpointFile: z.object({ file: z.string(), written: z.boolean(), ignored: z.string().optional() }).optional(),
   secondVault: SecondVaultReport.optional(),
   compared: z.array(z.object({ with: z.string(), chains: z.array(Head) })).optional(),
   remembered: z.object({ file: z.string(), written: z.boolean() }).optional(),
@@ -34,7 +36,7 @@ export const VerifyJson = z.object({
 });
 
 export function toVerifyJson(result: VerifyResult): Json<typeof VerifyJson> {
-  const { vault, report, compared, remembered, secondVault, recorded } = result;
+  const { vault, report, compared, remembered, secondVault, recorded, checkpointFile } = result;
   const { status, heads, sets, chains, members, findings, claimed, skipped, checkpoint = null } = report;
   return {
     vault,
@@ -47,6 +49,7 @@ export function toVerifyJson(result: VerifyResult): Json<typeof VerifyJson> {
     claimed,
     skipped,
     checkpoint,
+    ...(checkpointFile && { checkpointFile }),
     ...(compared.length > 0 && { compared }),
     ...(secondVault && { secondVault }),
     ...(remembered && { remembered }),

@@ -1,15 +1,21 @@
 import { isChainNode } from '../../config/order.ts';
-import { type ChainRecord, hasBftBlocks } from '../../core/chain/chain.ts';
+import { type ChainRecord, getEndBlock, hasBftBlocks } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
+import { CheckpointMismatch, type VerifiedBlocks } from '../../core/members/copy-checkpoint.ts';
+import type { Sha256 } from '../../core/names.ts';
 import { createNote, createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
+import { sha256 } from '../../io/digest.ts';
+import { createPeekableStream } from '../../io/peekable-stream.ts';
 import type { ChainProblem } from '../../protocols/ethereum/report.ts';
 import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
 import { OtherGenesis, toSealError } from '../../protocols/ethereum/seals/errors.ts';
 import { verifySeals } from '../../protocols/ethereum/seals/verify-seals.ts';
 import type { BlocksVerdict } from '../../vault/chain/block-evidence.ts';
 import { openChainFile } from '../../vault/chain/file.ts';
+import type { BlocksRequest, BlocksVerifier } from '../../vault/chain/verify-files.ts';
+import { forwardVault } from '../../vault/forward.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { describeCommittedRanges } from './committed-ranges.ts';
@@ -32,38 +38,76 @@ export function createChainVerifier(
   geneses: ReadonlyMap<string, Genesis> = new Map(),
   trackFiles?: TrackFiles,
   onVerdict?: (verdict: BlocksVerdict) => void,
-): (records: readonly ChainRecord[], storedGenesis?: string) => Promise<Finding[]> {
+): BlocksVerifier {
   // Cached, so that an invalid config gives one warning for all chains.
   const findConfig = memoizeFirstCall(async () => findConfigOrWarn(ctx));
-  return async (records, storedGenesis) => {
+
+  return async (request) => {
+    const { node, records, storedGenesis, earlier } = request;
     const canonical = dropOrphanedRecords(records);
     const [first] = canonical;
-    if (first === undefined) return [];
+    const head = getEndBlock(canonical.at(-1)) ?? earlier?.head;
+    if (head === undefined) return { findings: [] };
+
     let isFromVault = false;
     const useStored = async () => {
       isFromVault = true;
       return storedGenesis;
     };
-    const { consensus, findings: genesisFindings } = await readConsensusFindings(vault, first, async (blocks) => {
-      const genesis = geneses.get(first.node) ?? (await findGenesis(await findConfig(), first, useStored));
-      return genesis && readVerifiedConsensus(genesis, blocks);
+    await using opened = first?.start.number === 0 ? openFirstFile(vault, first) : undefined;
+    const { rules, findings: genesisFindings } = await readSealRules(node, first, opened?.blocks, async () => {
+      return geneses.get(node) ?? findGenesis(await findConfig(), request, useStored);
     });
-    const verified = await verifyChainFilesAgainstRecords(ctx, records, { vault, consensus, trackFiles });
+    if (earlier !== undefined) assertContinuesBlocks(node, earlier, first, rules);
+
+    const fileOptions = { vault, consensus: rules?.consensus, trackFiles, opened };
+    const verified = await verifyChainFilesAgainstRecords(ctx, records, fileOptions);
+    const intact = new Set(verified.filter(({ isIntact }) => isIntact).map(({ record }) => record));
     const blockFindings = verified.flatMap((each) => each.findings);
     const findings = [...genesisFindings, ...blockFindings];
-    const scope = { node: first.node, from: first.start.number };
+    const scope = { node, from: first?.start.number ?? head.number + 1 };
     // A wrong file on the command line says nothing about the backup. One in the config would be used by a restore.
-    onVerdict?.({ ...scope, subject: 'blocks', findings: geneses.has(first.node) ? blockFindings : findings });
+    onVerdict?.({ ...scope, subject: 'blocks', findings: geneses.has(node) ? blockFindings : findings });
     // Seals are not checked if any block is invalid, because they would prove nothing.
-    if (consensus === undefined || findings.length > 0) return findings;
+    if (findings.length > 0) return { findings, intact };
+    if (rules === undefined) return { findings, intact, blocks: { head, seals: null } };
+
     const included = new Set(canonical);
-    const sealed = verified.filter(({ record }) => included.has(record));
-    const sealFindings = listValidatorSealFindings(first.node, sealed, consensus);
-    onVerdict?.({ ...scope, subject: 'seals', findings: sealFindings });
-    if (isFromVault && sealFindings.length > 0) sealFindings.push(noteStoredGenesis(first.node));
+    const sealed = verifyValidatorSeals(
+      request,
+      verified.filter(({ record }) => included.has(record)),
+      rules,
+    );
+    onVerdict?.({ ...scope, subject: 'seals', findings: sealed.findings });
+    if (isFromVault && sealed.findings.length > 0) sealed.findings.push(noteStoredGenesis(node));
+
     // Without the blocks from 0 on, the validator set may be unknown, so `unknown` findings become mere notes.
-    return first.start.number === 0 ? sealFindings : sealFindings.map(downgradeUnknownToNote);
+    const lacksOlderBlocks = scope.from > 0 && earlier === undefined;
+    if (lacksOlderBlocks) return { findings: sealed.findings.map(downgradeUnknownToNote), intact };
+    return { findings: sealed.findings, intact, blocks: { head, seals: sealed.seals } };
   };
+}
+
+/** Block 0 is compared with the genesis before any file is verified. Both steps share one download. */
+function openFirstFile(vault: Vault, record: ChainRecord) {
+  const stream = createPeekableStream(() => vault.read(getRecordChainFileKey(record)));
+  const { blocks } = openChainFile({ ...forwardVault(vault), read: () => stream.peek() }, record.node, record.file);
+
+  return { ...stream, record, blocks };
+}
+
+/** Throws `CheckpointMismatch` unless the next file follows the verified blocks, under the same genesis. */
+function assertContinuesBlocks(
+  node: string,
+  earlier: VerifiedBlocks,
+  next: ChainRecord | undefined,
+  rules: SealRules | undefined,
+): void {
+  if (earlier.seals?.genesis !== rules?.genesis) throw new CheckpointMismatch(`the genesis of ${node} has changed`);
+
+  const isOtherBranch = next !== undefined && next.start.parentHash !== earlier.head.hash;
+  if (isOtherBranch)
+    throw new CheckpointMismatch(`the new blocks of ${node} do not follow its block ${earlier.head.number}`);
 }
 
 const noteStoredGenesis = (node: string): Finding =>
@@ -99,9 +143,15 @@ function findConfigOrWarn(ctx: VaultContext): LoadedConfig | undefined {
   }
 }
 
-interface ConsensusLookup {
+interface SealRules {
+  readonly consensus: Consensus;
+  /** The digest of the genesis that they come from. */
+  readonly genesis: Sha256;
+}
+
+interface SealRulesLookup {
   /** Absent if the chain's genesis is unknown or unusable. */
-  readonly consensus?: Consensus;
+  readonly rules?: SealRules;
   /** Why the genesis cannot be used, such as that it belongs to another chain. */
   readonly findings: readonly Finding[];
 }
@@ -110,49 +160,54 @@ type Blocks = AsyncIterable<Uint8Array>;
 
 async function findGenesis(
   source: LoadedConfig | undefined,
-  record: ChainRecord,
+  { node, network }: BlocksRequest,
   readStored: () => Promise<string | undefined>,
 ): Promise<Genesis | undefined> {
-  const file = source?.config.nodes.filter(isChainNode).find(({ name }) => name === record.node)?.restore?.genesis;
-  if (source?.config.network === record.network && file !== undefined)
+  const file = source?.config.nodes.filter(isChainNode).find(({ name }) => name === node)?.restore?.genesis;
+  if (source !== undefined && source.config.network === network && file !== undefined)
     return readConfiguredGenesis(source, file, readStored);
   const stored = await readStored();
   return stored === undefined ? undefined : parseGenesis(stored);
 }
 
-/** Calls `read` with the blocks from block 0 on, and turns its errors into findings. */
-async function readConsensusFindings(
-  vault: Vault,
-  record: ChainRecord,
-  read: (blocks: Blocks) => Promise<Consensus | undefined>,
-): Promise<ConsensusLookup> {
-  // If only the newest files are read, block 0 is not among them.
-  const blocks =
-    record.start.number === 0 ? openChainFile(vault, record.node, record.file).blocks : createEmptyByteStream();
+/** Compares the genesis with block 0, if that is among the blocks to read, and turns errors into findings. */
+async function readSealRules(
+  node: string,
+  first: ChainRecord | undefined,
+  blocksFromZero: Blocks | undefined,
+  readGenesis: () => Promise<Genesis | undefined>,
+): Promise<SealRulesLookup> {
   try {
-    const consensus = await read(blocks);
-    return { findings: [], ...(consensus && { consensus }) };
+    const found = await readGenesis();
+    if (found === undefined) return { findings: [] };
+
+    const consensus = blocksFromZero ? await readVerifiedConsensus(found, blocksFromZero) : found.consensus;
+    return { findings: [], rules: { consensus, genesis: sha256(Buffer.from(JSON.stringify(found.genesis))) } };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    const about = getRecordChainFileKey(record);
+    const about = first === undefined ? node : getRecordChainFileKey(first);
     if (error instanceof OtherGenesis)
       return { findings: [createViolation('BLOCKS_WRONG', about, `${about}: ${error.message}`)] };
-    const text = `${record.node}: the blocks’ signatures are not checked: ${error.message}`;
+    const text = `${node}: the blocks’ signatures are not checked: ${error.message}`;
     return { findings: [createUnknownFinding('BLOCKS_UNKNOWN', about, text)] };
   }
 }
 
-async function* createEmptyByteStream(): AsyncGenerator<Uint8Array, void> {}
-
 /** Returns the problems of the seals, then notes about who committed the blocks. */
-function listValidatorSealFindings(node: string, files: readonly VerifiedRecord[], consensus: Consensus): Finding[] {
+function verifyValidatorSeals(
+  { node, earlier }: BlocksRequest,
+  files: readonly VerifiedRecord[],
+  { consensus, genesis }: SealRules,
+): { readonly findings: Finding[]; readonly seals: VerifiedBlocks['seals'] } {
+  const before = earlier?.seals;
   const unchecked = files.map(({ record, seals }) => ({
     record,
     seals,
     problems: [] as ChainProblem[],
     moreProblems: 0,
   }));
-  const { reports, ranges } = verifySeals(unchecked, consensus, true);
+  const { reports, ranges, state } = verifySeals(unchecked, consensus, true, before?.state, before?.ranges);
+
   const findings = reports.flatMap(({ record, problems }) =>
     problems.map((problem) => toBlockFindingOrRethrow(record, toSealError(problem))),
   );
@@ -163,5 +218,6 @@ function listValidatorSealFindings(node: string, files: readonly VerifiedRecord[
     const text = `${node}: the blocks’ signatures are not checked: ${consensus.unchecked}`;
     notes.push({ level: 'note', code: 'SEALS_NOT_CHECKED', about: node, text });
   }
-  return [...findings, ...notes];
+
+  return { findings: [...findings, ...notes], seals: { genesis, state, ranges } };
 }

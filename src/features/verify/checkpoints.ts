@@ -38,7 +38,7 @@ export async function openCheckpointsIfOwnVault(
   };
 }
 
-async function readPackageVersion(): Promise<string> {
+export async function readPackageVersion(): Promise<string> {
   const { version } = JSON.parse(await readFile(join(PACKAGE_ROOT, 'package.json'), 'utf8')) as { version: string };
   return version;
 }

@@ -9,7 +9,8 @@ import { UsageError } from '../shared/usage-error.ts';
 import { withStaleChains } from './stale-copy.ts';
 import { type VerifyRequest, type VerifyResult, verifyBackups } from './verify-backups.ts';
 
-export interface OwnCopyRequest extends Pick<VerifyRequest, 'remember' | 'compare' | 'genesis' | 'trackFiles'> {
+export interface OwnCopyRequest
+  extends Pick<VerifyRequest, 'remember' | 'checkpoint' | 'compare' | 'genesis' | 'trackFiles'> {
   /** The operator's keys. They never come from the API, or the operator would vouch for itself. */
   readonly publicKey: readonly string[];
   /** Chains that are no longer backed up. */

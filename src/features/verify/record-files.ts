@@ -3,9 +3,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
+import { formatBytes } from '../../core/format-bytes.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
+import { formatSeconds } from '../../core/time/format-seconds.ts';
 import type { Vault } from '../../core/vault.ts';
 import { decompressStream } from '../../io/compression/decompress.ts';
+import { tapSha256 } from '../../io/hash-stream.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
@@ -27,15 +30,19 @@ export interface VerifiedRecord {
   readonly findings: readonly Finding[];
   /** Which keys sealed the file's blocks. Empty if the chain's consensus rules (its genesis) are unknown. */
   readonly seals: readonly SealSpan[];
+  /** Whether the file was read to its end, and has the digest in its record. */
+  readonly isIntact: boolean;
 }
 
 interface RecordFilesOptions {
   readonly vault: Vault;
   readonly consensus: Consensus | undefined;
   readonly trackFiles: TrackFiles | undefined;
+  /** A file whose download has begun. */
+  readonly opened: { readonly record: ChainRecord; readonly read: () => AsyncIterable<Uint8Array> } | undefined;
 }
 
-/** Verifies the blocks in each record's file, and compares them with the record. Uses threads for a folder vault. */
+/** Reads each record's file once, and compares its blocks and digest with the record. Uses threads for a folder vault. */
 export async function verifyChainFilesAgainstRecords(
   ctx: BaseContext,
   records: readonly ChainRecord[],
@@ -81,7 +88,8 @@ async function verifyLocalRecordFilesInThreads(
   { vault, consensus, trackFiles }: RecordFilesOptions,
 ): Promise<VerifiedRecord[]> {
   const files = records.map((record) => getLocalPath(vault, record));
-  const reports = await verifyFilesInThreads(ctx, files, { rule: 'auto', ...(consensus && { consensus }) }, trackFiles);
+  const task = { rule: 'auto', hash: true, ...(consensus && { consensus }) } as const;
+  const reports = await verifyFilesInThreads(ctx, files, task, trackFiles);
   return records.flatMap((record, at) => {
     const report = reports[at];
     if (report === undefined) return [];
@@ -89,7 +97,7 @@ async function verifyLocalRecordFilesInThreads(
       ...checkCompressionMatchesRecord(record, report),
       ...checkBlockRangeMatchesRecord(record, report),
     ];
-    return [{ record, findings, seals: report.seals ?? [] }];
+    return [{ record, findings, seals: report.seals ?? [], isIntact: report.sums?.[0] === record.file.sha256 }];
   });
 }
 
@@ -115,28 +123,40 @@ function checkBlockRangeMatchesRecord(record: ChainRecord, report: ChainFileRepo
 async function verifyRecordFilesByStreaming(
   ctx: BaseContext,
   records: readonly ChainRecord[],
-  { vault, consensus }: RecordFilesOptions,
+  { vault, consensus, opened }: RecordFilesOptions,
 ): Promise<VerifiedRecord[]> {
+  if (records.length === 0) return [];
+
   const keccak = await createKeccak256();
   const createSealReader =
     consensus &&
     (await (
       await import('../../protocols/ethereum/seals/seal-reader.ts')
     ).createSealReaderFactory(keccak, consensus, createSealThreadOptions()));
+  const open = async (record: ChainRecord) => ({
+    record,
+    stored: record === opened?.record ? opened.read() : await fetchOrStream(vault, record),
+  });
+
+  const reportProgress = createProgressReporter(ctx, records);
   const verified = [];
-  for await (const { record, fetched } of mapLazilyInGrowingBatches(records, (each) => fetchIfSmall(vault, each))) {
+  for await (const { record, stored } of mapLazilyInGrowingBatches(records, open)) {
     ctx.signal.throwIfAborted();
     const reader = createSealReader?.();
-    // Rejects bytes after the compressed data, as the threads do. The reader that restores use ignores them.
-    const stored = fetched === undefined ? vault.read(getRecordChainFileKey(record)) : [fetched];
     // The seals of one file can take minutes.
     const abortable = tapStream(stored, () => ctx.signal.throwIfAborted());
-    const blocks = decompressStream(abortable, record.file.compression);
+    let isIntact = false;
+    const hashed = tapSha256(abortable, (digest) => {
+      isIntact = digest === record.file.sha256;
+    });
+
+    // Rejects bytes after the compressed data, as the threads do. The reader that restores use ignores them.
+    const blocks = decompressStream(hashed, record.file.compression);
     const findings = await verifyRangeFile(blocks, getExpectedRange(record), keccak, reader?.readBlock)
       .then((range) => verifyRecordAgainstBlocks(record, range))
       .catch((error: unknown) => [toBlockFindingOrRethrow(record, error)]);
-    verified.push({ record, findings, reader });
-    ctx.report({ type: 'detail', message: `${record.file.name}: blocks verified` });
+    verified.push({ record, findings, reader, isIntact });
+    reportProgress(record);
   }
   // Only now, so that the threads need not run dry after each file.
   return verified.map(({ reader, ...file }) => ({ ...file, seals: reader?.getSpans() ?? [] }));
@@ -146,7 +166,33 @@ async function verifyRecordFilesByStreaming(
 const MAX_FETCHED_BYTES = 1 << 20;
 
 /** A file that cannot be fetched is streamed, which reports the error in its place. */
-async function fetchIfSmall(vault: Vault, record: ChainRecord) {
-  const fetch = () => vault.get(getRecordChainFileKey(record), MAX_FETCHED_BYTES).catch(() => undefined);
-  return { record, fetched: record.file.size > MAX_FETCHED_BYTES ? undefined : await fetch() };
+async function fetchOrStream(vault: Vault, record: ChainRecord): Promise<AsyncIterable<Uint8Array> | Uint8Array[]> {
+  const key = getRecordChainFileKey(record);
+  const isSmall = record.file.size <= MAX_FETCHED_BYTES;
+  const fetched = isSmall ? await vault.get(key, MAX_FETCHED_BYTES).catch(() => undefined) : undefined;
+
+  return fetched === undefined ? vault.read(key) : [fetched];
+}
+
+/** The first check of an old chain takes hours. */
+const PROGRESS_INTERVAL_MS = 30_000;
+
+function createProgressReporter({ clock, report }: BaseContext, records: readonly ChainRecord[]) {
+  const totalBytes = records.reduce((sum, { file }) => sum + file.size, 0);
+  const startedAt = clock.now().getTime();
+  let reportedAt = startedAt;
+  let doneBytes = 0;
+
+  return ({ node, file }: ChainRecord): void => {
+    report({ type: 'detail', message: `${file.name}: blocks verified` });
+    doneBytes += file.size;
+
+    const now = clock.now().getTime();
+    if (now - reportedAt < PROGRESS_INTERVAL_MS || doneBytes === totalBytes) return;
+    reportedAt = now;
+
+    const secondsLeft = Math.ceil(((now - startedAt) / 1000) * (totalBytes / doneBytes - 1));
+    const done = `${formatBytes(doneBytes)} of ${formatBytes(totalBytes)}`;
+    report({ type: 'progress', message: `${node}: verified ${done}, about ${formatSeconds(secondsLeft)} left` });
+  };
 }

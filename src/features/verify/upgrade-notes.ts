@@ -2,6 +2,7 @@ import { isChainNode } from '../../config/order.ts';
 import { formatSetId } from '../../core/names.ts';
 import { createNote, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapNodes } from '../../vault/concurrency.ts';
 import { readManifestIfIntact } from '../../vault/manifests.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
@@ -15,16 +16,16 @@ export async function listNetworkUpgradesSinceNewestSets(
 ): Promise<Finding[]> {
   // A vault that is named by its URL may belong to another network than the config.
   const nodes = ctx.access.vault === undefined ? ctx.findConfig()?.config.nodes : undefined;
-  const notes: Finding[] = [];
-  for (const node of nodes ?? []) {
+  const notes = await mapNodes(nodes ?? [], async (node): Promise<Finding[]> => {
     const seq = newestManifestPerNode.find((each) => each.node === node.name)?.seq;
-    if (seq === undefined || isChainNode(node)) continue;
+    if (seq === undefined || isChainNode(node)) return [];
     // The main verification has already reported an unreadable manifest.
     const manifest = await readManifestIfIntact(vault, node.name, seq);
     const upgrade = manifest && (await describeUpgradeSinceSet(node, manifest.value, ctx.signal));
-    if (upgrade === undefined) continue;
+    if (upgrade === undefined) return [];
     const set = formatSetId(node.name, seq);
-    notes.push(createNote('SYNCHRONIZER_UPGRADED', set, `${set}: ${upgrade}`));
-  }
-  return notes;
+    return [createNote('SYNCHRONIZER_UPGRADED', set, `${set}: ${upgrade}`)];
+  });
+
+  return notes.flat();
 }

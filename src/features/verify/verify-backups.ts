@@ -21,6 +21,11 @@ import {
   readComparisonInputs,
   verifyAgainstBaselines,
 } from './comparison.ts';
+import {
+  type CheckpointedVerification,
+  type CheckpointFileSummary,
+  verifyWithCheckpointFile,
+} from './copy-checkpoint.ts';
 import { readGenesisFiles } from './genesis.ts';
 import { listHistoryNotes } from './history-notes.ts';
 import { createPhysicalBackupVerifier, withRepositoryReads } from './physical-backups.ts';
@@ -48,8 +53,11 @@ export interface VerifyRequest extends ComparisonRequest {
   readonly identity?: string;
   /** The SHA-256 of a manifest that must exist. */
   readonly expectHead?: string;
-  /** If false, ignores the checkpoint of the last verification, and reads the data that it covers again. */
-  readonly checkpoint?: boolean;
+  /**
+   * The file with a member's checkpoint, which needs `sets: 'all'`. If false, ignores the checkpoint of the config's own
+   * vault, and reads the data that it covers again.
+   */
+  readonly checkpoint?: string | boolean;
   readonly trackFiles?: TrackFiles;
 }
 
@@ -62,6 +70,7 @@ export interface VerifyResult extends ComparisonSummary {
   readonly secondVault?: SecondVaultReport;
   /** Absent if no file was read, or no record was wanted. */
   readonly recorded?: Recorded;
+  readonly checkpointFile?: CheckpointFileSummary;
 }
 
 /** Verifies the sets, chains and member deliveries in a vault. Damage is a finding in the report, not an error. */
@@ -103,10 +112,7 @@ async function verifyBothVaults(recording: Recording<VaultContext>, request: Ver
       mode === 'structure' ? verifyExistence : withRepositoryReads(recording, verifyExistence, sets === 'all'),
     ...(expectHead !== undefined && { expectHead }),
   };
-  const resume = sets === 'newest' && mode !== 'deep' && request.checkpoint !== false;
-  const canCheckpoint = !hasNamedSets && mode !== 'without-chain-files';
-  const checkpoints = canCheckpoint ? await openCheckpointsIfOwnVault(ctx, vault, { resume }) : undefined;
-  const verified = await (checkpoints ? verifyVaultUsingCheckpoints(options, checkpoints) : verifyVault(options));
+  const { report: verified, saveCheckpoint } = await verifyFirstVault(ctx, request, options);
   reportDamagedFiles(vault, verified);
   for (const verdict of verdicts) {
     const chain = verified.chains.find(({ node }) => node === verdict.node);
@@ -117,11 +123,34 @@ async function verifyBothVaults(recording: Recording<VaultContext>, request: Ver
   const report = withVaultFindings(verified, [
     ...findings,
     ...(secondVault?.findings ?? []),
-    ...(sets === 'all' ? await auditDuringVerification(ctx) : []),
+    ...(sets === 'all' ? await auditDuringVerification(ctx, verified) : []),
     ...(await listNetworkUpgradesSinceNewestSets(ctx, vault, verified.heads)),
     ...(hasNamedSets ? [] : await listHistoryNotes(ctx, verified)),
   ]);
-  return { vault: vault.url, mode, report, ...summary, ...(secondVault && { secondVault }) };
+  const saved = saveCheckpoint && { checkpointFile: await saveCheckpoint(report) };
+  return { vault: vault.url, mode, report, ...summary, ...saved, ...(secondVault && { secondVault }) };
+}
+
+async function verifyFirstVault(
+  ctx: VaultContext,
+  request: VerifyRequest,
+  options: VerifyOptions,
+): Promise<CheckpointedVerification> {
+  const { sets, mode, checkpoint } = request;
+  if (typeof checkpoint === 'string') {
+    const named = [request.remember, request.compare, request.genesis, request.identity, ctx.access.publicKey];
+    return verifyWithCheckpointFile(
+      ctx,
+      options,
+      checkpoint,
+      named.flatMap((files) => files ?? []),
+    );
+  }
+
+  const resume = sets === 'newest' && mode !== 'deep' && checkpoint !== false;
+  const canCheckpoint = typeof sets === 'string' && mode !== 'without-chain-files';
+  const checkpoints = canCheckpoint ? await openCheckpointsIfOwnVault(ctx, options.vault, { resume }) : undefined;
+  return { report: await (checkpoints ? verifyVaultUsingCheckpoints(options, checkpoints) : verifyVault(options)) };
 }
 
 async function resolveSetSelectionOptions(

@@ -13,7 +13,7 @@ export interface VerifyFileTask {
   readonly file: string;
   /** Set for a user-supplied file, to also support split files, tar archives and era archives. */
   readonly given?: InputFile;
-  /** Also hash the file. Only with `given`. */
+  /** Also hash the file. */
   readonly hash?: boolean;
   readonly rule: RuleChoice;
   /** Also read the seals, by these rules. */
@@ -43,11 +43,11 @@ async function runVerifyTask(
     const seals =
       consensus &&
       (await (await import('./seals/seal-reader.ts')).createSealReaderFactory(keccak, consensus, sealThreads));
-    const options = { rule, keccak, onRead, ...(seals && { seals }) };
+    const options = { rule, keccak, onRead, hash, ...(seals && { seals }) };
     const result =
       given === undefined
         ? [await verifyChainFile(file, options)]
-        : await (await import('./files/verify-given-file.ts')).verifyInputFile(given, { ...options, hash });
+        : await (await import('./files/verify-given-file.ts')).verifyInputFile(given, options);
     sendMessage({ result });
   } catch (error) {
     sendMessage({ failed: serializeError(error) });

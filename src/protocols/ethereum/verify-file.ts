@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { LedgerholdError } from '../../core/errors.ts';
 import { openDecompressed } from '../../io/decompressed-file.ts';
 import type { RuleChoice } from './blocks/hash-rules.ts';
@@ -15,6 +16,8 @@ export interface VerifyFileOptions {
   readonly seals?: () => SealReader;
   /** Receives how many bytes of the (compressed) file were read since the last call. */
   readonly onRead?: (count: number) => void;
+  /** Also computes the SHA-256 of the stored file. */
+  readonly hash?: boolean;
 }
 
 /**
@@ -25,8 +28,17 @@ export async function verifyChainFile(file: string, options: VerifyFileOptions):
   const { compression, bytes } = await openDecompressed(file);
   const seals = options.seals?.();
   const verifier = createBlockVerifier(options.keccak, options.rule, seals?.readBlock);
-  const length = await feedVerifier(bytes(options.onRead ?? (() => {})), verifier);
-  return { file, compression, bytes: length, ...verifier.report(), ...(seals && { seals: seals.getSpans() }) };
+  const hash = options.hash === true ? createHash('sha256') : undefined;
+
+  const blocks = bytes((count, stored) => {
+    hash?.update(stored);
+    options.onRead?.(count);
+  });
+  const length = await feedVerifier(blocks, verifier);
+
+  const report = { file, compression, bytes: length, ...verifier.report(), ...(seals && { seals: seals.getSpans() }) };
+  // After a problem, the rest of the file may be unread.
+  return hash === undefined || report.problems.length > 0 ? report : { ...report, sums: [hash.digest('hex')] };
 }
 
 /** Resolves to the number of bytes. If the file itself is damaged, reading stops and the damage is a problem. */

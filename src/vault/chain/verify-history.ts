@@ -3,17 +3,16 @@ import type { KnownLog } from '../../core/checkpoint.ts';
 import type { Json } from '../../core/json.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { Seq } from '../../core/names.ts';
-import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
+import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Seal } from '../../core/seen.ts';
 import type { ChainReport } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
-import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
+import { getChainPrefix, getRecordKey } from '../layout.ts';
 import { listDocumentNumbers } from '../numbered.ts';
 import { listObjects } from '../sets/open-log.ts';
 import type { EvidenceReader } from '../trust.ts';
 import { noteStrayChainObjects } from '../uncited.ts';
-import { type BytesOptions, verifySize, verifyStoredSha256 } from '../verify-files.ts';
 import {
   type CheckpointBaseline,
   mapSlotsToSeqs,
@@ -32,16 +31,16 @@ import {
   verifyAgreement,
   verifyRecordEvidence,
 } from './verify-evidence.ts';
+import {
+  type ChainFileOptions,
+  type ChainFilesResult,
+  type RecordWithManifestSeq,
+  verifyChainFiles,
+} from './verify-files.ts';
 
-interface HistoryOptions extends EvidenceReader, BytesOptions {
-  /** `structure` does not read the files' bytes. */
-  readonly depth: 'structure' | 'bytes';
-  /** If false, skips the chain files and verifies everything else. */
-  readonly chainFiles?: boolean;
-  /** Reads only the files of the newest manifest. */
-  readonly newest?: boolean;
-  /** Reads every block of these files and returns what is wrong. */
-  readonly deepChain?: (records: readonly ChainRecord[], storedGenesis?: string) => Promise<Finding[]>;
+interface HistoryOptions extends EvidenceReader, ChainFileOptions {
+  /** Makes the check of the files wait for its turn among several chains. */
+  readonly queueFiles?: (verify: () => Promise<ChainFilesResult>) => Promise<ChainFilesResult>;
   /** The checkpoint of an earlier verification. Only what was added since then is read. */
   readonly known?: CheckpointBaseline<KnownLog> | undefined;
   /** The manifest that `branch` ends with. Default: the newest. Later ones are verified all the same. */
@@ -65,11 +64,7 @@ interface VerifiedHistory {
   readonly branch: { readonly head: Document<ChainManifest> | undefined; readonly records: readonly ChainRecord[] };
   /** The keys of its objects in an archive class. */
   readonly archived: ReadonlySet<string>;
-}
-
-interface RecordWithManifestSeq {
-  readonly record: Document<ChainRecord>;
-  readonly seq: number;
+  readonly blocks: ChainFilesResult['blocks'];
 }
 
 /**
@@ -132,7 +127,10 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
   const { sizes, archived } = await listObjects(vault, [getChainPrefix(node)]);
   const genesis = await verifyGenesisVersions(context, sizes.keys());
   findings.push(...genesis.findings);
-  const read = await verifyChainFiles(node, [...knownRecords.values()], sizes, options, findings, genesis.text);
+  const chain = { node, network, storedGenesis: genesis.text };
+  const verifyFiles = () => verifyChainFiles(chain, [...knownRecords.values()], sizes, options);
+  const read = await (options.queueFiles ? options.queueFiles(verifyFiles) : verifyFiles());
+  for (const finding of read.findings) findings.push(finding);
   const isNew = options.known?.isNew ?? (() => true);
   const cited = new Set(units.flatMap(({ objects }) => objects.map(({ key }) => key)));
   findings.push(...noteStrayChainObjects(node, [...sizes.keys()].filter(isNew), cited));
@@ -142,10 +140,24 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
     status: getWorstFindingStatus(findings),
     ...countFiles(),
     head,
-    ...read,
+    filesSkipped: read.filesSkipped + countFilesSkippedByCheckpoint(options),
+    bytes: read.bytes,
     findings,
   };
-  return { report, manifests, units: fillObjectSizes(units, sizes), signers: [...signers], branch, archived };
+  return {
+    report,
+    manifests,
+    units: fillObjectSizes(units, sizes),
+    signers: [...signers],
+    branch,
+    archived,
+    blocks: read.blocks,
+  };
+}
+
+function countFilesSkippedByCheckpoint({ known, newest, depth, chainFiles }: HistoryOptions): number {
+  const readsOnlyNewest = newest === true && depth === 'bytes' && chainFiles !== false;
+  return readsOnlyNewest && known !== undefined ? known.log.files + known.log.orphaned : 0;
 }
 
 interface ReadRecord {
@@ -238,53 +250,4 @@ function verifyBlockContinuity(
   if (before?.hash === head?.hash && before?.number === head?.number) return findings;
   const text = `${manifestKey} says that the chain ends with block ${head?.number ?? 'none'}, but its records end with ${before?.number ?? 'none'}`;
   return [...findings, createViolation('HISTORY_HEAD_WRONG', manifestKey, text)];
-}
-
-/** Most files are small, so request latency costs as much as the transfer. */
-const FILE_CONCURRENCY = 8;
-
-/** Verifies every file, including orphaned ones, because members have those too. Resolves to what was read. */
-async function verifyChainFiles(
-  node: string,
-  knownRecords: readonly RecordWithManifestSeq[],
-  sizes: ReadonlyMap<string, number>,
-  options: HistoryOptions,
-  findings: Finding[],
-  storedGenesis: string | undefined,
-): Promise<Pick<HistoryReport, 'filesSkipped' | 'bytes'>> {
-  if (options.chainFiles === false) return { filesSkipped: 0, bytes: 0 };
-  const newest = knownRecords.reduce((highest, { seq }) => Math.max(highest, seq), 0);
-  const verifyFile = async ({ record: { value }, seq }: RecordWithManifestSeq) => {
-    const { name, size, sha256 } = value.file;
-    const artifact = { key: getChainFileKey(node, name), size, sha256 };
-    const missing = verifySize(artifact, sizes);
-    if (missing.length > 0 || options.depth === 'structure') return { found: missing, read: [] };
-    if (options.newest === true && seq !== newest) return { found: [], read: [], isSkipped: true };
-    options.signal?.throwIfAborted();
-    return { found: await verifyStoredSha256(artifact, options), read: [value] };
-  };
-  const results = await mapConcurrent(knownRecords, verifyFile, FILE_CONCURRENCY);
-  for (const { found } of results) findings.push(...found);
-  const readRecords = results.flatMap(({ read }) => read);
-  const bytes = readRecords.reduce((sum, { file }) => sum + file.size, 0);
-  findings.push(...noteIfAllChainFilesMissing(node, knownRecords, sizes));
-  if (options.deepChain !== undefined) findings.push(...(await options.deepChain(readRecords, storedGenesis)));
-  const { files = 0, orphaned = 0 } = options.known?.log ?? {};
-  const older = options.newest === true && options.depth === 'bytes' ? files + orphaned : 0;
-  return { filesSkipped: older + results.filter(({ isSkipped }) => isSkipped === true).length, bytes };
-}
-
-/**
- * If all chain files are missing, adds a note that suggests `verify --no-chain-files`, since a member's copy may omit
- * them on purpose. Each file is still reported as missing, because somebody may have deleted them all.
- */
-function noteIfAllChainFilesMissing(
-  node: string,
-  knownRecords: readonly RecordWithManifestSeq[],
-  sizes: ReadonlyMap<string, number>,
-): Finding[] {
-  const keys = knownRecords.map(({ record }) => getChainFileKey(node, record.value.file.name));
-  if (keys.length === 0 || keys.some((key) => sizes.has(key))) return [];
-  const text = `no chain file of ${node} is here. If this copy takes no chain files, run \`verify --no-chain-files\``;
-  return [createNote('NO_CHAIN_FILES', getChainPrefix(node), text)];
 }

@@ -2,6 +2,7 @@ import { getRecipients } from '../../core/evidence/recipients.ts';
 import type { Result, VaultRole } from '../../core/evidence/record.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { FileCheck, Vault } from '../../core/vault.ts';
+import { mapNodes } from '../concurrency.ts';
 import { getAttemptPrefix } from '../layout.ts';
 import { readKeptSetsNewestFirst } from '../sets/kept.ts';
 import { readUndeletedSets } from '../sets/stored.ts';
@@ -11,13 +12,14 @@ const CHAIN_FILE = /^chain\/[^/]+\/[^/]+-block-(\d+)-(\d+)(?:-\d+)?\.rlp[^/]*$/;
 
 /** What checks of single files say about the kept backups and the chains of a vault, by node. */
 export async function toResultsByNode(vault: Vault, role: VaultRole, checks: readonly FileCheck[]) {
-  const results = new Map<string, Result[]>();
   const ofBackups = checks.filter(({ file }) => file.startsWith('sets/') || CHAIN_FILE.test(file));
-  for (const [node, ofNode] of Map.groupBy(ofBackups, ({ file }) => file.split('/')[1] ?? '')) {
+  const byNode = Map.groupBy(ofBackups, ({ file }) => file.split('/')[1] ?? '');
+
+  const results = await mapNodes(byNode, async ([node, ofNode]): Promise<[string, Result[]]> => {
     const { chain = [], sets = [] } = Object.groupBy(ofNode, ({ file }) => (CHAIN_FILE.test(file) ? 'chain' : 'sets'));
-    results.set(node, [...toChainResults(role, chain), ...(await toSetResults(vault, role, node, sets))]);
-  }
-  return results;
+    return [node, [...toChainResults(role, chain), ...(await toSetResults(vault, role, node, sets))]];
+  });
+  return new Map(results);
 }
 
 const toDamageResults = (vault: VaultRole, checks: readonly FileCheck[], seq?: number): Result[] =>

@@ -1,9 +1,11 @@
+import pLimit from 'p-limit';
 import * as z from 'zod';
 import type { Sha256 } from '../../core/names.ts';
 import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '../../core/sets/hold.ts';
 import { Artifact } from '../../core/sets/receipts.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getIdentityRecordName, NODE_FILES, NODE_IDS } from '../chain/identity.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { ledgersPrefix } from '../layout.ts';
@@ -66,18 +68,20 @@ interface Options extends EvidenceReader, BytesOptions {
  */
 export async function verifyLedgerRecords(options: Options): Promise<{ findings: Finding[]; unread: number }> {
   const sizes = await listObjectSizes(options.vault, ledgersPrefix);
-  const findings: Finding[] = [];
   const named = new Set<string>();
-  for (const key of sizes.keys()) {
-    if (!key.endsWith('.json')) continue;
+  // Records are small, but an artifact may be a whole database.
+  const oneAtATime = pLimit(1);
+
+  const verifyRecord = async (key: string): Promise<Finding[]> => {
+    const unreadable: Finding[] = [];
     const [folder = '', { schema, getName } = ANY] = Object.entries(KINDS).find(([each]) => key.startsWith(each)) ?? [];
-    const record = await readOrAddFinding(findings, key, () => readDocument(options.vault, key, schema));
-    if (record === undefined) continue;
+    const record = await readOrAddFinding(unreadable, key, () => readDocument(options.vault, key, schema));
+    if (record === undefined) return unreadable;
     const { dump } = record.value;
     const expectedKey = getName
       ? `${folder}${getName(record.value, record.sha256)}`
       : dump?.key.replace(/\.dump$/, '.json');
-    if (expectedKey === undefined) continue;
+    if (expectedKey === undefined) return [];
     const recordFindings = [
       ...(await verifyAnyTrustedSigner(options, record)),
       ...verifyRecordLocation(record, expectedKey, options.network),
@@ -86,10 +90,13 @@ export async function verifyLedgerRecords(options: Options): Promise<{ findings:
       named.add(dump.key);
       recordFindings.push(...verifySize(dump, sizes));
       if (getWorstFindingStatus(recordFindings) !== 'violated' && options.isRead)
-        recordFindings.push(...(await verifyArtifactWithoutDecrypting(dump, options)));
+        recordFindings.push(...(await oneAtATime(verifyArtifactWithoutDecrypting, dump, options)));
     }
-    findings.push(...recordFindings);
-  }
+    return recordFindings;
+  };
+  const recordKeys = [...sizes.keys()].filter((key) => key.endsWith('.json'));
+  const findings = (await mapConcurrent(recordKeys, verifyRecord)).flat();
+
   for (const key of sizes.keys()) {
     if (named.has(key) || /\.(json|sig)$/.test(key)) continue;
     const text = `no record names ${key}: the command that stored it was interrupted, or has not ended yet`;

@@ -1,7 +1,8 @@
-import type { ChainRecord } from '../../core/chain/chain.ts';
+import pLimit, { type LimitFunction } from 'p-limit';
 import { ALWAYS_VERIFIED_MANIFESTS, type Checkpoint, type KnownLog } from '../../core/checkpoint.ts';
 import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
+import type { VerifiedChain } from '../../core/members/copy-checkpoint.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { formatSetId, type NetworkName, NodeName, Seq } from '../../core/names.ts';
 import {
@@ -17,7 +18,9 @@ import type { Vault } from '../../core/vault.ts';
 import type { Limit, MemberReport, SetReport, Status } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
+import type { ChainFileOptions } from '../chain/verify-files.ts';
 import { type HistoryReport, type VerifiedManifest, verifyHistory } from '../chain/verify-history.ts';
+import { mapNodes } from '../concurrency.ts';
 import { readStoredConfigs } from '../configs.ts';
 import { findNewerFormatMarkers, readVaultFormat } from '../format.ts';
 import { withoutAcceptedLosses } from '../gaps.ts';
@@ -29,13 +32,21 @@ import {
   verifyMemberDeliveries,
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
+import { withRequestLimit } from '../request-limit.ts';
 import { listSetObjects } from '../sets/open-log.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifyBackupContents, verifyReceiptContents } from '../sets/verify-set.ts';
 import { type EvidenceReader, resolveTrustedKeys } from '../trust.ts';
 import { describeNestedVaults, noteObjectsOutsideVaultLayout } from '../uncited.ts';
-import { type BytesOptions, listArtifactsWithTheirChunks, verifySize } from '../verify-files.ts';
-import { type CheckpointBaseline, type LogEntry, readOrAddFinding, verifyManifestLog } from '../verify-log.ts';
+import { listArtifactsWithTheirChunks, verifySize } from '../verify-files.ts';
+import {
+  type CheckpointBaseline,
+  type LogEntry,
+  readOrAddFinding,
+  type VerifiedLog,
+  type VerifyContext,
+  verifyManifestLog,
+} from '../verify-log.ts';
 import { listSkippedChecks, listUnverifiableClaims, type Unread } from './limits.ts';
 import { verifyMembersSinceCheckpoint } from './members-since.ts';
 import { verifyStoredReports } from './report-files.ts';
@@ -50,7 +61,7 @@ import {
 } from './verify-auxiliary.ts';
 import { verifyLedgerRecords } from './verify-records.ts';
 
-export interface VerifyOptions extends BytesOptions {
+export interface VerifyOptions extends ChainFileOptions {
   /** PEM, from outside the vault. Without any, no signature can be verified, and the result is `unknown` at best. */
   readonly publicKeys: readonly string[];
   readonly lookupProtocol: (name: string) => Protocol;
@@ -64,18 +75,14 @@ export interface VerifyOptions extends BytesOptions {
   readonly newest?: boolean;
   /** `structure` does not read the artifacts' bytes. */
   readonly depth: 'structure' | 'bytes';
-  /** If false, skips the block files of chains, as for the copy of a member that does not receive them. */
-  readonly chainFiles?: boolean;
   /** Reads a set's artifacts to their end and compares them with the receipts. Also verifies their bytes. */
   readonly deep?: (proof: SetVerification, manifest: StoredManifest) => Promise<{ findings: Finding[]; bytes: number }>;
   /** Looks for the data of a kept set that is outside the vault. */
   readonly findOutsideData?: (manifest: Manifest) => Promise<readonly Finding[]>;
-  /** Reads every block of these files and returns what is wrong. */
-  readonly deepChain?: (records: readonly ChainRecord[]) => Promise<Finding[]>;
   /** Digest of a manifest that the vault must have. Finds out whether newer manifests were removed. */
   readonly expectHead?: string;
   /** Reads only what came after this checkpoint. If the result is not `proven`, verify again without it. */
-  readonly known?: CheckpointBaseline<Checkpoint>;
+  readonly known?: CheckpointBaseline<Pick<Checkpoint, 'logs' | 'members' | 'signers'>>;
   /** How many of each log's newest manifests the next checkpoint omits, so that they are always verified again. */
   readonly alwaysProved?: number;
 }
@@ -106,6 +113,7 @@ export interface VerifyReport {
 
 interface ResumeState {
   readonly logs: readonly KnownLog[];
+  readonly chains: readonly VerifiedChain[];
   readonly signers: readonly string[];
   /** The objects that each chain manifest adds for members. */
   readonly units: readonly ManifestUnit[];
@@ -122,13 +130,15 @@ interface VerifyState {
   /** Slots with a manifest, as `<node>/<slot>`. */
   readonly sealed: Set<string>;
   readonly reached: KnownLog[];
+  readonly reachedChains: VerifiedChain[];
   /** Manifests of the sets that were asked for, and have not expired. */
   readonly stored: Manifest[];
 }
 
 /** Verifies a vault using only its own content and public keys from outside. */
-export async function verifyVault(options: VerifyOptions): Promise<VerifyReport> {
-  const { vault } = options;
+export async function verifyVault(request: VerifyOptions): Promise<VerifyReport> {
+  const vault = withRequestLimit(request.vault);
+  const options = { ...request, vault };
   const isWhole = options.sets === undefined;
   const memberHeads = isWhole ? await listMemberHeads(vault) : [];
   const findings: Finding[] = [];
@@ -145,10 +155,10 @@ export async function verifyVault(options: VerifyOptions): Promise<VerifyReport>
     newestSigners: new Set(),
     sealed: new Set(),
     reached: [],
+    reachedChains: [],
     stored: [],
   };
-  const nodes = await listVaultSubfolderNames(vault);
-  const sets = (await Array.fromAsync(nodes, (node) => verifySetsOfNode(node, options, found))).flat();
+  const sets = await verifySets(options, found);
   const newest = options.newest === true && sets.length > 0;
   const { chains, units } = isWhole ? await verifyHistories({ ...options, newest }, found) : { chains: [], units: [] };
   const context = { ...options, ...reader, signers: found.signers };
@@ -168,7 +178,7 @@ export async function verifyVault(options: VerifyOptions): Promise<VerifyReport>
     claimed: listUnverifiableClaims(results, found.stored, scope),
     skipped: listSkippedChecks(results, scope),
   };
-  const reached = { logs: found.reached, signers: [...found.signers].sort(), units };
+  const reached = { logs: found.reached, chains: found.reachedChains, signers: [...found.signers].sort(), units };
   return { status, network, heads: getLogHeads(trails), ...results, findings, ...limits, reached };
 }
 
@@ -183,7 +193,7 @@ const createEmptyReport = (findings: readonly Finding[]): VerifyReport => ({
   findings,
   claimed: [],
   skipped: [],
-  reached: { logs: [], signers: [], units: [] },
+  reached: { logs: [], chains: [], signers: [], units: [] },
 });
 
 const findCheckpointLog = (
@@ -220,44 +230,89 @@ function addVerifiedLogToState(
   found.reached.push({ kind, node: NodeName.parse(node), manifests, files, orphaned, head });
 }
 
-/** Verifies a node's log, and those of its sets that were asked for. */
-async function verifySetsOfNode(node: string, options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
-  const { vault } = options;
-  const known = findCheckpointLog(options.known, 'sets', node);
-  const log = await verifyManifestLog({ ...found.reader, node }, known);
-  const read = new Map<string, Promise<Finding[]>>();
-  found.findings.push(...log.findings);
-  const manifests: VerifiedManifest[] = [];
+/** A node's verified log, and the reports on those of its sets that were asked for. */
+interface VerifiedNode {
+  readonly node: string;
+  readonly log: VerifiedLog;
+  readonly wanted: ReadonlySet<LogEntry>;
+  readonly reports: readonly SetReport[];
+}
+
+/** Verifies the nodes side by side, and reports them in their order. */
+async function verifySets(options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
+  const limit = pLimit(getSetConcurrency(options));
+  const failed = new AbortController();
+  const signal = AbortSignal.any([failed.signal, ...(options.signal ? [options.signal] : [])]);
+
+  const verified = await mapNodes(await listVaultSubfolderNames(options.vault), (node) =>
+    verifySetsOfNode({ ...found.reader, node }, { ...options, signal }, limit).catch((error: unknown) => {
+      // Otherwise the error would appear only after the other nodes' backups were read, which can take hours.
+      failed.abort(error);
+      throw error;
+    }),
+  );
+
+  for (const each of verified) addVerifiedNodeToState(options, found, each);
+  return verified.flatMap(({ reports }) => reports);
+}
+
+async function verifySetsOfNode(
+  context: VerifyContext,
+  options: VerifyOptions,
+  limit: LimitFunction,
+): Promise<VerifiedNode> {
+  const { vault, node } = context;
+  const log = await verifyManifestLog(context, findCheckpointLog(options.known, 'sets', node));
+
   const isSetSelectedForVerification = (entry: LogEntry): boolean =>
     (options.newest !== true || entry === log.entries.at(-1)) &&
     (options.sets === undefined || options.sets.includes(formatSetId(node, entry.seq)));
+  const wanted = log.entries.filter(isSetSelectedForVerification);
+
+  const { sizes } = await listSetObjects(vault, node, wanted);
+  const stored: StoredBytes = { sizes, read: new Map(), limit };
+  const reportOnEntry = (entry: LogEntry) => buildSetReport(formatSetId(node, entry.seq), entry, stored, options);
+  return {
+    node,
+    log,
+    wanted: new Set(wanted),
+    reports: await mapConcurrent(wanted, reportOnEntry, getSetConcurrency(options)),
+  };
+}
+
+function addVerifiedNodeToState(options: VerifyOptions, found: VerifyState, { node, log, wanted }: VerifiedNode): void {
+  found.findings.push(...log.findings);
+
+  const manifests: VerifiedManifest[] = [];
   for (const entry of log.entries) {
-    if (!isSetSelectedForVerification(entry)) found.findings.push(...entry.findings);
+    if (!wanted.has(entry)) found.findings.push(...entry.findings);
     if (entry.manifest === undefined) continue;
     const { sha256, value } = entry.manifest;
     manifests.push({ seq: Seq.parse(entry.seq), sha256, slot: value.slot, files: 0, orphaned: 0, head: null });
     found.signers.add(value.signer);
   }
-  const wanted = log.entries.filter(isSetSelectedForVerification);
+
   for (const { manifest, tombstone } of wanted) if (manifest && !tombstone) found.stored.push(manifest.value);
-  const { sizes } = await listSetObjects(vault, node, wanted);
-  const reportOnEntry = (entry: LogEntry) =>
-    buildSetReport(formatSetId(node, entry.seq), entry, { sizes, read }, options);
-  const reports = await mapConcurrent(wanted, reportOnEntry, getSetConcurrency(options));
   const newest = log.entries.at(-1)?.manifest;
   if (newest) found.newestSigners.add(newest.value.signer);
   addVerifiedLogToState(options, found, { kind: 'sets', node }, manifests);
-  return reports;
 }
 
 /** Verifies the history of every chain. `units`: what the histories add for members. */
 async function verifyHistories(options: VerifyOptions, found: VerifyState) {
+  // The files of one chain keep all cores busy.
+  const queueFiles = pLimit(1);
+  const histories = await mapNodes(await listVaultSubfolderNames(options.vault, 'chain'), (node) => {
+    const known = findCheckpointLog(options.known, 'chain', node);
+    return verifyHistory(node, { ...options, ...found.reader, known, queueFiles });
+  });
+
   const chains: HistoryReport[] = [];
   const units: ManifestUnit[] = [];
-  for (const node of await listVaultSubfolderNames(options.vault, 'chain')) {
-    const known = findCheckpointLog(options.known, 'chain', node);
-    const history = await verifyHistory(node, { ...options, ...found.reader, known });
-    const { report, manifests } = history;
+  for (const history of histories) {
+    const { report, manifests, blocks = null } = history;
+    const { node } = report;
+    for (const { seq, sha256 } of manifests.slice(-1)) found.reachedChains.push({ node, seq, sha256, blocks });
     // If a chain's first run was interrupted or has not arrived yet, there is nothing to verify.
     if (manifests.length > 0 || report.status !== 'proven') chains.push(report);
     for (const signer of history.signers) found.signers.add(signer);
@@ -329,6 +384,8 @@ interface StoredBytes {
   readonly sizes: ReadonlyMap<string, number>;
   /** By object key: the cached findings from reading that object, because several sets may share it. */
   readonly read: Map<string, Promise<Finding[]>>;
+  /** Shared by all nodes, for reading a set's data. */
+  readonly limit: LimitFunction;
 }
 
 async function buildSetReport(
@@ -360,12 +417,13 @@ async function buildSetReport(
     missing.push(...parts.flatMap(({ artifact }) => verifySize(artifact, stored.sizes)));
     // Do not report missing artifacts if a tombstone has a newer, unreadable format: it may explain their removal.
     if (!entry.findings.some(({ code }) => code === 'FORMAT_UNKNOWN')) findings.push(...missing);
-    const read =
-      missing.length > 0 ? undefined : await verifyArtifactsAtRequestedDepth(proof, parts, manifest, stored, options);
+    const readArtifacts = () => verifyArtifactsAtRequestedDepth(proof, parts, manifest, stored, options);
+    const read = missing.length > 0 ? undefined : await stored.limit(readArtifacts);
     // Data outside the vault is deleted when the first vault's backup expires.
     const isOutsideDue = read !== undefined && (entry.tombstone === undefined || options.sets !== undefined);
     findings.push(...(read?.findings ?? []));
-    if (isOutsideDue && options.findOutsideData) findings.push(...(await options.findOutsideData(manifest.value)));
+    if (isOutsideDue && options.findOutsideData)
+      findings.push(...(await stored.limit(options.findOutsideData, manifest.value)));
     bytes = read?.bytes ?? 0;
   }
   return {
@@ -392,6 +450,7 @@ async function verifyArtifactsAtRequestedDepth(
   { read }: StoredBytes,
   options: VerifyOptions,
 ): Promise<{ findings: readonly Finding[]; bytes: number }> {
+  options.signal?.throwIfAborted();
   if (options.depth === 'structure') return { findings: [], bytes: 0 };
   if (options.deep !== undefined) return options.deep(verification, manifest);
   const findings: Finding[] = [];

@@ -20,6 +20,12 @@ import { CHAIN_NODE, createHistoryFixture } from '../../support/chain/toy-histor
 import { createTestVaultContext, loadTestContext } from '../../support/context.ts';
 import { parseStoredJson } from '../../support/forge.ts';
 
+function createVerifier(...parameters: Parameters<typeof createChainVerifier>) {
+  const verify = createChainVerifier(...parameters);
+  return async (records: readonly ChainRecord[]) =>
+    (await verify({ node: CHAIN_NODE, network: 'acme', records })).findings;
+}
+
 test('a file of exported blocks fails verification if its compression differs from its metadata', async () => {
   const { vault, run } = await createHistoryFixture(4);
   await run('one');
@@ -30,7 +36,7 @@ test('a file of exported blocks fails verification if its compression differs fr
     await mkdir(dirname(join(folder, key)), { recursive: true });
     await writeFile(join(folder, key), vault.objects.get(key) ?? '');
     const ctx = createTestVaultContext({ cwd: folder }, {});
-    const verify = createChainVerifier(ctx, { url: pathToFileURL(folder).href } as Vault);
+    const verify = createVerifier(ctx, { url: pathToFileURL(folder).href } as Vault);
     expect(await verify([record])).toEqual([]);
     const lying = { ...record, file: { ...record.file, compression: 'gzip' as const } };
     expect(await verify([lying])).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
@@ -51,7 +57,7 @@ test.each([
   const ctx = createTestVaultContext({ cwd: tmpdir() }, {});
   const verify = (bytes: Buffer) => {
     fixture.vault.objects.set(key, bytes);
-    return createChainVerifier(ctx, fixture.vault)([{ ...record, file: { ...record.file, compression: 'zstd' } }]);
+    return createVerifier(ctx, fixture.vault)([{ ...record, file: { ...record.file, compression: 'zstd' } }]);
   };
   expect(await verify(frame)).toEqual([]);
   expect(await verify(Buffer.concat([frame, tail]))).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
@@ -67,7 +73,7 @@ test('Ctrl-C stops the verification of a large file in a bucket midway', async (
     yield* fixture.vault.read(key);
   }
   const ctx = createTestVaultContext({ cwd: tmpdir(), signal: controller.signal }, {});
-  const verify = createChainVerifier(ctx, { url: fixture.vault.url, read } as unknown as Vault);
+  const verify = createVerifier(ctx, { url: fixture.vault.url, read } as unknown as Vault);
   const large = { ...record, file: { ...record.file, size: 2 ** 30 } };
   await expect(verify([large])).rejects.toThrow('interrupted');
 });
@@ -113,7 +119,7 @@ test('verify fails if a newer backup of a chain’s first blocks does not match 
     const config = { network: 'acme', vault: { folder: './vault' }, ...keys, nodes };
     await writeFile(join(folder, 'ledgerhold.yaml'), JSON.stringify(config));
     const events: ProgressEvent[] = [];
-    const verify = createChainVerifier(await loadTestContext({ cwd: folder, events }), vault);
+    const verify = createVerifier(await loadTestContext({ cwd: folder, events }), vault);
     expect(await verify([real])).toMatchObject([{ code: 'BLOCKS_COMMITTED' }]);
     expect(await verify([real, forged])).toMatchObject([
       { code: 'BLOCKS_WRONG', text: expect.stringContaining('another chain') },

@@ -111,7 +111,7 @@ function installMachine(): void {
   replaceFunction(describeUnreadableServiceState, () => () => undefined);
   replaceFunction(openCheckpointsIfOwnVault, () => doNothing);
   // It reads blocks in worker threads. The digests of the files are still compared.
-  replaceFunction(createChainVerifier, () => () => async () => []);
+  replaceFunction(createChainVerifier, () => () => async () => ({ findings: [] }));
   replaceFunction(listBackupWarnings, () => async () => []);
   replaceFunction(createStateStore, () => (_, name) => {
     const process = running;

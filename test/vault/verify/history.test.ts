@@ -127,9 +127,9 @@ describe('the history of a chain', () => {
     const last = await record('two-block-8-11');
     const left = await record('one-block-4-7');
     let names: string[] = [];
-    const deepChain = async (records: readonly ChainRecord[]) => {
+    const deepChain = async ({ records }: { records: readonly ChainRecord[] }) => {
       names = records.map(({ file }) => file.name);
-      return [];
+      return { findings: [] };
     };
     // Of two files with the same blocks, only the seals of the later one are checked.
     await sealed(() => ({ orphaned: [middle, last], records: [left] }), { deepChain });

@@ -24,9 +24,9 @@ async function limits(more: Partial<VerifyOptions> = {}) {
   return { claimed: claimed.map(({ code }) => code), skipped: skipped.map(({ code }) => code) };
 }
 
-const committed: VerifyOptions['deepChain'] = async () => [
-  { level: 'note', code: 'BLOCKS_COMMITTED', about: CHAIN_NODE, text: 'committed by 3 of 4 validators' },
-];
+const committed: VerifyOptions['deepChain'] = async () => ({
+  findings: [{ level: 'note', code: 'BLOCKS_COMMITTED', about: CHAIN_NODE, text: 'committed by 3 of 4 validators' }],
+});
 
 test.each<[string, Partial<VerifyOptions>, string[]]>([
   ['--all with a genesis', { deepChain: committed }, []],

@@ -1,8 +1,10 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { NetworkName, NodeName } from '../../../src/core/names.ts';
 import { getWorstFindingStatus } from '../../../src/core/proof.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
+import { forwardVault } from '../../../src/vault/forward.ts';
 import { getManifestKey } from '../../../src/vault/layout.ts';
 import { type SetSelection, verifyStoredSets } from '../../../src/vault/sets/status.ts';
 import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
@@ -43,4 +45,30 @@ test('verifying selected nodes gives the same results for them as verifying the 
   expect(sets.filter(({ set }) => set === 'one/2')).toMatchObject(await verify('one', { named: [2], others: 'none' }));
   expect(read.filter((key) => key.includes('three') || key.startsWith('leases/'))).toEqual([]);
   expect(read).toHaveLength(new Set(read).size);
+});
+
+test('nodes are verified side by side, with one limit for their files, and reported in order', async () => {
+  const memory = new MemoryVault();
+  const keys = generateKeys();
+  await initOrAssertVaultNetwork(memory, NetworkName.parse('toy-net'));
+  const nodes = Array.from({ length: 8 }, (_, n) => NodeName.parse(`node-${n}`));
+  for (const node of nodes) await runToyBackup({ vault: memory, keys }, 'first', { node });
+
+  const streams = { open: 0, most: 0 };
+  const lastNodeRead = Promise.withResolvers<void>();
+  async function* read(key: string): AsyncGenerator<Uint8Array> {
+    streams.open += 1;
+    streams.most = Math.max(streams.most, streams.open);
+    if (key.includes('node-7')) lastNodeRead.resolve();
+    await (key.includes('node-0') ? lastNodeRead.promise : setImmediate());
+    streams.open -= 1;
+    yield* memory.read(key);
+  }
+
+  const options = { publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' } as const;
+  const { status, sets, heads } = await verifyVault({ ...options, vault: { ...forwardVault(memory), read } });
+
+  expect({ status, streams: streams.most }).toEqual({ status: 'proven', streams: 4 });
+  expect(sets.map(({ set }) => set)).toEqual(nodes.map((node) => `${node}/1`));
+  expect(heads.map(({ node }) => node)).toEqual(nodes);
 });

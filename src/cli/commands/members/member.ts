@@ -66,6 +66,7 @@ export function define(command: Command, act: HandlerFactory): void {
   add('verify', 'verify every file in your bucket', runVerify)
     .requiredOption('--public-key <file...>', 'the operator’s key (PEM file or fingerprint), not one from the bucket')
     .option('--remember <file>', 'save the copy’s state here, so that the next run detects removed parts')
+    .option('--checkpoint <file>', 'save what was verified here: later runs read the new files and a share of the old')
     .option('--ended <chain...>', 'chains that are no longer backed up, so their copy may be old')
     .option('--compare <other...>', 'another member’s copy, or its --remember file; detects a fork')
     .option('--genesis <file...>', 'also verify who signed the blocks; with several chains: CHAIN=FILE');

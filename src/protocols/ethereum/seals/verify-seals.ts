@@ -39,15 +39,16 @@ const MAX_PROBLEMS = 16;
 /**
  * Checks each block's signers against the active validators. The reports must be in block order. `earlier` is the
  * state as of the block before them. Without it, and if the last block's hash is trusted, the initial validator list is
- * taken from the first headers.
+ * taken from the first headers. The result continues `earlierRanges`.
  */
 export function verifySeals<Report extends SealReport>(
   reports: readonly Report[],
   consensus: Consensus,
   isLastHashTrusted: boolean,
   earlier?: ValidatorState,
+  earlierRanges: readonly CommittedRange[] = [],
 ): SealVerification<Report> {
-  const verifier = createSpanVerifier(consensus, isLastHashTrusted, earlier);
+  const verifier = createSpanVerifier(consensus, isLastHashTrusted, earlier, earlierRanges);
   const verified = reports.map((report) => {
     const found = (report.seals ?? []).flatMap((span) => [...findForkProblems(span), ...verifier.span(span)]);
     return {
@@ -59,8 +60,13 @@ export function verifySeals<Report extends SealReport>(
   return { ranges: verifier.ranges, reports: verified, state: verifier.getState() };
 }
 
-function createSpanVerifier(consensus: Consensus, isLastHashTrusted: boolean, earlier: ValidatorState | undefined) {
-  const ranges: CommittedRange[] = [];
+function createSpanVerifier(
+  consensus: Consensus,
+  isLastHashTrusted: boolean,
+  earlier: ValidatorState | undefined,
+  earlierRanges: readonly CommittedRange[],
+) {
+  const ranges: CommittedRange[] = earlierRanges.map((range) => ({ ...range, sealed: { ...range.sealed } }));
   let validators: ValidatorSet | undefined = earlier?.validators
     ? createValidatorSet(earlier.validators, earlier.votes)
     : undefined;
