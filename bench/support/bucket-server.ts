@@ -15,6 +15,7 @@ export const DELETED_PREFIX = 'states/deleted/';
 interface Answer {
   readonly status: number;
   readonly body?: string | Uint8Array;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** Serves vaults as buckets on loopback, with S3's page size, and counts requests and bytes sent. No multipart uploads. */
@@ -26,17 +27,22 @@ export async function startBucketServer() {
     counter.requests += 1;
     const sent = await buffer(request);
     if (latency.ms > 0) await sleep(latency.ms);
-    const { status, body = '' } = await answerRequest(buckets, request, sent);
+    const { status, body = '', headers } = await answerRequest(buckets, request, sent);
     counter.bytes += Buffer.byteLength(body);
-    const etag = createHash('md5')
-      .update(sent.length > 0 ? sent : body)
-      .digest('hex');
-    response.writeHead(status, { 'content-length': Buffer.byteLength(body), etag: `"${etag}"` }).end(body);
+    response.writeHead(status, { 'content-length': Buffer.byteLength(body), ...headers }).end(body);
   };
   const server = createServer((request, response) => void respond(request, response));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return { endpoint, buckets, counter, latency, stop: () => server.close().closeAllConnections() };
+}
+
+const etags = new WeakMap<Uint8Array, string>();
+
+function getEtag(body: Uint8Array): string {
+  const etag = etags.get(body) ?? `"${createHash('md5').update(body).digest('hex')}"`;
+  etags.set(body, etag);
+  return etag;
 }
 
 const refuse = (status: number, code: string): Answer => ({ status, body: `<Error><Code>${code}</Code></Error>` });
@@ -55,13 +61,21 @@ async function answerRequest(
     return { status: 200, body: await formatVersions(vault, query) };
   if (key === '')
     return { status: 200, body: query.has('list-type') ? await formatListing(vault, query) : '<None></None>' };
-  if (method === 'PUT') return (await vault.putOnce(key, sent)) ? { status: 200 } : refuse(412, 'PreconditionFailed');
+  if (method === 'PUT')
+    return (await vault.putOnce(key, sent))
+      ? { status: 200, headers: { etag: getEtag(sent) } }
+      : refuse(412, 'PreconditionFailed');
   if (method === 'DELETE') return vault.remove(key).then(() => ({ status: 204 }));
   const body = vault.objects.get(key);
   if (body === undefined) return refuse(404, 'NoSuchKey');
   const [, start, end] = /^bytes=(\d+)-(\d*)$/.exec(headers.range ?? '') ?? [];
-  if (start === undefined) return { status: 200, body };
-  return { status: 206, body: body.subarray(Number(start), end === '' ? undefined : Number(end) + 1) };
+  const etag = getEtag(body);
+  if (start === undefined) return { status: 200, body, headers: { etag } };
+  if (Number(start) >= body.length) return refuse(416, 'InvalidRange');
+
+  const part = body.subarray(Number(start), end === '' ? undefined : Number(end) + 1);
+  const position = `bytes ${start}-${Number(start) + part.length - 1}/${body.length}`;
+  return { status: 206, body: part, headers: { etag, 'content-range': position } };
 }
 
 async function formatListing(vault: CountingVault, query: URLSearchParams): Promise<string> {

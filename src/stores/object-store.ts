@@ -1,22 +1,25 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
+import pLimit from 'p-limit';
 import { defineError, getErrorMessage, ignoreError, LedgerholdError } from '../core/errors.ts';
 import { normalizeServerUrl } from '../core/normalize-url.ts';
 import { KeyTaken, NoSuchKey, type StoredObject, type Vault, VaultUnavailable, VaultUnfit } from '../core/vault.ts';
 import { hashStream } from '../io/hash-stream.ts';
 import { awaitAnswer, awaitEachAnswer, listErrorCodes, retryDuringOutage } from '../io/outages.ts';
 import { withAbortSignal } from '../vault/blocks.ts';
-import { clampToHalfOpenRange, readSmallObject } from '../vault/get-small.ts';
+import { readSmallObject } from '../vault/get-small.ts';
 import { assertValidKey, assertValidPrefix, isValidKey } from '../vault/keys.ts';
+import type { RangeRequest, RangeResponse, RangeSource } from '../vault/transfer/range-source.ts';
+import { readInRanges } from '../vault/transfer/read-ranges.ts';
+import { startStallTimer } from '../vault/transfer/stall-timer.ts';
 import type { BucketSettings } from './address.ts';
 import type { Store } from './kind.ts';
-import { withResumedReads } from './resumed-reads.ts';
-import { startStallTimer } from './stall-timer.ts';
+import { withResumedListings } from './resumed-reads.ts';
 
 export interface Upload {
   readonly signal: AbortSignal;
   /** Makes one request of the upload with a time limit, and repeats it after an outage or a refused login. */
-  readonly send: <T>(request: (signal: AbortSignal) => Promise<T>) => Promise<T>;
+  readonly send: <T>(request: (signal: AbortSignal) => Promise<T>, stop?: AbortSignal) => Promise<T>;
 }
 
 /** The calls of a cloud's SDK that a vault needs. Keys are whole names in the bucket. Each rejects with the SDK's error. */
@@ -24,8 +27,8 @@ export interface ObjectClient {
   /** Creates an object with `writeId` in its metadata. Rejects if the key is taken. A body that throws leaves nothing. */
   create(key: string, body: Uint8Array | AsyncIterable<Uint8Array>, writeId: string, upload: Upload): Promise<void>;
   readWriteId(key: string): Promise<string | undefined>;
-  /** Bytes `from` (included) to `to` (not included), which exist. */
-  read(key: string, from: number, to: number): Promise<AsyncIterable<Uint8Array>>;
+  /** Requests bytes that exist. */
+  read(key: string, request: RangeRequest): Promise<RangeResponse>;
   /** In byte order. May leave out the keys before `from`. */
   list(prefix: string, from: string, pageSize: number): AsyncIterable<StoredObject>;
   remove(key: string): Promise<void>;
@@ -120,7 +123,21 @@ export function createObjectStore(
       throw error;
     }
   }
-  const vault: Vault = withResumedReads({
+  async function openRange(key: string, request: RangeRequest): ReturnType<RangeSource['open']> {
+    const send = () => repeatAfterRefusedLogin(() => call((sdk) => sdk.read(folder + key, request)));
+
+    try {
+      return await retryDuringOutage(url, send, { signal: request.signal });
+    } catch (error) {
+      // Google answers 404 for a generation that was replaced.
+      const isVersionGone = listErrorCodes(error).some((code) => ['404', '412', '416'].includes(code));
+      if (!isVersionGone) throw error;
+      if ((await vault.stat(key)) === undefined) throw new NoSuchKey(key, { cause: error });
+      if (request.version === undefined) throw error;
+      return 'replaced';
+    }
+  }
+  const vault: Vault = withResumedListings({
     url,
     ...(server !== undefined && { server }),
     putOnce: (key, body) => create(key, body, AbortSignal.any([])),
@@ -149,20 +166,11 @@ export function createObjectStore(
       }
     },
     get: (key, limit) => readSmallObject(vault.read, key, limit),
-    async *read(key, range) {
-      const object = await stat(key);
+    async *read(key, range, options) {
+      const object = await vault.stat(key);
       if (object === undefined) throw new NoSuchKey(key);
-      const { from, to } = clampToHalfOpenRange(object.size, range);
-      if (from === to) return;
-      let at = from;
-      for await (const chunk of stream((sdk) => sdk.read(folder + key, from, to))) {
-        at += chunk.length;
-        yield chunk;
-      }
-      if (at !== to)
-        throw new VaultUnavailable(`${url}${key} did not arrive completely`, 'Check the network; then run again.', {
-          cause: { code: 'ERR_STREAM_PREMATURE_CLOSE' },
-        });
+
+      yield* readInRanges({ url, key, size: object.size, open: (request) => openRange(key, request) }, range, options);
     },
     stat,
     // Azure cannot start after a key, and would need many small pages to get there.
@@ -186,14 +194,30 @@ export function createObjectStore(
 const isRefusedLogin = (error: unknown): boolean =>
   listErrorCodes(error).some((code) => code === '401' || code === '403');
 
+/** The second attempt reads the credentials again. */
+const repeatAfterRefusedLogin = <T>(request: () => Promise<T>): Promise<T> =>
+  request().catch((error: unknown) => (isRefusedLogin(error) ? request() : Promise.reject(error)));
+
 function createUpload(url: string, signal: AbortSignal): Upload {
-  const sendOnce: Upload['send'] = (request) => {
+  const limit = pLimit(Infinity);
+
+  async function sendOnce<T>(request: (signal: AbortSignal) => Promise<T>, stop: AbortSignal): Promise<T> {
+    const startedAt = performance.now();
     const timer = startStallTimer(UPLOAD_SECONDS);
-    return timer.awaitAnswer(request(AbortSignal.any([signal, timer.signal])));
+    // Blocks that share a slow link could all time out for ever. So they go one by one, until one is quick.
+    timer.signal.addEventListener('abort', () => void (limit.concurrency = 1));
+
+    const answer = await timer.awaitAnswer(request(AbortSignal.any([stop, timer.signal])));
+    const wasQuick = (performance.now() - startedAt) / 1000 < UPLOAD_SECONDS / 10;
+    if (wasQuick) limit.concurrency = Infinity;
+    return answer;
+  }
+
+  const send: Upload['send'] = (request, stop = signal) => {
+    const sendInTurn = () => limit(() => sendOnce(request, stop));
+    return retryDuringOutage(url, () => repeatAfterRefusedLogin(sendInTurn), { signal: stop });
   };
-  const sendWithNewLogin: Upload['send'] = (request) =>
-    sendOnce(request).catch((error: unknown) => (isRefusedLogin(error) ? sendOnce(request) : Promise.reject(error)));
-  return { signal, send: (request) => retryDuringOutage(url, () => sendWithNewLogin(request), { signal }) };
+  return { signal, send };
 }
 
 /** Whether the store refused because the key is taken, and not, for example, because we may only read. */

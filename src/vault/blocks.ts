@@ -4,7 +4,7 @@
  */
 export async function* splitIntoBlocks(
   source: AsyncIterable<Uint8Array>,
-  getBuffer: (index: number) => Buffer,
+  getBuffer: (index: number) => Buffer | Promise<Buffer>,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
   let index = 0;
@@ -12,7 +12,7 @@ export async function* splitIntoBlocks(
   let filled = 0;
   for await (const chunk of withAbortSignal(source, signal)) {
     for (let taken = 0; taken < chunk.length; ) {
-      if (filled === 0) block = getBuffer(index++);
+      if (filled === 0) block = await getBuffer(index++);
       const part = chunk.subarray(taken, taken + block.length - filled);
       block.set(part, filled);
       taken += part.length;

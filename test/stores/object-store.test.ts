@@ -1,5 +1,7 @@
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import { withOutageWaits } from '../../src/io/outages.ts';
 import { createObjectStore, importSdk, type ObjectClient } from '../../src/stores/object-store.ts';
+import type { RangeRequest } from '../../src/vault/transfer/range-source.ts';
 
 /** A bucket in which every key exists. */
 const openFullBucket = (client: Partial<ObjectClient>) =>
@@ -72,11 +74,11 @@ describe('time limits', () => {
   test.each<[string, Partial<ObjectClient>]>([
     ['a listing', { list: () => ({ [Symbol.asyncIterator]: () => ({ next: never }) }) }],
     ['the start of a download', { read: never }],
-    ['the rest of a download', { read: async () => sendSlowly(3) }],
+    ['the rest of a download', { read: async () => ({ body: sendSlowly(3) }) }],
     ['an upload', { create: (_key, _body, _writeId, { send }) => send(never) }],
     ['a deletion', { remove: never }],
   ])('a request to an object store times out if %s stalls', async (_, stalled) => {
-    const { vault, janitor } = openFullBucket({ read: async () => sendOneByte(), ...stalled });
+    const { vault, janitor } = openFullBucket({ read: async () => ({ body: sendOneByte() }), ...stalled });
     const useStore = async () => {
       await vault.get('a');
       await vault.writeOnce('a', sendSlowly(0));
@@ -84,15 +86,54 @@ describe('time limits', () => {
     };
     expect(await passTime(useStore)).toMatchObject({
       name: 'VaultUnavailable',
-      message: expect.stringMatching(/^gs:\/\/backups\/ .*no answer within/),
+      message: expect.stringMatching(/^gs:\/\/backups\/.*no answer within/),
     });
+  });
+
+  test('a stalled range is closed, and read again from where it stopped', async () => {
+    const MIB = 2 ** 20;
+    const requests: RangeRequest[] = [];
+    async function* sendRange({ from, to }: RangeRequest) {
+      const stalls = from === 8 * MIB;
+      yield new Uint8Array(stalls ? MIB : to - from);
+      if (stalls) await never();
+    }
+    const { vault } = openFullBucket({
+      async *list(key) {
+        yield { key, size: 13 * MIB, modifiedAt: new Date() };
+      },
+      read: async (_key, request) => {
+        requests.push(request);
+        return { status: 206, body: sendRange(request) };
+      },
+    });
+
+    expect(await passTime(async () => (await vault.get('a', Infinity))?.length)).toBe(13 * MIB);
+    expect(requests.map(({ from }) => from / MIB)).toEqual([0, 8, 12, 9]);
+    expect(requests.map(({ signal }) => signal.aborted)).toEqual([false, true, false, false]);
+  });
+
+  test('blocks that time out together on a slow link are sent one by one', async () => {
+    let sharing = 0;
+    const sendBlock = async (signal: AbortSignal) => {
+      sharing += 1;
+      for (let sent = 0; sent < 4 && !signal.aborted; sent += 1 / sharing) await wait(1);
+      sharing -= 1;
+    };
+    const create: ObjectClient['create'] = async (_key, _body, _writeId, { send }) => {
+      await Promise.all(Array.from({ length: 6 }, () => send(sendBlock)));
+    };
+    const { vault } = openFullBucket({ create });
+    const upload = () => vault.stat('a').then(() => vault.putOnce('a', new Uint8Array()));
+
+    expect(await passTime(() => withOutageWaits({ signal: AbortSignal.any([]), warn: () => {} }, upload))).toBe(true);
   });
 
   test('slow but steady uploads and downloads do not time out', async () => {
     const create: ObjectClient['create'] = async (_key, body, _writeId, { send }) => {
       for await (const _ of body) await send(() => wait(5));
     };
-    const { vault } = openFullBucket({ create, read: async () => sendOneByte() });
+    const { vault } = openFullBucket({ create, read: async () => ({ body: sendOneByte() }) });
     const useStore = async () => {
       for await (const _ of vault.read('a')) await wait(60);
       return vault.writeOnce('a', sendSlowly(60));

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from '@jest/globals';
-import { openVault } from '../../src/features/shared/vaults.ts';
+import { openStore, openVault } from '../../src/features/shared/vaults.ts';
 import { withOutageWaits } from '../../src/io/outages.ts';
 import { getBucketSettings, withBucketSettings } from '../../src/stores/kinds.ts';
 import { isInstalled, STORE_SERVERS, startStoreServer } from '../support/emulators/stores.ts';
@@ -38,6 +38,23 @@ for (const name of STORE_SERVERS) {
       expect(warnings).toEqual([...outage, ...outage]);
     } finally {
       proxy.stop();
+      await stop();
+    }
+  });
+
+  (isInstalled(name) ? test : test.skip)(`a download from ${name} never mixes two versions`, async () => {
+    const { location, stop } = await startStoreServer(name);
+    try {
+      const { vault, janitor } = await openStore(location, { path: String, secrets });
+      await vault.putOnce('dump', randomBytes(9 * MIB));
+      const replaceAfterFirstChunk = async (_: Uint8Array, index: number) => {
+        if (index > 0) return;
+        await janitor.remove('dump');
+        await vault.putOnce('dump', randomBytes(9 * MIB));
+      };
+
+      await expect(Array.fromAsync(vault.read('dump'), replaceAfterFirstChunk)).rejects.toThrow('dump was replaced');
+    } finally {
       await stop();
     }
   });

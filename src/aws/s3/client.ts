@@ -59,7 +59,24 @@ export function createS3Client(connection: S3Connection): S3Client {
     // Runs inside the SDK's retry middleware, which sees the `$retryable` flag.
     { step: 'finalizeRequest', priority: 'low', name: 'retriedToo' },
   );
+  client.middlewareStack.add(
+    (next) => async (args) => {
+      const result = await next(args);
+      dropChecksumsOfPartialBody((result.response as { headers: Record<string, string> }).headers);
+      return result;
+    },
+    // Runs before the SDK looks at the response.
+    { step: 'deserialize', priority: 'low', name: 'partialChecksums' },
+  );
   return client;
+}
+
+/** If a server sends the whole object's checksum with a part of it, the SDK would reject the correct bytes. */
+function dropChecksumsOfPartialBody(headers: Record<string, string>): void {
+  const objectSize = headers['content-range']?.split('/')[1];
+  if (objectSize === undefined || objectSize === headers['content-length']) return;
+
+  for (const name of Object.keys(headers)) if (name.startsWith('x-amz-checksum-')) delete headers[name];
 }
 
 /** Errors that the SDK does not retry by default: write conflicts on a key, and data corrupted in transit. */

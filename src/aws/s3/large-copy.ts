@@ -29,7 +29,7 @@ import {
   type Upload,
 } from './multipart.ts';
 import { type PartRange, splitIntoParts } from './part-sizes.ts';
-import { readObject } from './read.ts';
+import { readObject } from './read-object.ts';
 
 const PART_CONCURRENCY = 8;
 
@@ -112,7 +112,7 @@ async function statCopySource(
 async function computeDigests({ bucket, key }: CopySource, signal: AbortSignal): Promise<Digests> {
   const hash = createHash('sha256');
   let crc = 0;
-  for await (const chunk of readObject(bucket, key)) {
+  for await (const chunk of readObject(bucket, key, undefined, { reuseBuffer: true })) {
     signal.throwIfAborted();
     hash.update(chunk);
     crc = crc32(chunk, crc);

@@ -1,14 +1,11 @@
 import { crc32 } from 'node:zlib';
 import { AbortMultipartUploadCommand, type CompletedPart, CreateMultipartUploadCommand } from '@aws-sdk/client-s3';
 import { KeyTaken } from '../../core/vault.ts';
-import { splitIntoBlocks } from '../../vault/blocks.ts';
+import { uploadParts } from '../../vault/transfer/upload-parts.ts';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
 import { getNewObjectParams } from './commit.ts';
 import { awaitS3AndTranslateErrors } from './errors.ts';
 import { statObject } from './read.ts';
-
-/** Two parts in flight keep the connection busy while the next is buffered, so three parts are in memory. */
-const PART_CONCURRENCY = 2;
 
 /** Parameters of the call that sends a part. */
 export interface UploadedPart {
@@ -35,42 +32,22 @@ export async function uploadBodyParts(
   aborted: AbortSignal,
   uploadPart: (part: UploadedPart, signal: AbortSignal) => Promise<{ readonly ETag?: string | undefined }>,
 ): Promise<SentParts> {
-  const failed = new AbortController();
-  const signal = AbortSignal.any([aborted, failed.signal]);
-  const sending = new Set<Promise<void>>();
-  const free: Buffer[] = [];
-  const acquireBuffer = (partIndex: number): Buffer => {
-    const buffer = free.pop();
-    return buffer?.length === partSize(partIndex) ? buffer : Buffer.allocUnsafeSlow(partSize(partIndex));
-  };
   const Parts: CompletedPart[] = [];
   let size = 0;
   let crc = 0;
-  try {
-    for await (const Body of splitIntoBlocks(body, acquireBuffer, signal)) {
-      while (sending.size === PART_CONCURRENCY) await Promise.race(sending);
-      signal.throwIfAborted();
-      const part = { PartNumber: Parts.length + 1, ChecksumCRC32: encodeCrc32AsBase64(crc32(Body)) };
-      const completed: CompletedPart = part;
-      Parts.push(completed);
-      size += Body.length;
-      crc = crc32(Body, crc);
-      const task: Promise<void> = uploadPart({ ...part, Body }, signal)
-        .then(({ ETag }) => {
-          completed.ETag = ETag;
-          free.push(Body);
-        })
-        .catch((error) => failed.abort(error))
-        .finally(() => sending.delete(task));
-      sending.add(task);
-    }
-    await Promise.all(sending);
-    signal.throwIfAborted();
-    return { Parts, size, ChecksumCRC32: encodeCrc32AsBase64(crc) };
-  } finally {
-    failed.abort();
-    await Promise.all(sending);
+
+  async function sendPart(Body: Buffer, signal: AbortSignal): Promise<void> {
+    const part = { PartNumber: Parts.length + 1, ChecksumCRC32: encodeCrc32AsBase64(crc32(Body)) };
+    const completed: CompletedPart = part;
+    Parts.push(completed);
+    size += Body.length;
+    crc = crc32(Body, crc);
+
+    completed.ETag = (await uploadPart({ ...part, Body }, signal)).ETag;
   }
+
+  await uploadParts(body, { partSize, sendPart, signal: aborted });
+  return { Parts, size, ChecksumCRC32: encodeCrc32AsBase64(crc) };
 }
 
 /** Parameters of every call about one upload. */

@@ -3,9 +3,22 @@ const MEBIBYTE = 1024 * 1024;
 /** S3 takes no larger part ("Amazon S3 multipart upload limits", S3 User Guide). */
 export const MAX_PART_BYTES = 5 * 1024 * MEBIBYTE;
 
-/** 16 MiB, doubled after every 1,000 parts. So 10,000 parts hold 12 TiB, and the first 64 GiB need parts of at most 64 MiB. */
+/**
+ * The length of a dump is not known in advance, so its parts grow. Up to 1 TB, four parts fit into 768 MiB. The last
+ * 2,020 parts have the largest size, so that all 10,000 hold 14 TB.
+ */
+const UPLOAD_PART_SIZES: readonly { readonly belowIndex: number; readonly bytes: number }[] = [
+  { belowIndex: 1000, bytes: 16 * MEBIBYTE }, // up to 16 GB
+  { belowIndex: 1250, bytes: 32 * MEBIBYTE }, // 25 GB
+  { belowIndex: 1500, bytes: 64 * MEBIBYTE }, // 41 GB
+  { belowIndex: 2000, bytes: 128 * MEBIBYTE }, // 109 GB
+  { belowIndex: 6430, bytes: 192 * MEBIBYTE }, // 1 TB
+  { belowIndex: 7430, bytes: 1024 * MEBIBYTE }, // 2 TB
+  { belowIndex: 7980, bytes: 2048 * MEBIBYTE }, // 3.2 TB
+];
+
 export const getUploadPartSize = (partIndex: number): number =>
-  Math.min(MAX_PART_BYTES, 16 * MEBIBYTE * 2 ** Math.floor(partIndex / 1000));
+  UPLOAD_PART_SIZES.find(({ belowIndex }) => partIndex < belowIndex)?.bytes ?? MAX_PART_BYTES;
 
 /** Copying 512 MiB between Regions takes seconds. */
 const COPY_PART_BYTES = 512 * MEBIBYTE;

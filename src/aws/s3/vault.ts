@@ -8,7 +8,8 @@ import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { readSmallObject } from '../../vault/get-small.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { awaitS3AndTranslateErrors, callS3IgnoringError } from './errors.ts';
-import { listObjects, readObject, statObject } from './read.ts';
+import { listObjects, statObject } from './read.ts';
+import { readDocument, readObject } from './read-object.ts';
 import { putObjectOnce, streamObjectOnce } from './write.ts';
 
 export type { ObjectLock, S3VaultOptions } from './bucket.ts';
@@ -20,8 +21,8 @@ export function createS3Vault(options: S3VaultOptions): Vault {
     url: bucket.url,
     putOnce: (key, body) => putObjectOnce(bucket, key, body),
     writeOnce: (key, body, signal) => streamObjectOnce(bucket, key, body, signal),
-    get: (key, limit) => readSmallObject((at) => readObject(bucket, at), key, limit),
-    read: (key, range) => readObject(bucket, key, range),
+    get: (key, limit) => readSmallObject((at) => readDocument(bucket, at), key, limit),
+    read: (...args) => readObject(bucket, ...args),
     stat: (key) => statObject(bucket, key),
     list: (...args) => listObjects(bucket, ...args),
   };

@@ -10,7 +10,8 @@ import { isValidKey } from '../../vault/keys.ts';
 import { inspectLifecycle } from '../bucket-state.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
-import { listObjects, readObject, toStoredObject } from './read.ts';
+import { listObjects, toStoredObject } from './read.ts';
+import { readObject } from './read-object.ts';
 
 /** It is separate from `createS3Vault`, so that the Lambdas that need no versions stay small. */
 export function createS3Versions(options: S3VaultOptions): VaultVersions {

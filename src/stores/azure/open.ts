@@ -1,6 +1,7 @@
 import type * as Identity from '@azure/identity';
 import type * as Sdk from '@azure/storage-blob';
-import { splitIntoBlocks } from '../../vault/blocks.ts';
+import { destroyOnAbort } from '../../vault/transfer/range-source.ts';
+import { uploadParts } from '../../vault/transfer/upload-parts.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
 import { createObjectStore, importSdk, type ObjectClient } from '../object-store.ts';
 import type { AzureSettings } from './kind.ts';
@@ -9,7 +10,7 @@ const REMEDY =
   'Check the network, the names of account and container, and the key or the role Storage Blob Data Contributor.';
 
 /** 16 MiB, doubled after every 10,000 blocks. So a blob's 50,000 blocks hold 4.7 TiB. */
-const allocateBlock = (index: number) => Buffer.allocUnsafeSlow(2 ** (24 + Math.floor(index / 10_000)));
+const getBlockSize = (index: number): number => 2 ** (24 + Math.floor(index / 10_000));
 
 /** A version's id is the time of its creation, from which lifecycle rules count too. */
 const OLD_VERSION_MS = 90 * 86_400_000;
@@ -43,32 +44,45 @@ async function connect(settings: AzureSettings, sources: StoreSources): Promise<
   let container = await openContainer(settings, sources);
   return {
     async create(key, body, writeId, upload) {
-      const send = (request: (blob: Sdk.BlockBlobClient, abortSignal: AbortSignal) => Promise<unknown>) =>
-        upload.send((signal) =>
-          request(container.getBlockBlobClient(key), signal).catch(async (error: unknown) => {
-            // The key may have been rotated during the upload.
-            container = await openContainer(settings, sources);
-            throw error;
-          }),
+      const send = (
+        request: (blob: Sdk.BlockBlobClient, abortSignal: AbortSignal) => Promise<unknown>,
+        stop?: AbortSignal,
+      ) =>
+        upload.send(
+          (signal) =>
+            request(container.getBlockBlobClient(key), signal).catch(async (error: unknown) => {
+              // The key may have been rotated during the upload.
+              container = await openContainer(settings, sources);
+              throw error;
+            }),
+          stop,
         );
       const options = { conditions: { ifNoneMatch: '*' }, metadata: { writeid: writeId } };
       if (body instanceof Uint8Array)
         return void (await send((blob, abortSignal) => blob.upload(body, body.length, { ...options, abortSignal })));
       const ids: string[] = [];
-      for await (const block of splitIntoBlocks(body, allocateBlock, upload.signal)) {
+      const sendPart = (block: Buffer, stop: AbortSignal): Promise<unknown> => {
         // Writers of one key share its uncommitted blocks, so each uses ids of its own. All must have one length.
         const id = btoa(`${writeId}${String(ids.length).padStart(6, '0')}`);
-        await send((blob, abortSignal) => blob.stageBlock(id, block, block.length, { abortSignal }));
         ids.push(id);
-      }
+        return send((blob, abortSignal) => blob.stageBlock(id, block, block.length, { abortSignal }), stop);
+      };
+
+      await uploadParts(body, { partSize: getBlockSize, sendPart, signal: upload.signal });
       await send((blob, abortSignal) => blob.commitBlockList(ids, { ...options, abortSignal }));
     },
     readWriteId: async (key) => (await container.getBlobClient(key).getProperties()).metadata?.['writeid'],
-    async read(key, from, to) {
-      const { readableStreamBody } = await container
-        .getBlobClient(key)
-        .download(from, to - from, { maxRetryRequests: 3 });
-      return nameBrokenConnection(readableStreamBody as AsyncIterable<Uint8Array>);
+    async read(key, { from, to, version, signal }) {
+      const response = await container.getBlobClient(key).download(from, to - from, {
+        abortSignal: signal,
+        conditions: version === undefined ? {} : { ifMatch: version },
+        // The SDK would resume a body without checking which range it gets.
+        maxRetryRequests: 0,
+      });
+
+      const { readableStreamBody, contentRange, contentLength, etag } = response;
+      const body = nameBrokenConnection(destroyOnAbort(readableStreamBody as AsyncIterable<Uint8Array>, signal));
+      return { body, status: response._response.status, contentRange, contentLength, version: etag };
     },
     async *list(prefix, _from, maxPageSize) {
       for await (const { segment } of container.listBlobsFlat({ prefix }).byPage({ maxPageSize }))

@@ -2,6 +2,7 @@ import type * as Sdk from '@google-cloud/storage';
 import { VaultUnavailable } from '../../core/vault.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
 import { createObjectStore, importSdk, type ObjectClient } from '../object-store.ts';
+import { downloadRange } from './download.ts';
 import type { GcsSettings } from './kind.ts';
 import { uploadChunks } from './upload.ts';
 
@@ -36,7 +37,7 @@ async function connect(
       await uploadChunks(bucket.storage, url, body, upload);
     },
     readWriteId: async (key) => (await bucket.file(key).getMetadata())[0].metadata?.['writeId']?.toString(),
-    read: async (key, start, to) => bucket.file(key).createReadStream({ start, end: to - 1 }),
+    read: (key, request) => downloadRange(bucket, key, request),
     async *list(prefix, startOffset, maxResults) {
       let query: Sdk.GetFilesOptions | undefined = { prefix, maxResults, ...(startOffset !== '' && { startOffset }) };
       while (query) {

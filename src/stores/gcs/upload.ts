@@ -1,8 +1,8 @@
 import type * as Sdk from '@google-cloud/storage';
-import { splitIntoBlocks } from '../../vault/blocks.ts';
+import { uploadParts } from '../../vault/transfer/upload-parts.ts';
 import type { Upload } from '../object-store.ts';
 
-/** One chunk stays in memory, to be sent again after a fault. It must be a multiple of 256 KiB. */
+/** A chunk stays in memory, to be sent again after a fault. It must be a multiple of 256 KiB. */
 const CHUNK_BYTES = 16 * 1024 * 1024;
 
 const RESUME_INCOMPLETE = 308;
@@ -46,11 +46,18 @@ export async function uploadChunks(
     stored += taken;
     if (isLast || taken < chunk.length) await putWhole(chunk.subarray(taken), isLast);
   };
+
+  // A session takes its chunks in order, so the next one is only filled meanwhile. Google's parallel uploads would need
+  // temporary objects or further permissions.
+  let previous: Promise<void> = Promise.resolve();
   let last: Buffer = Buffer.alloc(0);
-  for await (const chunk of splitIntoBlocks(body, () => Buffer.allocUnsafeSlow(CHUNK_BYTES), signal)) {
+  const sendPart = (chunk: Buffer): Promise<void> => {
     checksum.update(chunk);
     if (chunk.length < CHUNK_BYTES) last = chunk;
-    else await putWhole(chunk, false);
-  }
+    else previous = previous.then(() => putWhole(chunk, false));
+    return previous;
+  };
+
+  await uploadParts(body, { partSize: () => CHUNK_BYTES, sendPart, signal, partsAtOnce: 2 });
   await putWhole(last, true);
 }

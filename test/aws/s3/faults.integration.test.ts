@@ -217,21 +217,21 @@ describe('a stream that breaks', () => {
 });
 
 describe('uploading a large object to S3', () => {
-  test('a large upload sends at most two parts at a time', async () => {
+  test('a large upload sends six parts at a time', async () => {
     let most = 0;
     let now = 0;
-    const both = Promise.withResolvers<void>();
+    const allSent = Promise.withResolvers<void>();
     fake.onRequest = async ({ operation }) => {
       if (operation !== 'UploadPart') return;
       now += 1;
       most = Math.max(most, now);
-      if (now === 2) both.resolve();
-      await both.promise;
+      if (now === 6) allSent.resolve();
+      await allSent.promise;
       await new Promise((resolve) => setTimeout(resolve, 20));
       now -= 1;
     };
-    await createS3Vault(options).writeOnce('big', large(6));
-    expect(most).toBe(2);
+    await createS3Vault(options).writeOnce('big', large(14));
+    expect(most).toBe(6);
   });
 
   test('aborting an S3 multipart upload interrupts a stalled part, and leaves no unfinished upload', async () => {

@@ -1,7 +1,33 @@
 import { describe, expect, test } from '@jest/globals';
-import { MAX_PART_BYTES, splitIntoParts } from '../../../src/aws/s3/part-sizes.ts';
+import { getUploadPartSize, MAX_PART_BYTES, MAX_PARTS, splitIntoParts } from '../../../src/aws/s3/part-sizes.ts';
+import { computeBufferLimit } from '../../../src/vault/transfer/memory.ts';
 
 const GIB = 1024 ** 3;
+
+describe('the parts of an upload', () => {
+  const sizes = Array.from({ length: MAX_PARTS }, (_, index) => getUploadPartSize(index));
+  const listSizesUpTo = (bytes: number): Set<number> => {
+    let end = 0;
+    return new Set(sizes.filter((size) => (end += size) - size < bytes));
+  };
+
+  test('10,000 parts hold 14 TB', () => {
+    expect(sizes.reduce((sum, size) => sum + size)).toBeGreaterThan(14e12);
+  });
+
+  test('up to 1 TB, four parts go at once in less than 1 GiB, and three on a machine with 2 GiB', () => {
+    for (const size of listSizesUpTo(1e12)) {
+      expect(computeBufferLimit(size, 64 * GIB)).toBeLessThan(GIB);
+      expect(computeBufferLimit(size, 64 * GIB)).toBeGreaterThanOrEqual(4 * size);
+      expect(computeBufferLimit(size, 2 * GIB)).toBeGreaterThanOrEqual(3 * size);
+    }
+  });
+
+  test('up to 2 TB, the buffers take at most half of a machine with 2 GiB', () => {
+    for (const size of listSizesUpTo(2e12))
+      expect(Math.max(size, computeBufferLimit(size, 2 * GIB))).toBeLessThanOrEqual(GIB);
+  });
+});
 
 describe('the parts of a copy', () => {
   test.each([1, 512 * 1024 ** 2, 512 * 1024 ** 2 + 1, 5 * GIB, 5 * GIB + 1, 5e12, 50e12 - 1, 50e12, 10_000 * 5 * GIB])(

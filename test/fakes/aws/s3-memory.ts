@@ -160,7 +160,7 @@ const operations: Readonly<Record<Operation, Run>> = {
   },
   GetObject: ({ objects }, { key, headers }) => {
     const found = objects.get(key);
-    return found === undefined ? buildS3Error(404, 'NoSuchKey') : buildGetResponse(found.body, headers['range']);
+    return found === undefined ? buildS3Error(404, 'NoSuchKey') : buildGetResponse(found.body, headers);
   },
   HeadObject: ({ objects, bucket }, { key }) => {
     const found = objects.get(key);
@@ -297,12 +297,17 @@ function isIntact({ operation, headers, body }: S3Request): boolean {
   return /^[0-9a-f]{64}$/.test(headers['x-amz-content-sha256'] ?? '');
 }
 
-function buildGetResponse(body: Buffer, range: string | undefined): S3Response {
+function buildGetResponse(body: Buffer, { range, 'if-match': match }: S3Request['headers']): S3Response {
   const [, from, to] = /^bytes=(\d+)-(\d*)$/.exec(range ?? '') ?? [];
   const headers = { etag: computeEtag(body) };
+  if (match !== undefined && match !== headers.etag) return buildS3Error(412, 'PreconditionFailed');
   if (from === undefined) return { status: 200, headers: { ...headers, ...buildCrcHeaders(body) }, body };
   if (Number(from) >= body.length) return buildS3Error(416, 'InvalidRange');
-  return { status: 206, headers, body: body.subarray(Number(from), to === '' ? undefined : Number(to) + 1) };
+
+  const part = body.subarray(Number(from), to === '' ? undefined : Number(to) + 1);
+  const position = { 'content-range': `bytes ${from}-${Number(from) + part.length - 1}/${body.length}` };
+  const checksum = part.length === body.length && buildCrcHeaders(body);
+  return { status: 206, headers: { ...headers, ...position, ...checksum }, body: part };
 }
 
 /** Returns the bytes to copy, or an error response. The source's bucket name only matters for the owner check. */

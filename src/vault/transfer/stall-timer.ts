@@ -1,9 +1,9 @@
-import { withAbortSignal } from '../vault/blocks.ts';
+import { withAbortSignal } from '../blocks.ts';
 
 const createTimeoutError = (seconds: number): Error =>
   Object.assign(new Error(`no answer within ${seconds} s`), { code: 'ETIMEDOUT' });
 
-/** Limits the time for which a store is silent, not the length of a transfer. Neither SDK has such a limit. */
+/** Limits the time for which a store is silent, not the length of a transfer. No SDK has such a limit. */
 export function startStallTimer(seconds: number) {
   const stalled = new AbortController();
   const { signal } = stalled;

@@ -1,0 +1,70 @@
+import { randomBytes } from 'node:crypto';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { createS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { readAllBytes, toByteStream } from '../../../src/io/chunks.ts';
+import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
+
+const MIB = 2 ** 20;
+const body = randomBytes(8 * MIB + 1000);
+
+let fake: FaultyS3;
+let vault: Vault;
+
+beforeEach(async () => {
+  fake = await startFaultyS3();
+  const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
+  const client = createS3Client({ region: 'us-east-1', endpoint: fake.endpoint, credentials });
+  vault = createS3Vault({ client, bucket: 'vault', partSize: () => 5 * MIB });
+  await vault.writeOnce('dump', toByteStream(body));
+});
+
+afterEach(() => fake.stop());
+
+const readsRightBytes = async (): Promise<boolean> => body.equals(await readAllBytes(vault.read('dump')));
+const listDownloads = () => fake.log.filter(({ operation }) => operation === 'GetObject');
+
+test('later ranges name the ETag, and no version id, which would need another permission', async () => {
+  expect(await readsRightBytes()).toBe(true);
+  expect(listDownloads().map(({ headers, query }) => [headers['if-match'], query.has('versionId')])).toEqual([
+    [undefined, false],
+    [expect.any(String), false],
+  ]);
+});
+
+test.each(['honors', 'ignores'])('a replaced object is reported if the server %s If-Match', async (behavior) => {
+  fake.onRequest = ({ headers }) => {
+    if (headers['if-match'] === undefined) return;
+    fake.memory.objects.set('dump', { body: Buffer.alloc(body.length), metadata: {}, modified: new Date() });
+    if (behavior === 'ignores') Object.assign(headers, { 'if-match': undefined });
+  };
+
+  await expect(readsRightBytes()).rejects.toThrow('s3://vault/dump was replaced');
+});
+
+test('a server that ignores Range gives the right bytes, also after a broken connection', async () => {
+  fake.onRequest = ({ headers }) => void Object.assign(headers, { range: undefined });
+  fake.plan('GetObject', 'cut');
+
+  expect(await readsRightBytes()).toBe(true);
+  expect(await readAllBytes(vault.read('dump', { start: MIB, end: MIB + 9 }))).toEqual(body.subarray(MIB, MIB + 10));
+  expect(listDownloads()).toHaveLength(3);
+});
+
+test('a range that was corrupted in transit is a transfer error, not damage in the vault', async () => {
+  fake.plan('GetObject', 'flip');
+
+  await expect(readsRightBytes()).rejects.toThrow('did not arrive completely: its CRC-32');
+});
+
+test('a checksum that comes with a part of an object is not compared with that part', async () => {
+  const { answer } = fake.memory;
+  const checksum = { 'x-amz-checksum-crc32': fake.memory.objects.get('dump')?.crc32 ?? '' };
+  fake.memory.answer = (request) => {
+    const response = answer(request);
+    return { ...response, headers: { ...response.headers, ...checksum } };
+  };
+
+  expect(await readsRightBytes()).toBe(true);
+});
