@@ -8,6 +8,7 @@ import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { readSmallObject } from '../../vault/get-small.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { awaitS3AndTranslateErrors, callS3IgnoringError } from './errors.ts';
+import { guessFolders } from './folders.ts';
 import { listObjects, statObject } from './read.ts';
 import { readDocument, readObject } from './read-object.ts';
 import { putObjectOnce, streamObjectOnce } from './write.ts';
@@ -25,6 +26,7 @@ export function createS3Vault(options: S3VaultOptions): Vault {
     read: (...args) => readObject(bucket, ...args),
     stat: (key) => statObject(bucket, key),
     list: (...args) => listObjects(bucket, ...args),
+    guessFolders: (prefix) => guessFolders(bucket, prefix),
   };
 }
 

@@ -10,6 +10,7 @@ import { isValidKey } from '../../vault/keys.ts';
 import { inspectLifecycle } from '../bucket-state.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
+import { guessFolders } from './folders.ts';
 import { listObjects, toStoredObject } from './read.ts';
 import { readObject } from './read-object.ts';
 
@@ -23,6 +24,7 @@ export function createS3Versions(options: S3VaultOptions): VaultVersions {
       return support === 'listed' || support === 'empty';
     },
     list: (...args) => listHistories(bucket, ...args),
+    guessFolders: (prefix) => guessFolders(bucket, prefix),
     // The current version is read without its id, which would need s3:GetObjectVersion.
     read: ({ key, id, etag, isCurrent }, range) => readObject(bucket, key, range, isCurrent ? { etag } : { id }),
     readLock: (key) => readLock(bucket, key),
