@@ -1,13 +1,16 @@
 import { randomBytes } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
+import { encodeCrc32AsBase64 } from '../../../src/aws/s3/multipart.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { readAllBytes, toByteStream } from '../../../src/io/chunks.ts';
+import { readAllBytes } from '../../../src/io/chunks.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 
 const MIB = 2 ** 20;
 const body = randomBytes(8 * MIB + 1000);
+const storedCrc32 = encodeCrc32AsBase64(crc32(body));
 
 let fake: FaultyS3;
 let vault: Vault;
@@ -16,8 +19,8 @@ beforeEach(async () => {
   fake = await startFaultyS3();
   const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
   const client = createS3Client({ region: 'us-east-1', endpoint: fake.endpoint, credentials });
-  vault = createS3Vault({ client, bucket: 'vault', partSize: () => 5 * MIB });
-  await vault.writeOnce('dump', toByteStream(body));
+  vault = createS3Vault({ client, bucket: 'vault' });
+  fake.memory.objects.set('dump', { body, crc32: storedCrc32, metadata: {}, modified: new Date() });
 });
 
 afterEach(() => fake.stop());
@@ -60,7 +63,7 @@ test('a range that was corrupted in transit is a transfer error, not damage in t
 
 test('a checksum that comes with a part of an object is not compared with that part', async () => {
   const { answer } = fake.memory;
-  const checksum = { 'x-amz-checksum-crc32': fake.memory.objects.get('dump')?.crc32 ?? '' };
+  const checksum = { 'x-amz-checksum-crc32': storedCrc32 };
   fake.memory.answer = (request) => {
     const response = answer(request);
     return { ...response, headers: { ...response.headers, ...checksum } };
