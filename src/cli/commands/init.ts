@@ -174,7 +174,7 @@ async function runInitWithoutAddress(cli: CliContext, flags: Flags, protocol: st
     const request = { configFile, vault, publicKey, identity, node };
     // Without a key the request is refused, so a question would be in vain.
     const isRehearsal = rehearsal ?? (publicKey !== undefined && (await askIfRehearsal(cli)));
-    const data = await recoverConfig(ctx, { ...request, rehearsal: isRehearsal });
+    const data = await recoverConfig(ctx, { ...request, rehearsal: isRehearsal, withUnit: true });
     const text = formatRecoveredConfig(data, ctx.formatCommand, identity, publicKey);
     return { exit: 0, code: 'WRITTEN', data, schema: RecoveredConfigJson, text };
   }

@@ -93,6 +93,7 @@ export function formatRecoveredConfig(
     ...(omitted.length === 0
       ? []
       : [`Add these from the copy that you have kept, because they can hold secrets: ${omitted.join(', ')}.`]),
+    ...formatUnitNote(recovered),
     ...(signingKey?.isNew === true && !isMemberCopy
       ? [
           `${signingKey.name} is new. Give ${publicKey?.name} to all who verify, and keep the new ${basename(page)} offline.`,
@@ -113,6 +114,9 @@ export function formatRecoveredConfig(
       : []),
   ];
 }
+
+const formatUnitNote = ({ unit }: RecoveredConfig): string[] =>
+  unit === undefined ? [] : [`${basename(unit)} runs the scheduled backups. Start it only after the recovery.`];
 
 const DEPLOY = '  npx cdk deploy --all --outputs-file outputs.json';
 

@@ -17,7 +17,7 @@ import { isNewMachine } from '../shared/rehearsal.ts';
 import { parseRequestTime } from '../shared/request-time.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { openWritableVault } from '../shared/vaults.ts';
+import { openVaultToFill } from '../shared/vaults.ts';
 
 export interface MaintenanceRequest {
   /** Empty: all nodes of the config. */
@@ -85,7 +85,7 @@ function resolveEnd({ clock, config }: Context, request: MaintenanceRequest): Da
 }
 
 async function openWriter(ctx: Context): Promise<MaintenanceWriter> {
-  const vault = await openWritableVault(ctx.config.vault, ctx);
+  const vault = await openVaultToFill(ctx.config.vault, ctx);
   const signer = await openSigner(ctx);
   if (await isNewMachine(ctx, vault))
     throw new UsageError(

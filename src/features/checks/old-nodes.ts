@@ -2,6 +2,7 @@ import { type CheckFinding, toFailFinding, toWarnFinding } from '../../core/chec
 import { RestoreUnfinished } from '../../core/restore/backup-guard.ts';
 import { describeOpenRun } from '../../core/restore/open-step.ts';
 import { findOutcome, RESUME_STEP } from '../../core/restore/run-record.ts';
+import { FillUnfinished, readOpenFill } from '../../vault/catch-up/fill-log.ts';
 import { buildBackupGuardFromRestoreLog } from '../../vault/sets/backup-guard.ts';
 import { findReplacedNodeAddressWarning } from '../backup/old-node.ts';
 import { readSecondVaultRecords } from '../backup/second-vault.ts';
@@ -18,10 +19,19 @@ export const oldNodesCheck: Check = {
     const warnings = await Promise.all(setNodes.map((node) => findReplacedNodeAddressWarning(vault, node)));
     return [
       ...open.flat(),
+      ...(await checkOpenFill(ctx)),
       ...warnings.flatMap((warning) => (warning === undefined ? [] : [toWarnFinding(warning.text, warning.remedy)])),
     ];
   },
 };
+
+async function checkOpenFill({ config, vault }: CheckContext): Promise<CheckFinding[]> {
+  const fill = config.aws === undefined ? await readOpenFill(vault) : undefined;
+  if (fill === undefined) return [];
+
+  const { message, remedy } = new FillUnfinished(vault.url, fill.value);
+  return [{ ...toFailFinding(message, remedy), code: 'FILL_UNFINISHED' }];
+}
 
 /** While backups are paused, the check of the restore log fails, on AWS too. */
 async function checkOpenRecovery(ctx: CheckContext, node: string): Promise<CheckFinding[]> {

@@ -10,6 +10,7 @@ import type { Vault } from '../../core/vault.ts';
 import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
 import { ignoreNodeError } from '../../protocols/answers.ts';
 import { assertCatchUpFinished } from '../../vault/catch-up/carry-over.ts';
+import { assertVaultFilled } from '../../vault/catch-up/fill-log.ts';
 import { readEvidenceWithKeys } from '../../vault/evidence.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import type { InspectedFiles } from '../../vault/inspect-files.ts';
@@ -83,6 +84,7 @@ export async function prepareNodeRetention(
   { inspect, maxReadBytes = Infinity, keep = findRetentionPolicy(ctx.config, node) }: RetentionOptions = {},
 ): Promise<PreparedRetention> {
   const { config } = ctx;
+  if (config.aws === undefined) await assertVaultFilled(ctx.vault);
   await assertCatchUpFinished(ctx.vault, node);
   const first = { vault: ctx.vault, location: config.vault, maxReadBytes, node, keep };
   const prepare = (reads?: FreshReads) => prepareRetention(ctx, first, reads);

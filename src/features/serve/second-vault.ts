@@ -7,6 +7,7 @@ import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
 import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
 import { CopyDamaged, CopyRefused, copyMissingVaultObjects } from '../../vault/copies/copy-vault.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
+import { findOpenFill } from '../restore/records/fills.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import { createCopyProgress } from '../shared/copy-progress.ts';
 import { runAsTransfer } from '../shared/outages.ts';
@@ -66,6 +67,8 @@ async function syncSecondVault(
   signal: AbortSignal,
   nodes: readonly string[] | undefined,
 ): Promise<string[]> {
+  if ((await findOpenFill(ctx)) !== undefined) return ['nothing is copied until the first vault is filled'];
+
   const second = await openWritableVault(location, ctx);
   const total = { objects: 0, bytes: 0 };
   const onObject = (_: string, size: number) => {

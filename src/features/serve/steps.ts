@@ -29,6 +29,7 @@ import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { findConfigStateFolders } from '../shared/state.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
 import { backUpInFreeSlot, hasBackupForDueSlot } from './due-slot.ts';
+import { continueOpenFill } from './fill.ts';
 import type { RestoreTests } from './restore-tests.ts';
 import { applyNodeRetention, sweepUnfinishedFiles } from './retention.ts';
 import { createSecondVaultCopyStep } from './second-vault.ts';
@@ -44,6 +45,8 @@ export async function createSlotSteps(base: ServeContext, tests: RestoreTests): 
   const ctx = { ...base, tests };
   const copy = await createSecondVaultCopyStep(ctx);
   const oneAtATime = pLimit(1);
+  const oneFillAtATime = pLimit(1);
+  const continueFill = (signal: AbortSignal) => oneFillAtATime(() => continueOpenFill(ctx, signal));
   const getNodeIfChain = (name: string) => {
     const node = requireNamedOrOnlyNode(ctx.config, name);
     return isChainNode(node) ? node : undefined;
@@ -66,6 +69,7 @@ export async function createSlotSteps(base: ServeContext, tests: RestoreTests): 
       );
     },
     backup: async (name, due, signal, extra) => {
+      if (!(await continueFill(signal))) return { outcome: 'running' };
       const chain = getNodeIfChain(name);
       const backUp = (slot: string) =>
         chain === undefined
@@ -80,6 +84,7 @@ export async function createSlotSteps(base: ServeContext, tests: RestoreTests): 
     },
     // Files of a chain never expire. Payloads expire like any set.
     retain: async (name, signal) => {
+      if (!(await continueFill(signal))) return { done: [], damaged: [] };
       const chain = getNodeIfChain(name);
       const node = chain === undefined ? name : getChainCompanionNode(chain)?.name;
       if (node !== undefined) return applyNodeRetention(ctx, node, signal);

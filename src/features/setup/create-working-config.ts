@@ -33,7 +33,7 @@ import { type Discovery, type DiscoveryContext, type DiscoveryRequest, SECRETS_F
 import { discoverFolder } from './discover/folder.ts';
 import { installPostgres } from './install-postgres.ts';
 import { NewConfigJson } from './json.ts';
-import { writeServiceUnit } from './service-unit.ts';
+import { listVaultFolders, writeServiceUnit } from './service-unit.ts';
 
 export const WorkingConfigJson = NewConfigJson.extend({
   found: z.array(z.object({ node: z.string(), title: z.string(), parts: z.array(z.string()) })),
@@ -105,7 +105,7 @@ export async function createWorkingConfig(
   return {
     ...toNewConfigJson(written),
     found: [...discovery.found],
-    unit: await writeServiceUnit(ctx, file, vaultFolder, discovery.sockets),
+    unit: await writeServiceUnit(ctx, file, listVaultFolders({ vault }, path), discovery.sockets),
     missingPostgres: await offerMissingPostgres(ctx, discovery.postgresVersions),
     ...(discovery.finish && { steps: await discovery.finish() }),
   };

@@ -34,6 +34,8 @@ export const RecoveredConfigJson = NewConfigJson.pick({
   isSecondVault: z.boolean(),
   /** Present if the vault is the copy that a member receives. The written config only reads it. */
   isMemberCopy: z.boolean().optional(),
+  /** The systemd unit that runs the scheduled backups. Absent if this machine takes none. */
+  unit: z.string().optional(),
   /** Present if the written config only tests and reads. */
   isRehearsal: z.boolean().optional(),
   /** Null if the vault has no verified config, so that an example was written. */

@@ -29,7 +29,7 @@ import { writeNewFile } from '../shared/new-file.ts';
 import { resolveUserPath } from '../shared/paths.ts';
 import { readPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { formatVaultLocation, openVault, parseVaultLocation } from '../shared/vaults.ts';
+import { formatVaultLocation, isReadOnly, openVault, parseVaultLocation } from '../shared/vaults.ts';
 import { writeCdkApp } from './create-aws-config.ts';
 import {
   assertConfigAbsent,
@@ -44,6 +44,7 @@ import { readStoredGenesisFiles, writeMissingGenesisFiles } from './genesis-file
 import type { RecoveredConfigJson } from './json.ts';
 import { isRenamedConfig } from './renamed-config.ts';
 import { reviewStoredConfig } from './review-config.ts';
+import { listVaultFolders, writeServiceUnit } from './service-unit.ts';
 import { readBackedUpInstallations } from './splice-installations.ts';
 import { describeStoredChain } from './stored-chain.ts';
 import { writeRecoveryPage } from './write-page.ts';
@@ -62,6 +63,8 @@ export interface RecoverRequest {
   readonly node?: string | undefined;
   /** Writes a config that cannot change production, and no signing key. */
   readonly rehearsal?: boolean | undefined;
+  /** Also writes a systemd unit, if this machine will take the backups. */
+  readonly withUnit?: boolean;
 }
 
 export type RecoveredConfig = Json<typeof RecoveredConfigJson>;
@@ -144,6 +147,7 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
     file,
     vault: formatVaultLocation(location, path),
     isSecondVault,
+    ...(await writeUnitIfServed(ctx, request, config, path)),
     ...(isMemberCopy && { isMemberCopy }),
     ...(rehearsal && { isRehearsal: true }),
     storedAt: stored?.storedAt ?? null,
@@ -165,6 +169,19 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
       fingerprint: rehearsal ? earlier[0] : config.signing.kms && earlier[0],
     }),
   };
+}
+
+async function writeUnitIfServed(
+  ctx: BaseContext,
+  { configFile, withUnit = false, rehearsal = false }: RecoverRequest,
+  config: Draft,
+  path: (path: string) => string,
+): Promise<Pick<RecoveredConfig, 'unit'>> {
+  const takesBackups = !rehearsal && config.aws === undefined && !isReadOnly(config.vault);
+  if (!withUnit || !takesBackups) return {};
+
+  const unit = await writeServiceUnit(ctx, ctx.resolvePath(configFile), listVaultFolders(config, path));
+  return unit === null ? {} : { unit };
 }
 
 /** The vault at this location, or the only one below it. Rejects with `UsageError`. */

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import type { Config } from '../../config/schema.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { MANUAL_FOLDER, PACKAGE_ROOT } from '../shared/package-root.ts';
 import { writeIfAbsent } from './create-keys.ts';
@@ -12,6 +13,15 @@ const ROOT_CAPABILITIES = 'CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_KILL CAP_SE
 const escapeSpecifiers = (text: string): string => text.replaceAll('%', '%%');
 const quote = (text: string): string => JSON.stringify(escapeSpecifiers(text));
 
+/** The folders that the service must write. With a minus sign, it also starts while the second vault is missing. */
+export function listVaultFolders(
+  { vault, secondVault }: Pick<Config, 'vault' | 'secondVault'>,
+  toAbsolutePath: (path: string) => string,
+): string[] {
+  const first = vault.folder === undefined ? [] : [toAbsolutePath(vault.folder)];
+  return secondVault?.folder === undefined ? first : [...first, `-${toAbsolutePath(secondVault.folder)}`];
+}
+
 /**
  * Writes the example's systemd unit beside the config, for this user and this installation. Resolves to its path, or to
  * null if another file has that name.
@@ -19,13 +29,13 @@ const quote = (text: string): string => JSON.stringify(escapeSpecifiers(text));
 export async function writeServiceUnit(
   { actor, childEnv, report }: BaseContext,
   configFile: string,
-  vaultFolder: string | undefined,
+  vaultFolders: readonly string[],
   sockets: readonly string[] = [],
 ): Promise<string | null> {
   const folder = dirname(configFile);
   const command = [process.execPath, join(PACKAGE_ROOT, 'dist/ledgerhold.js'), 'serve', '--config', configFile];
-  const writable = ['/var/lib/ledgerhold', ...(vaultFolder === undefined ? [] : [vaultFolder])];
-  const isInTemp = [...command, ...writable, ...sockets].some((path) => /^(\/var)?\/tmp(\/|$)/.test(path));
+  const writable = ['/var/lib/ledgerhold', ...vaultFolders];
+  const isInTemp = [...command, ...writable, ...sockets].some((path) => /^-?(\/var)?\/tmp(\/|$)/.test(path));
   // Restore tests start the node's programs, and Besu's start script looks for Java by JAVA_HOME.
   const inherited = ['PATH', 'JAVA_HOME', ...LOGIN_FOLDERS.map(({ variable }) => variable)].filter(
     (name) => childEnv[name],

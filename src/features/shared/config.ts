@@ -11,6 +11,7 @@ import { defineError, getErrorCode } from '../../core/errors.ts';
 import { MAX_CONFIG_BYTES } from '../../core/input-limits.ts';
 import { formatSuggestion } from '../../core/nearest.ts';
 import type { ConvertFileTime, Encryption, Signer } from '../../core/ports.ts';
+import type { Vault } from '../../core/vault.ts';
 import { FileTooLarge } from '../../io/file-errors.ts';
 import { noEncryption } from '../../io/no-encryption.ts';
 import { readTextFile } from '../../io/text-file.ts';
@@ -28,6 +29,8 @@ export interface LoadedConfig {
   readonly secrets: SecretSources;
   /** For the config's folder vaults. `createContext` sets it. */
   readonly convertFileTime?: ConvertFileTime | undefined;
+  /** See `BaseContext`. `createContext` sets it. */
+  readonly filledView?: Vault | undefined;
 }
 
 /** How a message names the config. The file of a stack's config is a fetched copy, which nobody should edit. */

@@ -60,6 +60,8 @@ export interface BaseContext {
   readonly testKey?: Decryption | undefined;
   /** In a recovery: which databases in RDS its runner can read. */
   readonly databaseAccess?: DatabaseAccess;
+  /** In a recovery from a copy: stands in for the first vault, whose missing objects it reads from that copy. */
+  readonly filledView?: Vault | undefined;
   /** While results are recorded: makes the first or the second vault report the files that are checked. */
   readonly watchVault?: (vault: Vault) => Vault;
 }
@@ -79,7 +81,7 @@ export interface VaultContext extends BaseContext {
 export interface Context extends VaultContext, LoadedConfig {}
 
 export function createContext(base: BaseContext, given: LoadedConfig, access: VaultAccess = {}): Context {
-  const loaded = { ...given, convertFileTime: base.convertFileTime };
+  const loaded = { ...given, convertFileTime: base.convertFileTime, filledView: base.filledView };
   const childEnv = omitSecretVariables(base.childEnv, loaded.config);
   const { config } = loaded;
   if (config.rehearsal !== true) return { ...createVaultContext(base, access, () => loaded), ...loaded, childEnv };

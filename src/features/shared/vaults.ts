@@ -7,6 +7,7 @@ import { assertFolderStillMounted, openStore as openFolderStore, recordFolderMou
 import type { Store, StoreOpener, StoreSources } from '../../stores/kind.ts';
 import { ADDRESS_FORMS, getBucketSettings, getVaultKind, VAULT_KINDS, withBucketSettings } from '../../stores/kinds.ts';
 import { VaultReadOnly, viewVaultAsOf, viewVaultReadOnly } from '../../vault/as-of.ts';
+import { assertVaultFilled } from '../../vault/catch-up/fill-log.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import type { LoadedConfig } from './config.ts';
 import { resolveUserPath } from './paths.ts';
@@ -15,7 +16,7 @@ import { UsageError } from './usage-error.ts';
 /** Resolves the paths and secrets of a location. One that was read from an address has no secrets. */
 export interface VaultSources
   extends Pick<LoadedConfig, 'path'>,
-    Partial<Pick<LoadedConfig, 'secrets' | 'convertFileTime'>> {
+    Partial<Pick<LoadedConfig, 'secrets' | 'convertFileTime' | 'filledView' | 'config'>> {
   readonly report?: ((event: { readonly type: 'warning'; readonly message: string }) => void) | undefined;
 }
 
@@ -40,14 +41,28 @@ export async function openVault(location: VaultLocation, sources: VaultSources):
   const asOf = getAsOf(location);
   if (asOf !== undefined)
     return viewVaultAsOf(vault, asOf, (message) => sources.report?.({ type: 'warning', message }));
-  return location.readOnly === true ? viewVaultReadOnly(vault) : vault;
+  return location.readOnly === true ? viewVaultReadOnly(vault) : (findFilledView(vault, sources) ?? vault);
 }
+
+const findFilledView = (vault: Vault, { filledView }: VaultSources): Vault | undefined =>
+  filledView !== undefined && isSameVault(filledView, vault) ? filledView : undefined;
 
 /**
  * Opens a vault for writing. For a new vault, first checks that the location is suitable. Rejects with `FolderTaken`,
- * `VaultUnfit` or `VaultUnavailable`.
+ * `VaultUnfit`, `VaultUnavailable` or `FillUnfinished`.
  */
 export async function openWritableVault(location: VaultLocation, sources: VaultSources): Promise<Vault> {
+  const vault = await openVaultToFill(location, sources);
+  const view = findFilledView(vault, sources);
+  if (view !== undefined) return view;
+
+  const { config } = sources;
+  if (config?.vault === location && config.aws === undefined) await assertVaultFilled(vault);
+  return vault;
+}
+
+/** Like `openWritableVault`, but also during a fill: for the fill itself, and for records that no copy has. */
+export async function openVaultToFill(location: VaultLocation, sources: VaultSources): Promise<Vault> {
   assertNotReadOnly(location);
   const { vault, probe } = await openStore(location, sources);
   if (location.folder === undefined || (await vault.stat(FORMAT_KEY)) === undefined) await probe(false);
@@ -80,7 +95,7 @@ export async function assertDiskStillMounted(
   if (folder !== undefined) await assertFolderStillMounted(folder, toAbsolutePath);
 }
 
-interface AddressContext extends Pick<VaultSources, 'convertFileTime' | 'report'> {
+interface AddressContext extends Pick<VaultSources, 'convertFileTime' | 'filledView' | 'report'> {
   readonly findConfig?: () => LoadedConfig | undefined;
   readonly resolvePath: (path: string) => string;
 }
@@ -88,8 +103,8 @@ interface AddressContext extends Pick<VaultSources, 'convertFileTime' | 'report'
 /** Opens the vault at an address. If the config has credentials for it, and this machine has their secrets, uses them. */
 export async function openVaultAt(ctx: AddressContext, address: string): Promise<Vault> {
   const location = parseVaultLocation(address, ctx.resolvePath('.'));
-  const { convertFileTime, report } = ctx;
-  const named = await openVault(location, { path: (path) => path, convertFileTime, report });
+  const { convertFileTime, filledView, report } = ctx;
+  const named = await openVault(location, { path: (path) => path, convertFileTime, filledView, report });
   const loaded = location.folder === undefined ? findValidConfig(ctx) : undefined;
   if (loaded === undefined) return named;
   for (const each of [loaded.config.vault, loaded.config.secondVault]) {

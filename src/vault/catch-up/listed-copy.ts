@@ -1,5 +1,5 @@
 import type { Vault } from '../../core/vault.ts';
-import { createReadOnce } from '../copies/read-once.ts';
+import { createReadOnce, MAX_KEPT_OBJECT_BYTES } from '../copies/read-once.ts';
 import { forwardVault } from '../forward.ts';
 import { readSmallObject } from '../get-small.ts';
 import { findFirstIndex } from '../listing.ts';
@@ -10,9 +10,9 @@ export async function viewListedCopy(copy: Vault): Promise<Vault> {
   const byKey = new Map(objects.map((object) => [object.key, object]));
   const readOnce = createReadOnce();
 
-  const read: Vault['read'] = (key, range) => {
-    const size = byKey.get(key)?.size;
-    if (size === undefined || range !== undefined) return copy.read(key, range);
+  const read: Vault['read'] = (key, range, options) => {
+    const size = byKey.get(key)?.size ?? Infinity;
+    if (size > MAX_KEPT_OBJECT_BYTES || range !== undefined) return copy.read(key, range, options);
     return readOnce(key, size, () => copy.read(key));
   };
 

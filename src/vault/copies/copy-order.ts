@@ -69,12 +69,18 @@ export async function copySideBySide<T extends SizedKey>(
 ): Promise<void> {
   const limit = createTransferLimit();
   const unfinished = new Map<T, Promise<void>>();
+  let failure: { readonly error: unknown } | undefined;
 
   const copy = async (object: T, stop: AbortSignal): Promise<void> => {
     const predecessors = [...unfinished].filter(([earlier]) => mustFollow(object.key, earlier.key));
-    const runUnlessStopped = <R>(work: () => Promise<R>): Promise<R> => {
+    const runUnlessStopped = async <R>(work: () => Promise<R>): Promise<R> => {
+      // The limit starts the next transfer before a failure has reached the signal.
+      if (failure !== undefined) throw failure.error;
       stop.throwIfAborted();
-      return work();
+      return work().catch((error: unknown) => {
+        failure ??= { error };
+        throw error;
+      });
     };
 
     const store = await limit({ key: object.key }, () => runUnlessStopped(() => prepare(object, stop)));

@@ -202,13 +202,13 @@ test.each([
 
 test('the systemd unit that `init` writes has the JAVA_HOME by which Besu finds its Java', async () => {
   const ctx = createTestContext({ cwd, env: { JAVA_HOME: '/opt/java 25' } });
-  const unit = await writeServiceUnit(ctx, join(cwd, 'ledgerhold.yaml'), undefined);
+  const unit = await writeServiceUnit(ctx, join(cwd, 'ledgerhold.yaml'), []);
   expect(await readFile(unit ?? '', 'utf8')).toMatch(/^Environment="JAVA_HOME=\/opt\/java 25"$/m);
 });
 
 test('the systemd unit that `init` writes lets the clouds’ programs write their tokens, and `doctor` warns if not', async () => {
   const ctx = createTestContext({ cwd, env: { HOME: '/home/ops', AZURE_CONFIG_DIR: '/srv/azure' } });
-  const unit = (await writeServiceUnit(ctx, join(cwd, 'tokens.yaml'), undefined)) ?? '';
+  const unit = (await writeServiceUnit(ctx, join(cwd, 'tokens.yaml'), [])) ?? '';
   const text = await readFile(unit, 'utf8');
   expect(text).toContain('\nReadWritePaths="-/home/ops/.config/gcloud" "-/srv/azure" "-/home/ops/.aws"\n');
   expect(text).toContain('\nEnvironment="AZURE_CONFIG_DIR=/srv/azure"\n');
@@ -228,9 +228,7 @@ test('the systemd unit that `init` writes can reach a database socket in /tmp', 
   // Outside /tmp, because a config there turns PrivateTmp off too.
   const folder = await mkdtemp('/dev/shm/ledgerhold-unit-');
   try {
-    const unit = await writeServiceUnit(createTestContext({ cwd }), join(folder, 'ledgerhold.yaml'), undefined, [
-      '/tmp',
-    ]);
+    const unit = await writeServiceUnit(createTestContext({ cwd }), join(folder, 'ledgerhold.yaml'), [], ['/tmp']);
     expect(await readFile(unit ?? '', 'utf8')).toMatch(/^PrivateTmp=no$/m);
   } finally {
     await rm(folder, { recursive: true });

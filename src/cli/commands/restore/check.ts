@@ -14,11 +14,11 @@ import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { loadContext, loadVaultContext } from '../../context.ts';
 import { formatCounterparties, formatRestoreCheck } from '../../render/restore/check.ts';
 import { formatChainCheck } from '../../render/restore/check-chain.ts';
 import { formatCheckedSteps } from '../../render/restore/run.ts';
 import { formatBulletSectionIfAny } from '../../render/restore/steps.ts';
+import { loadRestoreContext, loadRestoreVaultContext } from './context.ts';
 import { parseTolerance, TOLERANCE_OPTION } from './tolerance-option.ts';
 
 interface CheckFlags extends VaultAccess {
@@ -63,7 +63,7 @@ async function runRestoreCheck(
     );
   if (node !== undefined) {
     if (rpc !== undefined) throw new UsageError('--rpc is for a chain’s plan', 'Leave it out.');
-    const { unseen, ...result } = await checkNodeWithoutPlan(await loadContext(cli, access), node, {
+    const { unseen, ...result } = await checkNodeWithoutPlan(await loadRestoreContext(cli, access), node, {
       wait,
       toleranceSeconds,
     });
@@ -76,10 +76,11 @@ async function runRestoreCheck(
     };
   }
   const digest = Sha256.safeParse(named).data;
-  const file = digest === undefined ? named : await fetchLastPlan(await loadContext(cli, access), digest, undefined);
+  const file =
+    digest === undefined ? named : await fetchLastPlan(await loadRestoreContext(cli, access), digest, undefined);
   const plan = await readCheckableOrChainPlan(createBaseContext(cli), file);
   if (isOwnPlan(plan)) {
-    const ctx = await loadVaultContext(cli, { vault: plan.vault });
+    const ctx = await loadRestoreVaultContext(cli, { vault: plan.vault });
     const result = await getOwnRestore(plan).check(ctx, { plan, rpc, wait });
     const steps = rpc === undefined ? await checkRecoverySteps(ctx, file) : [];
     const text = [...formatChainCheck(result, plan, cli.renderAdvice), ...formatCheckedSteps(steps, cli.renderAdvice)];
@@ -87,7 +88,7 @@ async function runRestoreCheck(
   }
   if (rpc !== undefined)
     throw new UsageError(`--rpc is for a chain, but ${file} is not a chain’s plan`, 'Leave it out.');
-  const ctx = await loadContext(cli, access);
+  const ctx = await loadRestoreContext(cli, access);
   // These ledgers have no positions to compare, so their steps give the verdict.
   const own =
     'protocol' in plan && RESTORE_LEDGERS[plan.protocol]?.buildRecovery ? await checkRecoverySteps(ctx, file) : [];

@@ -5,10 +5,10 @@ import { type ComponentSource } from '../../../features/restore/survey/open-comp
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { loadVaultContext } from '../../context.ts';
 import { IDENTITY_OPTION, NO_RECORD_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
 import { formatExtractedComponent } from '../../render/restore/only.ts';
 import { BINARY_OPTION, GENESIS_OPTION, NO_CHAIN, pickChainOptions } from './client-options.ts';
+import { loadRestoreVaultContext } from './context.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 
 interface ExtractComponentFlags extends VaultAccess, FenceFlags, ComponentSource {
@@ -46,7 +46,7 @@ async function runExtractComponent(cli: CliContext, flags: ExtractComponentFlags
       'To recover a node, use `ledgerhold restore run`. `ledgerhold restore plan` only shows the steps.',
     );
   }
-  const ctx = await loadVaultContext(cli, flags);
+  const ctx = await loadRestoreVaultContext(cli, flags);
   warnOfIgnoredOptions(ctx, pickChainOptions(flags), NO_CHAIN);
   const result = await extractComponent(ctx, { ...flags, component, to, lookOnly, fenced: toFenceConfirmation(flags) });
   return { exit: 0, code: 'WRITTEN', data: result, schema: ExtractJson, text: formatExtractedComponent(result) };

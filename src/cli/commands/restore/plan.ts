@@ -8,9 +8,9 @@ import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
 import { parseSecondsOption } from '../../../protocols/values.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { loadContext, loadVaultContext } from '../../context.ts';
 import { formatRestorePlan } from '../../render/restore/plan.ts';
 import { CLIENT_OPTION, NO_CHAIN, pickChainOptions } from './client-options.ts';
+import { loadRestoreContext, loadRestoreVaultContext } from './context.ts';
 
 type PlanFlags = RestorePlanRequest & VaultAccess;
 
@@ -82,7 +82,7 @@ export async function runRestorePlan(
     );
   const access = { ...(vault !== undefined && { vault }), ...(publicKey !== undefined && { publicKey }), record };
   const needsConfig = request.at !== undefined || (request.lost !== undefined && vault === undefined);
-  const ctx = needsConfig ? await loadContext(cli, access) : await loadVaultContext(cli, access);
+  const ctx = needsConfig ? await loadRestoreContext(cli, access) : await loadRestoreVaultContext(cli, access);
   const { result, assessment } = await planAssessedRestore(ctx, request);
   if (result.kind !== 'chain')
     warnOfIgnoredOptions(ctx, { ...pickChainOptions(request), datadir: request.datadir }, NO_CHAIN);

@@ -33,6 +33,7 @@ import { formatResumedBackups } from '../../render/restore/resume.ts';
 import { formatRestoredUsers } from '../../render/restore/users.ts';
 import { defineApply } from './apply.ts';
 import { defineCheck } from './check.ts';
+import { loadRestoreContext } from './context.ts';
 import { define as defineTest } from './drill.ts';
 import { defineFailover } from './failover.ts';
 import { defineExtractComponentCommand } from './only.ts';
@@ -92,8 +93,8 @@ async function runApprove(
   const plans =
     digest === undefined
       ? [await readPlanToApprove(createBaseContext(cli), file)]
-      : await readStoredNodePlans(await loadContext(cli, flags), digest);
-  const ctx = await loadContext(cli, flags);
+      : await readStoredNodePlans(await loadRestoreContext(cli, flags), digest);
+  const ctx = await loadRestoreContext(cli, flags);
   const results = [];
   for (const plan of plans) results.push({ plan, ...(await approveRestore(ctx, { plan, because: flags.because })) });
   const text = results.flatMap(({ plan, approval }) =>
@@ -112,7 +113,7 @@ async function runResumeBackups(cli: CliContext, request: ResumeBackupsRequest):
 
 async function runRestoreUsers(cli: CliContext, flags: RestoreUsersRequest & VaultAccess): Promise<CommandResult> {
   assertSetBelongsToNode(flags.node, flags.set);
-  const result = await restoreUsers(await loadContext(cli, flags), flags);
+  const result = await restoreUsers(await loadRestoreContext(cli, flags), flags);
   const exit = result.status === 'USERS_MISSING' ? 4 : 0;
   const text = formatRestoredUsers(result, cli.clock.now());
   return { exit, code: result.status, data: toRestoredUsersJson(result), schema: RestoredUsersJson, text };

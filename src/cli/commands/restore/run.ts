@@ -22,6 +22,7 @@ import { chooseRecoveryVault } from '../../../features/restore/run/vaults.ts';
 import { FenceMissing, LOCKED_OUT } from '../../../features/restore/shared/errors.ts';
 import type { FenceConfirmation } from '../../../features/restore/shared/fence-statement.ts';
 import { assertNewestSignerKnown } from '../../../features/restore/shared/unknown-signer.ts';
+import { askForScheduler } from '../../../features/setup/scheduler-advice.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
 import { Seconds, SecondsOrZero } from '../../../protocols/values.ts';
@@ -157,6 +158,7 @@ export async function runRestore(
     timeoutSeconds: timeout,
     staySeconds: flags.stay,
     toleranceSeconds,
+    fill: vault.fill,
     reloadContext: () => loadContext(cli).then(vault.adapt),
     maySetAside: createSetAsideQuestion(ask, flags.setAside),
     openProgress: (components) => openRestoreProgress(cli, components),
@@ -171,7 +173,8 @@ export async function runRestore(
       return toFenceConfirmation(flags) ?? (await askForFence(ask, recovery.nodes, ctx.config));
     },
   };
-  const result = await askForNewPage(ctx, await vault.run(() => runRecovery(ctx, request)));
+  const ended = await vault.run(() => runRecovery(ctx, request));
+  const result = await askForScheduler(given, await askForNewPage(ctx, ended));
   const data = toRecoveryRunJson(result);
   const isUndo = isUndoRun(result.record);
   const output = {

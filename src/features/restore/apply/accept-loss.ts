@@ -13,7 +13,8 @@ import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';
 import { listNodeLogs, readKnownBackups } from '../../shared/known-backups.ts';
 import { openAuditedVaults } from '../../shared/losses.ts';
-import { openWritableVault } from '../../shared/vaults.ts';
+import { openVaultToFill } from '../../shared/vaults.ts';
+import { findOpenFill, openFillJournal } from '../records/fills.ts';
 
 export const AcceptedLossJson = z.object({
   vault: z.string(),
@@ -40,7 +41,7 @@ export async function acceptVaultLoss(ctx: Context, { dryRun = false }): Promise
   const findings = await describeOpenLosses({ known, vaults });
   if (findings.length > 0 && !dryRun) {
     const network = NetworkName.parse(config.network);
-    const signing = { vault: await openWritableVault(config.vault, ctx), clock, signer: await openSigner(ctx) };
+    const signing = { vault: await openVaultToFill(config.vault, ctx), clock, signer: await openSigner(ctx) };
     await initOrAssertVaultNetwork(signing.vault, network);
     const withLosses = vaults.filter(({ audit }) => listOpenLosses(audit).length > 0);
     const times = withLosses.flatMap(({ audit }) =>
@@ -52,5 +53,11 @@ export async function acceptVaultLoss(ctx: Context, { dryRun = false }): Promise
     const hiddenUntil = times.length === 0 ? undefined : Math.max(...times);
     await acceptLosses(signing, { known, hiddenUntil }, { network, by: ctx.actor });
   }
-  return { vault: vault.url, dryRun, losses: findings.map(({ text }) => text) };
+
+  const losses = findings.map(({ text }) => text);
+  if ((await findOpenFill(ctx)) !== undefined) {
+    losses.push(`${vault.url} lacks the backups that its unfinished fill has not copied`);
+    if (!dryRun) await openFillJournal(ctx).end();
+  }
+  return { vault: vault.url, dryRun, losses };
 }

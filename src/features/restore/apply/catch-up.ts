@@ -13,6 +13,7 @@ import { openMemberCopy } from '../../../vault/catch-up/member-copy.ts';
 import { type CatchUpPlan, planCatchUp } from '../../../vault/catch-up/plan.ts';
 import { sumSizes } from '../../../vault/copies/copy-object.ts';
 import { FORMAT_KEY } from '../../../vault/layout.ts';
+import { hasObjects } from '../../../vault/listing.ts';
 import { listKnownChains } from '../../../vault/manifests.ts';
 import { readMembers } from '../../../vault/members/members.ts';
 import { resolveTrustedKeys, UNKNOWN_SIGNER_REMEDY } from '../../../vault/trust.ts';
@@ -27,7 +28,8 @@ import { listNodeLogs, rememberNewestBackups } from '../../shared/known-backups.
 import { runAsTransfer } from '../../shared/outages.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { openJanitor, openVault, openVaultAt, openWritableVault } from '../../shared/vaults.ts';
+import { openJanitor, openVault, openVaultAt, openVaultToFill } from '../../shared/vaults.ts';
+import { type FillJournal, findOpenFill, openFillJournal } from '../records/fills.ts';
 import { dropKeptBackups, recoverCopy, wasEverVault } from './recover-copy.ts';
 
 export interface CatchUpRequest {
@@ -76,15 +78,48 @@ export interface CatchUpResult extends Json<typeof CatchUpJson> {
 
 /** Brings a vault that came back from an older image up to date from its copies. One bad copy does not stop the others. */
 export const catchUpVault = (ctx: Context, request: CatchUpRequest): Promise<CatchUpResult> =>
-  runAsTransfer(ctx, () => takeCopies(ctx, request));
+  runAsTransfer(ctx, async () => {
+    const open = await findOpenFill(ctx);
+    const continued = request.from === undefined ? { ...open?.request, ...request } : request;
+    const journal = openFillJournal(ctx, continued);
+    try {
+      if (open !== undefined && request.dryRun !== true) await recordContinuation(ctx, journal, continued);
+      return await takeCopies(ctx, continued, journal);
+    } finally {
+      journal.release();
+    }
+  });
 
-async function takeCopies(ctx: Context, request: CatchUpRequest): Promise<CatchUpResult> {
+/** Does nothing unless a fill of the vault is open. Rejects with the first error of a copy. */
+export async function finishOpenFill(ctx: Context, options: Pick<CatchUpRequest, 'onEstimate'> = {}): Promise<void> {
+  if ((await findOpenFill(ctx)) === undefined) return;
+  const [error] = (await catchUpVault(ctx, options)).errors;
+  if (error !== undefined) throw error;
+}
+
+/** A mistyped address must not replace the one that the fill has recorded. */
+async function recordContinuation(ctx: Context, journal: FillJournal, { from = [] }: CatchUpRequest): Promise<void> {
+  for (const address of from) await openNamedCopy(ctx, address);
+  await journal.record('copying');
+}
+
+/** A member that does not answer keeps no fill open. A refused copy makes it wait, because a retry would end alike. */
+async function concludeFill(ctx: Context, journal: FillJournal, outcomes: readonly Outcome[]): Promise<void> {
+  const failed = outcomes.filter(({ result }) => result.state === 'failed');
+  const hasUsedCopy = outcomes.some(({ result }) => result.state === 'newer' || result.state === 'nothing-new');
+  if (hasUsedCopy && failed.every(({ copy }) => copy.isMember)) return journal.end();
+
+  const isRefused = failed.some(({ error }) => error?.kind !== 'external');
+  if (isRefused && (await findOpenFill(ctx)) !== undefined) await journal.record('waiting');
+}
+
+async function takeCopies(ctx: Context, request: CatchUpRequest, journal: FillJournal): Promise<CatchUpResult> {
   const { config, clock, signal } = ctx;
   const dryRun = request.dryRun === true;
-  const vault = await (dryRun ? openVault : openWritableVault)(config.vault, ctx);
+  const vault = await (dryRun ? openVault : openVaultToFill)(config.vault, ctx);
   const publicKeys = ctx.access.publicKey === undefined ? [] : await ctx.readTrustedKeys();
   const job = { ctx, request, publicKeys: [...publicKeys, ...(await readConfigPublicKeys(ctx))] };
-  const target = { vault, location: config.vault };
+  const target = { vault, location: config.vault, journal };
   const outcomes: Outcome[] = [];
   const ownBackups: CarriedBackup[] = [];
   const carryOver = async () => {
@@ -115,6 +150,7 @@ async function takeCopies(ctx: Context, request: CatchUpRequest): Promise<CatchU
   const filled = outcomes.flatMap(({ result }) => result.logs.map(({ node }) => node));
   const nodes = listNodeLogs(config.nodes).filter(({ name }) => filled.includes(name));
   if (!dryRun) await rememberNewestBackups(ctx, nodes, { isCaughtUp: true });
+  if (!dryRun) await concludeFill(ctx, journal, outcomes);
   const errors = outcomes.flatMap(({ error }) => error ?? []);
   const leftOut = await dropKeptBackups(
     vault,
@@ -125,12 +161,7 @@ async function takeCopies(ctx: Context, request: CatchUpRequest): Promise<CatchU
 
 /** Lazily, because the second vault may bring members that the vault did not know. */
 async function* openCopies(ctx: Context, vault: Vault, named: readonly string[] | undefined): AsyncGenerator<Copy> {
-  for (const location of named ?? []) {
-    const copy = await openVaultAt(ctx, location);
-    if (!(await wasEverVault(copy)))
-      throw new UsageError(`${copy.url} is not a vault`, 'Check --from. For a member, add /ledgerhold/NETWORK/MEMBER.');
-    yield { vault: copy, isMember: false };
-  }
+  for (const address of named ?? []) yield { vault: await openNamedCopy(ctx, address), isMember: false };
   if (named !== undefined) return;
   const { secondVault } = ctx.config;
   if (secondVault !== undefined) yield { vault: await openVault(secondVault, ctx), isMember: false };
@@ -139,6 +170,12 @@ async function* openCopies(ctx: Context, vault: Vault, named: readonly string[] 
   if (withCopies.length === 0) return;
   const openDestination = await createDestinationOpener(ctx, ctx.clock);
   for (const member of withCopies) yield { vault: openMemberCopy(openDestination(member), ctx.signal), isMember: true };
+}
+
+async function openNamedCopy(ctx: Context, address: string): Promise<Vault> {
+  const copy = await openVaultAt(ctx, address);
+  if (await wasEverVault(copy)) return copy;
+  throw new UsageError(`${copy.url} is not a vault`, 'Check --from. For a member, add /ledgerhold/NETWORK/MEMBER.');
 }
 
 interface Job {
@@ -150,6 +187,8 @@ interface Job {
 interface Target {
   readonly vault: Vault;
   readonly location: Context['config']['vault'];
+  /** Only for the first vault. */
+  readonly journal?: FillJournal;
 }
 
 interface Outcome {
@@ -246,7 +285,7 @@ function findLeftOutError(url: string, leftOut: readonly LeftOutBackup[], reques
 
 async function applyPlan(
   { ctx, request }: Job,
-  { vault, location }: Target,
+  { vault, location, journal }: Target,
   copy: Copy,
   plan: CatchUpPlan | undefined,
   onDamaged: (object: ObjectToTake) => void,
@@ -256,6 +295,10 @@ async function applyPlan(
     return { url, state: 'nothing-new', ...NOTHING };
   const result = { url, state: 'newer', ...summarizePlan(plan) } as const;
   if (request.dryRun === true) return result;
+
+  // A vault that is only older continues to take backups.
+  const hasBackups = (await hasObjects(vault, 'sets/')) || (await hasObjects(vault, 'chain/'));
+  if (!hasBackups) await journal?.record('copying');
 
   const amount = `${formatCount(plan.take.length, 'file')}, ${formatBytes(sumSizes(plan.take))}`;
   ctx.report({ type: 'progress', message: `copying ${amount}` });

@@ -13,6 +13,7 @@ import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';
 import { prepareSetNode } from '../../shared/nodes.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
+import { finishOpenFill } from '../apply/catch-up.ts';
 import { appendSignedBackupGuardEntry } from '../records/entries.ts';
 import { closeRecovery, findOpenRecovery } from '../records/open-recovery.ts';
 import { protectDeliveredCopy } from '../shared/read-only.ts';
@@ -43,6 +44,7 @@ export interface ResumedBackups {
 export async function unblockBackupsAfterRestore(ctx: Context, request: ResumeBackupsRequest): Promise<ResumedBackups> {
   const { name } = requireNamedOrOnlyNode(ctx.config, request.node);
   const second = await settleInSecondVault(ctx, name, (there) => unblockInVault(there, request));
+  await finishOpenFill(ctx);
   const first = await unblockInVault(ctx, request);
   if (second === undefined) return first;
   const abandoned = [...new Set([...second.abandoned, ...first.abandoned])];

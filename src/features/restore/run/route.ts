@@ -20,7 +20,8 @@ import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 export async function planBestRoute(ctx: Context, choice: RestorePlanRequest): Promise<string> {
   const parts = listChosenParts(ctx, choice);
   // Downloading every dump twice would double the outage. A folder is read fast.
-  const readsOnce = choice.full !== true && !(await ctx.openVault()).url.startsWith('file:');
+  const isLocal = ctx.filledView === undefined && (await ctx.openVault()).url.startsWith('file:');
+  const readsOnce = choice.full !== true && !isLocal;
   const withLogs = await treatSecondVaultAsOwn(ctx, choice);
   const plan = async ({ vault: _, ...request }: RestorePlanRequest) => {
     const isFolder =

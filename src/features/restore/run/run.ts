@@ -69,6 +69,14 @@ export interface RunRequest extends LoopOptions, ActionOptions, PlanRequest {
   readonly toleranceSeconds?: number | undefined;
   /** Called once, before the first change. Rejects unless a person confirms that no other copy of the nodes runs. */
   readonly confirm: (recovery: Recovery, isContinued: boolean) => Promise<FenceConfirmation>;
+  readonly fill?: VaultFill | undefined;
+}
+
+/** What a recovery from a copy adds to a run. */
+interface VaultFill {
+  /** Called after the confirmation, and before the first record. */
+  readonly begin: () => Promise<void>;
+  readonly addStep: (recovery: Recovery) => Recovery;
 }
 
 export interface RunResult {
@@ -116,6 +124,7 @@ async function carryOutPlan(
   if (request.dryRun === true) return previewRun(opened, inspections);
   const { recovery, journal, isContinued } = opened;
   const fenced = given ?? (await request.confirm(recovery, isContinued));
+  await request.fill?.begin();
   const { run, applied } = await beginRun(opened, fenced);
   const end = await advanceRun(opened, run);
   if (end === undefined) return { ...(await finishRun(opened, run)), applied };
@@ -136,9 +145,10 @@ async function openRun(ctx: Context, given: LoadedPlan, request: RunRequest): Pr
   const { loaded, earlier, undone } = await findEarlierRun(ctx, given, request, runs);
   const options = resolveOptions(ctx, plan, request, earlier);
   const source = { ctx, vault: await openVaultOfPlan(ctx, plan), identity: request.identity, options };
-  const recovery = await (loaded.undoes === undefined
+  const built = await (loaded.undoes === undefined
     ? buildRecovery(source, plan, file, nodePlans)
     : buildUndo(source, loaded));
+  const recovery = addFillStep(built, request);
   const [first = requireNamedOrOnlyNode(ctx.config, undefined).name] = recovery.nodes.map(
     (name) => requireNamedOrOnlyNode(ctx.config, name).name,
   );
@@ -182,6 +192,8 @@ async function openRun(ctx: Context, given: LoadedPlan, request: RunRequest): Pr
   ctx.databaseAccess?.keepIn(notes);
   return { ctx, request, loaded, node, recovery, journal, isContinued: earlier !== undefined };
 }
+
+const addFillStep = (recovery: Recovery, { fill }: RunRequest): Recovery => fill?.addStep(recovery) ?? recovery;
 
 /** `earlier`: the run that this one continues. `undone`: the recovery that a new undo takes back. */
 async function findEarlierRun(ctx: Context, given: LoadedPlan, { undo }: RunRequest, runs: readonly RunEntry[]) {

@@ -19,19 +19,18 @@ import { type Context, createContext } from '../../shared/context.ts';
 import { runAsTransfer } from '../../shared/outages.ts';
 import { createStateStore } from '../../shared/state.ts';
 import { formatVaultLocation, openVault } from '../../shared/vaults.ts';
-import { catchUpVault } from '../apply/catch-up.ts';
 import { listRequestedNodes, type RestorePlanRequest } from '../contracts/request.ts';
+import { readThroughCopy, tryFindOpenFill } from '../records/fills.ts';
 import { isOpenRun, listLastRuns, type RunEntry } from '../records/journal.ts';
-import type { RunResult } from './run.ts';
-
-/** The vault from which a recovery reads, and which gets its records and its closing backup. */
-export interface RecoveryVault {
-  readonly ctx: Context;
-  /** Aims a context that was loaded anew at the same vault. */
-  readonly adapt: (ctx: Context) => Context;
-  /** Runs the recovery as a long transfer. After one from the second vault, fills the first. */
-  readonly run: (recover: () => Promise<RunResult>) => Promise<RunResult>;
-}
+import {
+  createUnfilledError,
+  describeFailedFill,
+  fillFirstVault,
+  type RecoveryVault,
+  recoverInSecondVault,
+  recoverThroughCopy,
+  type VaultPair,
+} from './fill.ts';
 
 interface VaultRequest extends Pick<RestorePlanRequest, 'node' | 'lost'> {
   readonly planFile?: string | undefined;
@@ -39,6 +38,8 @@ interface VaultRequest extends Pick<RestorePlanRequest, 'node' | 'lost'> {
 }
 
 const BEGUN_THERE = 'it was begun there';
+const NOT_FILLED = 'the first vault is not yet filled from it';
+const UNREADABLE = 'the first cannot be read';
 const ANSWER_SECONDS = 20;
 /** A server that only restarts is not lost, and may have newer backups than its copy. */
 const RETRY_SECONDS = [5, 5, 5];
@@ -49,42 +50,78 @@ const RETRY_SECONDS = [5, 5, 5];
  */
 export async function chooseRecoveryVault(given: Context, request: VaultRequest): Promise<RecoveryVault> {
   const { secondVault, aws } = given.config;
-  const named = given.access.vault;
-  const address = named ?? (secondVault && formatVaultLocation(secondVault, given.path));
-  if (aws !== undefined || given.config.vault.readOnly === true || address === undefined) return keepVault(given);
+  if (aws !== undefined || given.config.vault.readOnly === true) return keepVault(given);
+
   const first = readFrom(given, undefined);
+  const fill = await tryFindOpenFill(first);
+  const address =
+    given.access.vault ?? fill?.request.from?.[0] ?? (secondVault && formatVaultLocation(secondVault, given.path));
+  if (address === undefined) return keepVault(given);
+
   const copy = readFrom(given, address);
-  const second = secondVault && aimAt(first, secondVault);
-  const isSecond = second !== undefined && (named === undefined || (await haveSameVault(second, copy)));
+  const configured = secondVault && aimAt(first, secondVault);
+  const second = configured && (await haveSameVault(configured, copy)) ? configured : undefined;
   // A member's copy has only a part of the vault, and a recovery from it ends without a backup.
-  const isOfMember = !isSecond && (await isDeliveredCopy(await copy.openVault()));
+  const isOfMember = second === undefined && (await isDeliveredCopy(await copy.openVault()));
   if (isOfMember || (await haveSameVault(first, copy))) return keepVault(given);
-  const why = await explainLoss(first, isSecond ? second : copy, request, named === undefined ? address : undefined);
-  // The pause of a run that was given up there would refuse this one's closing backup.
-  if (why === undefined && isSecond && request.changesNothing !== true && (await isPausedInSecond(first)))
-    await fillFirstVaultOrWarn(first, address);
-  if (why === undefined && named === undefined) return keepVault(given);
-  if (why === undefined && (await hasLaterOpenRun(first, copy))) return keepVault(first);
-  if (why === undefined || (why === BEGUN_THERE && (await isPausedInFirst(first, copy))))
-    // The closing backup goes into the first vault, which then takes the run's records from the second.
-    return isSecond ? { ...takeSecondVault(first, copy, address), adapt: (same) => same } : keepVault(given);
-  given.report({
-    type: 'warning',
-    message: `this recovery uses ${isSecond ? 'the second vault' : 'the copy'} ${address}: ${why}`,
-  });
-  if (isSecond && (await isWritable(second))) {
+
+  const vaults = { first, copy, second, address };
+  return fill === undefined ? compareVaults(given, vaults, request) : takeCopy(vaults, request, NOT_FILLED);
+}
+
+interface Vaults extends VaultPair {
+  /** Present if the copy is the second vault. It is the only vault of this context. */
+  readonly second: Context | undefined;
+}
+
+async function compareVaults(given: Context, vaults: Vaults, request: VaultRequest): Promise<RecoveryVault> {
+  const { first, copy, second, address } = vaults;
+  const isNamed = given.access.vault !== undefined;
+  const why = await explainLoss(first, second ?? copy, request, isNamed ? undefined : address);
+
+  if (why === undefined) {
+    // The pause of a run that was given up there would refuse this one's closing backup.
+    if (second !== undefined && request.changesNothing !== true && (await isPausedInSecond(first)))
+      await fillFirstVaultOrWarn(first, address);
+    if (!isNamed) return keepVault(given);
+    if (await hasLaterOpenRun(first, copy)) return keepVault(first);
+  } else if (why !== BEGUN_THERE || !(await isPausedInFirst(first, copy))) return takeCopy(vaults, request, why);
+
+  // The closing backup goes into the first vault, which then takes the run's records from the second.
+  if (second === undefined) return keepVault(given);
+  return { ctx: copy, adapt: (same) => same, run: recoverInSecondVault(vaults).run };
+}
+
+/** The node does not wait until all backups are copied: the first vault is filled afterwards. */
+async function takeCopy(vaults: Vaults, request: VaultRequest, why: string): Promise<RecoveryVault> {
+  const { first, copy, second, address } = vaults;
+  const name = second === undefined ? 'the copy' : 'the second vault';
+  first.report({ type: 'warning', message: `this recovery uses ${name} ${address}: ${why}` });
+
+  const isRecordedInFirst = why === NOT_FILLED && (await hasLaterOpenRun(first, copy));
+  if (second !== undefined && !isRecordedInFirst && (await isWritable(second))) {
     // An earlier plan may name the lost vault.
     const hasPlan = request.planFile !== undefined || (await listLastRuns(second)).some(isOpenRun);
-    return takeSecondVault(first, hasPlan ? readFrom(second, address) : second, address);
+    const ctx = hasPlan ? readFrom(second, address) : second;
+    const { run, fill } = recoverInSecondVault({ first, copy: ctx, address });
+    const adapt = (fresh: Context): Context => aimAt(fresh, ctx.config.vault);
+    return { ctx, adapt, run, fill: why.startsWith(UNREADABLE) ? undefined : fill };
   }
-  if (request.changesNothing === true) return keepVault(copy);
-  given.report({ type: 'progress', message: 'That one is only read, so the first vault is filled from it now.' });
-  const failure = await fillFirstVaultOrWarn(first, address);
-  if (failure === undefined) return keepVault(first);
+
+  if (request.changesNothing === true)
+    return keepVault(isRecordedInFirst ? await readThroughCopy(first, await copy.openVault()) : copy);
+  const { answer, unasked = '' } = await queryWithFallback(() => recoverThroughCopy(vaults), undefined);
+  return answer ?? takeCopyWithoutBackup(vaults, unasked);
+}
+
+/** A first vault that cannot be written must not keep the node down. */
+function takeCopyWithoutBackup({ first, copy, address }: VaultPair, why: string): RecoveryVault {
+  const failure = describeFailedFill(first, address, why);
+  first.report({ type: 'warning', message: failure });
   return {
     ...keepVault(copy),
     adapt: () => {
-      throw new VaultUnavailable('the node is back, but a backup now would start another history', failure);
+      throw createUnfilledError(failure);
     },
   };
 }
@@ -132,39 +169,9 @@ function keepVault(ctx: Context): RecoveryVault {
   };
 }
 
-/** The node does not wait until all backups are copied: the first vault follows afterwards. */
-function takeSecondVault(first: Context, ctx: Context, address: string): RecoveryVault {
-  const run: RecoveryVault['run'] = async (recover) => {
-    const result = await runAsTransfer(ctx, recover);
-    if (result.status !== 'RECOVERED') return result;
-    ctx.report({
-      type: 'progress',
-      message: 'The node is back. Filling the first vault, as `ledgerhold catch-up` does.',
-    });
-    const note = (await fillFirstVault(first, address)) ?? 'The first vault has all backups of the second again.';
-    return { ...result, recovery: { ...result.recovery, after: [...result.recovery.after, note] } };
-  };
-  return { ctx, adapt: (fresh) => aimAt(fresh, ctx.config.vault), run };
-}
-
-/** Resolves to what a person must do if it fails. */
-async function fillFirstVault(first: Context, address: string): Promise<string | undefined> {
-  const { answer, unasked } = await queryWithFallback(
-    () => catchUpVault(first, { from: [address], isAutomatic: true }),
-    undefined,
-  );
-  const why = unasked ?? answer?.errors[0]?.message;
-  const command = first.formatCommand(['catch-up', '--from', quoteShellArg(address)]);
-  return (
-    why &&
-    `The first vault is not filled: ${why}. Correct that, or give \`vault\` an empty place. Then run \`${command}\` before the next backup.`
-  );
-}
-
-async function fillFirstVaultOrWarn(first: Context, address: string): Promise<string | undefined> {
+async function fillFirstVaultOrWarn(first: Context, address: string): Promise<void> {
   const failure = await fillFirstVault(first, address);
   if (failure !== undefined) first.report({ type: 'warning', message: failure });
-  return failure;
 }
 
 /** Undefined if the first vault is the better one. `unnamed`: the copy's address, unless the user has chosen it. */
@@ -188,7 +195,7 @@ async function explainLoss(
   } catch (error) {
     first.signal.throwIfAborted();
     if (unnamed !== undefined) await assertLost(first, error, unnamed);
-    return `the first cannot be read, and may have newer backups (${getErrorMessage(error)})`;
+    return `${UNREADABLE}, and may have newer backups (${getErrorMessage(error)})`;
   }
   const compare = async () => {
     if (await hasLaterOpenRun(first, copy)) return undefined;

@@ -1,3 +1,4 @@
+import { mkdirSync } from 'node:fs';
 import { cp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
@@ -15,7 +16,9 @@ const NOTHING_ADDED = ['--done', 'additions-validator-1'];
 describeWithPostgres('a recovery that is worth hours', () => {
   let fixture: CliFixture;
   let started: Promise<void> | undefined;
+  let onFill: (() => void) | undefined;
   const onStderr = (text: string) => {
+    if (/copying \d+ files/.test(text)) onFill?.();
     if (/→ .*Start validator-1/.test(text)) started ??= fixture.network.resume();
   };
   const run = async (args: readonly string[], env: object = {}) => {
@@ -89,12 +92,29 @@ describeWithPostgres('a recovery that is worth hours', () => {
     expect(await run(['backup', '--slot', 'later', '--json'])).toMatchObject({ code: 'SEALED' });
   });
 
-  test('continues the history of a copy that --vault names in the first vault, and leaves the copy alone', async () => {
+  test('starts the node from a copy that --vault names, then fills the first vault, and leaves the copy alone', async () => {
     await cp(at('vault'), at('copy'), { recursive: true });
     const before = await readdir(at('copy'), { recursive: true });
     await loseNodeAndVault();
     expect(await run([...RESTORE, '--vault', 'copy'])).toMatchObject({ code: 'WAITING' });
-    expect(await run([...RESTORE, '--vault', 'copy', ...NOTHING_ADDED])).toMatchObject({ code: 'RECOVERED' });
+    expect(await listManifests('vault')).toEqual([]);
+    expect(await backUp()).toMatchObject({ error: { name: 'FillUnfinished' } });
+    expect(await readStatus()).toContain('FILL_UNFINISHED');
+
+    const obstacle = at('vault/sets/validator-1/manifests/00000002.json');
+    onFill = () => mkdirSync(join(obstacle, 'folder'), { recursive: true });
+    const failed = await run([...RESTORE, '--vault', 'copy', ...NOTHING_ADDED]);
+    expect(failed).toMatchObject({ error: { message: expect.stringContaining('the node is back') } });
+    onFill = undefined;
+    await rm(obstacle, { recursive: true });
+
+    expect(await run(RESTORE)).toMatchObject({
+      code: 'RECOVERED',
+      applied: [],
+      after: expect.arrayContaining([expect.stringMatching(/ledgerhold serve.*ledgerhold\.service/)]),
+    });
+    expect(await run(['verify', '--all', '--vault', 'vault', '--json'])).toMatchObject({ exit: 0 });
+    expect(await readdir(at('vault'))).not.toContain('forks');
     expect(await listManifests('vault')).toHaveLength(4);
     expect(await readdir(at('copy'), { recursive: true })).toEqual(before);
   });

@@ -255,9 +255,9 @@ test('a first vault that answers with an error does not count as lost', async ()
   });
 });
 
-test('no closing backup goes into a first vault that could not be filled from its copy', async () => {
+test('no closing backup goes into a first vault that cannot be filled from its copy', async () => {
   renameSync(folder.resolve('vault'), folder.resolve('copy'));
-  rmSync(folder.resolve('copy/sets/toy-1/runs'), { recursive: true });
+  cpSync(folder.resolve('plan.json'), folder.resolve('vault/foreign.json'));
   const { adapt } = await chooseRecoveryVault({ ...ctx, access: { vault: folder.resolve('copy') } }, {});
   expect(() => adapt(ctx)).toThrow('would start another history');
 });

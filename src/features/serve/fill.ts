@@ -1,0 +1,23 @@
+import { isHolderProcessCertainlyDead, isHolderVisible } from '../../local/holder.ts';
+import { FillUnfinished } from '../../vault/catch-up/fill-log.ts';
+import { finishOpenFill } from '../restore/apply/catch-up.ts';
+import { findOpenFill } from '../restore/records/fills.ts';
+import { createSlowFillWarning } from '../restore/run/fill.ts';
+import { logProgress, type ServeContext } from './context.ts';
+
+/**
+ * Continues a fill of the vault whose process has ended. Resolves to false while that process runs, and rejects with
+ * `FillUnfinished` if the fill waits for an operator.
+ */
+export async function continueOpenFill(ctx: ServeContext, signal: AbortSignal): Promise<boolean> {
+  const fill = await findOpenFill(ctx);
+  if (fill === undefined) return true;
+
+  const unfinished = new FillUnfinished(ctx.vault.url, fill);
+  const isHeld = isHolderVisible(fill.holder) && !isHolderProcessCertainlyDead(fill.holder);
+  if (!isHeld && fill.state === 'waiting') throw unfinished;
+
+  logProgress(ctx, unfinished.message);
+  if (!isHeld) await finishOpenFill({ ...ctx, signal }, { onEstimate: createSlowFillWarning(ctx) });
+  return !isHeld;
+}

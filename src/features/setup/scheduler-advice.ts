@@ -1,0 +1,42 @@
+import { existsSync } from 'node:fs';
+import { quoteShellPath } from '../../core/shell-quote.ts';
+import { getAgeSeconds } from '../../core/time/age.ts';
+import type { RunResult } from '../restore/run/run.ts';
+import type { Context } from '../shared/context.ts';
+import { readHeartbeat } from '../shared/schedules.ts';
+import { isReadOnly } from '../shared/vaults.ts';
+import { getServiceUnitFile } from './paths.ts';
+import { listVaultFolders, writeServiceUnit } from './service-unit.ts';
+
+/** `serve` leaves a heartbeat every minute. */
+const MAX_HEARTBEAT_AGE_SECONDS = 180;
+
+/** Ends a recovery with the commands that start the scheduled backups, unless this machine is seen to run them. */
+export async function askForScheduler(ctx: Context, result: RunResult): Promise<RunResult> {
+  const { status, recovery } = result;
+  const hasBackup = recovery.steps.some(({ id }) => id.startsWith('backup-'));
+  if (status !== 'RECOVERED' || !hasBackup || ctx.config.aws !== undefined || isReadOnly(ctx.config.vault))
+    return result;
+
+  const heartbeat = await readHeartbeat(ctx);
+  const isCron = heartbeat?.isService === false;
+  const isServing = heartbeat !== undefined && getAgeSeconds(heartbeat.at, ctx.clock.now()) < MAX_HEARTBEAT_AGE_SECONDS;
+  if (isCron || isServing) return result;
+
+  const advice = await describeStart(ctx, heartbeat === undefined);
+  return { ...result, recovery: { ...recovery, after: [...recovery.after, advice] } };
+}
+
+async function describeStart(ctx: Context, isNewMachine: boolean): Promise<string> {
+  if (ctx.childEnv['KUBERNETES_SERVICE_HOST'] !== undefined)
+    return 'Start the scheduled backups. With the chart, empty `restore.args`, so that `serve` runs again: see docs/containers.md#restore';
+
+  const configFile = ctx.resolvePath(ctx.configFile);
+  const unit = getServiceUnitFile(configFile);
+  // The node is back, so a folder that cannot be written must not fail the command.
+  if (isNewMachine && !existsSync(unit))
+    await writeServiceUnit(ctx, configFile, listVaultFolders(ctx.config, ctx.path)).catch(() => null);
+
+  const service = existsSync(unit) ? `, or as a service: \`sudo systemctl enable --now ${quoteShellPath(unit)}\`` : '';
+  return `Start the scheduled backups, unless they run elsewhere: \`${ctx.formatCommand(['serve'])}\`${service}`;
+}
