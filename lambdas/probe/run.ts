@@ -58,6 +58,7 @@ async function answerQuestion(request: InputOf<typeof probe>, ports: ProbePorts)
     commitments: reader.readCommitments,
     clients: reader.listClients,
     changedRows: reader.countChangedRows,
+    databases: reader.listServerDatabases,
   };
   return questions[request.question]();
 }

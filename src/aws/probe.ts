@@ -49,6 +49,11 @@ const DEFAULT_REMEDY =
 /** Lambda's payload if the function has crashed or timed out. */
 const FunctionError = z.object({ errorMessage: z.string() });
 
+/** A probe of 0.8.0 has no `isWriting`. Its text is released, and cannot change. */
+const Clients = ANSWERS.clients.transform((clients) =>
+  clients.map((client) => ({ ...client, isWriting: client.isWriting ?? client.text.endsWith(', writing now)') })),
+);
+
 /** Asks the probe of a node, with the SDK's default credentials. */
 export function openProbe(
   { network, node, region, timeoutSeconds = 240 }: ProbeOptions,
@@ -68,7 +73,8 @@ export function openProbe(
       readUsers: () => ask({ component, identifier, question: 'users' }, ANSWERS.users),
       readCommitments: () => ask({ component, identifier, question: 'commitments' }, ANSWERS.commitments),
       countChangedRows: () => ask({ component, identifier, question: 'changedRows' }, ANSWERS.changedRows),
-      listClients: () => ask({ component, identifier, question: 'clients' }, ANSWERS.clients),
+      listClients: () => ask({ component, identifier, question: 'clients' }, Clients),
+      listServerDatabases: () => ask({ component, identifier, question: 'databases' }, ANSWERS.databases),
     }),
   };
 }

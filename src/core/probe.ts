@@ -18,6 +18,21 @@ const FactAnswer = z.discriminatedUnion('status', [
   z.object({ schema, status: z.literal('too-many-rows') }),
 ]);
 
+/** A database on a component's server. The optional fields are absent if its contents were not read. */
+const ServerDatabase = z.object({
+  name: z.string(),
+  /** The component's own database is listed even if the server lacks it. */
+  isOwn: z.boolean(),
+  /** An installation creates a database with this name. */
+  isDefault: z.boolean(),
+  isEmpty: z.boolean().optional(),
+  /** Of a Canton node. */
+  identity: z.string().optional(),
+  /** The participants of an app. */
+  readsFrom: names.optional(),
+});
+export type ServerDatabase = z.infer<typeof ServerDatabase>;
+
 /** The fixed questions about a database, each with the form of its answer. No answer contains key material. */
 export const ANSWERS = {
   positions: z.record(z.string(), z.array(FactAnswer)),
@@ -34,8 +49,11 @@ export const ANSWERS = {
   /** A field is absent if the database lacks its table, or has more users than a query returns. */
   users: z.object({ ledger: names.optional(), wallets: names.optional() }),
   commitments: Commitments,
-  clients: z.array(z.object({ text: z.string(), mayWrite: z.boolean(), ours: z.boolean() })),
+  clients: z.array(
+    z.object({ text: z.string(), mayWrite: z.boolean(), ours: z.boolean(), isWriting: z.boolean().optional() }),
+  ),
   changedRows: z.number(),
+  databases: z.array(ServerDatabase),
 };
 
 export type DatabaseUsers = z.infer<typeof ANSWERS.users>;
@@ -61,6 +79,8 @@ export interface DatabaseReader {
   readonly countChangedRows: () => Promise<number>;
   /** At most ten, writers first. Also works if the server lacks the database. */
   readonly listClients: () => Promise<z.infer<typeof ANSWERS.clients>>;
+  /** All but the templates and the provider's, each read in its own transaction. A probe of 0.8.0 refuses this. */
+  readonly listServerDatabases: () => Promise<ServerDatabase[]>;
 }
 
 /** The Lambda in a node's VPC. Its calls also reject with `ProbeUnavailable` and `ProbeRefused`. */

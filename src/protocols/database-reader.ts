@@ -10,6 +10,7 @@ import { queryInventory, queryInventoryNotes } from './canton/inventory.ts';
 import { querySynchronizers } from './canton/synchronizers.ts';
 import { queryUsers } from './canton/users.ts';
 import type { Protocol } from './protocol.ts';
+import { listServerDatabases } from './server-databases.ts';
 
 /** Answers the fixed questions over a connection from this process. Each question opens and closes its own. */
 export function createDirectReader(
@@ -38,6 +39,7 @@ export function createDirectReader(
       if (rows !== undefined) return rows;
       throw new DatabaseUnavailable(`the statistics of ${database} cannot be read`, 'Check that it accepts logins.');
     },
+    listServerDatabases: () => listServerDatabases(source, { environment }),
     listClients: () =>
       withDatabaseServer(source, { environment }, (server) => server.listClients(parseConnection(source).database)),
   };

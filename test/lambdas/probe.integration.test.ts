@@ -106,6 +106,7 @@ describeWithPostgres('the database probe', () => {
       'readSynchronizers',
       'readNotes',
       'readCommitments',
+      'listServerDatabases',
     ] as const)
       expect(await probed[method]()).toEqual(await direct[method]());
     expect(await probed.readWaitProgress('later-timestamp')).toHaveProperty('common_sequenced_events');

@@ -49,6 +49,7 @@ async function findRestoredInstance(client: RDSClient, beside: string): Promise<
   return {
     id: beside,
     resourceId: found.DbiResourceId,
+    initialDatabase: found.DBName,
     masterUser: found.MasterUsername,
     instanceClass: found.DBInstanceClass,
     status: getStatus(found.DBInstanceStatus, found.PendingModifiedValues),
@@ -72,6 +73,7 @@ async function findRestoredCluster(client: RDSClient, beside: string): Promise<F
   return {
     id: beside,
     resourceId: found.DbClusterResourceId,
+    initialDatabase: found.DatabaseName,
     masterUser: found.MasterUsername,
     status: getStatus(found.Status, found.PendingModifiedValues),
     tags: toTagRecord(found.TagList),

@@ -23,6 +23,8 @@ export interface FoundCopy {
   /** A rename keeps it. */
   readonly resourceId?: string | undefined;
   readonly masterUser?: string | undefined;
+  /** The database that RDS has created with the server. */
+  readonly initialDatabase?: string | undefined;
   readonly instanceClass?: string | undefined;
   readonly status: string;
   readonly tags: Readonly<Record<string, string>>;

@@ -10,6 +10,8 @@ export interface StepCheck {
   readonly progress?: string | undefined;
   /** For a condition that does not hold: it may again by itself, so the run waits instead of going back. */
   readonly isPassing?: boolean | undefined;
+  /** For a condition that lets the run continue although it could not be read: a dry run does not list it as passed. */
+  readonly isUnchecked?: boolean | undefined;
 }
 
 export const DONE: StepCheck = { state: 'done' };

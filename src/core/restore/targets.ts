@@ -43,7 +43,7 @@ const FORMS: { readonly [Kind in Target['kind']]: TargetForm<Extract<Target, { k
       return `${origin} becomes ${replaces.id}, with all databases in it${old}`;
     },
     describeChange: ({ snapshot, beside, replaces }) =>
-      `creates ${beside} ${replaces ? `in place of ${replaces.id}` : `beside ${snapshot.source}`}`,
+      `creates ${beside} ${replaces ? `in place of ${replaces.id}, with every database on it` : `beside ${snapshot.source}`}`,
   },
   volume: {
     changes: 'databases',
@@ -73,3 +73,7 @@ export const listPlacedComponents = ({ components }: RestorePlan): RestorePlan['
 
 export const goesIntoRunningNode = ({ components }: RestorePlan): boolean =>
   components.some(({ target }) => getTargetForm(target).changes === 'running-node');
+
+/** The databases that come back with their whole self-hosted server, each as `node/component`. */
+export const listWholeServerParts = ({ node, components }: RestorePlan): string[] =>
+  components.flatMap(({ component, target }) => (target.kind === 'volume' ? `${node}/${component}` : []));

@@ -37,6 +37,7 @@ import { getDatabaseRepositories } from '../shared/pgbackrest.ts';
 import { toRdsComponent } from '../shared/rds-database.ts';
 import type { Check, CheckContext } from './check.ts';
 import { checkOtherDatabases } from './other-databases.ts';
+import { checkSharedServers } from './shared-servers.ts';
 
 /** Checks that every database is reachable, can be dumped, belongs to its component, and has a readable position. */
 export const databasesCheck: Check = {
@@ -46,13 +47,16 @@ export const databasesCheck: Check = {
     const findings: CheckFinding[] = [];
     // One at a time, for servers with few connections.
     for (const prepared of ctx.nodes) {
+      const readable: string[] = [];
       for (const { component, role } of prepared.components) {
         const source = prepared.databases.get(component);
         const check = () =>
           source === undefined
             ? checkRdsDatabase(ctx, prepared, component, role)
             : checkDatabase(ctx, prepared, source, { component, role });
-        findings.push(...(await catchErrorAsFinding(check)));
+        const found = await catchErrorAsFinding(check);
+        if (found.some(({ level }) => level === 'ok')) readable.push(component);
+        findings.push(...found);
       }
       // The vault's own checks report a vault that cannot be read.
       const slow = await findSlowDumps(ctx.vault, prepared).catch(ignoreError(LedgerholdError));
@@ -60,6 +64,7 @@ export const databasesCheck: Check = {
       // A server that cannot be reached has its finding already.
       const others = await catchErrorAsFinding(() => checkOtherDatabases(ctx, prepared));
       findings.push(...others.filter(({ level }) => level === 'warn'));
+      findings.push(...(await catchErrorAsFinding(() => checkSharedServers(ctx, prepared, readable))));
     }
     return findings;
   },

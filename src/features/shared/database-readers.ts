@@ -85,6 +85,7 @@ export function openRdsDatabase(ctx: ReaderContext, part: RdsComponent, selector
     readCommitments: () => ask((reader) => reader.readCommitments()),
     countChangedRows: () => ask((reader) => reader.countChangedRows()),
     listClients: () => ask((reader) => reader.listClients()),
+    listServerDatabases: () => ask((reader) => reader.listServerDatabases()),
   };
 }
 

@@ -14,10 +14,13 @@ export const TAKE_OR_IGNORE =
 /** The pods of Splice's Helm charts wait until they can connect to this database, which stays empty. */
 export const HELM_DATABASE = 'cantonnet';
 
-const SYSTEM_DATABASE = /^(postgres|template[01]|rdsadmin|cloudsqladmin|azure_(maintenance|sys))$/;
+/** The templates, and the databases with which a cloud provider manages the server. */
+export const isProviderDatabase = (name: string): boolean =>
+  /^(template[01]|rdsadmin|cloudsqladmin|azure_(maintenance|sys))$/.test(name);
 
 /** False for the server's and Splice's own databases, and for those that a restore has left, which `status` lists. */
 export const mayNeedBackup = ({ name, comment }: Pick<ListedDatabase, 'name' | 'comment'>): boolean =>
-  !SYSTEM_DATABASE.test(name) &&
+  !isProviderDatabase(name) &&
+  name !== 'postgres' &&
   name !== HELM_DATABASE &&
   (parseRestoreMark(comment)?.state ?? 'in-place') === 'in-place';

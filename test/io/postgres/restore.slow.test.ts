@@ -262,9 +262,20 @@ describeWithPostgres('a database restored from its dump', () => {
           text: seen(String.raw`canton \(user postgres, from 127.0.0.1, ${since}, writing now`),
           mayWrite: true,
           ours: false,
+          isWriting: true,
         },
-        { text: seen(`${nameless} owner_of_none, from 127.0.0.1, ${since}`), mayWrite: true, ours: false },
-        { text: seen(`${nameless} monitor, from 127.0.0.1, ${since}, only reads`), mayWrite: false, ours: false },
+        {
+          text: seen(`${nameless} owner_of_none, from 127.0.0.1, ${since}`),
+          mayWrite: true,
+          ours: false,
+          isWriting: false,
+        },
+        {
+          text: seen(`${nameless} monitor, from 127.0.0.1, ${since}, only reads`),
+          mayWrite: false,
+          ours: false,
+          isWriting: false,
+        },
       ]);
       for (const client of others) await client.end();
       await admin.query('ROLLBACK; DROP TABLE to_write; DROP ROLE monitor; DROP ROLE owner_of_none');
@@ -276,7 +287,9 @@ describeWithPostgres('a database restored from its dump', () => {
       await admin.query(`CREATE ROLE nobody LOGIN PASSWORD '${server.password}'`);
       const unprivileged = await openDatabaseServer({ url: server.url('gone', 'nobody') }, options);
       const text = 'a program that only a superuser may see (user postgres)';
-      expect(await unprivileged.listClients('origin')).toEqual([{ text, mayWrite: true, ours: false }]);
+      expect(await unprivileged.listClients('origin')).toEqual([
+        { text, mayWrite: true, ours: false, isWriting: false },
+      ]);
       await unprivileged.close();
       await admin.end();
     });

@@ -27,6 +27,9 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
     withDatabaseServer: async (source: PostgresSource, _tools: unknown, work: (server: unknown) => unknown) =>
       work(world().connect(parseConnection(source))),
   });
+  await replace('protocols/server-databases', {
+    listServerDatabases: async (source: PostgresSource) => world().listServerDatabases(parseConnection(source)),
+  });
   const failover = () => world() as FailoverWorld;
   await replace('io/postgres/replication/standby', {
     queryIdlePrimary: async () => failover().idlePrimary,

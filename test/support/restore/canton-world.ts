@@ -368,6 +368,15 @@ export class CantonWorld implements World {
     };
   }
 
+  /** The databases of others on the participant's server. */
+  neighbors: string[] = [];
+
+  listServerDatabases(address: Address) {
+    this.connect(address);
+    const own = { name: address.database, isOwn: true, isDefault: false, isEmpty: false };
+    return [own, ...this.neighbors.map((name) => ({ ...own, name, isOwn: false }))];
+  }
+
   readFacts({ database }: Address, participant = this.database): Facts {
     const tables = database === 'sequencer' ? this.#readSequencer() : this.#readParticipant(participant);
     // An idle mediator has no event after the backup.

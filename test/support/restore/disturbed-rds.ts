@@ -1,4 +1,5 @@
 import { ProbeUnavailable } from '../../../src/core/probe.ts';
+import type { WorkflowReport } from '../../../src/core/restore/workflow.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
 import type { runSteps } from '../../../src/features/restore/loop/loop.ts';
 import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
@@ -48,6 +49,10 @@ export class RdsParticipant {
   readonly #restoreClock = overrideFunction(performance, 'now', () => Date.now());
   readonly stack: WorkflowStack;
   isProbeFailing = false;
+  /** The probe does not know the question for a server's databases. */
+  isProbeOld = false;
+  /** The databases of others, on the first instance and on its copies. */
+  neighbors: string[] = [];
   /** Another program that may write is connected to the first database. */
   hasOldWriter = false;
   /** The probe has shown an event that the node processed on a restored database. */
@@ -143,6 +148,11 @@ export class RdsParticipant {
         ...(commits === this.old && this.hasOldWriter ? [{ ...client, text: 'stray' }] : []),
       ]),
       readNotes: answer(() => ({})),
+      listServerDatabases: answer(() => {
+        if (this.isProbeOld) throw new ProbeUnavailable('its input is invalid', 'Read its log.');
+        const own = { name: 'participant', isOwn: true, isDefault: false, isEmpty: false };
+        return [own, ...this.neighbors.map((other) => ({ ...own, name: other, isOwn: false }))];
+      }),
     };
   }
 
@@ -168,4 +178,21 @@ export class RdsParticipant {
     this.#restoreClock();
     return this.stack[Symbol.asyncDispose]();
   }
+}
+
+/** Follows `next` as a person does, up to the end or to the step `until`. */
+export async function follow(
+  world: RdsParticipant,
+  input: object,
+  until?: string,
+): Promise<WorkflowReport | undefined> {
+  let report = await world.stack.execute(input);
+  for (let left = 10; left > 0 && ['CHECKED', 'WAITING'].includes(report?.status ?? ''); left -= 1) {
+    const step = /at the step ([\w-]+)/.exec(report?.message ?? '')?.[1];
+    if (step !== undefined && step === until) break;
+    if (step === 'stop-bank') world.stop();
+    if (step === 'start-bank') world.start();
+    report = await world.stack.execute(report?.next);
+  }
+  return report;
 }

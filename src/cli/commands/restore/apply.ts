@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { ConfigMissing } from '../../../config/missing.ts';
 import { Sha256 } from '../../../core/names.ts';
 import { CHAIN_HAZARDS } from '../../../core/restore/chain-plan.ts';
+import { OTHER_DATABASES } from '../../../core/restore/neighbors.ts';
 import { applyRestore, assertChoiceMatchesPlan, readPlanToApply } from '../../../features/restore/apply/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../features/restore/apply/json.ts';
 import type { ApplyResult } from '../../../features/restore/contracts/results.ts';
@@ -45,7 +46,11 @@ export function defineApply(command: Command, act: HandlerFactory): void {
     .option(...SET_ASIDE_OPTION)
     .option(...JOBS_OPTION)
     .addOption(
-      new Option('--accept <hazard...>', 'restore despite these hazards').choices([...CHAIN_HAZARDS, LOCKED_OUT]),
+      new Option('--accept <hazard...>', 'restore despite these hazards').choices([
+        ...CHAIN_HAZARDS,
+        LOCKED_OUT,
+        OTHER_DATABASES,
+      ]),
     )
     .action(act<ApplyFlags>(runApply));
 }
@@ -77,6 +82,7 @@ export async function runApply(
     fenced: toFenceConfirmation(flags),
     chain: { datadir: to, binary, genesis, accept: chainHazards.length > 0 ? chainHazards : undefined },
     acceptsLockout: accept?.includes(LOCKED_OUT),
+    acceptsOtherDatabases: accept?.includes(OTHER_DATABASES),
     maySetAside: createSetAsideQuestion(cli.ask, flags.setAside),
     openProgress: (components: readonly string[]) => openRestoreProgress(cli, components),
   };

@@ -2,6 +2,7 @@ import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import { getTargetForm } from '../../../core/restore/targets.ts';
 import type { RenderAdvice } from '../advice.ts';
+import { formatBulletSectionIfAny } from './steps.ts';
 
 export const formatApproval = (
   plan: RestorePlan,
@@ -15,6 +16,8 @@ export const formatApproval = (
     const change = getTargetForm(target).describeChange?.(target);
     return change === undefined ? [] : `  ${component}: ${change}`;
   }),
+  ...formatBulletSectionIfAny('It loses:', plan.loses),
+  '',
   isOfWorkflow
     ? 'The recovery workflow can carry out this plan when enough people have approved it.'
     : render(

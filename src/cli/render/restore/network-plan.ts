@@ -35,7 +35,7 @@ export function formatNetworkPlan(
       ? ['', 'Nothing was written. To restore the others anyway, add --with-repairs.']
       : [
           ...formatBulletSectionIfAny(OTHER_NODES_TITLE, listOtherNodeCautionTexts(plan).map(render)),
-          ...formatBulletSectionIfAny('This is lost:', servers === undefined ? [] : plan.loses),
+          ...formatBulletSectionIfAny('This is lost:', plan.loses),
           ...formatBulletSectionIfAny('Before you begin:', listSetCautions(plan).map(render)),
           ...formatRecoverySteps(steps, run, render),
           ...formatBulletSectionIfAny('And afterwards:', describeAfterStart(plan).map(render)),

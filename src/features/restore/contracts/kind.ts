@@ -102,7 +102,7 @@ export interface RestoreKind {
       only: string,
       planning: Planning,
     ) => Promise<RestorePlan | undefined>;
-    readonly listLosses?: (plan: RestorePlan, planning: Planning) => string[];
+    readonly listLosses?: (plan: RestorePlan, planning: Planning) => string[] | Promise<string[]>;
     readonly queryNames?: (
       plan: RestorePlan,
       planning: Planning,

@@ -24,6 +24,8 @@ export interface ApplyRequest {
   readonly maySetAside?: AskSetAside | undefined;
   /** Replaces the databases even if the node's role would lack permissions in them. */
   readonly acceptsLockout?: boolean | undefined;
+  /** An undo swaps names in RDS even if the server has databases that are not the node's. */
+  readonly acceptsOtherDatabases?: boolean | undefined;
   /** An age identity file, or `kms`. */
   readonly identity?: string | undefined;
   /** How many statements run at once on each PostgreSQL server. Default: by the number of cores. */

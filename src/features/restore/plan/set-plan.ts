@@ -155,6 +155,7 @@ async function buildSetPlan(
     ...(fitting && { fitting }),
   };
   const built = await buildContinuablePlan(input, only, planning);
+  const losses = await Promise.all(RESTORE_KINDS.map(async (kind) => kind.plan.listLosses?.(built, planning) ?? []));
   return {
     ...built,
     changes: Object.fromEntries(restored.map((each) => [each.component, each.changes])),
@@ -163,7 +164,7 @@ async function buildSetPlan(
       ...(byLog ? [] : describeNewerBackups(passedOver.filter((each) => !each.backup.expired))),
       ...(wanted === undefined ? await describeSurvivors(planning, built) : []),
       ...built.loses,
-      ...RESTORE_KINDS.flatMap((kind) => kind.plan.listLosses?.(built, planning) ?? []),
+      ...losses.flat(),
     ],
   };
 }

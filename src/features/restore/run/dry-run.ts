@@ -32,7 +32,7 @@ export async function checkWithoutChange(
     const [seen, isOutage] = await readCheck(condition.read, run);
     if (seen.state === 'not-done' && !isOutage && (condition.restoredBy ?? []).length === 0)
       throw new ConditionFailed(condition, seen.detail);
-    add({ ...condition, title: `Make sure that ${condition.title}` }, seen);
+    if (seen.isUnchecked !== true) add({ ...condition, title: `Make sure that ${condition.title}` }, seen);
   }
   return checks;
 }

@@ -50,7 +50,12 @@ export async function replacePlan(
   const out = await setPlanAside(journal, 'restores' in plan);
   const next = await loadPlan(
     ctx,
-    await planBestRoute(ctx, { ...request, out, ...(identity !== undefined && { identity }) }),
+    await planBestRoute(ctx, {
+      ...request,
+      out,
+      keepsNewNames: listPartsWithNewNames(nodePlans),
+      ...(identity !== undefined && { identity }),
+    }),
   );
   const { record } = journal;
   const parts = listParts(next.plan);
@@ -80,6 +85,11 @@ export async function replacePlan(
   for (const each of discarded) await recordUnused(ctx, each);
   return { file: next.file, isWider };
 }
+
+const listPartsWithNewNames = (plans: readonly RestorePlan[]): string[] =>
+  plans.flatMap((plan) =>
+    listRdsTargets(plan).flatMap(([component, { replaces }]) => (replaces ? [] : `${plan.node}/${component}`)),
+  );
 
 const UNUSED_PREFIX = 'unused copy ';
 

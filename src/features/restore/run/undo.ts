@@ -18,6 +18,7 @@ import { getRenamingNote, getSetName } from '../shared/step-ids.ts';
 import { formatPartId } from '../shared/wording.ts';
 import { buildBackupSteps } from '../steps/backups.ts';
 import { resolveRecoveredNodes } from '../steps/databases.ts';
+import { buildUndoNeighborGuards } from '../steps/neighbors.ts';
 import { buildCompareSteps } from '../steps/positions.ts';
 import { buildStopStep, listProbeConditions, requireAlive, requireDown } from '../steps/running.ts';
 import { buildStartupSteps } from '../steps/start.ts';
@@ -76,6 +77,7 @@ export async function buildUndo(source: StepSource, loaded: LoadedPlan): Promise
     compareNetworkPositions(ctx, { parts: listRestoredParts(plan), waits: [] }, []);
   const down = nodes.toReversed().map((node) => ({ ...requireDown(node), isPartial: true }));
   const { start, moving } = buildStartupSteps(returned, plan, RESTORE_LEDGERS);
+  const neighbors = buildUndoNeighborGuards({ nodes });
   const summary = `Undo the recovery of ${names.join(', ')}: give the old databases their names again, and start on them. The restored databases are kept.`;
   const copies = new Set(nodePlans.flatMap(listRdsTargets).map(([, { beside }]) => beside));
   const loss = 'everything that was written to the restored databases';
@@ -85,13 +87,14 @@ export async function buildUndo(source: StepSource, loaded: LoadedPlan): Promise
     summary: [summary],
     facts: [],
     loses: [loss],
-    preconditions: nodes.flatMap(listProbeConditions),
+    preconditions: [...nodes.flatMap(listProbeConditions), ...neighbors.first],
+    inspections: neighbors.inspections,
     steps: [
       buildOldDatabasesCheck(source, sets, returned),
       backups.pause,
       ...nodes.toReversed().map(buildStopStep),
       ...guardSteps(
-        down,
+        [...down, ...neighbors.unswitched],
         sets.toReversed().map((set) => buildSwapStep(source, set)),
       ),
       ...returned.map(buildAnswerStep),
@@ -107,7 +110,10 @@ export async function buildUndo(source: StepSource, loaded: LoadedPlan): Promise
 /** A plan whose restore was never recorded has renamed nothing. */
 async function undoSet({ vault }: StepSource, { plan, file }: PlannedSet, run: Run, dryRun: boolean): Promise<void> {
   if ((await readLastAct(vault, plan)) !== 'restored') return;
-  await applyRestore(run.ctx, { plan, planFile: file, undo: true, dryRun, fenced: run.fenced, identity: run.identity });
+
+  // The run asks about other databases in a condition of its own.
+  const { ctx, fenced, identity } = run;
+  await applyRestore(ctx, { plan, planFile: file, undo: true, dryRun, fenced, identity, acceptsOtherDatabases: true });
 }
 
 const buildOldDatabasesCheck = (

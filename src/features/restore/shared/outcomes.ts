@@ -98,7 +98,9 @@ export const ReplacedInstanceClients = z.strictObject({
   component: z.string(),
   instance: z.string(),
   database: z.string(),
-  clients: z.array(z.strictObject({ text: z.string(), mayWrite: z.boolean(), ours: z.boolean() })),
+  clients: z.array(
+    z.strictObject({ text: z.string(), mayWrite: z.boolean(), ours: z.boolean(), isWriting: z.boolean().optional() }),
+  ),
   unknown: z.string().optional(),
 });
 export type ReplacedInstanceClients = Json<typeof ReplacedInstanceClients>;

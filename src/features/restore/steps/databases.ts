@@ -24,6 +24,7 @@ import { selectClosingItems } from './closing.ts';
 import { buildDataStep, buildPlanSteps, requireInPlace } from './data.ts';
 import { listLateWriteConditions } from './late-writes.ts';
 import { describeUnseenMediators } from './moving.ts';
+import { buildNeighborGuards } from './neighbors.ts';
 import { buildPointSteps } from './points.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
 import { buildStopStep, listClientConditions, listProbeConditions, requireAlive, requireDown } from './running.ts';
@@ -65,14 +66,19 @@ export async function buildDatabaseRecovery(
     async (kind): Promise<KindSteps> => kind.buildSteps?.(recovering) ?? {},
   );
   const late = listLateWriteConditions(recovering);
+  const otherStops = kinds.flatMap((each) => each.stop ?? []);
+  const neighbors = buildNeighborGuards(recovering, otherStops);
   const guardSwitch = (step: Step): Step =>
-    step.requires === undefined ? step : { ...step, requires: [...step.requires, ...late.unswitched] };
+    step.requires === undefined
+      ? step
+      : { ...step, requires: [...step.requires, ...neighbors.unswitched, ...late.unswitched] };
   const serving = [...kinds.flatMap((each) => each.restored ?? []), ...nodes.flatMap(listServerConditions)];
   const restored = [...serving, ...sets.map(requireInPlace)];
   const ready = [
     ...restored,
     ...kinds.flatMap((each) => each.ready ?? []),
     ...late.switched,
+    ...neighbors.restored,
     ...listPositionConditions(plan, nodes),
   ];
   const { start, moving } = buildStartupSteps(nodes, plan, ledgers);
@@ -81,7 +87,7 @@ export async function buildDatabaseRecovery(
     ...buildPlanSteps(source, sets),
     ...needs.flatMap(({ version }) => version.map((step) => ({ ...step, phase: 'check' as const }))),
     backups.pause,
-    ...kinds.flatMap((each) => each.stop ?? []),
+    ...otherStops,
     ...nodes.toReversed().map(buildStopStep),
     ...kinds.flatMap((each) => each.restore ?? []),
     ...guardActs(nodes.flatMap((node) => buildStorageSteps(kinds, node))),
@@ -119,9 +125,10 @@ export async function buildDatabaseRecovery(
       ...nodes.flatMap(listProbeConditions),
       ...kinds.flatMap((each) => each.preconditions ?? []),
       ...nodes.flatMap(listClientConditions),
+      ...neighbors.first,
       ...late.first,
     ],
-    inspections: kinds.flatMap((each) => each.inspect ?? []),
+    inspections: [...kinds.flatMap((each) => each.inspect ?? []), ...neighbors.inspections],
     steps,
     after: [
       // The items of a node's plan cover the waits. A plan that restores only servers has none.

@@ -10,6 +10,8 @@ export interface DatabaseClient {
   readonly mayWrite: boolean;
   /** Whether the client is one of ledgerhold's own connections, which may be about to close. */
   readonly ours: boolean;
+  /** Whether the client has written in a transaction that is still open. */
+  readonly isWriting?: boolean | undefined;
 }
 
 /** Our own connections have this name. They write only to a staging database. */
@@ -45,21 +47,24 @@ export async function listDatabaseClients(
   const hasOthers = rows.some(([, , program]) => program !== OWN_APPLICATION_NAME);
   const readers = hasOthers ? await listReadOnlyUsers(connect) : [];
   const clients = rows.map(([user, type, program, address, since, writing]) => {
+    const isWriting = writing === 't';
     if (type === null) {
       const mayWrite = !readers.includes(user ?? '');
       return {
-        text: `a program that only a superuser may see (user ${user}${formatWriteActivitySuffix(mayWrite, false)})`,
+        text: `a program that only a superuser may see (user ${user}${formatWriteActivitySuffix(mayWrite, isWriting)})`,
         mayWrite,
         ours: false,
+        isWriting,
       };
     }
     const ours = program === OWN_APPLICATION_NAME;
     const mayWrite = type !== 'client backend' || !(ours || readers.includes(user ?? ''));
     const from = address ?? 'a local socket';
     return {
-      text: `${program} (user ${user}, from ${from}, since ${since}${formatWriteActivitySuffix(mayWrite, writing === 't')})`,
+      text: `${program} (user ${user}, from ${from}, since ${since}${formatWriteActivitySuffix(mayWrite, isWriting)})`,
       mayWrite,
       ours,
+      isWriting,
     };
   });
   // Writers come first, so that the limit never cuts one off in favour of a reader.

@@ -2,11 +2,11 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { Client } from 'pg';
+import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { holdStatus } from '../../../fakes/snapshots/state.ts';
 import { ServiceFault, serveAwsJson } from '../../../support/aws-json.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { IN_STACK, OWN_KEY, startStack, type TestStack, UNSEEN } from '../../../support/restore/rds-stack.ts';
-import { startPostgresDemoNetwork } from '../../../support/sets/demo-network.ts';
 
 const RECOVERED = { code: 'RECOVERED' };
 
@@ -89,10 +89,10 @@ test('a cluster whose instances exceed the account’s quota is refused before t
 
 describeWithPostgres('a node behind an RDS Proxy', () => {
   test('idle connections do not hold up the recovery, a writing one does, and the proxy must leave the old instance', async () => {
-    const demo = await startPostgresDemoNetwork();
-    await using _ = { [Symbol.asyncDispose]: () => demo.stop() };
+    const server = await startThrowawayPostgres();
+    await using _ = { [Symbol.asyncDispose]: () => server.stop() };
     await using stack = await startStack();
-    const url = Object.assign(new URL(demo.participantUrl), { pathname: '/postgres' });
+    const url = new URL(server.url('postgres'));
     await writeFile(join(stack.folder, 'login'), url.href, { mode: 0o600 });
     await stack.editConfig('rds: ledger,', 'rds: ledger, positions: { url: { file: ./login } },');
     const pooled = new Client({ connectionString: url.href, application_name: 'PostgreSQL JDBC Driver' });

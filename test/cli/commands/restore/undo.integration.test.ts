@@ -1,21 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import type { WorkflowReport } from '../../../../src/core/restore/workflow.ts';
-import { RdsParticipant } from '../../../support/restore/disturbed-rds.ts';
+import { follow, RdsParticipant } from '../../../support/restore/disturbed-rds.ts';
 
 const NODE = { node: 'bank' };
-
-/** Follows `next` as a person does, up to the end or to the step `until`. */
-async function follow(world: RdsParticipant, input: object, until?: string): Promise<WorkflowReport | undefined> {
-  let report = await world.stack.execute(input);
-  for (let left = 10; left > 0 && ['CHECKED', 'WAITING'].includes(report?.status ?? ''); left -= 1) {
-    const step = /at the step ([\w-]+)/.exec(report?.message ?? '')?.[1];
-    if (step !== undefined && step === until) break;
-    if (step === 'stop-bank') world.stop();
-    if (step === 'start-bank') world.start();
-    report = await world.stack.execute(report?.next);
-  }
-  return report;
-}
 
 const countRestores = ({ stack }: RdsParticipant) => stack.listCalls('RestoreDBInstanceToPointInTime').length;
 

@@ -8,6 +8,8 @@ export interface RdsOptions {
   readonly use?: readonly string[];
   /** With a stack: leave the restored databases under their new names. */
   readonly newNames?: boolean;
+  /** For a run that plans again: the parts, as `NODE/COMPONENT`, for which nobody has confirmed a swap of names. */
+  readonly keepsNewNames?: readonly string[];
 }
 
 const NEEDS = [

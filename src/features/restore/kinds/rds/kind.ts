@@ -17,8 +17,13 @@ export const rdsKind: RestoreKind = {
   plan: {
     assertOptions: parseRdsChoices,
     chooseTargets: chooseSnapshots,
-    addNeeds: async (plan, { ctx, options }) =>
-      planRdsNeeds(ctx?.config.network === plan.network ? ctx : undefined, await avoidUsedNames(ctx, plan), options),
+    addNeeds: async (plan, { ctx, set, options }) =>
+      planRdsNeeds(
+        ctx?.config.network === plan.network ? ctx : undefined,
+        await avoidUsedNames(ctx, plan),
+        options,
+        set.manifest.value,
+      ),
   },
   listCopied: (vault, set) =>
     mapConcurrent(listSnapshotReferences(set), async ({ component, artifact }) => {

@@ -1,6 +1,7 @@
 import type { RdsSourceFacts } from '../../../../aws/snapshots/describe.ts';
 import { defineError, queryWithFallback } from '../../../../core/errors.ts';
 import { deriveBackupRestrictions } from '../../../../core/restore/backup-guard.ts';
+import { describeNeighbors } from '../../../../core/restore/neighbors.ts';
 import { isInAccountAndRegion } from '../../../../core/restore/other-region.ts';
 import { buildRestoredInstanceName, type RestorePlan } from '../../../../core/restore/plan.ts';
 import {
@@ -15,6 +16,7 @@ import {
 import { chooseGroups } from '../../../../core/restore/rds-groups.ts';
 import { buildNewName, buildOldName, RenameBlocked } from '../../../../core/restore/rds-names.ts';
 import { findOutcome } from '../../../../core/restore/run-record.ts';
+import type { Manifest } from '../../../../core/sets/manifest.ts';
 import { formatRdsAddress, type SourceSettings } from '../../../../core/snapshots/snapshots.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { sha256 } from '../../../../io/digest.ts';
@@ -25,6 +27,7 @@ import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import { findSetNode } from '../../deployment/node.ts';
 import { getDataStepId } from '../../shared/step-ids.ts';
+import { listNeighborLosses, queryRdsNeighbors } from '../../survey/neighbors.ts';
 import { listChoiceNames, listRdsComponents, parseRdsChoices, type RdsOptions } from './choices.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';
 import { describeProxyMove, queryProxies } from './proxies.ts';
@@ -36,7 +39,9 @@ interface Planning {
   readonly ctx: Context;
   readonly plan: RestorePlan;
   readonly target: RdsTarget;
+  readonly backup: Manifest;
   readonly notes: string[];
+  readonly loses: string[];
 }
 
 /**
@@ -47,11 +52,13 @@ export async function planRdsNeeds(
   ctx: Context | undefined,
   plan: RestorePlan,
   options: RdsOptions,
+  backup: Manifest,
 ): Promise<RestorePlan> {
   const configured = Object.values(findSetNode(ctx, plan.network, plan.node)?.components ?? {});
   if (ctx === undefined || !(ctx.config.aws ?? options.use ?? configured.some((each) => each.masterSecret)))
     return plan;
   let { components } = plan;
+  const loses = [...plan.loses];
   for (const [first, same] of Map.groupBy(listRdsTargets(plan), ([, each]) => each)) {
     // An earlier plan of the same backup may have left a database with other choices.
     const isChosen = (ctx.stack ?? options.use) !== undefined;
@@ -62,7 +69,7 @@ export async function planRdsNeeds(
     const target = { ...first, beside };
     const names = same.map(([component]) => component);
     const notes: string[] = [];
-    const { settings, ...chosen } = await planDatabase({ ctx, plan, target, notes }, names, options);
+    const { settings, ...chosen } = await planDatabase({ ctx, plan, target, backup, notes, loses }, names, options);
     components = components.map((each) =>
       each.target.kind === 'rds' && names.includes(each.component)
         ? {
@@ -73,7 +80,7 @@ export async function planRdsNeeds(
         : each,
     );
   }
-  return { ...plan, components };
+  return { ...plan, components, loses };
 }
 
 /**
@@ -117,8 +124,8 @@ async function planDatabase(planning: Planning, components: readonly string[], o
   const takesName =
     ctx.stack !== undefined &&
     options.newNames !== true &&
-    mayTakeName(planning, id, components) &&
-    (use.name !== undefined || (await isOwnedByStack(planning, id)));
+    !components.some((component) => options.keepsNewNames?.includes(`${plan.node}/${component}`)) &&
+    (await chooseOldName(planning, id, components, use.name !== undefined));
   const { answer: needs, unasked } = await queryWithFallback(open, undefined);
   if (needs === undefined && !takesName && options.use === undefined) {
     notes.push(`its groups are not checked: ${unasked}`);
@@ -162,6 +169,30 @@ async function planDatabase(planning: Planning, components: readonly string[], o
     ...(secret && { secret }),
     ...(replaces && { replaces }),
   };
+}
+
+/** Whether the restored database takes the name `id`. `isDemanded`: the user has asked for that. */
+async function chooseOldName(
+  planning: Planning,
+  id: string,
+  components: readonly string[],
+  isDemanded: boolean,
+): Promise<boolean> {
+  const { ctx, plan, backup, notes, loses } = planning;
+  if (!mayTakeName(planning, id, components)) return false;
+  if (!isDemanded && !(await isOwnedByStack(planning, id))) return false;
+
+  const node = findSetNode(ctx, plan.network, plan.node);
+  const neighbors = await queryRdsNeighbors(ctx, { node, components, backup });
+  if (isDemanded || neighbors.names.length === 0) {
+    loses.push(...listNeighborLosses(id, neighbors, true));
+    return true;
+  }
+
+  const reason = `keeps its new name, because ${describeNeighbors(id, neighbors.names)}. Keep ${id}, and any RDS Proxy that leads to it. To take the whole server back instead, add --use name=old`;
+  notes.push(`it ${reason}`);
+  ctx.report({ type: 'warning', message: `the restored server of ${plan.node} ${reason}` });
+  return false;
 }
 
 /** A rename moves every component that has the name, so all of them must come from this one restore. */

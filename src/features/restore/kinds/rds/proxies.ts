@@ -21,7 +21,7 @@ export async function omitPooledClients(
   { kind, id }: { readonly kind: SnapshotKind; readonly id: string },
   all: DatabaseClient[],
 ): Promise<{ readonly clients: DatabaseClient[]; readonly unknown?: string }> {
-  const clients = all.filter((client) => !mayBeNode(client) || client.text.endsWith(', writing now)'));
+  const clients = all.filter((client) => !mayBeNode(client) || client.isWriting === true);
   const [proxy] = clients.length === all.length ? [] : (await queryProxies(ctx, kind, id)).answer;
   if (proxy === undefined) return { clients: all };
   // A node that bypasses the proxy is among these, and only a person can recognise its address.
@@ -32,23 +32,22 @@ export async function omitPooledClients(
   };
 }
 
-const PROXY = 'the RDS Proxy ';
-
 /** An item of what stays with a replaced database. AWS does not document which database a proxy has after the swap. */
 export function describeProxyMove(proxy: string, kind: SnapshotKind, { id, keptAs }: Record<'id' | 'keptAs', string>) {
   const toCommand = (verb: string, name: string) =>
     `\`aws rds ${verb}-db-proxy-targets --db-proxy-name ${proxy} --db-${kind}-identifiers ${name}\``;
-  return `${PROXY}${proxy}: ${toCommand('deregister', keptAs)} (or ${id}, if the proxy lists that name), then ${toCommand('register', id)}`;
+  return `the RDS Proxy ${proxy}: ${toCommand('deregister', keptAs)} (or ${id}, if the proxy lists that name), then ${toCommand('register', id)}`;
 }
-
-export const hasProxy = ({ replaces }: RdsTarget): boolean =>
-  replaces?.attached.some((each) => each.startsWith(PROXY)) === true;
 
 /** Through such a proxy the node would write to the old database. The name alone does not prove that a proxy has moved. */
 export async function checkProxiesMoved(ctx: LoadedConfig, targets: readonly RdsTarget[]): Promise<StepCheck> {
+  let hasProxy = false;
   for (const { snapshot, replaces } of targets) {
-    const [proxy] = replaces === undefined ? [] : (await queryProxies(ctx, snapshot.kind, replaces.keptAs)).answer;
-    if (proxy !== undefined) return notDone(`${PROXY}${proxy} still leads to ${replaces?.keptAs}`);
+    if (replaces === undefined) continue;
+
+    const [proxy] = (await queryProxies(ctx, snapshot.kind, replaces.keptAs)).answer;
+    if (proxy !== undefined) return notDone(`the RDS Proxy ${proxy} still leads to ${replaces.keptAs}`);
+    hasProxy ||= (await queryProxies(ctx, snapshot.kind, replaces.id)).answer.length > 0;
   }
-  return cannotTell('RDS does not show whether a proxy’s target was registered again');
+  return cannotTell(hasProxy ? 'RDS does not show whether a proxy’s target was registered again' : undefined);
 }

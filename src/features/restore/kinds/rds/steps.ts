@@ -27,7 +27,7 @@ import { assertNoWriters, hasWriters, listWriters, queryClientsOfReplacedInstanc
 import { type Copy, requireNoOldCopy } from './old-copy.ts';
 import { openRdsClientInPlanRegion, openRdsClientWithClasses } from './plan.ts';
 import { inspectRdsAccess } from './preview.ts';
-import { checkProxiesMoved, hasProxy } from './proxies.ts';
+import { checkProxiesMoved } from './proxies.ts';
 
 interface Restored extends Copy {
   /** The name that it has in the end. */
@@ -74,7 +74,10 @@ function buildStepsOfNode(node: RecoveredNode, recovering: Recovering): KindStep
     id: `endpoints-${node.name}`,
     title: `Switch ${node.name} to the new endpoints`,
     action: 'person',
-    directions: [byHand('write the endpoints that the restore has printed into the node’s own settings', names)],
+    directions: [
+      byHand('write the endpoints that the restore has printed into the node’s own settings', names),
+      byHand('do not move an RDS Proxy or a DNS name that others use too', 'every database behind it would go back'),
+    ],
     requires: [requireOldUnused(node, beside)],
     check: async ({ notes }) =>
       cannotTell(beside.flatMap(({ component }) => notes[`endpoint ${node.name}/${component}`] ?? []).join(', ')),
@@ -234,14 +237,14 @@ function buildRenameSteps(node: RecoveredNode, restored: readonly Restored[], { 
   const directions = restored.flatMap(({ id, target }) =>
     (target.replaces?.attached ?? []).map((what) => byHand(`give ${id} ${what}`, 'a name does not bring this with it')),
   );
-  const proxied = restored.map(({ target }) => target).filter(hasProxy);
+  const targets = restored.map(({ target }) => target);
   const attach: Step = {
     id: `attach-${node.name}`,
     title: `Move what is tied to the old databases of ${node.name}`,
     action: 'person',
     directions,
     isSkippable: true,
-    ...(proxied.length > 0 && { check: ({ ctx }) => checkProxiesMoved(ctx, proxied) }),
+    check: ({ ctx }) => checkProxiesMoved(ctx, targets),
   };
   const answers: Step = {
     id: `answers-${node.name}`,

@@ -1,3 +1,9 @@
+import {
+  describeNeighbors,
+  describeUncheckedLoss,
+  NO_NEIGHBORS_TITLE,
+  OTHER_DATABASES,
+} from '../../../../core/restore/neighbors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
@@ -10,6 +16,8 @@ import type { SetJob } from '../../contracts/target.ts';
 import { unblockBackupsIfAllUndone } from '../../records/markers.ts';
 import { recordRestore } from '../../records/record.ts';
 import { FenceMissing, PlanOutdated } from '../../shared/errors.ts';
+import { ConditionFailed } from '../../shared/run-errors.ts';
+import { listUndoneServers } from '../../survey/whole-servers.ts';
 import { listDumpComponents, toUndoneRecords } from '../dump/dumps.ts';
 import { undoDatabaseRestores } from '../dump/load/undo.ts';
 import { swapRdsNames } from './names.ts';
@@ -44,7 +52,8 @@ export async function undoRdsRestore(job: SetJob): Promise<RdsUndone> {
 }
 
 /** Finds the record of the plan's restore, and checks that the node can go back to the old instances. */
-export async function requireUndoableRdsRestore({ plan, request, options, guard }: SetJob) {
+export async function requireUndoableRdsRestore(job: SetJob) {
+  const { plan, request, options, guard } = job;
   const rds = await openRdsClientInPlanRegion(plan);
   const digest = computePlanDigest(plan);
   const log = await readRestoreLog(options.vault, plan.node);
@@ -66,7 +75,20 @@ export async function requireUndoableRdsRestore({ plan, request, options, guard 
       'Keep the restored databases, or restore another backup.',
     );
   }
+  if (applied.act === 'restored' && request.acceptsOtherDatabases !== true) await assertNoNeighbors(job);
   return { applied, copies };
+}
+
+async function assertNoNeighbors({ ctx, plan, prepared }: SetJob): Promise<void> {
+  const remedy = `To keep their data, first move them to another server. To take them back too, stop whatever uses them, and add --accept ${OTHER_DATABASES}.`;
+
+  for (const { name, queryNeighbors } of listUndoneServers(plan, { node: prepared.node })) {
+    const { names = [], unknown } = (await queryNeighbors({ ctx, notes: {} })) ?? {};
+    if (names.length > 0)
+      throw new ConditionFailed({ title: NO_NEIGHBORS_TITLE, remedy }, describeNeighbors(name, names));
+    if (unknown !== undefined)
+      ctx.report({ type: 'warning', message: `the undo loses ${describeUncheckedLoss(name, false)}` });
+  }
 }
 
 /** Pairs each restored RDS instance with the one in use before, which may differ from the snapshot's source. */

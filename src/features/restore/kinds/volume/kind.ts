@@ -1,6 +1,8 @@
 import type { BackupKind } from '../../../../core/kinds/kind.ts';
 import { listData } from '../../../../core/kinds/kinds.ts';
 import { VOLUME } from '../../../../core/kinds/volume.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { listWholeServerParts } from '../../../../core/restore/targets.ts';
 import type { Reading } from '../../../../core/sets/positions.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
 import { findConfiguredContext } from '../../../shared/context.ts';
@@ -9,9 +11,10 @@ import type { SetTest, TestPart } from '../../contracts/set-test.ts';
 import { formatExtractComponentCommand } from '../../shared/commands.ts';
 import { VolumeNotDrilled } from '../../shared/errors.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
+import { listHostedNeighborLosses } from '../../survey/neighbors.ts';
 import { readWithLedger } from '../file/test.ts';
 import { replaceClaims, waitForVolumeDatabases } from './replace-claims.ts';
-import { buildSharedServerSteps, listRestoredServers } from './shared-servers.ts';
+import { buildSharedServerSteps } from './shared-servers.ts';
 import { buildVolumeSteps } from './steps.ts';
 import { volumesTarget } from './target.ts';
 
@@ -19,8 +22,7 @@ export const volumeKind: RestoreKind = {
   target: 'volume',
   plan: {
     chooseTargets: (planning) => chooseServerTargets(planning, VOLUME),
-    listLosses: (plan) =>
-      listRestoredServers(plan).map((server) => `later changes to every other database on ${server}`),
+    listLosses,
   },
   buildSteps,
   replaceStorage: async (job, waits) => {
@@ -30,6 +32,14 @@ export const volumeKind: RestoreKind = {
   data: volumesTarget,
   test: { of: VOLUME, open: (test) => ({ restore: (part) => testVolume(test, part) }) },
 };
+
+/** Also for pgBackRest's backups, whose targets have the same form. */
+async function listLosses(plan: RestorePlan, { configured, node, set }: Planning): Promise<string[]> {
+  if (configured === undefined || node === undefined) return [];
+
+  const owner = { prepared: node, backup: set.manifest.value };
+  return listHostedNeighborLosses(configured, [owner], listWholeServerParts(plan));
+}
 
 async function buildSteps({ source: { ctx, vault, identity }, sets, nodes }: Recovering): Promise<KindSteps> {
   const configured = findConfiguredContext(ctx);

@@ -7,7 +7,7 @@ import { resolvePostgresSource } from '../../../shared/nodes.ts';
 import type { Step } from '../../contracts/recovery.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
 
-export const listRestoredServers = ({ components }: RestorePlan): string[] => [
+const listRestoredServers = ({ components }: RestorePlan): string[] => [
   ...new Set(components.flatMap(({ target }) => (target.kind === 'volume' ? target.server : []))),
 ];
 

@@ -8,6 +8,7 @@ import { buildRestoreStepsForAllServers, describeServerDataLoss } from '../../..
 import { type ListedStep, listDirections, toListedStep } from '../../../../core/restore/steps.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { getWriteRemedy } from '../../../../io/file-errors.ts';
 import type { CommandOptions, Context } from '../../../shared/context.ts';
 import { writeNewFile } from '../../../shared/new-file.ts';
@@ -15,7 +16,8 @@ import { UsageError } from '../../../shared/usage-error.ts';
 import { listPostRollbackWaits } from '../../failover/follow-ups.ts';
 import { mergePreflightItems } from '../../shared/foreseen.ts';
 import { writePlan } from '../../shared/plan-file.ts';
-import type { ConfiguredPart } from '../../survey/parts.ts';
+import { listHostedNeighborLosses } from '../../survey/neighbors.ts';
+import { type ConfiguredPart, prepareNodeWithNewestSetFallback } from '../../survey/parts.ts';
 import { buildRecovery } from '../build-recovery.ts';
 import { joinRunbookLines } from '../runbooks/markdown.ts';
 import { formatNetworkRunbook } from '../runbooks/network.ts';
@@ -95,7 +97,7 @@ async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned
     start: [],
     check: ctx.formatCommand(['restore', 'check', quoteShellPath(file)], checkOptions),
     waits: listPostRollbackWaits(parts.filter(goesBack)),
-    loses: [...new Set([...(servers ?? []).map(describeServerDataLoss), ...plans.flatMap(({ loses }) => loses)])],
+    loses: [...new Set([...(await listServerLosses(ctx, input)), ...plans.flatMap(({ loses }) => loses)])],
     after: [...new Set(plans.flatMap(({ after }) => after))],
     cautions,
   });
@@ -106,6 +108,16 @@ async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned
     steps: steps.map(toListedStep),
     run: ctx.formatCommand(['restore', 'run', quoteShellPath(file)], checkOptions),
   };
+}
+
+async function listServerLosses(ctx: Context, { vault, parts, servers = [] }: NetworkPlanInput): Promise<string[]> {
+  const ids = servers.flatMap((server) => server.parts);
+  const nodes = new Set(parts.filter(({ id }) => ids.includes(id)).map(({ config }) => config));
+  const owners = await mapConcurrent(nodes, async (node) => ({
+    prepared: await prepareNodeWithNewestSetFallback(ctx, node, vault),
+  }));
+
+  return [...servers.map(describeServerDataLoss), ...(await listHostedNeighborLosses(ctx, owners, ids))];
 }
 
 function toRestoreEntry({ plan, file, until, approve, apply }: SetPlan): NetworkPlan['restores'][number] {

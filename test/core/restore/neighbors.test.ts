@@ -1,0 +1,29 @@
+import { expect, test } from '@jest/globals';
+import type { ServerDatabase } from '../../../src/core/probe.ts';
+import { listNeighbors } from '../../../src/core/restore/neighbors.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+
+const OWNERS = { nodes: ['bank'], databases: ['app'], identities: ['PAR::backed-up'], initialDatabase: 'initial' };
+const OWN = { name: 'participant_1', isOwn: true, isDefault: false, identity: 'PAR::live' };
+
+test.each<[string, Partial<ServerDatabase>, boolean]>([
+  ['app', {}, false],
+  ['participant_0', { identity: 'PAR::live' }, false],
+  ['participant_0', { identity: 'PAR::backed-up' }, false],
+  ['participant_2', { identity: 'PAR::globex' }, true],
+  ['participant_2', {}, true],
+  ['validator', { readsFrom: ['PAR::live'] }, false],
+  ['validator', { readsFrom: ['PAR::globex'] }, true],
+  ['validator', { readsFrom: [] }, true],
+  ['app_before_bank-12.2', {}, false],
+  ['participant_1_bank-3', {}, false],
+  ['app_before_globex-12', {}, true],
+  ['postgres', { isDefault: true, isEmpty: true }, false],
+  ['postgres', { isDefault: true, isEmpty: false }, true],
+  ['initial', { isEmpty: true }, false],
+  ['initial', {}, true],
+  ['globex', { isEmpty: true }, true],
+])('%s with %j is a neighbor: %s', (name, contents, isNeighbor) => {
+  const answers = [OWN, { name, isOwn: false, isDefault: false, ...contents }];
+  expect(listNeighbors(answers, OWNERS, sha256)).toEqual(isNeighbor ? [name] : []);
+});
