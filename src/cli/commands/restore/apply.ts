@@ -13,11 +13,11 @@ import { LOCKED_OUT } from '../../../features/restore/shared/errors.ts';
 import { createVaultContext, type VaultAccess, type VaultContext } from '../../../features/shared/context.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { loadContext } from '../../context.ts';
 import { JOBS_OPTION } from '../../options.ts';
 import { openRestoreProgress } from '../../render/restore/apply-progress.ts';
 import { renderApplyResult } from '../../render/restore/apply-result.ts';
 import { createSetAsideQuestion, SET_ASIDE_OPTION } from '../../set-aside.ts';
+import { loadRestoreContext } from './context.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 
 type RequestFlags = Pick<ApplyRequest, 'dryRun' | 'undo' | 'replaceClaims' | 'identity' | 'jobs'>;
@@ -73,7 +73,7 @@ export async function runApply(
 ): Promise<CommandResult> {
   const digest = Sha256.safeParse(named).data;
   const planFile =
-    digest === undefined ? named : await fetchLastPlan(await loadContext(cli, flags), digest, flags.identity);
+    digest === undefined ? named : await fetchLastPlan(await loadRestoreContext(cli, flags), digest, flags.identity);
   const { to, binary, genesis, accept, only, set, node } = flags;
   const chainHazards = CHAIN_HAZARDS.filter((each) => accept?.includes(each));
   const request = {
@@ -88,7 +88,7 @@ export async function runApply(
   };
   const plan = await readPlanToApply(createBaseContext(cli), request);
   assertChoiceMatchesPlan(plan, { only, set, node });
-  const ctx = isOwnPlan(plan) ? await loadContextWithOptionalConfig(cli, flags) : await loadContext(cli, flags);
+  const ctx = isOwnPlan(plan) ? await loadContextWithOptionalConfig(cli, flags) : await loadRestoreContext(cli, flags);
   const result = await applyRestore(ctx, { ...request, plan });
   return {
     ...OUTCOMES[result.status],
@@ -101,7 +101,7 @@ export async function runApply(
 /** Works without a config too, since a chain's plan names its vault. Trusted keys then need --public-key or --vault. */
 async function loadContextWithOptionalConfig(cli: CliContext, access: VaultAccess): Promise<VaultContext> {
   try {
-    return await loadContext(cli, access);
+    return await loadRestoreContext(cli, access);
   } catch (error) {
     if (!(error instanceof ConfigMissing)) throw error;
     const ctx = createVaultContext(createBaseContext(cli), access, () => undefined);
