@@ -47,6 +47,10 @@ export const toEpochDay = (now: Date): number => Math.floor(now.getTime() / DAY_
 export const getReadBackDayIndex = (objectKeyDigest: Sha256): number =>
   Number.parseInt(objectKeyDigest.slice(0, 8), 16) % READ_BACK_DAYS;
 
+/** Whether a day's objects were still being read when they were due again, so that a cycle takes more than a week. */
+export const isReadBackBehind = ({ at, day }: Pick<ReadBack, 'at' | 'day'>): boolean =>
+  toEpochDay(new Date(at)) - day >= READ_BACK_DAYS;
+
 /** Where the next read-back begins. If `receipts` is undefined, it covers all receipts up to the newest. */
 export interface ReadBackPosition {
   readonly day: number;
@@ -68,7 +72,12 @@ export function findNextReadBackPosition(
     return { day: newestReadBack.day, after: newestReadBack.after, receipts: newestReadBack.receipts };
   // A wrong clock has recorded a day that is still to come.
   if (isInFuture(new Date(newestReadBack.day * DAY_MS), now)) return { day: today, after: '', receipts: undefined };
-  const day = Math.max(newestReadBack.day + 1, today - READ_BACK_DAYS + 1);
+
+  const following = newestReadBack.day + 1;
+  const missedDays = Math.max(0, today - READ_BACK_DAYS + 1 - following);
+  // A read-back that cannot keep up skips only whole weeks. Otherwise it could skip the same objects every time.
+  const skippedDays = isReadBackBehind(newestReadBack) ? missedDays - (missedDays % READ_BACK_DAYS) : missedDays;
+  const day = following + skippedDays;
   return day > today ? undefined : { day, after: '', receipts: undefined };
 }
 

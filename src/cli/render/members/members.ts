@@ -3,6 +3,7 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { ReadBackView } from '../../../core/members/api.ts';
 import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import { isAwaited, MANUAL_SUSPENSION_FAULT, type Member } from '../../../core/members/members.ts';
+import { isReadBackBehind } from '../../../core/members/read-back.ts';
 import type { MemberChecks } from '../../../features/members/check.ts';
 import type { MemberList } from '../../../features/members/list.ts';
 import { hasPassedCheck, type MemberResult } from '../../../features/members/member-result.ts';
@@ -28,10 +29,15 @@ export function isUpToDate({ status, isDisabled }: MemberList['members'][number]
   return isReceiving && !hasErrors && chains.every(({ manifests }) => manifests === 0);
 }
 
+function hasUnreadFiles({ status: { totals, readBack } }: MemberList['members'][number]): boolean {
+  const isReadBackIncomplete = readBack !== null && (readBack.unread > 0 || isReadBackBehind(readBack));
+  return totals.unproven > 0 || isReadBackIncomplete;
+}
+
 /** Without `isVerbose`, a member that is up to date takes one line. */
 export function formatMemberList(list: MemberList, now: Date, isVerbose: boolean, render: RenderAdvice): string[] {
   const isBrief = !isVerbose && list.warnings.length === 0;
-  const brief = list.members.filter((each) => isBrief && isUpToDate(each) && each.status.totals.unproven === 0);
+  const brief = list.members.filter((each) => isBrief && isUpToDate(each) && !hasUnreadFiles(each));
   return [
     render(formatMemberListVerdict(list)),
     ...formatTable(
@@ -228,7 +234,8 @@ export function buildReadBackRows({ readBack }: { readonly readBack: ReadBackVie
   const unchanged = `the files read${whole ? '' : ' so far'} are unchanged`;
   const found = fault === null ? unchanged : `${fault.name}: ${fault.key}`;
   const left = unread === 0 ? '' : `; ${unread} skipped as too large`;
-  return [['read back', `${formatTimeAgo(at, now)}: ${found}${left}`]];
+  const lag = isReadBackBehind(readBack) ? '; over a week behind, so rely on the member’s own daily check' : '';
+  return [['read back', `${formatTimeAgo(at, now)}: ${found}${left}${lag}`]];
 }
 
 export const formatUnreadableMember = ({ id, fault }: UnreadableMember, render: RenderAdvice): string[] => [
