@@ -48,7 +48,9 @@ export async function verifyChainFilesAgainstRecords(
   records: readonly ChainRecord[],
   options: RecordFilesOptions,
 ): Promise<VerifiedRecord[]> {
-  if (!options.vault.url.startsWith('file:')) return verifyRecordFilesByStreaming(ctx, records, options);
+  // While a vault is being filled, its files may still be in the copy.
+  const hasLocalFiles = options.vault.url.startsWith('file:') && ctx.filledView === undefined;
+  if (!hasLocalFiles) return verifyRecordFilesByStreaming(ctx, records, options);
   // A damaged record may name a file that does not exist. The threads would take that for a wrong argument.
   const isPresent = (record: ChainRecord) => existsSync(getLocalPath(options.vault, record));
   const { present = [], missing = [] } = Object.groupBy(records, (record) =>
