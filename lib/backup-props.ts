@@ -65,6 +65,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
     ...(config.aws?.recoveryWorkflow === true && { recovery: buildRecoveryScope(config) }),
     retained: config.aws?.retained,
     readBackBytesPerDay: config.readBack?.perDay,
+    secondRetention: config.secondVault?.retention,
     ownRetentions: groupOwnRetentions(config),
     pruningWindows: compactPruningWindows(getPruningWindows(config.nodes)),
     longestSetAgeHours: findLongestSetAgeHours(config.nodes),

@@ -11,6 +11,13 @@ import { getSigningEnvironment, type Storage } from './storage.ts';
 import { DOCUMENTS } from './vault-documents.ts';
 import { allowReadingVersions } from './version-grants.ts';
 
+/** Lambda allows 4 KB for all variables. */
+const MAX_SETTINGS_LENGTH = 3000;
+
+/** Without the policies, the read-back assumes that every backup is kept. */
+const fitIntoEnvironment = (settings: ReadBackSettings): ReadBackSettings =>
+  JSON.stringify(settings).length > MAX_SETTINGS_LENGTH ? { ...settings, retention: undefined } : settings;
+
 /** Every hour, as far as it is due: audits the vault, reads the backups back from both vaults, and records the results. */
 export class ReadBack extends Construct {
   constructor(scope: Construct, id: string, storage: Storage, settings: ReadBackSettings) {
@@ -20,7 +27,10 @@ export class ReadBack extends Construct {
       ...(settings.second && { roleName: getReadBackRoleName(storage.network, storage.namedRegion), namedAs: storage }),
       timeout: Duration.minutes(15),
       memoryMiB: READ_BACK_LAMBDA.memoryMiB,
-      environment: { ...getSigningEnvironment(storage), READ_BACK: Stack.of(this).toJsonString(settings) },
+      environment: {
+        ...getSigningEnvironment(storage),
+        READ_BACK: Stack.of(this).toJsonString(fitIntoEnvironment(settings)),
+      },
       grant: (role) => {
         // It puts back missing files, but can write no manifest.
         const writeOnce = ['evidence/*', 'keys/*', 'sets/*/runs/*', 'chain/*.rlp*', `${AUDITS_PREFIX}first/*`];

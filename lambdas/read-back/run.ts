@@ -5,6 +5,7 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { recordAudit } from '../../src/vault/audit/schedule.ts';
 import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
+import type { NodeOutlook } from '../../src/vault/read-back/load.ts';
 import { readBackNode } from '../../src/vault/read-back/read-back.ts';
 import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import type { ReadBackSettings, readBack } from './contract.ts';
@@ -23,11 +24,11 @@ const START_MS = 4 * 60_000;
 /** The audit comes first. The next call continues one that takes longer than this. */
 const AUDIT_MS = 2 * 60_000;
 const END_MS = 14 * 60_000;
-const BYTES_PER_PASS = ((END_MS - START_MS) / 1000) * READ_BACK_LAMBDA.bytesPerSecond;
+const LIMITS = { bytesPerPass: READ_BACK_LAMBDA.bytesPerPass, capacityPerDay: 24 * READ_BACK_LAMBDA.bytesPerPass };
 
 export async function run(
   _: InputOf<typeof readBack>,
-  { second, bytesPerDay, earlierKeys = [], journal, ...ports }: ReadBackStepPorts,
+  { second, bytesPerDay, earlierKeys = [], retention, journal, ...ports }: ReadBackStepPorts,
 ): Promise<OutputOf<typeof readBack>> {
   const { vault, clock, signer } = ports;
   const began = clock.now().getTime();
@@ -49,7 +50,8 @@ export async function run(
   const total = { whole: 0, bytes: 0, repaired: 0, damaged: 0 };
   for (const { node, kind } of [...nodes.slice(first), ...nodes.slice(0, first)]) {
     if (clock.now().getTime() - began > START_MS) break;
-    const report = await readBackNode(passPorts, { node, kind, bytesPerDay, bytesPerPass: BYTES_PER_PASS });
+    const outlook = getNodeOutlook(retention, node, second !== undefined);
+    const report = await readBackNode(passPorts, { node, kind, bytesPerDay, ...LIMITS, ...outlook });
     for (const text of [...report.repaired, ...report.damaged]) journal.note('damaged', { node, text });
     if (report.failure !== undefined) journal.failure('not read back', { node }, report.failure);
     total.whole += report.whole;
@@ -58,4 +60,12 @@ export async function run(
     total.damaged += report.damaged.length;
   }
   return total;
+}
+
+function getNodeOutlook(retention: ReadBackSettings['retention'], node: string, hasSecond: boolean): NodeOutlook {
+  if (retention === undefined) return {};
+
+  const { keep, own, second = {}, timeZone, pruningWindows } = retention;
+  const first = own?.find(({ nodes }) => nodes.includes(node))?.keep ?? keep;
+  return { policies: { first, second: hasSecond ? second : undefined, timeZone }, pruningWindows };
 }

@@ -70,6 +70,8 @@ export interface LedgerBackupProps {
   /** How many sets to keep of each node. Default: all of them. */
   readonly retention?: RetainPolicy['keep'];
   readonly ownRetentions?: RetainPolicy['own'];
+  /** The policy of the second vault, which the read-back takes into account. Default: it keeps all backups. */
+  readonly secondRetention?: RetainPolicy['keep'] | undefined;
   /** By node: the longest gap that retention may make, in hours. Default: the ledger's. */
   readonly pruningWindows?: RetainPolicy['pruningWindows'];
   /** The longest `maxSetAge` of the network's nodes. Default: the ledger's limit. */
@@ -174,8 +176,11 @@ export class LedgerBackup extends Construct {
     this.secondVault =
       place === undefined ? undefined : new SecondVault(this, 'SecondVault', { storage: this.storage, place });
     const { readBackBytesPerDay: bytesPerDay = DEFAULT_READ_BACK_BYTES_PER_DAY } = props;
+    // A policy for snapshots keeps all the backups that can be read.
+    const keptFiles = keep.onlyWithSnapshots === true ? {} : keep;
+    const retention = { keep: keptFiles, own, timeZone, pruningWindows, second: props.secondRetention };
     if (props.storage === undefined)
-      new ReadBack(this, 'ReadBack', this.storage, { bytesPerDay, earlierKeys, second: place });
+      new ReadBack(this, 'ReadBack', this.storage, { bytesPerDay, earlierKeys, retention, second: place });
     const { bucket, bucketKey: key, lock } = this.storage;
     if (props.storage === undefined && lock.renew === true)
       new RenewLocks(this, { network, bucket, key, prefix: `${network}/`, lock, topics: this.watch.topics });

@@ -104,7 +104,12 @@ function getOncePerStackAlarms(
   if (!isFirstStack) return has;
   for (const each of ['retention', 'RETENTION_FAILED', 'KEY_ENDANGERED', 'CHECK_FAILED', 'WATCHDOG_SILENT'] as const)
     has.add(each);
-  has.add('config').add('KEY_UNCONFIRMED').add('COUNTERPARTY_DISAGREES').add('POLICY_SHORTENED');
+  has
+    .add('config')
+    .add('KEY_UNCONFIRMED')
+    .add('COUNTERPARTY_DISAGREES')
+    .add('POLICY_SHORTENED')
+    .add('READ_BACK_OVERDUE');
   if (sources.some((source) => 'rds' in source)) has.add('SNAPSHOT_QUOTA');
   if (isSecondVaultCopiedOnAws(config)) has.add('second vault');
   return has;

@@ -23,6 +23,7 @@ export const getReportPolicy = (config: Config): ReportPolicy => ({
     };
   }),
   hasSecondVault: config.secondVault !== undefined,
+  ...(config.readBack?.perDay === 0 && { isReadBackOff: true }),
   ...(config.aws?.drills && { restoreTestDays: config.aws.drills.every }),
   disabledMembers: (config.members ?? []).flatMap(({ id, enabled }) => (enabled ? [] : [id])),
   ...(hasLongRetention(config) && { assessesRetention: true, pruningWindows: getPruningWindows(config.nodes) }),

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { Maintenance } from './maintenance.ts';
+import { ReadFigures } from './read-back/figures.ts';
 import { CounterpartyCounts } from './sets/commitments.ts';
 
 /** `unknown`: the check could not run, or could not decide. */
@@ -87,6 +88,8 @@ export const Recovery = z.object({
   keyConfirmed: Confirmation.optional(),
   /** When that backup's copy in the second vault was read, or what has no such copy. */
   copied: Confirmation.optional(),
+  /** For each vault, when the kept backups were last read. Absent until the read-back has run. */
+  readBack: z.array(ReadFigures).optional(),
   /** Only in `status`: the earliest Object Lock of that backup's files, as the store reports it. Empty if one has none. */
   lock: z.object({ mode: z.enum(['governance', 'compliance']).optional(), until: z.string().optional() }).optional(),
 });

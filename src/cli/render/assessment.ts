@@ -56,6 +56,13 @@ export function formatRecovery(recovery: Recovery): string {
 export const formatConfirmations = ({ read, restoreTested, keyConfirmed }: Recovery): string | undefined =>
   restoreTested && [read, restoreTested, keyConfirmed].flatMap((each) => each?.text ?? []).join(' · ');
 
+/** `oldest read 4 days ago · second vault: oldest read 9 days ago; 50 % of backups expire unread`. */
+export const formatReadBack = ({ readBack }: Recovery): string | undefined =>
+  readBack
+    ?.filter(({ vault, isOff }) => vault === 'first' || isOff !== true)
+    .map(({ vault, text }) => (vault === 'first' ? text : `second vault: ${text}`))
+    .join(' · ');
+
 export const formatTimeUntil = (at: string, now: Date): string =>
   `in ${formatSeconds((Date.parse(at) - now.getTime()) / 1000)}`;
 
@@ -87,9 +94,11 @@ export const formatAssessment = (assessment: Assessment, render: RenderAdvice): 
   ...formatTable(
     assessment.recovery.flatMap((recovery) => {
       const known = formatConfirmations(recovery);
+      const reads = formatReadBack(recovery);
       return [
         [recovery.node, `restorable: ${formatRecovery(recovery)}`],
         ...(known === undefined ? [] : [['', known]]),
+        ...(reads === undefined ? [] : [['', `read-back: ${reads}`]]),
       ];
     }),
   ),

@@ -200,9 +200,9 @@ export const ALARMS = {
   },
   READ_BACK_OVERDUE: {
     level: 'notify',
-    means: 'old backups have waited more than a week for the read-back of those that replace them; the vault grows',
+    means: 'a kept backup has not been read back for 35 days, or retention has waited a week for a read',
     serve: true,
-    aws: { ...eventCountRule, metric: createGaugeMetric('ReadBackWaits'), each: 'history', periodSeconds: 3600 },
+    aws: { ...eventCountRule, metric: createGaugeMetric('ReadBackWaits'), each: 'network', periodSeconds: 3600 },
   },
   // The second account's stack creates this alarm from the log of its retention.
   HOLD_RELEASED: {

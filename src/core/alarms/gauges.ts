@@ -49,7 +49,7 @@ export const GAUGES = {
   KeysUnconfirmed: { unit: 'Count', of: ['network'] },
   /** Gaps in ledgers' histories that retention has just found. Without one, it has no value. */
   HistoryGaps: { unit: 'Count', of: ['network'] },
-  /** Shortened policies whose week has not ended, and overdue waits for a read-back. Without one, they have no value. */
+  /** Shortened policies whose week has not ended, and overdue reads. Without one, they have no value. */
   PolicyWaits: { unit: 'Count', of: ['network'] },
   ReadBackWaits: { unit: 'Count', of: ['network'] },
   /** Used share of the account's quota of manual snapshots, for instances or clusters, whichever is larger. */

@@ -5,8 +5,8 @@ import type { ChainLoad } from './chain-cost.ts';
 import { MONTH_SECONDS, sum } from './month.ts';
 import type { CostLine, Prices } from './prices.ts';
 
-/** The Lambda that reads back has one full CPU, and is assumed to read this fast. */
-export const READ_BACK_LAMBDA = { memoryMiB: 1769, bytesPerSecond: 50e6 } as const;
+/** The Lambda that reads back has one full CPU, and is assumed to read this fast. A pass is ten minutes of that. */
+export const READ_BACK_LAMBDA = { memoryMiB: 1769, bytesPerSecond: 50e6, bytesPerPass: 30e9 } as const;
 
 interface ReadBackLoad {
   readonly nodes: readonly (Omit<ChainLoad, 'run'> & { readonly setsKept: number })[];

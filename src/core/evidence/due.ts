@@ -18,15 +18,21 @@ const toDayNumber = (time: Date): number => Math.floor(time.getTime() / 1000 / D
 /** A record has no more ranges of reads in one vault. It forgets the oldest reads, so that it stays small. */
 export const MAX_READ_RANGES = 256;
 
+/** Whether the record may lack a read of this backup only because the record is full. */
+export const mayHaveForgottenRead = (evidence: Evidence, seq: number, vault: VaultRole): boolean =>
+  evidence.read[vault].length >= MAX_READ_RANGES && getReadAt(evidence, { seq }, vault) === undefined;
+
+/** Whether something that was last read at this time, or never, should be read now. */
+export const isRereadDue = (readMs: number | undefined, kind: keyof typeof READ_AGAIN_DAYS, now: Date): boolean =>
+  readMs === undefined || toDayNumber(now) - toDayNumber(new Date(readMs)) >= READ_AGAIN_DAYS[kind];
+
 /** Whether a backup, or any of these blocks, was never read or should be read again. */
-export function isReadDue(evidence: Evidence, extent: Extent, vault: VaultRole, now: Date): boolean {
-  const at = getReadAt(evidence, extent, vault);
-  const ranges = evidence.read[vault];
-  const mayBeForgotten = 'seq' in extent && ranges.length >= MAX_READ_RANGES && extent.seq < (ranges.at(-1)?.to ?? 0);
-  // With years of backups some read is always forgotten, and every pass would read those backups again.
-  if (at === undefined && mayBeForgotten) return getBytesReadToday(evidence, now) === 0;
-  return at === undefined || toDayNumber(now) - toDayNumber(at) >= READ_AGAIN_DAYS['seq' in extent ? 'sets' : 'chain'];
-}
+export const isReadDue = (evidence: Evidence, extent: Extent, vault: VaultRole, now: Date): boolean =>
+  isRereadDue(getReadAt(evidence, extent, vault)?.getTime(), 'seq' in extent ? 'sets' : 'chain', now);
+
+/** The days whose budget one read of the repositories uses. */
+export const getRepositoryIntervalDays = (bytes: number, bytesPerDay: number): number =>
+  Math.floor(bytes / bytesPerDay);
 
 export interface RepositoryContents {
   /** Our backups that are there. */
@@ -54,7 +60,7 @@ export function isRepositoryReadDue(
   // A failed test voids what a read has shown, but not what it has cost.
   const verified = new Map(evidence.verified?.map(({ repository, at }) => [repository, getDaysSince(new Date(at))]));
   days.push(...archives.map((each) => verified.get(each) ?? Infinity));
-  const isPaidFor = Math.min(...days, ...verified.values()) >= Math.floor(bytes / bytesPerDay);
+  const isPaidFor = Math.min(...days, ...verified.values()) >= getRepositoryIntervalDays(bytes, bytesPerDay);
   return isPaidFor && days.some((each) => each >= READ_AGAIN_DAYS.sets);
 }
 

@@ -29,6 +29,7 @@ export const ReportPolicy = z.strictObject({
     }),
   ),
   hasSecondVault: z.boolean(),
+  isReadBackOff: z.literal(true).optional(),
   restoreTestDays: z.int().optional(),
   disabledMembers: z.array(z.string()),
   assessesRetention: z.literal(true).optional(),

@@ -52,6 +52,7 @@ export async function listConfiguredCheckedNodes(
     const { name } = node;
     const common = {
       hasSecondVault: config.secondVault !== undefined,
+      isReadBackOff: config.readBack?.perDay === 0,
       testEverySeconds: getRestoreTestSeconds(config, node),
       testsSetting:
         config.restoreTests === undefined && !explainUntestable(config, node)

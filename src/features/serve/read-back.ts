@@ -8,6 +8,7 @@ import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { type ReadBackReport, type ReadBackRequest, readBackNode } from '../../vault/read-back/read-back.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
+import { getNodeOutlook } from '../backup/outlook.ts';
 import { openSigner, selectNamedOrEnabledNodes } from '../shared/config.ts';
 import { openRepositoryReader } from '../shared/repository-reads.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
@@ -27,7 +28,8 @@ export async function readBackServedNode(
   let hasNews = false;
   for (const each of selectNamedOrEnabledNodes(ctx.config, served)) {
     const node = each.name;
-    const request = { node, kind: isChainNode(each) ? 'chain' : 'sets', bytesPerDay } as const;
+    const kind = isChainNode(each) ? 'chain' : 'sets';
+    const request: ReadBackRequest = { node, kind, bytesPerDay, ...getNodeOutlook(ctx.config, each) };
     const { whole, bytes, repaired, damaged, failure } = await readBothVaults(ctx, request, signal).catch(
       (error: unknown): ReadBackReport => {
         if (signal.aborted || !(error instanceof LedgerholdError)) throw error;

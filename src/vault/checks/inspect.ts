@@ -8,11 +8,12 @@ import { getAgeSeconds } from '../../core/time/age.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
+import { mapNodes } from '../concurrency.ts';
 import { readCopyDrillsNewestFirst } from '../copies/copy-drills.ts';
 import { readEvidence } from '../evidence.ts';
+import { type ReadCoverage, readCoverage } from '../read-back/coverage.ts';
 import { readRecordedSchedule } from '../schedules.ts';
 import { readDecidingDrill, type StoredDrill } from '../sets/drills.ts';
 import { findNewestAttemptSinceSlot, type NewestAttempt } from '../sets/newest-attempt.ts';
@@ -44,6 +45,7 @@ export interface Inspector extends InspectorPorts {
   readRestoreLog(node: CheckedNode): Promise<RestoreEntry[]>;
   readDrill(node: CheckedNode): Promise<StoredDrill | undefined>;
   readCopies(node: CheckedNode): Promise<readonly JudgedCopy[]>;
+  readCoverage(node: CheckedNode): Promise<ReadCoverage>;
   /** Can the node be restored now, and how much would be lost? */
   readRecovery(node: CheckedNode): Promise<Recovery>;
 }
@@ -99,7 +101,7 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
   });
   const readSources = async (reader: CheckedNode, invariants: readonly Invariant[]) => {
     const others = nodes.filter((node) => node !== reader && node.kind === 'sets');
-    const found = await mapConcurrent(others, (node) => findSourceSet(node.name, getSets(node), invariants), 1);
+    const found = await mapNodes(others, (node) => findSourceSet(node.name, getSets(node), invariants));
     // An archive is the same ledger node as the one in RDS, only older.
     return found.flatMap((source) =>
       source && findArchivedNode(source.newest.status.manifest ?? { facts: {} }) === undefined ? source : [],
@@ -124,6 +126,20 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
     readRestoreLog: (node) => getSets(node).readRestoreLog(),
     readDrill: ({ name }) => readDrill(name),
     readCopies: memoize(async (node: CheckedNode) => judgeLedgerCopies(node, await readBackups(node), ports)),
+    readCoverage: memoize(async (node: CheckedNode) => {
+      const { name, hasSecondVault, isReadBackOff, schedule } = node;
+      // A chain's schedule may be turned on in the vault.
+      const isNodeEnabled = schedule && (await readSchedule(node))?.enabled;
+      const known = { hasSecondVault, isReadBackOff, isNodeEnabled };
+      return readCoverage({
+        vault,
+        now,
+        node: name,
+        trust: await readTrust(),
+        evidence: readNodeEvidence(name),
+        ...known,
+      });
+    }),
     readRecovery: async (node) => {
       const backups = await readBackups(node);
       const sources = nodes.filter(({ name }) => backups.fitting?.sourceNodes.includes(name));
@@ -136,9 +152,11 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       const confirmed = addConfirmations(answer, node, backup, await ports.readEvidence(node), now);
       const tested = addFailedRebuild(confirmed, (await readDrill(node.name))?.record);
       const counterparties = await countAnswersAfterRecovery(node, ports, () => inspector.readRestoreLog(node));
+      const { figures } = await inspector.readCoverage(node);
       return {
         ...addLedgerCopies(tested, await inspector.readCopies(node)),
         ...(counterparties && { counterparties }),
+        ...(figures.length > 0 && { readBack: figures }),
       };
     },
   };

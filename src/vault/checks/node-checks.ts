@@ -29,6 +29,7 @@ import { toCopyFindings } from './ledger-copies.ts';
 import { readLossClock } from './loss-clock.ts';
 import type { CheckedNode, Rejection } from './ports.ts';
 import { probeFailureCheck } from './probe.ts';
+import { overdueReadsCheck } from './read-back.ts';
 import { findLastRecovery, isOpen } from './recoveries.ts';
 import { restoreNeedsCheck } from './restore-needs.ts';
 import { historyGapCheck, retentionWaitCheck } from './retention.ts';
@@ -362,6 +363,7 @@ export const VAULT_CHECKS: readonly VaultCheck[] = [
   tasksCheck,
   historyGapCheck,
   retentionWaitCheck,
+  overdueReadsCheck,
   replacedBlocksCheck,
   restoreLogCheck,
 ];

@@ -40,6 +40,7 @@ export interface CheckedNode {
   readonly mutedCounterparties?: readonly string[] | undefined;
   /** If false, what was found in an earlier second vault does not count. */
   readonly hasSecondVault?: boolean;
+  readonly isReadBackOff?: boolean;
   /** The interval of the restore tests that `serve` runs. */
   readonly testEverySeconds?: number | undefined;
   /** The config's line that turns them on, if they are off but could run. */

@@ -1,9 +1,10 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import { getBytesReadToday, isReadDue } from '../../core/evidence/due.ts';
+import { isReadDue, isRereadDue, mayHaveForgottenRead } from '../../core/evidence/due.ts';
 import { getReadAt, listDamage } from '../../core/evidence/queries.ts';
 import type { Evidence, Extent, VaultRole } from '../../core/evidence/record.ts';
 import { isInRepository } from '../../core/kinds/kinds.ts';
 import type { Finding } from '../../core/proof.ts';
+import type { TrackedBackup } from '../../core/read-back/register.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -13,9 +14,6 @@ import { type CitedObject, listCitedObjects } from '../copies/cited-objects.ts';
 import { readDocument, readIfIntact } from '../documents.ts';
 import { getSignatureKey, parseBlockRange } from '../layout.ts';
 import { findHeadSeq, type ManifestLog, SETS } from '../manifest-log.ts';
-import { openRetentionLog } from '../policy/state.ts';
-import { listKeptSeqs } from '../sets/kept.ts';
-import { listCopiedSeqs } from '../sets/stored.ts';
 import { checkTrustedSignature, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
@@ -28,6 +26,11 @@ export interface ReadUnit {
   readonly isDamaged: boolean;
   /** Lists its files by the documents in `vault`. Undefined if neither vault has a verified manifest. */
   listFiles(vault: Vault): Promise<CitedObject[] | undefined>;
+}
+
+export interface ChainUnit extends ReadUnit {
+  readonly extent: Extract<Extent, { blocks: unknown }>;
+  readonly createdMs: number;
 }
 
 export interface UnitSource {
@@ -43,42 +46,31 @@ export interface UnitSource {
 const listRoles = ({ second }: UnitSource, seq: number): VaultRole[] =>
   seq <= (second?.head ?? 0) ? ['first', 'second'] : ['first'];
 
-/** The kept backups that are due or damaged, newest first. Reads no manifest. */
-export async function listDueSets(source: UnitSource): Promise<ReadUnit[]> {
-  const { vault, node, trust } = source;
-  const kept = (await listKeptSeqs(vault, node, { trust })).toReversed();
-  return kept.flatMap((seq) => listRoles(source, seq).flatMap((role) => toUnitIfDue(source, seq, role)));
-}
-
-/** Likewise those that only the second vault keeps. That takes a long listing, so a day's first reading pass does it. */
-export async function listDueCopies(source: UnitSource, due: readonly ReadUnit[]): Promise<ReadUnit[]> {
-  const { second, node, evidence, now } = source;
-  const hasDamage = evidence.damage.some(({ vault }) => vault === 'second');
-  if (second === undefined || !(hasDamage || (due.length > 0 && getBytesReadToday(evidence, now) === 0))) return [];
-  return (await listCopiedSeqs({ first: source.vault, second: second.vault, evidence }, node))
-    .filter((seq) => !due.some((unit) => unit.seq === seq && unit.role === 'second'))
-    .flatMap((seq) => toUnitIfDue(source, seq, 'second'));
-}
-
-export function toUnitIfDue(source: UnitSource, seq: number, role: VaultRole): ReadUnit[] {
+/** Undefined unless a backup is due or damaged, and can be read. Reads no manifest. */
+export function toUnitIfDue(source: UnitSource, backup: TrackedBackup, role: VaultRole): ReadUnit | undefined {
   const { evidence, now } = source;
+  const seq = backup.from;
   const isDamaged = listDamage(evidence, { seq }, role).some(({ file }) => !isInRepository(file));
-  if (!isDamaged && !isReadDue(evidence, { seq }, role, now)) return [];
+  const isDue = mayHaveForgottenRead(evidence, seq, role)
+    ? isRereadDue(backup.readMs, 'sets', now)
+    : isReadDue(evidence, { seq }, role, now);
+  if (backup.storage === 'cold' || !(isDamaged || isDue)) return undefined;
+
   const listFiles = async (from: Vault) => {
     const manifest = await readVerifiedManifest(source, SETS, seq);
     if (typeof manifest !== 'object') return undefined;
     return [...manifest.documents, ...(await listCitedObjects(from, manifest.value))];
   };
-  return [{ extent: { seq }, seq, role, isDamaged, listFiles }];
+  return { extent: { seq }, seq, role, isDamaged, listFiles };
 }
 
 /**
  * The files of a chain that are due or damaged, newest first, and the keys of the manifests that are damaged in both
  * vaults. Goes back through the manifests only as far as anything is due.
  */
-export async function listDueChainFiles(source: UnitSource): Promise<{ units: ReadUnit[]; lost: string[] }> {
+export async function listDueChainFiles(source: UnitSource): Promise<{ units: ChainUnit[]; lost: string[] }> {
   const { vault, node, evidence, now } = source;
-  const units: ReadUnit[] = [];
+  const units: ChainUnit[] = [];
   const lost: string[] = [];
   const orphaned = new Set<string>();
   /** The documents of runs without a file are read with the next older file. */
@@ -89,10 +81,11 @@ export async function listDueChainFiles(source: UnitSource): Promise<{ units: Re
     if (manifest === 'damaged') lost.push(HISTORY.getKey(node, seq));
     if (typeof manifest !== 'object') continue;
     const { value } = manifest;
+    const createdMs = Date.parse(value.sealedAt);
     const isDue = (blocks: readonly [number, number], role: VaultRole) =>
       isReadDue(evidence, { blocks }, role, now) ||
       // After a reorganisation, an earlier read of these blocks was of other files.
-      (value.orphaned.length > 0 && Number(getReadAt(evidence, { blocks }, role)) < Date.parse(value.sealedAt));
+      (value.orphaned.length > 0 && Number(getReadAt(evidence, { blocks }, role)) < createdMs);
     const { number: end = 0 } = value.head ?? {};
     const roles = listRoles(source, 1);
     const hasDamage = evidence.damage.some((each) => roles.includes(each.vault));
@@ -111,7 +104,8 @@ export async function listDueChainFiles(source: UnitSource): Promise<{ units: Re
           ...documents,
           ...(await listCitedObjects(at, { ...value, records: [record] })),
         ];
-        if (isDamaged || isDue(blocks, role)) units.push({ extent: { blocks }, seq, role, isDamaged, listFiles });
+        if (isDamaged || isDue(blocks, role))
+          units.push({ extent: { blocks }, seq, role, createdMs, isDamaged, listFiles });
       }
     }
     if (records.length > 0) carried = [];
@@ -145,58 +139,4 @@ async function readVerifiedManifest<M extends Manifest | ChainManifest>(
   const findings: Finding[] = [];
   await readOrAddFinding(findings, key, () => readDocument(vault, key, log.schema));
   return findings.some(({ level }) => level === 'unknown') ? 'unverified' : 'damaged';
-}
-
-type Need = Pick<ReadUnit, 'seq' | 'role'>;
-
-interface Priorities {
-  /** The backup that is partly read. */
-  readonly checkpoint: Need | undefined;
-  readonly needs: readonly Need[];
-  /** The bytes that are left for the day. */
-  readonly budget: number;
-}
-
-/** The rounds of a pass, in order. A round starts no unit once the pass has read `limit` bytes. */
-export function orderReads(source: UnitSource, due: readonly ReadUnit[], { checkpoint, needs, budget }: Priorities) {
-  const { evidence, now, second } = source;
-  const findDue = ({ seq, role }: Need) => due.filter((unit) => unit.seq === seq && unit.role === role);
-  const mayResume = checkpoint !== undefined && (checkpoint.role === 'first' || second !== undefined);
-  // A backup that only the second vault keeps is not among `due`.
-  const resumed = mayResume ? [...findDue(checkpoint), ...toUnitIfDue(source, checkpoint.seq, checkpoint.role)] : [];
-  return [
-    { units: resumed.slice(0, 1), limit: Infinity },
-    { units: needs.flatMap(findDue), limit: budget },
-    { units: needs.length === 0 ? [] : pickNewBackupOfDay(due, evidence, now), limit: Infinity },
-    { units: sortByUrgency(due, evidence), limit: budget },
-  ];
-}
-
-/** The backups that must be read before others expire. The first vault's newest comes last: it is read daily anyway. */
-export async function listNeedsOfRetention(
-  { vault, trust }: Pick<UnitSource, 'vault' | 'trust'>,
-  node: string,
-  hasSecond: boolean,
-): Promise<Need[]> {
-  const state = await openRetentionLog(vault, node, { trust }).read();
-  const roles: VaultRole[] = hasSecond ? ['second', 'first'] : ['first'];
-  const needs = roles.flatMap((role) => state[role].readBack?.needs.map((seq) => ({ seq, role })) ?? []);
-  return needs.sort((a, b) => a.seq - b.seq);
-}
-
-/** The newest backup, unless a new one was read today. The needs of retention must not keep all new backups unread. */
-function pickNewBackupOfDay(newestFirst: readonly ReadUnit[], { read }: Evidence, now: Date): ReadUnit[] {
-  const { to = 0, at = '' } = read.first.at(-1) ?? {};
-  if (at.startsWith(now.toISOString().slice(0, 10))) return [];
-  return newestFirst.filter(({ role, seq }) => role === 'first' && seq > to).slice(0, 1);
-}
-
-/** What was never read comes first, newest first; then what is damaged; then what was read longest ago. */
-export function sortByUrgency(units: readonly ReadUnit[], evidence: Evidence): ReadUnit[] {
-  const rank = ({ extent, role, isDamaged }: ReadUnit) =>
-    isDamaged ? 1 : (getReadAt(evidence, extent, role)?.getTime() ?? 0);
-  return units
-    .map((unit) => ({ unit, rank: rank(unit) }))
-    .sort((a, b) => a.rank - b.rank)
-    .map(({ unit }) => unit);
 }

@@ -10,16 +10,17 @@ import { GAP_ACCEPTED } from '../../core/sets/gap.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readAuditRecord } from '../audit/records.ts';
-import { readEvidenceWithKeys } from '../evidence.ts';
+import { readEvidenceWithKeys, type StoredEvidence } from '../evidence.ts';
 import { listGivenUpSince } from '../history/given-up.ts';
 import { toDamageFinding } from '../verify/recorded-damage.ts';
 import { citeEnds, listKeptRows, listProblems, type ReportedNode, type ReportFacts } from './backups.ts';
+import { listReadRows } from './reads.ts';
 
 const HEADING = {
   id: 'integrity',
   title: 'Backups are intact',
   criterion:
-    'When this report is made, every manifest in the vault is signed by a trusted key and is linked to the one before it, the parts of each backup fit together, each file has its recorded size, the snapshots and pgBackRest backups that it refers to are listed, and no earlier read or audit has found damage that is still there.',
+    'When this report is made, every manifest in the vault is signed by a trusted key and is linked to the one before it, the parts of each backup fit together, each file has its recorded size, the snapshots and pgBackRest backups that it refers to are listed, no backup is overdue for its read-back, and no earlier read or audit has found damage that is still there.',
 } as const;
 
 const WITHOUT_KEY = {
@@ -39,7 +40,7 @@ export async function assessIntegrity(facts: ReportFacts): Promise<Control> {
   const gaps = verified.findings.filter(({ code }) => code === GAP_ACCEPTED);
   const evidence = nodes.map(({ manifests }) => manifests.at(-1));
   return buildControl(HEADING, [
-    ...(await mapConcurrent(stored, (node) => buildNodeRow(facts, node))),
+    ...(await mapConcurrent(stored, (node) => listNodeRows(facts, node))).flat(),
     buildRow('vault', {
       ...judgeFindings([...problems, ...gaps]),
       text: gaps.length === 0 ? text : `${text} The manifests have ${formatCount(gaps.length, 'accepted gap')}.`,
@@ -50,9 +51,13 @@ export async function assessIntegrity(facts: ReportFacts): Promise<Control> {
   ]);
 }
 
-async function buildNodeRow(facts: ReportFacts, backups: ReportedNode): Promise<Row> {
+async function listNodeRows(facts: ReportFacts, backups: ReportedNode): Promise<Row[]> {
+  const evidence = await readEvidenceWithKeys(facts.vault, facts.publicKeys, backups.node, new Date(facts.now));
+  return [await buildNodeRow(facts, backups, evidence), ...(await listReadRows(facts, backups, evidence))];
+}
+
+async function buildNodeRow(facts: ReportFacts, backups: ReportedNode, evidence: StoredEvidence): Promise<Row> {
   const { node, isChain, inPeriod, manifests } = backups;
-  const evidence = await readEvidenceWithKeys(facts.vault, facts.publicKeys, node, new Date(facts.now));
   const rows = listKeptRows(backups);
   const recorded = evidence.damage.filter(({ vault }) => vault === 'first').map(toDamageFinding);
   const unreadable = evidence.unreadable === undefined ? [] : [toUnreadableFinding(evidence.unreadable)];

@@ -3,6 +3,7 @@ import { type Evidence, NO_EVIDENCE, type Result } from '../../core/evidence/rec
 import { listData } from '../../core/kinds/kinds.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
 import { FORMAT_KEY, getAttemptPrefix, getManifestKey, getTombstoneKey } from '../layout.ts';
 import { readManifestIfIntact, type StoredSet } from '../manifests.ts';
@@ -38,23 +39,40 @@ export async function isCopyExpected({ first, second, evidence }: VaultPair, man
   return Number(copied?.modifiedAt) < Number(expired?.modifiedAt);
 }
 
-/** The numbers of the backups that the second vault has or should have, newest first. Leaves out archived ones. */
-export async function listCopiedSeqs(pair: VaultPair, node: string): Promise<number[]> {
+/** Whether the second vault has or should have a backup that has expired in the first. */
+export async function hasCopy(pair: VaultPair, node: string, seq: number): Promise<boolean> {
+  const manifest = (await readManifestIfIntact(pair.second, node, seq))?.value;
+  if (manifest === undefined) return false;
+
+  const found = await mapConcurrent(listArtifactKeys(manifest), (key) => pair.second.stat(key));
+  return !found.includes(undefined) || isCopyExpected(pair, manifest);
+}
+
+const listArtifactKeys = ({ components }: Manifest): string[] =>
+  components.flatMap(({ artifacts }) => artifacts.map(({ key }) => key));
+
+/** The numbers of the backups that the second vault has or should have, without cold ones, and its cold keys. */
+export async function listCopiedSeqs(pair: VaultPair, node: string): Promise<{ seqs: number[]; coldKeys: Set<string> }> {
   const { second, evidence } = pair;
-  const isArchived = new Map<string, boolean>();
-  for await (const file of second.list(`sets/${node}/runs/`))
-    if (isArtifactKey(file.key)) isArchived.set(file.key, file.isArchived === true);
-  const attempts = new Set([...isArchived].flatMap(([key, is]) => (is ? [] : key.slice(0, key.lastIndexOf('/') + 1))));
+  const keys = new Set<string>();
+  const coldKeys = new Set<string>();
+  for await (const { key, isArchived } of second.list(`sets/${node}/runs/`)) {
+    if (isArchived === true) coldKeys.add(key);
+    else if (isArtifactKey(key)) keys.add(key);
+  }
+
+  const attempts = new Set([...keys].map((key) => key.slice(0, key.lastIndexOf('/') + 1)));
   const seqs: number[] = [];
   for await (const { manifest } of readUndeletedSets(second, node)) {
-    const { seq, slot, fence, components } = manifest.value;
-    const found = components.flatMap(({ artifacts }) => artifacts.map(({ key }) => isArchived.get(key)));
-    if (!found.includes(true) && (!found.includes(undefined) || (await isCopyExpected(pair, manifest.value))))
-      seqs.push(seq);
+    const { seq, slot, fence } = manifest.value;
+    const files = listArtifactKeys(manifest.value);
+    const isCold = files.some((key) => coldKeys.has(key));
+    const isComplete = files.every((key) => keys.has(key));
+    if (isComplete || (!isCold && (await isCopyExpected(pair, manifest.value)))) seqs.push(seq);
     attempts.delete(getAttemptPrefix(node, slot, fence));
     if (attempts.size === 0 && seq <= (evidence.read.second[0]?.from ?? seq)) break;
   }
-  return seqs;
+  return { seqs, coldKeys };
 }
 
 /** Whether a backup has expired in the first vault, and the second need not have it either. */

@@ -1,3 +1,4 @@
+import { recordOverdueRead } from '../../support/read-back/overdue.ts';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { run as failRun } from '../../../lambdas/fail-run/run.ts';
 import { awsAlarms, getCloudWatchAlarmRule } from '../../../src/core/alarms/alarms.ts';
@@ -228,6 +229,11 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
+    'a backup was not read back for five weeks',
+    ['READ_BACK_OVERDUE'],
+    () => recordOverdueRead(fixture.vault, fixture.keys, 'toy-1', fixture.now),
+  ],
+  [
     'a file of the newest backup is gone',
     ['toy-1_SET_DAMAGED'],
     () => {
@@ -377,9 +383,10 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([]);
     const blind = [...alarms].filter(([, alarm]) => !metrics.some((point) => matchesAlarmMetric(alarm, point)));
-    // That metric has a value only while a policy waits. One of the faults below shows it.
+    // These metrics have a value only while there is a finding. The faults below show them.
     expect(blind.filter(([, { Namespace }]) => Namespace === 'Ledgerhold').map(([name]) => name)).toEqual([
       'POLICY_SHORTENED',
+      'READ_BACK_OVERDUE',
     ]);
   });
 

@@ -51,6 +51,26 @@ describe('data outside the vault', () => {
     expect(await node.listAlarms()).toEqual([]);
   });
 
+  test('snapshots are stated as unread, and are never overdue', async () => {
+    const node = createNotedNode();
+    await node.backUp({ volumeSnapshot: 'toys/one' });
+    await readBack(node);
+    node.wait(40);
+    expect((await node.readRecovery()).readBack).toMatchObject([{ text: '1 backup unread in snapshots', overdue: 0 }]);
+  });
+
+  test('a repository that takes the budget of 40 days becomes overdue, although its references are read', async () => {
+    const { node } = await createThreeBackups();
+    const reader = answering([VERIFIED, ...[1, 2, 3].map(whole)], 40e6);
+    const isOverdue = [];
+    for (const days of [0, 36, 4]) {
+      node.wait(days);
+      await readBack(node, reader);
+      isOverdue.push((await node.listAlarms()).includes('READ_BACK_OVERDUE'));
+    }
+    expect(isOverdue).toEqual([false, true, false]);
+  });
+
   test('a repository that does not answer is not read, raises no alarm and lets nothing expire', async () => {
     const { node, volumes } = await createThreeBackups();
     const failure = new VaultUnavailable('no answer', 'Wait.');

@@ -1,3 +1,4 @@
+import { readCoverage } from '../../../src/vault/read-back/coverage.ts';
 import { describe, expect, test } from '@jest/globals';
 import { getReadAt } from '../../../src/core/evidence/queries.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
@@ -41,7 +42,9 @@ async function copyAndOpen(vault: MemoryVault, keys: Keys, kind: ReadBackRequest
       },
       { node, kind, bytesPerDay: Infinity, ...request },
     );
-  return { vault, second, keys, read, load: () => readEvidence(reader, node, day(99)) };
+  const load = () => readEvidence(reader, node, day(99));
+  const cover = (on: number) => readCoverage({ ...reader, node, now: day(on), evidence: load() });
+  return { vault, second, keys, read, load, cover };
 }
 
 describe('re-reading stored backups', () => {
@@ -60,11 +63,11 @@ describe('re-reading stored backups', () => {
     expect(getReadAt(await load(), { seq: 1 }, 'second')).toEqual(day(6));
   });
 
-  test('with a tiny daily read limit, one backup a day is re-verified, newest first', async () => {
+  test('with a tiny daily read limit, one backup a day is re-verified: the newest, then the oldest', async () => {
     const { read, load } = await createBackups();
     for (const on of [1, 1, 2]) await read(on, { second: undefined }, { bytesPerDay: 1 });
     const evidence = await load();
-    expect([1, 2, 3].map((seq) => getReadAt(evidence, { seq }))).toEqual([undefined, day(2), day(1)]);
+    expect([1, 2, 3].map((seq) => getReadAt(evidence, { seq }))).toEqual([day(2), undefined, day(1)]);
     expect((await read(3, {}, { bytesPerDay: 0 })).whole).toBe(0);
   });
 
@@ -197,6 +200,16 @@ describe('re-reading a stored chain', () => {
     await fixture.run('two');
     return copyAndOpen(fixture.vault, fixture.keys, 'chain');
   }
+
+  test('blocks that a small budget leaves unread become overdue, until they are read', async () => {
+    const { read, cover } = await createChain();
+    for (const on of [1, 37]) await read(on, {}, { bytesPerDay: 1 });
+    expect((await cover(37)).figures).toMatchObject([{ overdue: 15 }, { overdue: 13 }]);
+
+    await read(38);
+    const allRead = { overdue: 0, unread: 0 };
+    expect((await cover(38)).figures).toMatchObject([allRead, allRead]);
+  });
 
   test.each([
     ['a chain’s first block file', /one-block-0-[^/]*\.rlp(\.gz|\.zst)?$/],

@@ -8,6 +8,7 @@ import type { ChainStatus } from '../../../features/status/network/chain-status.
 import type { RenderAdvice } from '../advice.ts';
 import {
   buildDrillRows,
+  buildReadBackRow,
   buildRecoveryRows,
   formatActiveRun,
   formatFailedRun,
@@ -38,6 +39,7 @@ export function formatChainStatus(chain: ChainStatus, now: Date, isVerbose: bool
     isVerbose ? `${chain.node}  chain, ${formatSchedule(chain)}` : formatSummary(chain, now),
     ...formatRowsThatHaveText([
       ...(isVerbose ? details : []),
+      buildReadBackRow(chain, isVerbose),
       ['unfinished', chain.unfinished ? UNFINISHED : undefined],
       ['would lose', formatChainRpo(chain)],
       ...chain.replaced.map((each) => [

@@ -5,7 +5,7 @@ import type { Lease } from '../../../core/sets/manifest.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
 import type { RenderAdvice } from '../advice.ts';
-import { formatConfirmations, formatNextRun, formatRecovery, formatTimeUntil } from '../assessment.ts';
+import { formatConfirmations, formatNextRun, formatReadBack, formatRecovery, formatTimeUntil } from '../assessment.ts';
 
 /** A label and its text. A row without text is left out. */
 export type StatusRow = readonly (string | undefined)[];
@@ -86,6 +86,12 @@ export function formatSummary(
       : [`newest backup can catch up until ${catchUpUntil}`]),
   ];
   return `${node}  ${parts.join('; ')}`;
+}
+
+/** The summary already says that snapshots cannot be read. */
+export function buildReadBackRow({ recovery }: Pick<NodeStatus, 'recovery'>, isVerbose: boolean): StatusRow {
+  const isShown = recovery !== undefined && (isVerbose || recovery.read?.isImpossible !== true);
+  return ['read-back', isShown ? formatReadBack(recovery) : undefined];
 }
 
 export const buildRecoveryRows = (

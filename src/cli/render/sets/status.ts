@@ -15,6 +15,7 @@ import { renderLeftoverRows } from '../restore/leftover-databases.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 import {
   buildDrillRows,
+  buildReadBackRow,
   buildRecoveryRows,
   formatActiveRun,
   formatFailedRun,
@@ -80,6 +81,7 @@ export const formatNodeStatus = (
   isVerbose ? `${node.node}  ${formatSchedule(node)}` : formatSummary(node, now, isPaused),
   ...formatRowsThatHaveText([
     ...(isVerbose ? [...buildRecoveryRows(node, now, isPaused), ...buildLastBackupRows(node, now)] : []),
+    buildReadBackRow(node, isVerbose),
     ...buildWarningRows(node, render),
     ...buildActivityRows(node, now, isVerbose, render),
     ...buildDrillRows(node, now, isVerbose, render),

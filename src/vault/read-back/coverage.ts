@@ -1,0 +1,80 @@
+import { listDamage } from '../../core/evidence/queries.ts';
+import type { Evidence, VaultRole } from '../../core/evidence/record.ts';
+import { computeReadFigures, type ReadFigures, toOffFigures, type VaultReads } from '../../core/read-back/figures.ts';
+import {
+  addRecordedRead,
+  countWaitingDays,
+  listTrackedBackups,
+  OVERDUE_DAYS,
+  ReadRegister,
+  type TrackedBackup,
+  type VaultRegister,
+} from '../../core/read-back/register.ts';
+import { DAY_MS } from '../../core/time/day.ts';
+import type { Vault } from '../../core/vault.ts';
+import { listKeptSeqs } from '../sets/kept.ts';
+import { openTaskState, type StatePlace, type TaskState } from '../task-state.ts';
+import type { Trust } from '../trust.ts';
+
+/** Its state is null until the read-back has run for the node. */
+export const openReadRegister = (
+  vault: Vault,
+  node: string,
+  keys: StatePlace['keys'],
+): TaskState<ReadRegister | null> =>
+  openTaskState({ vault, name: `${node}.reads`, keys }, ReadRegister.nullable(), null);
+
+/** Whether the read-back has missed its daily listing of a vault. */
+export const isUnvisited = (vault: VaultRegister | null, now: Date): boolean =>
+  vault === null || now.getTime() - Date.parse(vault.listedAt) > 2 * DAY_MS;
+
+export interface CoverageRequest {
+  readonly vault: Vault;
+  readonly trust: Trust;
+  readonly node: string;
+  readonly now: Date;
+  readonly evidence: Evidence | Promise<Evidence>;
+  /** These three are undefined without a config. */
+  readonly hasSecondVault?: boolean | undefined;
+  readonly isReadBackOff?: boolean | undefined;
+  readonly isNodeEnabled?: boolean | undefined;
+}
+
+export interface ReadCoverage {
+  /** Null if the read-back is off, or has never run. */
+  readonly register: ReadRegister | null;
+  readonly vaults: readonly VaultReads[];
+  readonly figures: ReadFigures[];
+}
+
+/** When a node's kept backups were last read. Takes three requests unless a backup is overdue. */
+export async function readCoverage(request: CoverageRequest): Promise<ReadCoverage> {
+  const { vault, trust, node, now } = request;
+  const [register, evidence] = await Promise.all([openReadRegister(vault, node, { trust }).read(), request.evidence]);
+  const hasSecond = request.hasSecondVault ?? (register !== null && register.second !== null);
+  const roles: VaultRole[] = hasSecond ? ['first', 'second'] : ['first'];
+
+  // `serve` does not read the backups of a disabled node.
+  const hasEnded = request.isNodeEnabled === false && register !== null && isUnvisited(register.first, now);
+  const isOff = request.isReadBackOff === true || register?.bytesPerDay === 0 || hasEnded;
+  if (isOff || register === null) return { register: null, vaults: [], figures: isOff ? roles.map(toOffFigures) : [] };
+
+  const vaults: VaultReads[] = [];
+  for (const role of roles.filter((each) => register[each] !== null)) {
+    const isOverdue = (backup: TrackedBackup) =>
+      countWaitingDays(backup, now) > OVERDUE_DAYS && !isKnownAsDamaged(backup, evidence, role);
+    let backups = listTrackedBackups(register, role).map((backup) => addRecordedRead(backup, evidence, role));
+
+    // Retention may have run since the read-back.
+    if (role === 'first' && register.kind === 'sets' && backups.some(isOverdue)) {
+      const kept = new Set(await listKeptSeqs(vault, node, { trust }));
+      backups = backups.filter(({ from }) => kept.has(from));
+    }
+    vaults.push({ role, backups, overdue: backups.filter(isOverdue) });
+  }
+  return { register, vaults, figures: vaults.map((reads) => computeReadFigures(register, reads, now)) };
+}
+
+/** Damage has its own alarm. Damage in a repository is recorded for the first vault, and concerns both. */
+const isKnownAsDamaged = ({ from, storage }: TrackedBackup, evidence: Evidence, role: VaultRole): boolean =>
+  listDamage(evidence, { seq: from }, storage === 'repository' ? 'first' : role).length > 0;

@@ -1,0 +1,24 @@
+import { NO_TURNS } from '../../../src/core/read-back/queue.ts';
+import { toInstant } from '../../../src/core/names.ts';
+import { DAY_MS } from '../../../src/core/time/day.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { openReadRegister } from '../../../src/vault/read-back/coverage.ts';
+import type { Keys } from '../sets/toy-sets.ts';
+
+/** Records that a node's first backup has waited 36 days for its read. */
+export async function recordOverdueRead(vault: Vault, { signer }: Pick<Keys, 'signer'>, node: string, now: Date): Promise<void> {
+  const since = toInstant(new Date(now.getTime() - 36 * DAY_MS));
+
+  await openReadRegister(vault, node, { signer, trust: new Map() }).update(() => ({
+    kind: 'sets',
+    bytesPerDay: 100e9,
+    first: {
+      listedAt: toInstant(now),
+      groups: [{ from: 1, to: 1, storage: 'vault', bytes: 200e9, created: [since, since], since, readAt: null }],
+      expired: [],
+    },
+    second: null,
+    turns: NO_TURNS,
+    advice: { at: toInstant(now), bytesPerDay: 500e9 },
+  }));
+}
