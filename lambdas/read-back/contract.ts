@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { Sha256 } from '../../src/core/names.ts';
+import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
-import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
 
 export const ReadBackSettings = z.strictObject({
   /** For each node. */
@@ -11,10 +11,14 @@ export const ReadBackSettings = z.strictObject({
   /** Fingerprints of earlier signing keys: `signing.earlier` of the config. */
   earlierKeys: z.array(Sha256).optional(),
   /** Only for the order of reads, and for the advised budget. Default: every backup is kept. */
-  retention: z.strictObject({
-keep: RetentionPolicy,
-own: z.array(z.strictObject({ nodes: z.array(z.string()), keep: RetentionPolicy })).optional(),
-second: RetentionPolicy.optional(), timeZone: z.string(), pruningWindows: PruningWindows.optional() })
+  retention: z
+    .strictObject({
+      keep: RetentionPolicy,
+      own: z.array(z.strictObject({ nodes: z.array(z.string()), keep: RetentionPolicy })).optional(),
+      second: RetentionPolicy.optional(),
+      timeZone: z.string(),
+      pruningWindows: PruningWindows.optional(),
+    })
     .optional(),
   second: z
     .strictObject({ bucket: z.string(), prefix: z.string(), account: z.string(), region: z.string() })

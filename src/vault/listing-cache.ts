@@ -23,15 +23,25 @@ interface Listing {
 const PAGE_SIZE = 1000;
 /** One listing of an attempt's folder stands in for all its receipts. */
 const ATTEMPT_PREFIX = /^sets\/[^/]+\/runs\/[^/]+\/\d+\//;
+/** Reads become overdue over weeks, so the listing of their register lasts as long as the documents. */
+const READ_REGISTER_PREFIX = /^evidence\/[^/]+\.reads\/$/;
 
 export function createListingCache(vault: Vault): ListingCache {
   const documents = new Map<string, Promise<Uint8Array | undefined>>();
+  const lastingListings = new Set<Listing>();
   let listings: Listing[] | undefined;
 
   const listOnce = (prefix: string, after = '', size = PAGE_SIZE): Listing['page'] => {
     const known = listings?.find((each) => each.prefix === prefix && each.after <= after);
     const page = known?.page ?? readPage(vault.list(prefix, after, size), size);
-    if (known === undefined) listings?.push({ prefix, after, page });
+    if (known !== undefined || listings === undefined) return page;
+
+    const listing = { prefix, after, page };
+    listings.push(listing);
+    if (READ_REGISTER_PREFIX.test(prefix)) {
+      lastingListings.add(listing);
+      page.catch(() => lastingListings.delete(listing));
+    }
     return page;
   };
   /** Undefined if no listing of this pass covers the key. */
@@ -63,12 +73,15 @@ export function createListingCache(vault: Vault): ListingCache {
   return {
     vault: { ...forwardVault(vault), get, list, stat: async (key) => (await lookUp(key))?.object ?? vault.stat(key) },
     runPass: (work) => {
-      listings = [];
+      listings = [...lastingListings];
       return work().finally(() => {
         listings = undefined;
       });
     },
-    forgetDocuments: () => documents.clear(),
+    forgetDocuments: () => {
+      documents.clear();
+      lastingListings.clear();
+    },
   };
 }
 

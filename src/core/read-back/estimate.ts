@@ -1,5 +1,5 @@
-import { YEAR_SECONDS } from '../sets/retention-policy.ts';
 import { getRepositoryIntervalDays, isRereadDue } from '../evidence/due.ts';
+import { YEAR_SECONDS } from '../sets/retention-policy.ts';
 import { DAY_MS } from '../time/day.ts';
 import { roundUpBudget } from './advice.ts';
 import { type ForecastBackup, forecastBackups, type ReadLoad } from './forecast.ts';

@@ -23,6 +23,8 @@ export interface ReadLoad {
   readonly everySeconds: number;
   /** The limit of retention's gap rule. */
   readonly maxGapHours: number;
+  /** The numbers of the backups that are on hold for long. */
+  readonly held?: readonly number[];
 }
 
 export interface ForecastBackup extends TrackedBackup {
@@ -83,7 +85,7 @@ function toDatedSet({ from, createdMs }: TrackedBackup): DatedSet {
 function forecastExpiry(
   present: readonly TrackedBackup[],
   future: readonly TrackedBackup[],
-  { policy, policies, maxGapHours, days, now }: Forecast,
+  { policy, policies, maxGapHours, held = [], days, now }: Forecast,
 ): Map<number, number> {
   const expiry = new Map([...present, ...future].map(({ from }) => [from, Infinity]));
   if (keepsAll(policy)) return expiry;
@@ -92,11 +94,11 @@ function forecastExpiry(
   const decide = (sets: readonly DatedSet[], ms: number) =>
     decideRetention(sets, rules, new Date(ms), { inUse: new Map(), maxGapHours });
 
-  // An old backup that has outlived the policy is held, pinned, or part of the history, and is expected to stay.
+  // An old backup that has outlived the policy is pinned or part of the history, and is expected to stay.
   let kept = decide(present.map(toDatedSet), now.getTime()).flatMap(({ set, keep }): DatedSet[] => {
     const outlivedDays = keep ? 0 : (now.getTime() - set.createdMs) / DAY_MS;
     const startsHistory = policy.history !== undefined && set.seq === present[0]?.from;
-    if (startsHistory || outlivedDays > OVERDUE_DAYS) return [{ ...set, pinned: true }];
+    if (startsHistory || held.includes(set.seq) || outlivedDays > OVERDUE_DAYS) return [{ ...set, pinned: true }];
     return outlivedDays > LONG_KEPT_DAYS ? [] : [set];
   });
 

@@ -21,7 +21,9 @@ export const overdueReadsCheck: VaultCheck = {
       .map((reads): CheckFinding => {
         const text = `${node.name}: ${describeOverdue(node.name, register, reads)}`;
         const visited = register[reads.role];
-        const pause = isUnvisited(visited, inspector.now) ? `The read-back last reached this vault at ${visited?.listedAt}. ` : '';
+        const pause = isUnvisited(visited, inspector.now)
+          ? `The read-back last reached this vault at ${visited?.listedAt}. `
+          : '';
         const remedy = advise`${pause}${adviseCatchingUp(node, register, vaults)}`;
         return { ...toWarnFinding(text, remedy), alarm: 'READ_BACK_OVERDUE', code: `unread ${reads.role}` };
       });

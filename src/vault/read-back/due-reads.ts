@@ -6,7 +6,14 @@ import { createSeqRange } from '../concurrency.ts';
 import { openRetentionLog } from '../policy/state.ts';
 import { hasCopy, listEndedDamage } from '../sets/stored.ts';
 import { attempt, type Pass } from './pass.ts';
-import { type SurveySource, type Surveys, surveyChain, surveyCopiesIfDue, updateCopies, surveyKeptSets } from './survey.ts';
+import {
+  type SurveySource,
+  type Surveys,
+  surveyChain,
+  surveyCopiesIfDue,
+  surveyKeptSets,
+  updateCopies,
+} from './survey.ts';
 import { listDueChainFiles, type ReadUnit, toUnitIfDue } from './units.ts';
 
 export interface DueUnit extends ReadUnit, DueRead {

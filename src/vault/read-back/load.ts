@@ -1,14 +1,18 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import type { ReadLoad, VaultPolicies } from '../../core/read-back/forecast.ts';
+import { LONG_KEPT_DAYS } from '../../core/read-back/queue.ts';
 import { isReadable, type TrackedBackup } from '../../core/read-back/register.ts';
 import { findPruningWindowHours, type PruningWindows } from '../../core/sets/pruning-windows.ts';
 import { keepsAll, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
+import { DAY_MS } from '../../core/time/day.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
 import { readChainState } from '../chain/state.ts';
 import { readIfIntact } from '../documents.ts';
 import { getChainManifestKey } from '../layout.ts';
 import { readManifestIfIntact } from '../manifests.ts';
+import { readPlainHolds } from '../sets/holds.ts';
 import type { SurveySource, Surveys } from './survey.ts';
 
 /** What the config says about the future of a node's backups. */
@@ -29,15 +33,20 @@ const getPolicies = ({ second }: SurveySource, { policies }: NodeOutlook): Vault
   policies ?? { first: {}, second: second && {}, timeZone: 'UTC' };
 
 export async function measureSets(source: SurveySource, surveys: Surveys, outlook: NodeOutlook): Promise<ReadLoad> {
-  const { vault, node } = source;
+  const { vault, node, now } = source;
   const backups = { first: surveys.first.backups, second: surveys.second?.backups ?? [] };
   const newest = backups.first.at(-1);
   const manifest = newest && (await readManifestIfIntact(vault, node, newest.from))?.value;
   const policies = getPolicies(source, outlook);
 
+  // Retention reports a hold that cannot be read. Restores and their tests hold a backup only briefly.
+  const holds = (await readPlainHolds(vault, node, now).catch(ignoreError(LedgerholdError))) ?? [];
+  const longHolds = holds.filter(({ until }) => Date.parse(until) > now.getTime() + LONG_KEPT_DAYS * DAY_MS);
+
   return {
     kind: 'sets',
     backups,
+    held: longHolds.map(({ seq }) => seq),
     policies: { ...policies, second: policies.second && addLifecycle(source, policies.second, backups) },
     everySeconds: outlook.everySeconds ?? manifest?.schedule?.everySeconds ?? measureInterval(backups.first),
     maxGapHours: findPruningWindowHours(outlook.pruningWindows, node, manifest) ?? DEFAULT_GAP_HOURS,

@@ -177,7 +177,9 @@ async function describeSet(
   // A cold list of chunks cannot be read.
   const artifacts = manifest.components.flatMap((component) => component.artifacts);
   const vault = role === 'second' && second !== undefined ? second.vault : source.vault;
-  const files = artifacts.some(isCold) ? artifacts : await listCitedObjects(vault, manifest).catch(ignoreError(VaultUnavailable));
+  const files = artifacts.some(isCold)
+    ? artifacts
+    : await listCitedObjects(vault, manifest).catch(ignoreError(VaultUnavailable));
   if (files === undefined) return track('unknown');
 
   const bytes = files.reduce((sum, { size = 0 }) => sum + size, 0);

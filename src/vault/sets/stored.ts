@@ -52,7 +52,10 @@ const listArtifactKeys = ({ components }: Manifest): string[] =>
   components.flatMap(({ artifacts }) => artifacts.map(({ key }) => key));
 
 /** The numbers of the backups that the second vault has or should have, without cold ones, and its cold keys. */
-export async function listCopiedSeqs(pair: VaultPair, node: string): Promise<{ seqs: number[]; coldKeys: Set<string> }> {
+export async function listCopiedSeqs(
+  pair: VaultPair,
+  node: string,
+): Promise<{ seqs: number[]; coldKeys: Set<string> }> {
   const { second, evidence } = pair;
   const keys = new Set<string>();
   const coldKeys = new Set<string>();

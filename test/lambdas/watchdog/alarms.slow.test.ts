@@ -1,4 +1,3 @@
-import { recordOverdueRead } from '../../support/read-back/overdue.ts';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { run as failRun } from '../../../lambdas/fail-run/run.ts';
 import { awsAlarms, getCloudWatchAlarmRule } from '../../../src/core/alarms/alarms.ts';
@@ -26,6 +25,7 @@ import {
   type WatchdogFixture,
 } from '../../support/alarms/watchdog-fixture.ts';
 import { CREDENTIALS, createWatchedStack } from '../../support/alarms/watched-stack.ts';
+import { recordOverdueRead } from '../../support/read-back/overdue.ts';
 import {
   buildReading,
   buildToyRun,

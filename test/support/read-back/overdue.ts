@@ -1,12 +1,17 @@
-import { NO_TURNS } from '../../../src/core/read-back/queue.ts';
 import { toInstant } from '../../../src/core/names.ts';
+import { NO_TURNS } from '../../../src/core/read-back/queue.ts';
 import { DAY_MS } from '../../../src/core/time/day.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { openReadRegister } from '../../../src/vault/read-back/coverage.ts';
 import type { Keys } from '../sets/toy-sets.ts';
 
 /** Records that a node's first backup has waited 36 days for its read. */
-export async function recordOverdueRead(vault: Vault, { signer }: Pick<Keys, 'signer'>, node: string, now: Date): Promise<void> {
+export async function recordOverdueRead(
+  vault: Vault,
+  { signer }: Pick<Keys, 'signer'>,
+  node: string,
+  now: Date,
+): Promise<void> {
   const since = toInstant(new Date(now.getTime() - 36 * DAY_MS));
 
   await openReadRegister(vault, node, { signer, trust: new Map() }).update(() => ({

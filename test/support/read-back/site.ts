@@ -1,5 +1,7 @@
 import { run as runReadBack } from '../../../lambdas/read-back/run.ts';
 import { toAssessment } from '../../../src/core/checks/results.ts';
+import { NodeName } from '../../../src/core/names.ts';
+import { HELD_FOREVER } from '../../../src/core/sets/hold.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 import { type ByteRange, type StoredObject, VaultUnavailable } from '../../../src/core/vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
@@ -7,6 +9,7 @@ import { createInspector } from '../../../src/vault/checks/inspect.ts';
 import { overdueReadsCheck } from '../../../src/vault/checks/read-back.ts';
 import { type ReadBackRequest, readBackNode } from '../../../src/vault/read-back/read-back.ts';
 import { buildVaultReport } from '../../../src/vault/reports/build.ts';
+import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { NETWORK } from '../growth/long-histories.ts';
 import { createPruningNode, DAY_MS } from '../history/node.ts';
@@ -34,7 +37,8 @@ const keys = generateKeys();
 
 /** The node `bank` with two vaults, in virtual time. With `secondKeepsAll`, nothing expires in the second. */
 export async function createReadBackSite(keep: RetentionPolicy, { everyHours = 24, secondKeepsAll = false } = {}) {
-  const [vault, second] = [new Bucket(), new Bucket()];
+  const vault = new Bucket();
+  const second = new Bucket();
   const node = createPruningNode(vault, vault, keys);
   const clock = { now: () => new Date(node.time.ms) };
   const trust = new Map([[await keys.signer.fingerprint(), keys.publicKey]]);
@@ -57,6 +61,8 @@ export async function createReadBackSite(keep: RetentionPolicy, { everyHours = 2
     vault,
     second,
     wait,
+    hold: (seq: number) =>
+      placeRetentionHold({ node: NodeName.parse('bank'), seq, by: 'audit', until: new Date(HELD_FOREVER) }, ports),
     /** Takes the next scheduled backups, applies retention, and updates the second vault. Resolves to the kept numbers. */
     async backUp(count = 1): Promise<number[]> {
       for (let n = 0; n < count; n += 1) {

@@ -6,19 +6,22 @@ const ONE_READ = 1;
 const AMPLE = 1e9;
 
 describe('a read-back whose budget is too small', () => {
-  test.each(['read', 'readOnAws'] as const)('shares it between new and old backups, and both vaults (%s)', async (how) => {
-    const site = await createReadBackSite({});
-    await site.backUp(4);
-    site.vault.dumpsRead.length = 0;
+  test.each(['read', 'readOnAws'] as const)(
+    'shares it between new and old backups, and both vaults (%s)',
+    async (how) => {
+      const site = await createReadBackSite({});
+      await site.backUp(4);
+      site.vault.dumpsRead.length = 0;
 
-    for (let day = 0; day < 8; day += 1) {
-      await site.backUp();
-      await site[how](ONE_READ);
-      expect((await site[how](ONE_READ)).bytes).toBe(0);
-    }
-    expect(site.vault.dumpsRead).toEqual([5, 1, 9, 2]);
-    expect(site.second.dumpsRead).toEqual([6, 1, 10, 2]);
-  });
+      for (let day = 0; day < 8; day += 1) {
+        await site.backUp();
+        await site[how](ONE_READ);
+        expect((await site[how](ONE_READ)).bytes).toBe(0);
+      }
+      expect(site.vault.dumpsRead).toEqual([5, 1, 9, 2]);
+      expect(site.second.dumpsRead).toEqual([6, 1, 10, 2]);
+    },
+  );
 
   test('prefers the last backup of a day to a newer one that expires tomorrow, and counts those that expire unread', async () => {
     const site = await createReadBackSite({ keepLast: 2, daily: 14 }, { everyHours: 6 });
@@ -34,6 +37,17 @@ describe('a read-back whose budget is too small', () => {
       { vault: 'second', unread: 3, expiredUnreadShare: 1 },
     ]);
     expect(await site.check()).toEqual([]);
+  });
+
+  test('prefers a held backup, although the policy would drop it tomorrow', async () => {
+    const site = await createReadBackSite({ keepLast: 6 });
+    await site.backUp(6);
+    await site.hold(1);
+    for (let day = 0; day < 4; day += 1) {
+      await site.read(ONE_READ);
+      site.wait(1);
+    }
+    expect(site.second.dumpsRead).toEqual([6, 1]);
   });
 
   test('reaches every backup even if a round takes longer than the evidence remembers', async () => {

@@ -1,10 +1,10 @@
-import { readCoverage } from '../../../src/vault/read-back/coverage.ts';
 import { describe, expect, test } from '@jest/globals';
 import { getReadAt } from '../../../src/core/evidence/queries.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { readEvidence } from '../../../src/vault/evidence.ts';
 import { readVaultFormat } from '../../../src/vault/format.ts';
+import { readCoverage } from '../../../src/vault/read-back/coverage.ts';
 import { type ReadBackPorts, type ReadBackRequest, readBackNode } from '../../../src/vault/read-back/read-back.ts';
 import { applyRetention, planRetention } from '../../../src/vault/retention/retain.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';

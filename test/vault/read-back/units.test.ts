@@ -9,7 +9,12 @@ test('with more kept backups than the evidence remembers, each is still due ever
   const kept = Array.from({ length: 365 }, (_, n) => 42 * n + 1);
   const at = Instant.parse('2026-11-01T01:00:00.000Z');
   const results = kept.map((seq): Result => ({ kind: 'read', seq, files: [] }));
-  const source = { node: 'bank', vault: new MemoryVault(), trust: new Map(), evidence: addResults(NO_EVIDENCE, results, at) };
+  const source = {
+    node: 'bank',
+    vault: new MemoryVault(),
+    trust: new Map(),
+    evidence: addResults(NO_EVIDENCE, results, at),
+  };
 
   const listDue = (now: string) =>
     [...kept, 20_000].filter((seq) => {
