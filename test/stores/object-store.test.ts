@@ -94,13 +94,13 @@ describe('time limits', () => {
     const MIB = 2 ** 20;
     const requests: RangeRequest[] = [];
     async function* sendRange({ from, to }: RangeRequest) {
-      const stalls = from === 8 * MIB;
+      const stalls = from === 6 * MIB;
       yield new Uint8Array(stalls ? MIB : to - from);
       if (stalls) await never();
     }
     const { vault } = openFullBucket({
       async *list(key) {
-        yield { key, size: 13 * MIB, modifiedAt: new Date() };
+        yield { key, size: 10 * MIB, modifiedAt: new Date() };
       },
       read: async (_key, request) => {
         requests.push(request);
@@ -108,8 +108,8 @@ describe('time limits', () => {
       },
     });
 
-    expect(await passTime(async () => (await vault.get('a', Infinity))?.length)).toBe(13 * MIB);
-    expect(requests.map(({ from }) => from / MIB)).toEqual([0, 8, 12, 9]);
+    expect(await passTime(async () => (await vault.get('a', Infinity))?.length)).toBe(10 * MIB);
+    expect(requests.map(({ from }) => from / MIB)).toEqual([0, 6, 9, 7]);
     expect(requests.map(({ signal }) => signal.aborted)).toEqual([false, true, false, false]);
   });
 

@@ -30,11 +30,14 @@ export interface BufferAccount {
   close(): void;
 }
 
+type Direction = 'upload' | 'download';
+
 export interface TransferMemory {
-  openAccount(): BufferAccount;
+  openAccount(direction: Direction): BufferAccount;
 }
 
 interface Usage {
+  readonly direction: Direction;
   bytes: number;
   bufferBytes: number;
 }
@@ -48,13 +51,15 @@ export function createTransferMemory(getLimit: (largestBufferBytes: number) => n
   function hasRoom(usage: Usage, bytes: number): boolean {
     const all = [...usages];
     const limit = getLimit(Math.max(bytes, ...all.map((each) => each.bufferBytes)));
-    const used = all.reduce((sum, each) => sum + each.bytes, 0);
+    if (!fitsEqualShare(all, limit, usage, bytes)) return false;
 
-    return used + bytes <= limit && usage.bytes + bytes <= limit / all.length;
+    // Downloads take at most half: a restore needs more memory of its own than a backup does.
+    const downloads = all.filter(({ direction }) => direction === 'download');
+    return usage.direction === 'upload' || fitsEqualShare(downloads, limit / 2, usage, bytes);
   }
 
-  function openAccount(): BufferAccount {
-    const usage: Usage = { bytes: 0, bufferBytes: 0 };
+  function openAccount(direction: Direction): BufferAccount {
+    const usage: Usage = { direction, bytes: 0, bufferBytes: 0 };
     const account: BufferAccount = {
       hasRoomFor: (bytes) => hasRoom(usage, bytes),
       take: (bytes) => {
@@ -75,6 +80,11 @@ export function createTransferMemory(getLimit: (largestBufferBytes: number) => n
   }
 
   return { openAccount };
+}
+
+function fitsEqualShare(sharing: readonly Usage[], limit: number, usage: Usage, bytes: number): boolean {
+  const used = sharing.reduce((sum, each) => sum + each.bytes, 0);
+  return used + bytes <= limit && usage.bytes + bytes <= limit / sharing.length;
 }
 
 /** Reuses buffers until they are garbage collected, so that garbage does not pile up, and an idle process holds none. */

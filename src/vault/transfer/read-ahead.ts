@@ -2,7 +2,7 @@ import type { BufferAccount, TransferMemory } from './memory.ts';
 import type { ObjectReader } from './object-reader.ts';
 import type { Span } from './range-source.ts';
 
-/** With 30 ms of latency and 70 MB/s for each connection, 16 ranges of 4 MiB give about 700 MB/s. */
+/** With 30 ms of latency and 70 MB/s for each connection, 16 ranges of 3 MiB give about 670 MB/s. */
 const MAX_RANGES_AHEAD = 16;
 /** Small enough that the copies for a reader that retains its chunks are collected early. */
 const CHUNK_BYTES = 256 * 1024;
@@ -35,7 +35,7 @@ export function createReadAhead(reader: ObjectReader, rangeBytes: number, memory
 
   function extend(span: Span): void {
     for (let from = ranges.at(-1)?.to ?? span.from; from < span.to && ranges.length + 1 <= window; from += rangeBytes) {
-      account ??= memory.openAccount();
+      account ??= memory.openAccount('download');
       if (!account.hasRoomFor(rangeBytes)) return;
 
       const to = Math.min(from + rangeBytes, span.to);

@@ -5,7 +5,7 @@ import { createObjectReader } from './object-reader.ts';
 import type { RangeSource } from './range-source.ts';
 import { createReadAhead } from './read-ahead.ts';
 
-const RANGE_BYTES = 4 * 2 ** 20;
+const RANGE_BYTES = 3 * 2 ** 20;
 
 export interface RangedReadOptions extends ReadOptions {
   readonly rangeBytes?: number;

@@ -23,7 +23,7 @@ export async function uploadParts(body: AsyncIterable<Uint8Array>, upload: PartU
   const { partSize, sendPart, partsAtOnce = MAX_PARTS_AT_ONCE, memory = TRANSFER_MEMORY } = upload;
   const failed = new AbortController();
   const signal = AbortSignal.any([upload.signal, failed.signal]);
-  const account = memory.openAccount();
+  const account = memory.openAccount('upload');
   const sending = new Set<Promise<void>>();
 
   async function waitForBuffer(index: number): Promise<Buffer> {

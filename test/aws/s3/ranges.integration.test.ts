@@ -9,7 +9,7 @@ import { readAllBytes } from '../../../src/io/chunks.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 
 const MIB = 2 ** 20;
-const body = randomBytes(8 * MIB + 1000);
+const body = randomBytes(6 * MIB + 1000);
 const storedCrc32 = encodeCrc32AsBase64(crc32(body));
 
 let fake: FaultyS3;

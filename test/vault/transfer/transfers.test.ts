@@ -50,7 +50,7 @@ function serveObject(size: number, getFault: (index: number, open: number) => Fa
     return { status: 206, contentRange, version, body: send(body, fault) };
   };
 
-  const read = (range?: ByteRange, memory = createTransferMemory(() => LIMIT), reuseBuffer = false) =>
+  const read = (range?: ByteRange, memory = createTransferMemory(() => Infinity), reuseBuffer = false) =>
     readInRanges({ url: 's3://backups/', key: 'dump', open }, range, { rangeBytes: RANGE, memory, reuseBuffer });
   return { bytes, seen, read };
 }
@@ -121,7 +121,7 @@ describe('a download', () => {
 
   test.each([
     [1, 1],
-    [5, 17],
+    [5, 13],
   ])('a reader that stops after %i chunks ends its %i requests, and frees the memory', async (chunks, requests) => {
     const { seen, read } = serveObject(50 * RANGE);
     const memory = createTransferMemory(() => LIMIT);
@@ -131,7 +131,7 @@ describe('a download', () => {
     await stream.return(undefined);
 
     expect(seen.requests.map(({ signal }) => signal.aborted)).toEqual(Array(requests).fill(true));
-    expect(memory.openAccount().hasRoomFor(LIMIT)).toBe(true);
+    expect(memory.openAccount('upload').hasRoomFor(LIMIT)).toBe(true);
   });
 });
 
