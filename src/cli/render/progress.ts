@@ -69,7 +69,7 @@ export function formatProgress({ bytes, of, message, secondsLeft }: ShownProgres
   const left = hasRate ? (secondsLeft ?? (known && of > bytes ? (of - bytes) / bytesPerSecond : undefined)) : undefined;
   if (bytes === 0 && message !== undefined) return message;
   return [
-    // The total is an estimate: the size of the database, not of its dump.
+    // The total is an estimate: the size of the previous dump, or of the database.
     known ? `${formatBytes(bytes)} of about ${formatBytes(of)}` : formatBytes(bytes),
     ...(bytesPerSecond === undefined ? [] : [`${formatBytes(bytesPerSecond)}/s`]),
     ...(left === undefined ? [] : [`about ${formatSeconds(left)} left`]),

@@ -27,6 +27,7 @@ import { withChainHeadNote } from './capture/after-chain.ts';
 import type { LocalCapture } from './capture/captures.ts';
 import { readReusableChunks, storeChunks } from './capture/chunks.ts';
 import { type CapturePorts, captureDatabase, storeCaptureArtifact } from './capture/database-capture.ts';
+import { readPreviousSize, withExpectedSize } from './capture/expected-size.ts';
 import { withServiceStopped } from './capture/halts.ts';
 import { createPgBackRestCaptures } from './capture/pgbackrest.ts';
 import { finishVolumeCapture } from './capture/volumes.ts';
@@ -104,7 +105,8 @@ function createDatabaseCapture(
       const read = quiet?.read.get(component);
       if (begun !== undefined && read !== undefined) return finishVolumeCapture(begun, read, order, ports, control);
       const opened = quiet?.opened.get(component);
-      return captureDatabase({ ...database, ...(opened && { opened }) }, order, ports, control);
+      const progress = withExpectedSize(control.progress, () => readPreviousSize(ports.vault, order));
+      return captureDatabase({ ...database, ...(opened && { opened }) }, order, ports, { ...control, progress });
     },
   };
 }
@@ -127,7 +129,8 @@ function createFetchedCapture(
     take: async (order, { signal, progress }) => {
       const halt = await findErrorIfNodeHalted(ctx, order.node);
       if (halt !== undefined) throw halt;
-      const onBytes = (bytes: number) => progress({ bytes });
+      const reportBytes = withExpectedSize(progress, () => readPreviousSize(ports.vault, order));
+      const onBytes = (bytes: number) => reportBytes({ bytes });
       // The reusable chunks are read first, so that this adds nothing to the time that the service is stopped.
       const earlier =
         fetched.halts && ports.reusesChunks !== false

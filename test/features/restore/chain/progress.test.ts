@@ -1,6 +1,10 @@
 import { expect, test } from '@jest/globals';
 import type { ChainRestorePlan } from '../../../../src/core/restore/chain-plan.ts';
-import { createImportProgress, parseImportedBlock } from '../../../../src/features/restore/ledgers/chain/progress.ts';
+import {
+  createImportProgress,
+  createUnpackProgress,
+  parseImportedBlock,
+} from '../../../../src/features/restore/ledgers/chain/progress.ts';
 import { describePlannedTime } from '../../../../src/features/restore/ledgers/chain/recovery-time.ts';
 
 test('an import reports block, rate and time left every ten seconds, by the blocks of this run', () => {
@@ -13,6 +17,20 @@ test('an import reports block, rate and time left every ten seconds, by the bloc
   );
   for (now = 5000; now <= 15_000; now += 5000) onBlock(50_000 + 0.4 * now);
   expect(lines).toEqual(['block 54000 of 100000, 400 blocks/s, about 1 min 55 s left']);
+});
+
+test('unpacking a state reports bytes, rate and time left every ten seconds', () => {
+  const lines: string[] = [];
+  let now = 0;
+  const onBytes = createUnpackProgress(
+    5e9,
+    (line) => lines.push(line),
+    () => now,
+  );
+
+  for (now = 5000; now <= 15_000; now += 5000) onBytes(500e6);
+
+  expect(lines).toEqual(['unpacked 1.0 GB of 5.0 GB, 100 MB/s, about 40 s left']);
 });
 
 test.each([

@@ -1,3 +1,4 @@
+import { formatBytes } from '../../../../core/format-bytes.ts';
 import { formatSeconds } from '../../../../core/time/format-seconds.ts';
 
 const LINE_EVERY_MS = 10_000;
@@ -21,6 +22,28 @@ export function createImportProgress(
     const rate = (1000 * (block - first.block)) / (now - first.at);
     const left = formatSeconds(Math.ceil((to - block) / rate));
     report(`block ${block} of ${to}, ${rate.toFixed(rate < 10 ? 1 : 0)} blocks/s, about ${left} left`);
+  };
+}
+
+/** Returns a function that takes the size of each chunk of a state, and now and then reports rate and time left. */
+export function createUnpackProgress(
+  totalBytes: number,
+  report: (message: string) => void,
+  elapsed: () => number = () => performance.now(),
+): (bytes: number) => void {
+  const startedAt = elapsed();
+  let reportedAt = startedAt;
+  let done = 0;
+
+  return (bytes) => {
+    const now = elapsed();
+    done += bytes;
+    if (now - reportedAt < LINE_EVERY_MS || done >= totalBytes) return;
+
+    reportedAt = now;
+    const rate = (1000 * done) / (now - startedAt);
+    const left = formatSeconds(Math.ceil((totalBytes - done) / rate));
+    report(`unpacked ${formatBytes(done)} of ${formatBytes(totalBytes)}, ${formatBytes(rate)}/s, about ${left} left`);
   };
 }
 

@@ -12,12 +12,13 @@ import { syncFolder } from '../../../../io/system/replace-file.ts';
 import { parseClientVersion } from '../../../../protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
-import { IdentityNeeded, openDecodedArtifactStream } from '../../../../vault/artifact.ts';
+import { IdentityNeeded, openDecodedArtifactStream, tapStream } from '../../../../vault/artifact.ts';
 import { verifyHeadWithClient } from './check-head.ts';
 import { discardUnfinishedDatabase, WORK_FOLDER } from './datadir.ts';
 import { ClientFailed } from './errors.ts';
 import { applyGenesis, type ChainRestore, type PreparedImport } from './import-job.ts';
 import { assertTesseraFitsDatadir, isTesseraConnected } from './private-state.ts';
+import { createUnpackProgress } from './progress.ts';
 import { explainPassingOver, type FoundState, OTHER_BRANCH } from './state-source.ts';
 
 /** Folders in the work folder: a state is unpacked and checked in the first, and then renamed to the second. */
@@ -107,18 +108,10 @@ export function unpackStateArchive(
   folder: string,
 ): Promise<void> {
   const source = openDecodedArtifactStream(vault, archive, states?.decrypt, { reuseBuffer: true });
-  async function* readWithProgress(): AsyncGenerator<Uint8Array> {
-    let done = 0;
-    let reported = 0;
-    for await (const bytes of source) {
-      done += bytes.length;
-      yield bytes;
-      if (done - reported < 1e9) continue;
-      reported = done;
-      report?.({ type: 'progress', message: `unpacked ${formatBytes(done)} of ${formatBytes(archive.plain.size)}` });
-    }
-  }
-  return unpackTar(readWithProgress(), folder, environment, signal);
+  const onBytes = createUnpackProgress(archive.plain.size, (message) => report?.({ type: 'progress', message }));
+  const counted = tapStream(source, ({ length }) => onBytes(length));
+
+  return unpackTar(counted, folder, environment, signal);
 }
 
 /** Moves a checked state into the data directory, also after a kill half way, and drops one that was not checked. */
