@@ -10,7 +10,7 @@ import { CountingVault } from '../test/fakes/counting-vault.ts';
 import { startOutageProxy } from '../test/support/outage-proxy.ts';
 import type { BenchResult } from './result.ts';
 import { startBucketServer } from './support/bucket-server.ts';
-import { fillCantonDatabase, writeParticipantConfig } from './support/canton-database.ts';
+import { describeRestartableNode, fillCantonDatabase, writeParticipantConfig } from './support/canton-database.ts';
 import { preparePgBackRest } from './support/pgbackrest.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { runCli } from './support/sites.ts';
@@ -97,18 +97,7 @@ const formatSeconds = (values: readonly number[]): string => `${values.map((each
 
 /** Resolves to the path of the stored dump. */
 async function backUp(server: ThrowawayPostgres, cwd: string): Promise<string> {
-  const now = 'extract(epoch FROM now()) * 1e6';
-  const event = `INSERT INTO common_sequenced_events VALUES (1, ${now});
-    UPDATE lapi_ledger_end_synchronizer_index SET record_time = ${now}`;
-  // It holds its connection until the server stops.
-  const toy = `PGAPPNAME=toy ${join(server.tools, 'psql')} -Xq -d "$(cat url.txt)" -c '${event}'`;
-  const node = {
-    name: 'node',
-    protocol: 'canton',
-    components: { participant: { postgres: { url: { file: './url.txt' } } } },
-    deployment: { commands: { stop: 'true', start: `${toy} -c 'SELECT pg_sleep(600)' > /dev/null 2>&1 & sleep 0` } },
-  };
-  await writeParticipantConfig(cwd, server.url('participant'), { nodes: [node] });
+  await writeParticipantConfig(cwd, server.url('participant'), { nodes: [describeRestartableNode(server.tools)] });
   await runCli(cwd, ['backup']);
   const [dump] = globSync('vault/**/*.age', { cwd });
   if (dump === undefined) throw new Error('the backup has no dump');

@@ -1,5 +1,7 @@
 import { globSync } from 'node:fs';
+import { LedgerholdError } from '../src/core/errors.ts';
 import type { BenchResult } from './result.ts';
+import { CannotRun } from './support/requirements.ts';
 
 /** Each file here exports `run`, and is a benchmark named after its path: `verify/seals.ts` is `verify-seals`. */
 const FILES = new Map(
@@ -15,9 +17,18 @@ if (name === undefined) {
   console.log(NAMES.join('\n'));
 } else if (NAMES.includes(name)) {
   const { run } = (await import(`./${FILES.get(name)}`)) as { run: () => Promise<BenchResult> };
-  printResult(await run(), flags.includes('--json'));
+  await run().then((result) => printResult(result, flags.includes('--json')), reportFailure);
 } else {
   console.error(`there is no benchmark ${name}; there are ${NAMES.join(', ')}`);
+  process.exitCode = 2;
+}
+
+/** An error that says what to do, such as how to install PostgreSQL, needs no stack trace. */
+function reportFailure(error: unknown): void {
+  if (!(error instanceof CannotRun || error instanceof LedgerholdError)) throw error;
+
+  console.error(error.message);
+  if (error instanceof LedgerholdError) console.error(error.remedy);
   process.exitCode = 2;
 }
 

@@ -75,3 +75,21 @@ export async function writeParticipantConfig(cwd: string, url: string, more: obj
   };
   writeFileSync(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
 }
+
+/** The node of that config for `restore run`. Its start command writes one event, and the file `started`. */
+export function describeRestartableNode(tools: string): object {
+  const now = 'extract(epoch FROM now()) * 1e6';
+  const event = `INSERT INTO common_sequenced_events VALUES (1, ${now});
+    UPDATE lapi_ledger_end_synchronizer_index SET record_time = ${now}`;
+  // It holds its connection until the server stops.
+  const toy = `PGAPPNAME=toy ${join(tools, 'psql')} -Xq -d "$(cat url.txt)" -c '${event}'`;
+
+  return {
+    name: 'node',
+    protocol: 'canton',
+    components: { participant: { postgres: { url: { file: './url.txt' } } } },
+    deployment: {
+      commands: { stop: 'true', start: `${toy} -c 'SELECT pg_sleep(600)' > /dev/null 2>&1 & touch started` },
+    },
+  };
+}

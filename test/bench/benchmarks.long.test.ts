@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
 import * as z from 'zod';
+import { hasRclone } from '../../bench/support/requirements.ts';
 import { findGeth } from '../support/chain/geth.ts';
 
 const RUN = join(import.meta.dirname, '../../bench/run.ts');
@@ -31,7 +32,10 @@ for (const name of names.filter(lacksBesu)) test.skip(`the benchmark ${name} (ne
 const lacksGeth = (name: string) => name === 'chain-recovery' && findGeth('1.17.8') === undefined;
 for (const name of names.filter(lacksGeth)) test.skip(`the benchmark ${name} (geth is not built)`, () => {});
 
-test.each(names.filter((name) => !lacksBesu(name) && !lacksGeth(name)))(
+const lacksRclone = (name: string) => name === 'far' && !hasRclone();
+for (const name of names.filter(lacksRclone)) test.skip(`the benchmark ${name} (needs rclone)`, () => {});
+
+test.each(names.filter((name) => !lacksBesu(name) && !lacksGeth(name) && !lacksRclone(name)))(
   'the benchmark %s runs at a tiny size, without recordings',
   async (name) => {
     const lines = await runBench(name, '--tiny', '--json');

@@ -1,0 +1,52 @@
+import type { BenchResult } from './result.ts';
+import { measureDownload, measureRecovery, measureUpload } from './support/far/dumps.ts';
+import { measureMemberCheck } from './support/far/member.ts';
+import { measureFill, measureStatus } from './support/far/records.ts';
+import { type Comparison, type FarSite, startFarSite } from './support/far/site.ts';
+import { CannotRun } from './support/requirements.ts';
+
+interface Row {
+  readonly name: string;
+  readonly maxRatio: number;
+  readonly measure: (site: FarSite) => Promise<Comparison>;
+}
+
+const ROWS: readonly Row[] = [
+  { name: 'download', maxRatio: 1.3, measure: measureDownload },
+  { name: 'upload', maxRatio: 1.1, measure: measureUpload },
+  { name: 'fill', maxRatio: 3, measure: measureFill },
+  { name: 'recovery', maxRatio: 1.5, measure: measureRecovery },
+  { name: 'status', maxRatio: 3, measure: measureStatus },
+  { name: 'member', maxRatio: 0.2, measure: measureMemberCheck },
+];
+
+/**
+ * Measures the built CLI with a distant bucket, and prints a line for each row. `ROWS=download,upload` selects rows.
+ * The result is the row that is worst against its limit.
+ */
+export async function run(): Promise<BenchResult> {
+  const rows = process.env['ROWS']?.split(',').map(findRow) ?? ROWS;
+  const results: Required<BenchResult>[] = [];
+
+  for (const { name, maxRatio, measure } of rows) {
+    await using site = await startFarSite();
+    const { unit, ours, peer } = await measure(site);
+    const ratio = ours / peer.value;
+
+    const verdict = `${ratio.toFixed(2)} × (${ratio <= maxRatio ? 'within' : 'ABOVE'} ${maxRatio})`;
+    const figures = `${ours.toFixed(1)} ${unit}; ${peer.name}: ${peer.value.toFixed(1)}`;
+    console.error(`${name.padEnd(9)} ${verdict.padEnd(21)} ${figures}`);
+
+    const limit = { name: `${name}: ${maxRatio} times that`, value: maxRatio * peer.value };
+    results.push({ name: 'far', unit, ours, peer, ratio, limit });
+  }
+
+  return results.reduce((a, b) => (b.ours / b.limit.value > a.ours / a.limit.value ? b : a));
+}
+
+function findRow(name: string): Row {
+  const row = ROWS.find((each) => each.name === name);
+  if (row !== undefined) return row;
+
+  throw new CannotRun(`there is no row ${name}; there are ${ROWS.map((each) => each.name).join(', ')}`);
+}

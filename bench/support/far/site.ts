@@ -1,0 +1,97 @@
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { type LockingServer, startLockingServer } from '../../../test/support/emulators/locked-bucket.ts';
+import { isInstalled } from '../../../test/support/emulators/stores.ts';
+import type { BenchResult } from '../../result.ts';
+import { CannotRun, hasRclone } from '../requirements.ts';
+import { measureSeconds } from '../rounds.ts';
+import { runCli } from '../sites.ts';
+import { type FarProxy, type Link, startFarProxy } from './proxy.ts';
+
+/** So slow that two cores keep up with 16 connections. */
+const LINK: Link = { roundTripMs: 30, bytesPerSecond: Number(process.env['MB_PER_SECOND'] ?? 2) * 1e6 };
+const REGION = 'us-east-1';
+
+export type Comparison = Pick<BenchResult, 'unit' | 'ours' | 'peer'>;
+
+export interface FarBucket {
+  /** For `vault` in a config. */
+  readonly location: object;
+  /** For `--vault`. */
+  readonly address: string;
+}
+
+/** An empty folder, and MinIO behind the proxy. */
+export interface FarSite extends AsyncDisposable, Pick<FarProxy, 'record'> {
+  readonly cwd: string;
+  /** Creates a bucket, with the files of `folder` if one is given. */
+  createBucket(name: string, folder?: string): Promise<FarBucket>;
+  /** The remotes `far:` and `other:` are behind the proxy, and `near:` is not. */
+  runRclone(...args: string[]): Promise<unknown>;
+}
+
+export async function startFarSite(): Promise<FarSite> {
+  if (!isInstalled('MinIO')) throw new CannotRun('MinIO is missing: run scripts/install-conda-servers.sh');
+  if (!hasRclone()) throw new CannotRun('rclone is missing: run `apt-get install rclone` or `brew install rclone`');
+
+  const minio = await startLockingServer();
+  const { endpoint, record, stop } = await startFarProxy(minio.endpoint, LINK);
+  const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-far-'));
+  Object.assign(process.env, minio.env);
+
+  const remotes = Object.entries({ near: minio.endpoint, far: endpoint, other: endpoint });
+  writeFileSync(join(cwd, 'rclone.conf'), remotes.map(([name, url]) => formatRemote(name, url, minio)).join('\n'));
+  const env = { PATH: process.env['PATH'], HOME: cwd, RCLONE_CONFIG: join(cwd, 'rclone.conf') };
+  const runRclone = (...args: string[]) => promisify(execFile)('rclone', args, { cwd, env });
+
+  return {
+    cwd,
+    record,
+    runRclone,
+    async createBucket(bucket, folder) {
+      await minio.createBucket(bucket, false);
+      if (folder !== undefined) await runRclone('copy', folder, `near:${bucket}`);
+
+      const address = `s3://${bucket}?region=${REGION}&endpoint=${endpoint}`;
+      return { address, location: { s3: { bucket, region: REGION, endpoint } } };
+    },
+    async [Symbol.asyncDispose]() {
+      stop();
+      await minio.stop();
+      rmSync(cwd, { recursive: true, force: true });
+    },
+  };
+}
+
+const formatRemote = (name: string, endpoint: string, { env }: LockingServer): string => `[${name}]
+type = s3
+provider = Minio
+region = ${REGION}
+endpoint = ${endpoint}
+access_key_id = ${env.AWS_ACCESS_KEY_ID}
+secret_access_key = ${env.AWS_SECRET_ACCESS_KEY}
+no_check_bucket = true
+`;
+
+export interface CommandUsage {
+  readonly seconds: number;
+  readonly cpuSeconds: number;
+  readonly peakMegabytes: number;
+}
+
+const METER = `process.on('exit', () =>
+  require('node:fs').writeFileSync(__dirname + '/usage.json', JSON.stringify(process.resourceUsage())));`;
+
+/** Runs the built CLI. The figures include its threads, but not the programs that it starts. */
+export async function measureCommand(cwd: string, argv: readonly string[]): Promise<CommandUsage> {
+  const meter = join(cwd, 'meter.cjs');
+  writeFileSync(meter, METER);
+
+  const seconds = await measureSeconds(() => runCli(cwd, argv, ['--require', meter]));
+  const usage: NodeJS.ResourceUsage = JSON.parse(readFileSync(join(cwd, 'usage.json'), 'utf8'));
+  const cpuSeconds = (usage.userCPUTime + usage.systemCPUTime) / 1e6;
+  return { seconds, cpuSeconds, peakMegabytes: (usage.maxRSS * 1024) / 1e6 };
+}
