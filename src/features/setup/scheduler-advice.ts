@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
+import { getIntervalSeconds } from '../../config/every.ts';
 import { quoteShellPath } from '../../core/shell-quote.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
+import { readTextFile } from '../../io/text-file.ts';
 import type { RunResult } from '../restore/run/run.ts';
 import type { Context } from '../shared/context.ts';
 import { readHeartbeat } from '../shared/schedules.ts';
@@ -19,9 +21,9 @@ export async function askForScheduler(ctx: Context, result: RunResult): Promise<
     return result;
 
   const heartbeat = await readHeartbeat(ctx);
-  const isCron = heartbeat?.isService === false;
-  const isServing = heartbeat !== undefined && getAgeSeconds(heartbeat.at, ctx.clock.now()) < MAX_HEARTBEAT_AGE_SECONDS;
-  if (isCron || isServing) return result;
+  const interval = Math.min(...ctx.config.nodes.map(getIntervalSeconds));
+  const maxAgeSeconds = heartbeat?.isService === true ? MAX_HEARTBEAT_AGE_SECONDS : interval;
+  if (heartbeat !== undefined && getAgeSeconds(heartbeat.at, ctx.clock.now()) < maxAgeSeconds) return result;
 
   const advice = await describeStart(ctx, heartbeat === undefined);
   return { ...result, recovery: { ...recovery, after: [...recovery.after, advice] } };
@@ -33,10 +35,16 @@ async function describeStart(ctx: Context, isNewMachine: boolean): Promise<strin
 
   const configFile = ctx.resolvePath(ctx.configFile);
   const unit = getServiceUnitFile(configFile);
+  const folders = listVaultFolders(ctx.config, ctx.path);
   // The node is back, so a folder that cannot be written must not fail the command.
-  if (isNewMachine && !existsSync(unit))
-    await writeServiceUnit(ctx, configFile, listVaultFolders(ctx.config, ctx.path)).catch(() => null);
+  if (isNewMachine && !existsSync(unit)) await writeServiceUnit(ctx, configFile, folders).catch(() => null);
 
-  const service = existsSync(unit) ? `, or as a service: \`sudo systemctl enable --now ${quoteShellPath(unit)}\`` : '';
-  return `Start the scheduled backups, unless they run elsewhere: \`${ctx.formatCommand(['serve'])}\`${service}`;
+  const start = `Start the scheduled backups, unless they run elsewhere: \`${ctx.formatCommand(['serve'])}\``;
+  const text = await readTextFile(unit).catch(() => undefined);
+  if (text === undefined) return start;
+
+  // The config may have got another vault since `init` wrote the unit.
+  const unwritable = folders.filter((folder) => !text.includes(folder.replace(/^-/, '')));
+  const edit = unwritable.length === 0 ? '' : `, after you add ${unwritable.join(' ')} to ReadWritePaths in its unit`;
+  return `${start}, or as a service${edit}: \`sudo systemctl enable --now ${quoteShellPath(unit)}\``;
 }

@@ -55,7 +55,12 @@ async function addLargeBackup(): Promise<void> {
     ...small,
     finish: async (...args) => {
       const captured = await small.finish(...args);
-      const artifacts = captured.artifacts.map((each) => ({ ...each, ...plain, plain, key: each.key.replace('.bin', '.large') }));
+      const artifacts = captured.artifacts.map((each) => ({
+        ...each,
+        ...plain,
+        plain,
+        key: each.key.replace('.bin', '.large'),
+      }));
       for (const { key } of artifacts) await copy.putOnce(key, body);
       return { ...captured, artifacts };
     },
@@ -162,7 +167,10 @@ describe('a large file', () => {
     writeFileSync(folder.resolve(`copy/${LARGE_FILE}`), Buffer.alloc(2 ** 20 + 1, 2));
     const leftOut = [{ backup: 'toy-1/2', reason: 'damaged' }];
     for (const dryRun of [true, false])
-      expect(await catchUpVault(ctx, { from, dryRun })).toMatchObject({ errors: [{ name: 'CatchUpRefused' }], leftOut });
+      expect(await catchUpVault(ctx, { from, dryRun })).toMatchObject({
+        errors: [{ name: 'CatchUpRefused' }],
+        leftOut,
+      });
     expect(await countBackups()).toBeLessThan(2);
     await expect(continueInServe()).rejects.toMatchObject({ name: 'FillUnfinished' });
 
@@ -190,6 +198,9 @@ test('a recovery ends with the command and the unit of the scheduler, unless tha
   const listAdvice = async () => (await askForScheduler({ ...ctx, childEnv: {} }, result)).recovery.after;
   expect(await listAdvice()).toEqual([expect.stringMatching(/serve.*systemctl enable --now .*ledgerhold\.service/)]);
   expect(readFileSync(folder.resolve('ledgerhold.service'), 'utf8')).toContain(folder.resolve('vault'));
+
+  ctx = await folder.load([SET_NODE], { more: 'secondVault: { folder: ./second }' });
+  expect(await listAdvice()).toEqual([expect.stringContaining(`${folder.resolve('second')} to ReadWritePaths`)]);
 
   await openHeartbeat(ctx).write({ at: ctx.clock.now().toISOString(), isService: true, nodes: ['toy-1'] });
   expect(await listAdvice()).toEqual([]);
