@@ -110,8 +110,8 @@ const LARGEST: Readonly<Record<string, number>> = {
   probe: 625_000,
   // It has the checks of the vault, with the comparison of nodes, maintenance, recoveries and the audit, and a client for EC2.
   watchdog: 850_000,
-  // It has the audit, and a SHA-256 that continues across calls.
-  'read-back': 800_000,
+  // It has the audit, the rule of retention, and a SHA-256 that continues across calls.
+  'read-back': 825_000,
   // It has the whole verifier and the page, and starts once a day at most.
   'write-report': 775_000,
 };

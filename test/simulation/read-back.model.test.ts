@@ -12,7 +12,7 @@ const LONGEST_SILENCE_DAYS = 36;
  */
 async function playYear(keep: RetentionPolicy, { secondKeepsAll = false, followsAdvice = false } = {}) {
   const site = await createReadBackSite(keep, { secondKeepsAll });
-  const rotten = new Set<{ day: number; isThere: () => boolean }>();
+  const rotten = new Set<{ day: number; key: string; isThere: () => boolean }>();
   const year = { repaired: 0, alarmDays: [] as number[] };
   let advised: number | undefined;
 
@@ -23,7 +23,7 @@ async function playYear(keep: RetentionPolicy, { secondKeepsAll = false, follows
       const key = site.getDumpKey(kept[(day / 10) % 4] ?? 0);
       const changed = Buffer.from(vault.objects.get(key) ?? []).fill(day % 32, 0, 1);
       vault.objects.set(key, changed);
-      rotten.add({ day, isThere: () => vault.objects.get(key) === changed });
+      rotten.add({ day, key, isThere: () => vault.objects.get(key) === changed });
     }
 
     const dumpBytes = site.vault.objects.get(site.getDumpKey(day))?.length ?? 0;
@@ -31,7 +31,7 @@ async function playYear(keep: RetentionPolicy, { secondKeepsAll = false, follows
     const { bytes, repaired, damaged, failure } = await site.read(budget);
     expect({ day, failure, isInBudget: bytes < budget + dumpBytes }).toEqual({ day, isInBudget: true });
     year.repaired += repaired.length;
-    if (damaged.length > 0) rotten.clear();
+    for (const each of rotten) if (damaged.some((text) => text.startsWith(each.key))) rotten.delete(each);
 
     const hasAlarm = (await site.check()).length > 0;
     const unnoticed = [...rotten].filter((each) => each.isThere() && day - each.day > LONGEST_SILENCE_DAYS);

@@ -61,8 +61,9 @@ export async function readCoverage(request: CoverageRequest): Promise<ReadCovera
 
   const vaults: VaultReads[] = [];
   for (const role of roles.filter((each) => register[each] !== null)) {
+    // Damage has its own alarm.
     const isOverdue = (backup: TrackedBackup) =>
-      countWaitingDays(backup, now) > OVERDUE_DAYS && !isKnownAsDamaged(backup, evidence, role);
+      countWaitingDays(backup, now) > OVERDUE_DAYS && listDamage(evidence, { seq: backup.from }, role).length === 0;
     let backups = listTrackedBackups(register, role).map((backup) => addRecordedRead(backup, evidence, role));
 
     // Retention may have run since the read-back.
@@ -74,7 +75,3 @@ export async function readCoverage(request: CoverageRequest): Promise<ReadCovera
   }
   return { register, vaults, figures: vaults.map((reads) => computeReadFigures(register, reads, now)) };
 }
-
-/** Damage has its own alarm. Damage in a repository is recorded for the first vault, and concerns both. */
-const isKnownAsDamaged = ({ from, storage }: TrackedBackup, evidence: Evidence, role: VaultRole): boolean =>
-  listDamage(evidence, { seq: from }, storage === 'repository' ? 'first' : role).length > 0;

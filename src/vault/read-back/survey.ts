@@ -183,13 +183,15 @@ async function describeSet(
   if (files === undefined) return track('unknown');
 
   const bytes = files.reduce((sum, { size = 0 }) => sum + size, 0);
-  return track(files.some(isCold) ? 'cold' : findStorage(manifest), bytes, Date.parse(manifest.sealedAt));
+  return track(files.some(isCold) ? 'cold' : findStorage(manifest, role), bytes, Date.parse(manifest.sealedAt));
 }
 
-function findStorage(manifest: Manifest): Storage {
+function findStorage(manifest: Manifest, role: VaultRole): Storage {
   const readers = listData(manifest).map(({ kind }) => kind.readBy);
   if (readers.includes('nobody')) return 'snapshot';
-  return readers.includes('repository') ? 'repository' : 'vault';
+
+  // The second vault has only the reference, and may keep it after pgBackRest has expired the data.
+  return role === 'first' && readers.includes('repository') ? 'repository' : 'vault';
 }
 
 /** A chain has an entry for each due file, and one for each range of blocks that was read lately. */

@@ -39,6 +39,8 @@ const keys = generateKeys();
 export async function createReadBackSite(keep: RetentionPolicy, { everyHours = 24, secondKeepsAll = false } = {}) {
   const vault = new Bucket();
   const second = new Bucket();
+  // A vault recognizes its own retention summaries by its address.
+  Object.assign(second, { url: 'memory:second' });
   const node = createPruningNode(vault, vault, keys);
   const clock = { now: () => new Date(node.time.ms) };
   const trust = new Map([[await keys.signer.fingerprint(), keys.publicKey]]);
