@@ -94,7 +94,7 @@ export interface Point {
 
 /**
  * Adds each component's restore point as a candidate state, preferred over its sets. Sets newer than `notAfter` are
- * ruled out. The restore takes the database's settings from the newest usable set before the point.
+ * ruled out. The restore takes the database's settings from the first usable set of `orderForSettings`.
  * `staying`: the survivors that are not ahead of their sources' points. `newerBackups`: the parts that prefer a set
  * from after their point.
  */
@@ -123,27 +123,31 @@ export function addPointInTimeStates(
     const { newer = [], older = [] } = Object.groupBy(allowed, ({ at }) => (at > after ? 'newer' : 'older'));
     return {
       ...part,
-      states: [...stays, ...newer, ...toPointInTimeStates(point, sets, first, Math.max(...times)), ...older],
+      states: [...stays, ...newer, ...toPointInTimeStates(point, sets, first), ...older],
     };
   });
 }
 
-function toPointInTimeStates(
-  point: Point | undefined,
-  setStates: readonly State[],
-  earliestPointMs: number,
-  latestPointMs: number,
-): State[] {
+/**
+ * Orders sets, given newest first, by how well they supply the settings for a restore to `time`: those before it from
+ * the newest on, and then the later ones from the oldest on. Retention may have left only later ones.
+ */
+export function orderForSettings(setStates: readonly State[], time: number): State[] {
+  const { before = [], after = [] } = Object.groupBy(setStates, ({ at, until = at }) =>
+    until <= time ? 'before' : 'after',
+  );
+  return [...before, ...after.toReversed()];
+}
+
+function toPointInTimeStates(point: Point | undefined, setStates: readonly State[], earliestPointMs: number): State[] {
   if (point === undefined) return [];
   const { at, server } = point;
   if (server !== undefined) return [{ choice: { kind: 'time', at: formatIsoSeconds(at) }, at }];
-  const findBase = (time: number) =>
-    setStates.find((state) => state.against === undefined && (state.until ?? state.at) <= time);
-  // One set for the whole node gives one plan, but a lagging reader must not cost its source the log.
-  // Just after the first backup, only its margin puts a reader before that.
-  const base = findBase(earliestPointMs) ?? findBase(at) ?? findBase(latestPointMs);
+
+  // One set for the whole node gives one plan.
+  const base = orderForSettings(setStates, earliestPointMs).find(({ against }) => against === undefined);
   const set = base?.choice.kind === 'set' ? base.choice.set : '';
-  const against = set === '' ? 'no good backup is older, and the restore needs its settings' : undefined;
+  const against = set === '' ? 'the restore needs the settings of a good backup, and there is none' : undefined;
   return [{ choice: { kind: 'time', at: formatIsoSeconds(at), set }, at, ...(against !== undefined && { against }) }];
 }
 

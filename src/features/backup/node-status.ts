@@ -69,7 +69,7 @@ export async function readNodeBackupStatus(vault: Vault, node: string, now: Date
 }
 
 /** Reads the time from which each component of a set ages. */
-export async function readCaptureStartTimes(
+async function readCaptureStartTimes(
   vault: Vault,
   { value }: StoredManifest,
   damaged: Finding[],

@@ -44,17 +44,27 @@ describe('choosing points in time to restore to', () => {
     expect(part?.states.map(({ against }) => against !== undefined)).toEqual([false, true, false]);
   });
 
-  test('a reader whose margin is before the first backup takes its settings from that backup', () => {
-    const states: State[] = [{ choice: { kind: 'set', set: 'node/1' }, at: 100_000 }];
+  test.each([
+    [450_000, 'node/3'],
+    [310_000, 'node/2'],
+    [170_000, 'node/2'],
+    [90_000, 'node/2'],
+  ])('a restore to %d takes all settings from %s: the last good backup before it, or else the first', (at, set) => {
+    const states = [4, 3, 2, 1].map(
+      (seq): State => ({
+        choice: { kind: 'set', set: `node/${seq}` },
+        at: seq * 100_000,
+        ...(seq === 1 && { against: 'it has expired' }),
+      }),
+    );
     const parts = ['app', 'participant'].map((role) => ({ id: role, node: 'node', role, states }));
-    const listObjections = (at: number) => {
-      const points = new Map([
-        ['app', { source: 'app', at: at - 60_000 }],
-        ['participant', { source: 'participant', at }],
-      ]);
-      return addPointInTimeStates(parts, points, undefined).flatMap((part) => part.states[0]?.against ?? []);
-    };
-    expect([listObjections(110_000).length, listObjections(90_000).length]).toEqual([0, 2]);
+    const points = new Map([
+      ['app', { source: 'app', at: at - 60_000 }],
+      ['participant', { source: 'participant', at }],
+    ]);
+
+    const usable = addPointInTimeStates(parts, points, at).map((part) => part.states.find(({ against }) => !against));
+    expect(usable).toMatchObject(parts.map(() => ({ choice: { kind: 'time', set } })));
   });
 
   test('a restore plan never leaves a node with newer data than the node it gets its events from', () => {

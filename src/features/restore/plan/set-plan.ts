@@ -19,6 +19,7 @@ import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.t
 import { findChangesSinceBackup } from '../survey/changes.ts';
 import type { RecoverySurvey } from '../survey/stored-sets.ts';
 import { buildRecovery, toDeploymentSteps } from './build-recovery.ts';
+import { adaptToLaterBackup } from './later-backup.ts';
 import { describeNewerBackups, describeSurvivors } from './losses.ts';
 import { getRestoreSettings, reportSetWarnings, reportWhatStatusHolds } from './set-warnings.ts';
 
@@ -82,7 +83,10 @@ export async function planSet(
   const { set, vault } = planning;
   const built = await buildSetPlan(planning, request, { ...chosen, byLog: points !== undefined }, survey.options.now);
   const names = await Promise.all(RESTORE_KINDS.map(async (kind) => kind.plan.queryNames?.(built, planning)));
-  const decided = points === undefined ? built : toPointInTimePlan(built, points, sha256);
+  const decided =
+    points === undefined
+      ? built
+      : await adaptToLaterBackup(toPointInTimePlan(built, points, sha256), planning, request);
   const needy = await addNeeds(decided, { ctx: configured, set, options: request });
   const warnings = await reportSetWarnings(planning, needy);
   const plan = await format.complete(needy, { set, file, warnings });

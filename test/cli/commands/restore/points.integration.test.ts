@@ -146,7 +146,7 @@ test('a point-in-time restore plan warns if a database has no WAL and must be re
   });
 });
 
-test('the log restores a node from the time of its first backup, although its app goes back to before that', async () => {
+test('the log restores a node to a time around or before its oldest backup', async () => {
   await using network = await startRdsNetwork();
   const backedUpAt = network.clock.now - HOUR;
   await network.backup('bank', backedUpAt);
@@ -161,6 +161,6 @@ test('the log restores a node from the time of its first backup, although its ap
         `p${what}${seconds}`,
       ]);
     expect(await plan(30)).toMatchObject({ exit: 0 });
-    expect(await plan(-30)).toMatchObject({ exit: 5 });
+    expect(await plan(-600)).toMatchObject({ exit: 0 });
   }
 });

@@ -36,6 +36,18 @@ describe('a recovery in RDS with a probe', () => {
     expect(JSON.parse(chat)).toMatchObject({ version: '1.0', source: 'custom', content: { description: mail } });
   });
 
+  test('a time before the only backup is recovered, with the comparison and a reminder of later additions', async () => {
+    await using world = await RdsParticipant.create();
+    Object.assign(world.stack.rds.state.instances.get('ledger') ?? {}, { madeAt: 0 });
+    const at = new Date(world.stack.now().getTime() - 5_400_000).toISOString().replace(/\.\d+/, '');
+    const checked = await world.stack.execute({ ...NODE, at });
+    expect(checked?.summary?.join()).toContain('bank/1 is newer than this time');
+    expect(checked?.steps?.join()).toMatch(/compare: .*additions-bank: /);
+
+    expect(await follow(world, checked?.next ?? {})).toMatchObject({ status: 'RECOVERED', outcome: 'observed' });
+    expect(world.stack.listCalls('RestoreDBInstanceToPointInTime')).toMatchObject([{ RestoreTime: at }]);
+  });
+
   test('the node is not recovered while a copy of it writes to the old database', async () => {
     await using world = await RdsParticipant.create();
     const waiting = await follow(world, NODE, 'start-bank');

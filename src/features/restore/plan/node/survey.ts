@@ -1,8 +1,5 @@
-import { LogMissing, type Point } from '../../../../core/restore/points.ts';
-import type { Vault } from '../../../../core/vault.ts';
-import { requireSetBySelector, type StoredManifest } from '../../../../vault/manifests.ts';
-import { readManifestsNewestFirst } from '../../../../vault/sets/newest.ts';
-import { readCaptureStartTimes } from '../../../backup/node-status.ts';
+import { LogMissing, orderForSettings, type Point } from '../../../../core/restore/points.ts';
+import { requireSetBySelector } from '../../../../vault/manifests.ts';
 import { type Context, findConfiguredContext, type VaultContext } from '../../../shared/context.ts';
 import { parseRequestTime } from '../../../shared/request-time.ts';
 import type { RestorePlanRequest } from '../../contracts/request.ts';
@@ -41,23 +38,28 @@ export async function surveyNode(
   const configured =
     ctx.access.vault === undefined || found?.config.nodes.some(({ name }) => name === node) ? found : undefined;
   const points = request.at === undefined ? undefined : await chooseNodePointsInTime(configured, request, node);
-  const requested =
-    request.to === undefined ? undefined : parseRequestTime(request.to, found?.config.timeZone ?? 'UTC');
-  const to = points === undefined ? requested : await findLatestAllowedSealTime(vault, node, points);
+  const to = request.to === undefined ? undefined : parseRequestTime(request.to, found?.config.timeZone ?? 'UTC');
+  const earliestPoint = points && Math.min(...[...points.values()].map(({ at }) => at));
   // A restore to a point in time takes only its settings from a set.
   const isFromSet = points === undefined;
   const lost = only === undefined ? node : `${node}/${only}`;
-  const network = await readSetsOfAffectedNodes([lost], configured, { ...verify, ...(isFromSet && { to }) }, earlier);
+  const network = await readSetsOfAffectedNodes([lost], configured, { ...verify, to }, earlier);
   const survey = await surveyWholeNode(node, {
     ...verify,
     to,
+    historyAt: earliestPoint,
     set,
     ...getRestoreSettings(configured, node),
     ...(network && isFromSet && { compared: mapCrossNodeConflictsBySet(network, node, only) }),
     full: request.full === true,
     note: (message) => ctx.report({ type: 'progress', message }),
   });
-  return { ...survey, configured, verify, network, getPoints: () => points };
+
+  const addPoints: NodeSurvey['addPoints'] = (parts) =>
+    earliestPoint === undefined
+      ? parts
+      : parts.map((part) => ({ ...part, states: orderForSettings(part.states, earliestPoint) }));
+  return { ...survey, configured, verify, network, addPoints, getPoints: () => points };
 }
 
 /** Chooses the points in time of a node's components, by name. Rejects with `LogMissing` if one has no log. */
@@ -73,27 +75,4 @@ async function chooseNodePointsInTime(
   const [first] = unlogged;
   if (first !== undefined) throw new LogMissing(...first);
   return mapPointsByComponent(parts, points);
-}
-
-/**
- * The time by which the set that supplies the settings must be sealed: before every point. Just after a node's first
- * backup none is, because of a reader's margin or the backup's duration. Then it is enough that it was captured in time.
- */
-async function findLatestAllowedSealTime(
-  vault: Vault,
-  node: string,
-  points: ReadonlyMap<string, Point>,
-): Promise<Date> {
-  const times = [...points.values()].map(({ at }) => at);
-  const earliest = new Date(Math.min(...times));
-  let first: StoredManifest | undefined;
-  for await (const manifest of readManifestsNewestFirst(vault, node)) {
-    if (new Date(manifest.value.sealedAt) <= earliest) return earliest;
-    first = manifest;
-  }
-  if (first === undefined) return earliest;
-  const captured = Object.values(await readCaptureStartTimes(vault, first, []));
-  // Points are whole seconds.
-  const isInTime = captured.every((at) => Date.parse(at) <= Math.max(...times) + 999);
-  return isInTime ? new Date(first.value.sealedAt) : earliest;
 }

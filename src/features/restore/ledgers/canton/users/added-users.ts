@@ -2,7 +2,7 @@ import type { AnyNode } from '../../../../../config/nodes.ts';
 import { LedgerholdError } from '../../../../../core/errors.ts';
 import { formatSetId } from '../../../../../core/names.ts';
 import type { ByteFilter } from '../../../../../core/ports.ts';
-import type { RestorePlan } from '../../../../../core/restore/plan.ts';
+import { findComponentRestorePoint, type RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { Manifest } from '../../../../../core/sets/manifest.ts';
 import type { Vault } from '../../../../../core/vault.ts';
 import {
@@ -40,7 +40,10 @@ export async function describeUsersAddedSinceSet(
     for (const state of await listParticipantCaptures(vault, node, seq)) {
       if (!components.some(({ component }) => component === state.component)) continue;
       const until = (await findFirstRestoreTimeAfterCapture(vault, node, state)) ?? ctx.clock.now().toISOString();
-      const captures = await findCapturesToCompare(vault, nodes, state, until, (line) => lines.push(line));
+      // The backup may only supply the settings for an earlier point in time.
+      const point = findComponentRestorePoint({ components }, state.component) ?? state.at;
+      const at = new Date(Math.min(Date.parse(point), Date.parse(state.at))).toISOString();
+      const captures = await findCapturesToCompare(vault, nodes, { ...state, at }, until, (line) => lines.push(line));
       if (captures !== undefined) lines.push(...(await describeAddedUsers(ctx, captures, vault, identity)));
     }
     return lines;
