@@ -1,4 +1,5 @@
 import { NodeName } from '../../src/core/names.ts';
+import { type Clock } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
@@ -6,7 +7,12 @@ import type { listNodes } from './contract.ts';
 
 export async function run(
   _: InputOf<typeof listNodes>,
-  { vault }: { readonly vault: Vault },
+  { vault, clock }: { readonly vault: Vault; readonly clock?: Clock },
 ): Promise<OutputOf<typeof listNodes>> {
-  return { nodes: (await listVaultSubfolderNames(vault)).map((node) => NodeName.parse(node)) };
+  const nodes = (await listVaultSubfolderNames(vault)).map((node) => NodeName.parse(node));
+
+  // Each hour's run starts with another node, so that runs that time out do not always miss the same ones.
+  const hour = Math.floor((clock?.now().getTime() ?? 0) / 3_600_000);
+  const first = hour % Math.max(1, nodes.length);
+  return { nodes: [...nodes.slice(first), ...nodes.slice(0, first)] };
 }

@@ -6,11 +6,13 @@ import { type CopyStore, formatBackup, selectExpiredCopies } from '../../src/cor
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { createCalendar } from '../../src/core/time/calendar.ts';
 import type { Vault, VaultJanitor } from '../../src/core/vault.ts';
+import { mapNodes } from '../../src/vault/concurrency.ts';
 import { listCopiedFiles } from '../../src/vault/copies/copied-files.ts';
 import { expireCopiedStates } from '../../src/vault/copies/copy-states.ts';
 import { listFolderNames } from '../../src/vault/listing.ts';
 import { listVaultSubfolderNames, readTombstone } from '../../src/vault/manifests.ts';
 import { listPolicyWaits, openRetentionLog, recordScheduledPolicy } from '../../src/vault/policy/state.ts';
+import { withRequestLimit } from '../../src/vault/request-limit.ts';
 import type { CopyRetention, pruneCopies } from './contract.ts';
 import { listProtectedBackups } from './protected-backups.ts';
 
@@ -37,10 +39,9 @@ export async function run(
   const snapshots = (await copies.list()).map((copy) =>
     copy.copiedAt > chosenAt ? copy : { ...copy, isPinned: true },
   );
-  const files = [];
-  for (const node of await listVaultSubfolderNames(vault))
-    files.push(...(await listCopiedFiles(vault, node, chosenAt)));
-  const all = [...snapshots, ...files];
+  const nodes = await listVaultSubfolderNames(vault);
+  const files = await mapNodes(nodes, (node) => listCopiedFiles(withRequestLimit(vault), node, chosenAt));
+  const all = [...snapshots, ...files.flat()];
   const now = clock.now();
   const limits = { pruningWindows: policy.pruningWindows, longestSetAgeHours: policy.longestSetAgeHours };
   const calendar = createCalendar(policy.timeZone);

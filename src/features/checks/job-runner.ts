@@ -22,7 +22,7 @@ type RunJob = (job: CheckJob) => Promise<unknown>;
 
 export const VAULT_TIMEOUT_SECONDS = 120;
 
-/** Each may open a connection to a database server that all nodes share. */
+/** Each may open a connection to a database server, or call an API, that all nodes share. */
 const LIVE_CONCURRENCY = 16;
 
 /** Fewer, because a probe opens several connections, and may start programs. */
@@ -56,30 +56,42 @@ export function createJobRunner(
 
     const results = new Map<CheckJob, CheckResult>();
     const run: RunJob = async (job) => results.set(job, await runJob(job));
-    await (onCheck === undefined ? runByNode(jobs, run) : runByCheck(jobs, run, onCheck));
+    await (onCheck === undefined ? runSideBySide(jobs, run) : runByCheck(jobs, run, onCheck));
 
     return jobs.flatMap((job) => results.get(job) ?? []);
   };
 }
 
-/** Two checks of the vault also query the node's databases, if they can. */
-const isLive = (check: CheckInfo): boolean =>
-  !['vault', 'config'].includes(check.needs) || check === commitmentsCheck || check === schemaCheck;
+/** These checks of the vault also query the node's databases, if they can. */
+const MIXED_CHECKS: readonly CheckInfo[] = [commitmentsCheck, schemaCheck];
 
-async function runByNode(jobs: readonly CheckJob[], run: RunJob): Promise<void> {
-  const { live = [], stored = [] } = Object.groupBy(jobs, ({ check }) => (isLive(check) ? 'live' : 'stored'));
+/** What a check mostly waits for. Each kind has its own slots, so that it does not hold up the others. */
+function classifyCheck(check: CheckInfo): 'aws' | 'live' | 'mixed' | 'stored' {
+  if (check.needs === 'aws') return 'aws';
+  if (check.needs === 'node' || check.needs === 'probe') return 'live';
+  return MIXED_CHECKS.includes(check) ? 'mixed' : 'stored';
+}
 
-  // These come first, so that their short time limits do not pass in the queue of the vault's requests.
-  await mapConcurrent(live, run, LIVE_CONCURRENCY);
+async function runSideBySide(jobs: readonly CheckJob[], run: RunJob): Promise<void> {
+  const { aws = [], live = [], mixed = [], stored = [] } = Object.groupBy(jobs, ({ check }) => classifyCheck(check));
+  const runLive = (some: readonly CheckJob[]) => mapConcurrent(some, run, LIVE_CONCURRENCY);
 
-  // The checks of one node mostly wait for the same reads, so together they take one slot.
-  await mapNodes(Map.groupBy(stored, ({ subject }) => subject).values(), (ofNode) => mapConcurrent(ofNode, run));
+  const checkNodes = async () => {
+    // These come first, so that their short time limits do not pass in the queue of the vault's requests.
+    const mixedByCheck = MIXED_CHECKS.flatMap((check) => mixed.filter((job) => job.check === check));
+    await Promise.all([runLive(live), runLive(mixedByCheck)]);
+
+    // The checks of one node mostly wait for the same reads, so together they take one slot.
+    await mapNodes(Map.groupBy(stored, ({ subject }) => subject).values(), (ofNode) => mapConcurrent(ofNode, run));
+  };
+
+  await Promise.all([runLive(aws), checkNodes()]);
 }
 
 /** A later check sees what an earlier one has recorded, such as the test of a key. */
 async function runByCheck(jobs: readonly CheckJob[], run: RunJob, onCheck: (check: CheckInfo) => void): Promise<void> {
   for (const [check, ofCheck] of Map.groupBy(jobs, (job) => job.check)) {
     onCheck(check);
-    await mapConcurrent(ofCheck, run, isLive(check) ? PROBE_CONCURRENCY : NODE_CONCURRENCY);
+    await mapConcurrent(ofCheck, run, classifyCheck(check) === 'stored' ? NODE_CONCURRENCY : PROBE_CONCURRENCY);
   }
 }

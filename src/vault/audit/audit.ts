@@ -10,8 +10,10 @@ import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault, VaultVersions } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getManifestLog } from '../chain/history.ts';
+import { mapNodes } from '../concurrency.ts';
 import { FORKS_PREFIX, getHoldsPrefix } from '../layout.ts';
 import { listFolderNames } from '../listing.ts';
+import { withRequestLimit } from '../request-limit.ts';
 import { readHoldStatements } from '../sets/hold-statements.ts';
 import { readPlainHolds } from '../sets/holds.ts';
 import { listUserHolds } from '../sets/user-holds.ts';
@@ -39,7 +41,9 @@ export async function auditVault(request: AuditRequest, options: AuditOptions = 
   const all = new Map(
     [...remembered, ...(await listStoredNodes(vault))].map((node) => [`${node.kind} ${node.name}`, node]),
   );
-  const nodes = await mapConcurrent(all.values(), (node) => readExpectedNode(request, node), 1);
+  // Each call repeats these reads before it continues the listing, so they must leave it time.
+  const limited = { ...request, vault: withRequestLimit(vault) };
+  const nodes = await mapNodes(all.values(), (node) => readExpectedNode(limited, node));
   const listing = { ...request, nodes, isExplained: await loadExplanations(request, nodes) };
   const start = { after: '', seenUntil: 0, settledUntil: previous?.settledUntil, losses: [], faults: [], logs: {} };
   for (let progress: AuditProgress = options.unfinished ?? start; ; ) {
@@ -166,7 +170,8 @@ async function findLossesOfNodes(listing: Listing, hasVersions: boolean): Promis
   const readsHolds =
     role === 'first' && (previous === undefined || open.some(({ code }) => code === 'HOLD_INCOMPLETE'));
   const withHolds = readsHolds ? nodes.filter(({ kind }) => kind === 'sets') : [];
-  const holds = await mapConcurrent(withHolds, (node) => findIncompleteHolds(listing, node), 1);
+  const limited = { ...listing, vault: withRequestLimit(listing.vault) };
+  const holds = await mapNodes(withHolds, (node) => findIncompleteHolds(limited, node));
   // A folder without older files may be a new disk. A bucket's versions prove the deletion, even after a refill.
   const emptied = nodes
     .filter(({ wasEmptied }) => wasEmptied && hasVersions)
