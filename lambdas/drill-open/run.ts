@@ -1,3 +1,4 @@
+import { MAX_OPEN_MINUTES } from '../../src/core/drills/limits.ts';
 import type { Opened } from '../../src/core/drills/opened.ts';
 import { formatBytes } from '../../src/core/format-bytes.ts';
 import { formatSetId } from '../../src/core/names.ts';
@@ -22,9 +23,6 @@ export interface DrillOpenPorts {
   /** Decrypts a backup file's bytes. Absent if the config does not allow drills to decrypt. */
   readonly decrypt?: ByteFilter;
 }
-
-/** A Lambda may run for 15 minutes. Two are reserved for startup and the response. */
-const MAX_MINUTES = 13;
 
 type ComponentArtifact = SetVerification['artifacts'][number];
 type FileResult = Omit<Opened, 'milliseconds'>;
@@ -62,7 +60,7 @@ async function verifyArtifactWithinTimeLimit(
   let read = 0;
   const onBytes = (byteCount: number) => {
     read += byteCount;
-    if (ports.clock.now().getTime() - startedAtMs > MAX_MINUTES * 60_000) throw new OutOfTime();
+    if (ports.clock.now().getTime() - startedAtMs > MAX_OPEN_MINUTES * 60_000) throw new OutOfTime();
   };
   try {
     return await verifyArtifactDecryptingIfAllowed(componentArtifact, verification, { ...ports, onBytes });
@@ -70,7 +68,7 @@ async function verifyArtifactWithinTimeLimit(
     if (error instanceof WrongIdentity)
       return { outcome: 'unopened', text: 'only an age identity opens it, which is not on AWS' };
     if (!(error instanceof OutOfTime)) return toStepResultOrRethrow(error);
-    const text = `only ${formatBytes(read)} could be read in ${MAX_MINUTES} minutes, the longest that a restore test on AWS reads a file`;
+    const text = `only ${formatBytes(read)} could be read in ${MAX_OPEN_MINUTES} minutes, the longest that a restore test on AWS reads a file`;
     return { outcome: 'unopened', text };
   }
 }

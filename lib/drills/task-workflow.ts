@@ -4,6 +4,7 @@ import { Choice, Condition, CustomState, Fail, type StateMachine } from 'aws-cdk
 import { Construct } from 'constructs';
 import type { DrillTaskPlan, TaskNode } from '../../src/config/aws/drill-tasks.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
+import { MAX_TASK_HOURS } from '../../src/core/drills/limits.ts';
 import type { DrillOrder } from '../../src/core/drills/task.ts';
 import { addRolePermission, formatArn } from '../grants.ts';
 import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../tasks.ts';
@@ -18,10 +19,8 @@ export interface TaskWorkflowProps extends DrillTaskPlan, Pick<DrillOrder, 'netw
   readonly grant: (role: Role, node: TaskNode) => void;
 }
 
-/** A test ends before the next day's starts, and before its hold on the backup expires. */
-const MAX_HOURS = 23;
 /** Leaves five hours to end a batch of blocks, which is sized for half an hour, and to store the state. */
-const MAX_IMPORT_SECONDS = (MAX_HOURS - 5) * 3600;
+const MAX_IMPORT_SECONDS = (MAX_TASK_HOURS - 5) * 3600;
 const CONTAINER = 'drill';
 
 /** Creates a task for each node, the state machine that runs one and waits for it, and the schedules. */
@@ -64,7 +63,7 @@ export function createTaskWorkflow(scope: Construct, props: TaskWorkflowProps): 
         NetworkConfiguration: { AwsvpcConfiguration },
         Overrides: { ContainerOverrides: [{ Name: CONTAINER, Environment }] },
       },
-      TimeoutSeconds: MAX_HOURS * 3600,
+      TimeoutSeconds: MAX_TASK_HOURS * 3600,
     };
     const cause = `the task that tests ${node} failed; the log group ${logGroup.logGroupName} has the reason`;
     const run = new CustomState(own, `Test-${node}`, { stateJson })
@@ -74,7 +73,7 @@ export function createTaskWorkflow(scope: Construct, props: TaskWorkflowProps): 
     flow.when(Condition.stringEquals('$.asked.node', node), run);
     return definition;
   });
-  const timeout = Duration.hours(MAX_HOURS + 1);
+  const timeout = Duration.hours(MAX_TASK_HOURS + 1);
   const machine = createTracedStateMachine(scope, { flow, steps: [], timeout, stateMachineName });
   const role = machine.role as Role;
   allowStartingTasks(role, cluster, definitions, 'It starts the tasks that test restores, in their own cluster.');

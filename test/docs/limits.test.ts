@@ -36,9 +36,10 @@ const ROWS: Record<keyof typeof CONSTANTS, string> = {
 
 const UNITS: Record<string, number> = { '': 1, KiB: 2 ** 10, MiB: 2 ** 20 };
 
-test('docs/limits.md states every limit with its value, and no other', () => {
+test('docs/limits.md states every input limit with its value, and no other', () => {
   const page = readFileSync(join(import.meta.dirname, '../../docs/limits.md'), 'utf8');
-  const stated = [...page.matchAll(/^\| (.+?) \| ([\d,]+) ?(\w*) \|/gm)].map(([, input, count = '', unit = '']) => [
+  const section = page.split('\n## ').find((each) => each.startsWith('Input limits')) ?? '';
+  const stated = [...section.matchAll(/^\| (.+?) \| ([\d,]+) ?(\w*) \|/gm)].map(([, input, count = '', unit = '']) => [
     input,
     Number(count.replaceAll(',', '')) * (UNITS[unit] ?? Number.NaN),
   ]);

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { NetworkName, NodeName } from '../names.ts';
+import { MAX_TASK_DISK_GIB } from './limits.ts';
 
 /** What a Fargate task needs to test one node. Its definition has it as JSON in `DRILL_ORDER`. */
 export const DrillOrder = z.strictObject({
@@ -44,7 +45,12 @@ export const DrillTaskSize = z
   .strictObject({
     cpu: z.literal([1024, 2048, 4096, 8192, 16_384]).default(2048).describe('CPU units; 1024 are one CPU'),
     memory: z.int().default(8192).describe('MiB'),
-    disk: z.int().min(21).max(200).default(200).describe('GiB for the image and the restored data'),
+    disk: z
+      .int()
+      .min(21)
+      .max(MAX_TASK_DISK_GIB)
+      .default(MAX_TASK_DISK_GIB)
+      .describe('GiB for the image and the restored data'),
   })
   .superRefine(({ cpu, memory }, { addIssue }) => {
     const [least, most, step] = MEMORY[cpu];

@@ -1,7 +1,7 @@
 import { getMaxLossSeconds } from '../alarms/alarms.ts';
 
 /** A run may take a quarter longer than the one before. */
-const RUN_TOLERANCE = 1.25;
+export const RUN_TOLERANCE = 1.25;
 
 /**
  * The loss above which a person is needed. Until the next backup is sealed, the loss grows to the interval plus the time

@@ -52,6 +52,7 @@ import { positionsCheck } from './positions.ts';
 import { recoveryTimeCheck } from './recovery-time.ts';
 import { replicasCheck } from './replicas.ts';
 import { replicationCheck } from './replication.ts';
+import { scheduleFitCheck } from './schedule-fit/check.ts';
 import { validatorsCheck } from './validators.ts';
 import { diskCheck, networkCheck, secondStoreCheck, vaultCheck } from './vault.ts';
 
@@ -142,6 +143,7 @@ export const CHECKS: readonly ListedCheck[] = [
     needs: 'probe',
     appliesTo: (config) => [config, ...config.nodes].some(({ objectives }) => objectives !== undefined),
   },
+  { ...scheduleFitCheck, needs: 'probe' },
   { ...oldNodesCheck, needs: 'config', forEach: () => true },
   ...ledgerChecks,
   { ...replicasCheck, needs: 'node', alarm: 'REPLICA_FAILING', forEach: hasLightningReplica },

@@ -22,6 +22,7 @@ export const RELEASED_CHECK_IDS: Readonly<Record<string, string>> = {
   'vault-network': 'vault',
   takeover: 'old-nodes',
   positions: 'databases',
+  'schedule-fit': 'schedule',
 };
 
 export const toDoctorJson = ({ checks, assessment }: DoctorReport): Json<typeof DoctorJson> => ({

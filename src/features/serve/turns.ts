@@ -1,13 +1,8 @@
 import pLimit from 'p-limit';
 import type { Clock } from '../../core/ports.ts';
+import { getTurnSeconds, RUN_CONCURRENCY } from '../../core/time/schedule-fit.ts';
 import { type Pause, settlesWithin } from '../../io/async/time-limit.ts';
 import type { ServedNode } from './node-schedule.ts';
-
-/** Runs that start together. More would only share the same disk. */
-const RUN_CONCURRENCY = 2;
-
-/** The longest time for which one run makes others wait. */
-const MAX_TURN_SECONDS = 300;
 
 /** The least time for which a source waits for its readers. */
 const MIN_READER_WAIT_SECONDS = 30;
@@ -24,7 +19,7 @@ export interface RunQueue {
 }
 
 export function createRunQueue(nodes: readonly ServedNode[], clock: Clock, pause: Pause): RunQueue {
-  const turnSeconds = Math.min(MAX_TURN_SECONDS, ...nodes.map(({ schedule }) => schedule.everySeconds / 4));
+  const turnSeconds = getTurnSeconds(nodes.map(({ schedule }) => schedule.everySeconds));
   const limit = pLimit(RUN_CONCURRENCY);
   const turns = new Set<Promise<unknown>>();
   /** By node: until when it has no run to do, and the end of its next run. */

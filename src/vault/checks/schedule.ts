@@ -1,4 +1,4 @@
-import { ALARMS, getMaxLossSeconds } from '../../core/alarms/alarms.ts';
+import { ALARMS } from '../../core/alarms/alarms.ts';
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { Recovery } from '../../core/findings.ts';
@@ -7,8 +7,8 @@ import { getAgeSeconds } from '../../core/time/age.ts';
 import { findLastCronStart } from '../../core/time/cron.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isInFuture } from '../../core/time/future.ts';
-import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { createSchedule, toSlot } from '../../core/time/schedule.ts';
+import { describeLongRun, doesRunFit } from '../../core/time/schedule-fit.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';
 import type { CheckedNode, NodeBackups, NodeSchedule } from './ports.ts';
 
@@ -102,8 +102,7 @@ export const scheduleCheck = {
 };
 
 function checkRunTime(node: string, everySeconds: number, runSeconds = 0): CheckFinding[] {
-  if (everySeconds + runSeconds <= getMaxLossSeconds(everySeconds)) return [];
-  const limit = formatSeconds(getLossLimitSeconds(everySeconds, runSeconds));
-  const text = `${node}: a backup takes ${formatSeconds(runSeconds)}, more than half of \`every\`, so up to ${limit} may be lost`;
+  if (doesRunFit({ everySeconds, runSeconds })) return [];
+  const text = describeLongRun(node, { everySeconds, runSeconds });
   return [toWarnFinding(text, advise`Raise ${setting('every')} or ${setting('rateLimit')}.${DEPLOY}`)];
 }

@@ -748,6 +748,24 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     cause: afterUsers((site) => site.configure({ objectives: '{ dataLoss: 1 hour }' })),
     message: /users is backed up every 4 h, which cannot ensure a data loss of at most 1 h/,
   },
+  'schedule-fit': {
+    cause: afterUsers(async (site) => {
+      await site.configure({ restoreTests: '{ every: 1 day }' });
+      const times = {
+        startedAt: toInstant(new Date(site.now().getTime() - 30 * HOUR_MS)),
+        endedAt: toInstant(site.now()),
+      };
+      const about = { format: 'ledgerhold/drill/1' as const, ...USERS, set: 'users/1', manifest: DIGEST };
+      await recordDrill(site.vault, site.keys.signer, {
+        ...about,
+        ...times,
+        outcome: 'passed',
+        steps: [],
+        rtoMilliseconds: 1,
+      });
+    }),
+    message: /restore tests of 1 node take 1 day 6 h in all/,
+  },
   'history-gap': {
     cause: async (site, { server }) => {
       const { bank } = await createCantonDatabases(site, server);
