@@ -49,6 +49,7 @@ import { objectivesCheck } from './objectives.ts';
 import { oldNodesCheck } from './old-nodes.ts';
 import { pinsCheck } from './pins.ts';
 import { positionsCheck } from './positions.ts';
+import { readBackBudgetCheck } from './read-back-budget.ts';
 import { recoveryTimeCheck } from './recovery-time.ts';
 import { replicasCheck } from './replicas.ts';
 import { replicationCheck } from './replication.ts';
@@ -144,6 +145,7 @@ export const CHECKS: readonly ListedCheck[] = [
     appliesTo: (config) => [config, ...config.nodes].some(({ objectives }) => objectives !== undefined),
   },
   { ...scheduleFitCheck, needs: 'probe' },
+  { ...readBackBudgetCheck, needs: 'probe' },
   { ...oldNodesCheck, needs: 'config', forEach: () => true },
   ...ledgerChecks,
   { ...replicasCheck, needs: 'node', alarm: 'REPLICA_FAILING', forEach: hasLightningReplica },

@@ -29,6 +29,7 @@ import { startLightningRpc } from '../lightning-rpc.ts';
 import { serve, serveTcp } from '../loopback.ts';
 import { startNodeWithAllKeys } from '../multichain.ts';
 import { writeFakeBackrest } from '../postgres/fake-backrest.ts';
+import { recordOverdueRead } from '../read-back/overdue.ts';
 import type { DemoNetwork } from '../sets/demo-network.ts';
 import { buildToyRun, createToySteps, generateKeys, runToyBackup } from '../sets/toy-sets.ts';
 import { createCantonDatabases } from './canton.ts';
@@ -765,6 +766,16 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       });
     }),
     message: /restore tests of 1 node take 1 day 6 h in all/,
+  },
+  'read-back': {
+    cause: afterUsers((site) => recordOverdueRead(site.vault, site.keys, 'users', site.now())),
+    message: /users: 1 backup has not been read back from the first vault for more than 35 days/,
+    alarm: 'READ_BACK_OVERDUE',
+    gauge: ['ReadBackWaits', 0],
+  },
+  'read-back-budget': {
+    cause: afterUsers((site) => site.configure({ readBack: '{ perDay: 1 kB }' })),
+    message: /users: a read-back of 1.0 kB a day cannot keep up/,
   },
   'history-gap': {
     cause: async (site, { server }) => {
