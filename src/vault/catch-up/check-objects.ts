@@ -1,3 +1,4 @@
+import type { Histories } from './versions.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { tapStream } from '../artifact.ts';
@@ -18,6 +19,8 @@ export interface CheckContext {
   readonly vault: Vault;
   readonly copy: Copy;
   readonly signal: AbortSignal;
+  /** A listing of the vault. It saves a request for each key that the vault has never had. */
+  readonly histories?: Histories | undefined;
   readonly progress?: CopyProgress;
 }
 
@@ -75,12 +78,13 @@ async function addSize({ vault, isMember }: Copy, object: ObjectToTake): Promise
 }
 
 async function checkObject(
-  { vault, copy, signal, progress }: CheckContext,
+  { vault, copy, signal, histories, progress }: CheckContext,
   { key, sha256, size, isUnread = false }: ObjectToTake,
   replaced: ReadonlySet<string>,
 ): Promise<ObjectState> {
   signal.throwIfAborted();
-  const exists = !replaced.has(key) && (await vault.stat(key)) !== undefined;
+  const mayExist = !replaced.has(key) && histories?.has(key) !== false;
+  const exists = mayExist && (await vault.stat(key)) !== undefined;
   if (sha256 === undefined) return exists ? 'present' : 'missing';
 
   if (isUnread && !exists) {

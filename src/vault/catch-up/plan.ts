@@ -37,7 +37,7 @@ import { planRecordChanges } from './records.ts';
 import { citeKeys, listBackupRepairs, listJunkLeases, listRecordRepairs } from './repairs.ts';
 import { readHistories } from './versions.ts';
 
-export interface CatchUpInput extends CheckContext {
+export interface CatchUpInput extends Omit<CheckContext, 'histories'> {
   readonly network: string;
   /** The chains to look for in a copy that cannot be listed. */
   readonly chains: readonly string[];
@@ -76,7 +76,8 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
       'Use another copy.',
     );
   const trusts = await Promise.all([vault, copy.vault].map((each) => resolveTrustedKeys(each, publicKeys)));
-  const context = { ...request, trust: new Map(trusts.flatMap((each) => [...each])), keysNeeded: new Set<string>() };
+  const histories = copy.isMember ? undefined : await readHistories(vault);
+  const context = { ...request, histories, trust: new Map(trusts.flatMap((each) => [...each])), keysNeeded: new Set<string>() };
   const logs = await listLogs(copy, request.chains);
   const repairs = await planRepairs(context, logs);
   // A manifest or record that will be repaired must not be taken for the start of a branch.
@@ -103,7 +104,7 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
   const wanted = [...basics, ...theirs, ...[...other, ...telling].map((key) => ({ key }))];
   // The vault's own backups give way only to files that are known to be intact.
   const mayDefer = request.readsOnce === true && branches.every((each) => each.own.length === 0);
-  const checked = await checkObjects(request, mayDefer ? deferLargeFiles(wanted) : wanted, replaced);
+  const checked = await checkObjects(context, mayDefer ? deferLargeFiles(wanted) : wanted, replaced);
   return {
     branches,
     take: dropRepeatedKeys([...repairs.take, ...checked.take]),
@@ -125,9 +126,11 @@ async function listLogs({ vault, isMember }: Copy, chains: readonly string[]): P
 }
 
 /** Finds what the vault has lost of the backups and records that it had. What the copy lacks too is no refusal. */
-async function planRepairs(request: CatchUpInput & BranchContext, logs: readonly NodeLog[]) {
-  if (request.copy.isMember) return checkObjects(request, []);
-  const context = { ...request, histories: await readHistories(request.vault) };
+async function planRepairs(request: CheckContext & BranchContext, logs: readonly NodeLog[]) {
+  const { histories } = request;
+  // A member's copy repairs nothing.
+  if (histories === undefined) return checkObjects(request, []);
+  const context = { ...request, histories };
   const ofBackups = await mapConcurrent(logs, ([log, node]) => listBackupRepairs(context, log, node), 1);
   const checked = await checkObjects(request, [...(await listRecordRepairs(context)), ...ofBackups.flat()]);
   return { ...checked, remove: [...checked.remove, ...(await listJunkLeases(context))] };

@@ -22,14 +22,17 @@ interface SizedKey {
   readonly size?: number | undefined;
 }
 
+/** `isUrgent`: others wait for this transfer, so a small object goes before those that are queued. */
+type TransferLimit = <T>(object: SizedKey, transfer: () => Promise<T>, isUrgent?: boolean) => Promise<T>;
+
 /** Creates the bound that all transfers of one copy share. */
-export function createTransferLimit(): <T>(object: SizedKey, transfer: () => Promise<T>) => Promise<T> {
+export function createTransferLimit(): TransferLimit {
   const total = pLimit(OBJECTS_AT_ONCE);
   const limits = SIZE_CLASSES.map(({ atOnce }) => pLimit(atOnce));
 
-  return ({ size = 0 }, transfer) => {
+  return ({ size = 0 }, transfer, isUrgent = false) => {
     const ofClass = limits[SIZE_CLASSES.findIndex(({ upTo }) => size <= upTo)] as LimitFunction;
-    return ofClass(() => total(transfer));
+    return isUrgent && ofClass === limits[0] ? total(transfer) : ofClass(() => total(transfer));
   };
 }
 
@@ -85,7 +88,7 @@ export async function copySideBySide<T extends SizedKey>(
 
     const store = await limit({ key: object.key }, () => runUnlessStopped(() => prepare(object, stop)));
     await Promise.all(predecessors.map(([, copying]) => copying));
-    await limit(object, () => runUnlessStopped(store));
+    await limit(object, () => runUnlessStopped(store), !mayArriveEarly(object.key));
     unfinished.delete(object);
   };
 

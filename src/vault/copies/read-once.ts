@@ -1,6 +1,5 @@
 import pLimit from 'p-limit';
 import { DEFAULT_CONCURRENCY } from '../../io/async/map-concurrent.ts';
-import { readAllBytes } from '../../io/chunks.ts';
 
 /** The largest object that is kept in memory, in bytes. */
 export const MAX_KEPT_OBJECT_BYTES = 2 ** 20;
@@ -18,7 +17,7 @@ export function createReadOnce(): ReadOnce {
   return async function* (id, size, open) {
     if (size > MAX_KEPT_OBJECT_BYTES) return yield* open();
 
-    const reading = kept.get(id) ?? limit(() => readAllBytes(open()));
+    const reading = kept.get(id) ?? limit(async () => Buffer.concat(await Array.fromAsync(open())));
     if (!kept.has(id) && size <= room) {
       room -= size;
       kept.set(id, reading);
