@@ -36,7 +36,7 @@ export interface CatchUpPorts extends VaultPorts {
 export async function applyCatchUp(plan: CatchUpPlan, copy: Vault, ports: CatchUpPorts): Promise<string | undefined> {
   const fork = plan.remove.length === 0 ? undefined : await setAside(plan, ports);
   const prepare = async (object: ObjectToTake, signal: AbortSignal) => {
-    const loaded = await readAhead(copy, object);
+    const loaded = await readAhead(copy, object, { withFiles: true });
     return () => takeObject(loaded, copy, { ...ports, signal });
   };
 

@@ -1,4 +1,3 @@
-import type { Histories } from './versions.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { tapStream } from '../artifact.ts';
@@ -8,6 +7,7 @@ import { createTransferLimit } from '../copies/copy-order.ts';
 import { MAX_KEPT_BYTES, MAX_KEPT_OBJECT_BYTES } from '../copies/read-once.ts';
 import type { Copy } from './branches.ts';
 import type { Repair } from './repairs.ts';
+import type { Histories } from './versions.ts';
 
 export interface ObjectToTake extends Partial<Repair> {
   readonly key: string;

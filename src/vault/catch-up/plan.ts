@@ -77,7 +77,12 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
     );
   const trusts = await Promise.all([vault, copy.vault].map((each) => resolveTrustedKeys(each, publicKeys)));
   const histories = copy.isMember ? undefined : await readHistories(vault);
-  const context = { ...request, histories, trust: new Map(trusts.flatMap((each) => [...each])), keysNeeded: new Set<string>() };
+  const context = {
+    ...request,
+    histories,
+    trust: new Map(trusts.flatMap((each) => [...each])),
+    keysNeeded: new Set<string>(),
+  };
   const logs = await listLogs(copy, request.chains);
   const repairs = await planRepairs(context, logs);
   // A manifest or record that will be repaired must not be taken for the start of a branch.

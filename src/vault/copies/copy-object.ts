@@ -83,11 +83,18 @@ export interface CopyContext {
 /** The largest object that is handled before its turn, in bytes. */
 export const MAX_AHEAD_BYTES = 128 * 1024;
 
-/** Adds the content of a small document or signature, so that it takes only one request when its turn comes. */
-export async function readAhead<T extends ObjectToCopy>(from: Vault, object: T): Promise<T> {
+/**
+ * Adds the content of a small document or signature, so that it takes only one request when its turn comes.
+ * `withFiles`: also that of a small file, which then needs no upload buffer, but may use a full disk's reserve.
+ */
+export async function readAhead<T extends ObjectToCopy>(
+  from: Vault,
+  object: T,
+  { withFiles = false } = {},
+): Promise<T> {
   const { key, size = 0, bytes } = object;
-  const isSmallDocument = /\.(json|sig|entry)$/.test(key) && size <= MAX_AHEAD_BYTES;
-  if (!isSmallDocument || bytes !== undefined) return object;
+  const isWanted = withFiles || /\.(json|sig|entry)$/.test(key);
+  if (!isWanted || size > MAX_AHEAD_BYTES || bytes !== undefined) return object;
 
   return { ...object, bytes: await from.get(key).catch(ignoreError(ObjectTooLarge)) };
 }

@@ -17,7 +17,7 @@ import { readCurrentPosition } from '../../../src/features/restore/survey/parts.
 import { createReceivers } from '../../../src/features/serve/notifications/receivers.ts';
 import { createSnapshotLister } from '../../../src/features/shared/inventory.ts';
 import { openRdsJanitor } from '../../../src/features/shared/node-snapshots.ts';
-import { openStore, openVault, openWritableVault } from '../../../src/features/shared/vaults.ts';
+import { openStore, openVault, openVaultToFill } from '../../../src/features/shared/vaults.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { noEncryption } from '../../../src/io/no-encryption.ts';
 import { PgBackRestFailed, runPgBackRest } from '../../../src/io/postgres/wal/repository.ts';
@@ -37,7 +37,7 @@ export function installInventoryPorts(sim: InventorySimulation): () => void {
       const vault = openSimulatedVault(sim, (folder ?? s3?.bucket)?.endsWith('second') ? sim.second : sim.vault);
       return { vault, janitor: vault, probe: async () => true };
     }),
-    replaceFunction(openWritableVault, () => openVault),
+    replaceFunction(openVaultToFill, () => openVault),
     replaceFunction(
       readCurrentPosition,
       () =>

@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -246,4 +246,20 @@ test('a member gets no key, recovers without a write to its copy, and is asked a
   await configure([{ ...OWN, head: 11 }]);
   await backUp();
   expect(await cli('deliver')).toMatchObject({ exit: 0 });
+});
+
+test('a node whose vault is lost starts from a copy before the vault is filled', async () => {
+  const stop = await configure([OWN], FILES);
+  await backUp();
+  await stop();
+  await rename(at('vault'), at('copy'));
+
+  const options = ['--vault', 'copy', '--datadir', 'new', '--identity', 'identity.txt'];
+  expect(await recover(...options)).toMatchObject({ step: { id: 'start-node' } });
+  expect(await list('vault')).not.toContain('chain');
+
+  await configure([{ ...OWN, head: 11 }], FILES);
+  expect(await recover(...options)).toMatchObject({ code: 'RECOVERED' });
+  expect(await list('vault')).toContain('chain/consortium/manifests/00000002.json');
+  expect(await cli('verify', '--all')).toMatchObject({ exit: 0 });
 });
