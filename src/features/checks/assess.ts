@@ -139,7 +139,15 @@ export function createCheckRunner(
     const jobs: CheckJob[] = [
       ...(ctx
         ? createConfigCheckJobs(
-            { ...ctx, vault, openVault, reads, isProbing: reach.includes('probe'), ...options.keys },
+            {
+              ...ctx,
+              vault,
+              openVault,
+              reads,
+              isProbing: reach.includes('probe'),
+              isWatching: options.watchedSince !== undefined,
+              ...options.keys,
+            },
             await selectConfiguredNodes(ctx, selected, includesDisabled ? undefined : inspector),
             live,
           )

@@ -49,6 +49,8 @@ export interface CheckContext extends Context {
   readonly listMissingDatabases: () => Promise<ReadonlySet<string>>;
   /** Whether a check may also write, as when it times a commit. */
   readonly isProbing: boolean;
+  /** Whether `serve` repeats the check every few minutes. */
+  readonly isWatching?: boolean;
   /** Copies of the public key that are kept elsewhere, if given. */
   readonly publicKeys?: readonly string[] | undefined;
   /** Decrypts with the given identity, if any. */
