@@ -25,8 +25,9 @@ export const oldNodesCheck: Check = {
   },
 };
 
-async function checkOpenFill({ config, vault }: CheckContext): Promise<CheckFinding[]> {
-  const fill = config.aws === undefined ? await readOpenFill(vault) : undefined;
+/** The service continues a fill itself, or fails its backups, so its frequent checks save this request. */
+async function checkOpenFill({ config, vault, isWatching = false }: CheckContext): Promise<CheckFinding[]> {
+  const fill = config.aws === undefined && !isWatching ? await readOpenFill(vault) : undefined;
   if (fill === undefined) return [];
 
   const { message, remedy } = new FillUnfinished(vault.url, fill.value);

@@ -260,6 +260,6 @@ test('a node whose vault is lost starts from a copy before the vault is filled',
 
   await configure([{ ...OWN, head: 11 }], FILES);
   expect(await recover(...options)).toMatchObject({ code: 'RECOVERED' });
-  expect(await list('vault')).toContain('chain/consortium/manifests/00000002.json');
+  expect(await list('vault')).toContain('chain/chain/manifests/00000002.json');
   expect(await cli('verify', '--all')).toMatchObject({ exit: 0 });
 });
