@@ -1,5 +1,6 @@
 import { listDamage } from '../../core/evidence/queries.ts';
 import type { Evidence, VaultRole } from '../../core/evidence/record.ts';
+import { isInRepository } from '../../core/kinds/kinds.ts';
 import { computeReadFigures, type ReadFigures, toOffFigures, type VaultReads } from '../../core/read-back/figures.ts';
 import {
   addRecordedRead,
@@ -12,6 +13,7 @@ import {
 } from '../../core/read-back/register.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault } from '../../core/vault.ts';
+import { readAcceptedLosses } from '../sets/accepted-losses.ts';
 import { listKeptSeqs } from '../sets/kept.ts';
 import { openTaskState, type StatePlace, type TaskState } from '../task-state.ts';
 import type { Trust } from '../trust.ts';
@@ -66,9 +68,11 @@ export async function readCoverage(request: CoverageRequest): Promise<ReadCovera
       countWaitingDays(backup, now) > OVERDUE_DAYS && listDamage(evidence, { seq: backup.from }, role).length === 0;
     let backups = listTrackedBackups(register, role).map((backup) => addRecordedRead(backup, evidence, role));
 
-    // Retention may have run since the read-back.
+    // Retention may have run since the read-back. A pgBackRest backup that was given up may stay, with nothing to read.
     if (role === 'first' && register.kind === 'sets' && backups.some(isOverdue)) {
       const kept = new Set(await listKeptSeqs(vault, node, { trust }));
+      for (const { seq, lost } of await readAcceptedLosses(vault, node, trust))
+        if (lost.some(isInRepository)) kept.delete(seq);
       backups = backups.filter(({ from }) => kept.has(from));
     }
     vaults.push({ role, backups, overdue: backups.filter(isOverdue) });
