@@ -383,8 +383,8 @@ describe('one watchdog run', () => {
     vault.calls.clear();
     vault.pause = 1;
     await turn(many);
-    // 10 nodes, each one call after the other.
-    expect(vault.mostAtOnce).toBeLessThanOrEqual(10);
+    // 10 nodes, each one call after the other, and the 16 that are read as their possible sources.
+    expect(vault.mostAtOnce).toBeLessThanOrEqual(10 + 16);
     const first = vault.calls.get('toy-1') ?? 0;
     for (let n = 1; n <= 20; n += 1) {
       await seal(vault, 'toy-1', `2026-10-${String(n + 10)}T00:00:00Z`);
