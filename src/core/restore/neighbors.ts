@@ -27,12 +27,11 @@ export interface ServerOwners {
 export function listNeighbors(answers: readonly ServerDatabase[], owners: ServerOwners, digest: Digest): string[] {
   const own = answers.filter(({ isOwn }) => isOwn);
   const ownNames = [...owners.databases, ...own.map(({ name }) => name)];
-  const identities = [...owners.identities, ...own.flatMap(({ identity }) => identity ?? [])];
-  const participants = [...identities, ...own.flatMap(({ readsFrom = [] }) => readsFrom)];
+  const identities = [...owners.identities, ...own.flatMap(({ identity, readsFrom = [] }) => identity ?? readsFrom)];
 
   const isOfNode = ({ name, identity, readsFrom = [] }: ServerDatabase): boolean => {
     const hasOwnIdentity = identity !== undefined && identities.includes(identity);
-    const isOwnApp = readsFrom.length > 0 && readsFrom.every((each) => participants.includes(each));
+    const isOwnApp = readsFrom.length > 0 && readsFrom.every((each) => identities.includes(each));
     const isLeftover = owners.nodes.some((node) => isLeftByRestore(name, node, ownNames, digest));
     return ownNames.includes(name) || hasOwnIdentity || isOwnApp || isLeftover;
   };

@@ -27,3 +27,8 @@ test.each<[string, Partial<ServerDatabase>, boolean]>([
   const answers = [OWN, { name, isOwn: false, isDefault: false, ...contents }];
   expect(listNeighbors(answers, OWNERS, sha256)).toEqual(isNeighbor ? [name] : []);
 });
+
+test('the database that an app’s participant has left on the app’s server is the node’s own', () => {
+  const app = { name: 'app', isOwn: true, isDefault: false, readsFrom: [OWN.identity] };
+  expect(listNeighbors([app, { ...OWN, isOwn: false }], OWNERS, sha256)).toEqual([]);
+});

@@ -40,9 +40,9 @@ export function listNeighborLosses(server: string, { names, unknown }: Neighbors
   return names.length === 0 ? [] : [describeNeighborLoss(server, names)];
 }
 
-const listIdentities = (backup: Manifest | undefined, components: readonly string[]): string[] =>
+const listIdentities = (backup: Manifest | undefined): string[] =>
   (backup?.components ?? [])
-    .filter(({ component, role }) => components.includes(component) && role !== 'app')
+    .filter(({ role }) => role !== 'app')
     .flatMap(({ component }) => backup?.facts[`${component}.identity`] ?? []);
 
 /** One component's way into a server. */
@@ -105,7 +105,7 @@ export async function queryRdsNeighbors(
   }));
   return queryNeighbors(logins, {
     nodes: [first.config.name],
-    identities: listIdentities(backup, components),
+    identities: listIdentities(backup),
     initialDatabase: found.initialDatabase,
   });
 }
@@ -151,8 +151,8 @@ export function queryHostedNeighbors(
   server: string,
 ): Promise<Neighbors> {
   const logins: Login[] = [];
-  const identities: string[] = [];
-  for (const { prepared, backup } of nodes) {
+  const identities = nodes.flatMap(({ backup }) => listIdentities(backup));
+  for (const { prepared } of nodes) {
     const all = listHostedDatabases(prepared);
     // Two addresses with one stanza or volume are one server.
     const getStorage = (name: string) => getStorageKey(prepared.node, name);
@@ -161,7 +161,6 @@ export function queryHostedNeighbors(
 
     for (const { component, database } of here) {
       logins.push({ database, list: openDatabase(ctx, prepared, component).listServerDatabases });
-      identities.push(...listIdentities(backup, [component]));
     }
   }
   return queryNeighbors(logins, { nodes: nodes.map(({ prepared }) => prepared.node.name), identities });
