@@ -8,6 +8,7 @@ import { CannotRun } from './support/requirements.ts';
 interface Row {
   readonly name: string;
   readonly maxRatio: number;
+  readonly roundTripMs?: number;
   readonly measure: (site: FarSite) => Promise<Comparison>;
 }
 
@@ -16,7 +17,8 @@ const ROWS: readonly Row[] = [
   { name: 'upload', maxRatio: 1.1, measure: measureUpload },
   { name: 'fill', maxRatio: 3, measure: measureFill },
   { name: 'recovery', maxRatio: 1.5, measure: measureRecovery },
-  { name: 'status', maxRatio: 3, measure: measureStatus },
+  // With a short round trip, requests that only wait for the processor would count as sequential.
+  { name: 'status', maxRatio: 3, roundTripMs: 200, measure: measureStatus },
   { name: 'member', maxRatio: 0.2, measure: measureMemberCheck },
 ];
 
@@ -28,8 +30,8 @@ export async function run(): Promise<BenchResult> {
   const rows = process.env['ROWS']?.split(',').map(findRow) ?? ROWS;
   const results: Required<BenchResult>[] = [];
 
-  for (const { name, maxRatio, measure } of rows) {
-    await using site = await startFarSite();
+  for (const { name, maxRatio, roundTripMs, measure } of rows) {
+    await using site = await startFarSite(roundTripMs);
     const { unit, ours, peer } = await measure(site);
     const ratio = ours / peer.value;
 

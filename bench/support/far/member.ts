@@ -8,9 +8,9 @@ import { describeChainNode, keys, runCli, writeConfig } from '../sites.ts';
 import { chooseSize } from '../size.ts';
 import { type Comparison, type FarSite, measureCommand } from './site.ts';
 
-const OLD_BLOCKS = chooseSize(15_000, 20);
+const OLD_BLOCKS = chooseSize(10_000, 20);
 /** One day of a chain that is 100 days old. */
-const NEW_BLOCKS = chooseSize(150, 2);
+const NEW_BLOCKS = chooseSize(100, 2);
 
 /** The CPU time of a member's `verify` of a QBFT chain in its bucket, on two days with a delivery in between. */
 export async function measureMemberCheck(site: FarSite): Promise<Comparison> {

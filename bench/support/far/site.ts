@@ -9,10 +9,10 @@ import type { BenchResult } from '../../result.ts';
 import { CannotRun, hasRclone } from '../requirements.ts';
 import { measureSeconds } from '../rounds.ts';
 import { runCli } from '../sites.ts';
-import { type FarProxy, type Link, startFarProxy } from './proxy.ts';
+import { type FarProxy, startFarProxy } from './proxy.ts';
 
 /** So slow that two cores keep up with 16 connections. */
-const LINK: Link = { roundTripMs: 30, bytesPerSecond: Number(process.env['MB_PER_SECOND'] ?? 2) * 1e6 };
+const BYTES_PER_SECOND = Number(process.env['MB_PER_SECOND'] ?? 2) * 1e6;
 const REGION = 'us-east-1';
 
 export type Comparison = Pick<BenchResult, 'unit' | 'ours' | 'peer'>;
@@ -33,12 +33,13 @@ export interface FarSite extends AsyncDisposable, Pick<FarProxy, 'record'> {
   runRclone(...args: string[]): Promise<unknown>;
 }
 
-export async function startFarSite(): Promise<FarSite> {
+export async function startFarSite(roundTripMs = 30): Promise<FarSite> {
   if (!isInstalled('MinIO')) throw new CannotRun('MinIO is missing: run scripts/install-conda-servers.sh');
   if (!hasRclone()) throw new CannotRun('rclone is missing: run `apt-get install rclone` or `brew install rclone`');
 
   const minio = await startLockingServer();
-  const { endpoint, record, stop } = await startFarProxy(minio.endpoint, LINK);
+  const link = { roundTripMs, bytesPerSecond: BYTES_PER_SECOND };
+  const { endpoint, record, stop } = await startFarProxy(minio.endpoint, link);
   const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-far-'));
   Object.assign(process.env, minio.env);
 
