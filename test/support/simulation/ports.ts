@@ -28,7 +28,7 @@ import { createDeadMansSwitchPorts } from '../../../src/features/serve/alarm-set
 import { withOnceLock } from '../../../src/features/serve/once-lock.ts';
 import { openVolumeJanitor } from '../../../src/features/shared/node-snapshots.ts';
 import { createStateStore, probeStateFolder } from '../../../src/features/shared/state.ts';
-import { assertDiskStillMounted, openWritableVault } from '../../../src/features/shared/vaults.ts';
+import { assertDiskStillMounted, openVaultToFill } from '../../../src/features/shared/vaults.ts';
 import { createChainVerifier } from '../../../src/features/verify/chain-verifier.ts';
 import { openCheckpointsIfOwnVault } from '../../../src/features/verify/checkpoints.ts';
 import { sha256 } from '../../../src/io/digest.ts';
@@ -98,7 +98,7 @@ function installMachine(): void {
     openStoreAsVault(path.endsWith('second') ? running.sim.second : running.sim.vault, running);
   replaceFunction(createFolderVault, () => open);
   replaceFunction(createFolderJanitor, () => open);
-  replaceFunction(openWritableVault, () => async (location) => open(location.folder ?? ''));
+  replaceFunction(openVaultToFill, () => async (location) => open(location.folder ?? ''));
   replaceFunction(withHangingDiskGuard, () => (_, signal, work) => work(signal));
   replaceFunction(withOnceLock, () => (_, work) => work());
   replaceFunction(assertDiskStillMounted, () => doNothing);

@@ -37,15 +37,15 @@ export const ERROR_NAMES_BY_KIND = {
     ActionNotAllowed AddressRefused AnotherChain ApprovalMissing ArchiveTargetMissing BootVolume ChainNotSealed
     ChannelsLost ClaimNotReplaced ClockOff ClocksApart ConditionFailed ContractBroken CopyOnOldBranch DatabaseExists
     DatabaseNameTaken DatadirBusy DatadirNotEmpty DefinitionRefused DeploymentUnusable DrillRunning DumpTaskRivalled
-    FenceMissing FolderInUse ForeignSubscription FreshIdentity HistoryExists IdentityChanged IdentityUnread
-    InstanceNameTaken KeyTaken KeysOfOtherNode MemberActRefused MemberApiRefused MemberRefused NeedUnusable
-    NetworkWouldFork NewerSetThere NewerSignerUnknown NoRoomToRestore NoSafeSet NodeLockedOut NodeNotContinued
-    NodeRuns NotLeftOver NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused OldNodeActive OldServerActive
-    OtherChain OtherParticipant OtherShipper PartialRestore PartialUndo ParticipantIdTaken PlanOutdated
-    PoolerInBetween PredecessorNotEnded PrivateStateMissing ProbeRefused PromotionOvertaken QuotaReached
-    RecoveryConflict RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded ReplicaSetBack RestoreConflict
-    RestoreRunning RestoreUnfinished ServerNotVerified ServerVersionMissing SetBlockMissing SetShrunk SignInRefused
-    SourceReplaced StaleFence StandbyActive StandbyFrozen StandbyOutOfStep StateTooLarge StepsDoNotFit
-    StoppedTooOften SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged TooManyActs VaultBehind VaultReadOnly
-    VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared WriteRefused`,
+    FenceMissing FillUnfinished FolderInUse ForeignSubscription FreshIdentity HistoryExists IdentityChanged
+    IdentityUnread InstanceNameTaken KeyTaken KeysOfOtherNode MemberActRefused MemberApiRefused MemberRefused
+    NeedUnusable NetworkWouldFork NewerSetThere NewerSignerUnknown NoRoomToRestore NoSafeSet NodeLockedOut
+    NodeNotContinued NodeRuns NotLeftOver NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused OldNodeActive
+    OldServerActive OtherChain OtherParticipant OtherShipper PartialRestore PartialUndo ParticipantIdTaken
+    PlanOutdated PoolerInBetween PredecessorNotEnded PrivateStateMissing ProbeRefused PromotionOvertaken
+    QuotaReached RecoveryConflict RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded ReplicaSetBack
+    RestoreConflict RestoreRunning RestoreUnfinished ServerNotVerified ServerVersionMissing SetBlockMissing
+    SetShrunk SignInRefused SourceReplaced StaleFence StandbyActive StandbyFrozen StandbyOutOfStep StateTooLarge
+    StepsDoNotFit StoppedTooOften SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged TooManyActs VaultBehind
+    VaultReadOnly VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared WriteRefused`,
 };
