@@ -89,7 +89,7 @@ export const Recovery = z.object({
   /** When that backup's copy in the second vault was read, or what has no such copy. */
   copied: Confirmation.optional(),
   /** For each vault, when the kept backups were last read. Absent until the read-back has run. */
-  readBack: z.array(ReadFigures).optional(),
+  readBack: z.array(ReadFigures).readonly().optional(),
   /** Only in `status`: the earliest Object Lock of that backup's files, as the store reports it. Empty if one has none. */
   lock: z.object({ mode: z.enum(['governance', 'compliance']).optional(), until: z.string().optional() }).optional(),
 });
