@@ -26,11 +26,10 @@ import { ErrorJson } from '../../shared/error-json.ts';
 import type { Json } from '../../shared/json.ts';
 import { listNodeLogs, rememberNewestBackups } from '../../shared/known-backups.ts';
 import { runAsTransfer } from '../../shared/outages.ts';
-import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openJanitor, openVault, openVaultAt, openVaultToFill } from '../../shared/vaults.ts';
 import { type FillJournal, findOpenFill, openFillJournal } from '../records/fills.ts';
-import { dropKeptBackups, recoverCopy, wasEverVault } from './recover-copy.ts';
+import { dropKeptBackups, readKeysForCopies, recoverCopy, wasEverVault } from '../shared/recover-copy.ts';
 
 export interface CatchUpRequest {
   /** Paths or URLs of copies. Default: the second vault and the members. */
@@ -117,8 +116,7 @@ async function takeCopies(ctx: Context, request: CatchUpRequest, journal: FillJo
   const { config, clock, signal } = ctx;
   const dryRun = request.dryRun === true;
   const vault = await (dryRun ? openVault : openVaultToFill)(config.vault, ctx);
-  const publicKeys = ctx.access.publicKey === undefined ? [] : await ctx.readTrustedKeys();
-  const job = { ctx, request, publicKeys: [...publicKeys, ...(await readConfigPublicKeys(ctx))] };
+  const job = { ctx, request, publicKeys: await readKeysForCopies(ctx) };
   const target = { vault, location: config.vault, journal };
   const outcomes: Outcome[] = [];
   const ownBackups: CarriedBackup[] = [];

@@ -18,6 +18,7 @@ import {
   openVaultToFill,
   parseVaultLocation,
 } from '../../shared/vaults.ts';
+import { viewCopyForRecovery } from '../shared/recover-copy.ts';
 
 /** The unfinished fill of the first vault. A record without a trusted signature waits, and names no copy. */
 export async function findOpenFill(ctx: Context): Promise<FillRecord | undefined> {
@@ -78,7 +79,7 @@ export function openFillJournal(ctx: Context, request: FillRecord['request'] = {
 
 /** A context in which the first vault appears as if it were filled from `copy`. */
 export async function readThroughCopy(ctx: Context, copy: Vault): Promise<Context> {
-  const filledView = await viewAsFilled(await openVault(ctx.config.vault, ctx), copy);
+  const filledView = await viewAsFilled(await openVault(ctx.config.vault, ctx), await viewCopyForRecovery(ctx, copy));
   return createContext({ ...ctx, filledView }, ctx.findConfig() ?? ctx, ctx.access);
 }
 

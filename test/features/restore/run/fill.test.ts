@@ -6,7 +6,12 @@ import { backUpNode } from '../../../../src/features/backup/back-up-node.ts';
 import { acceptVaultLoss } from '../../../../src/features/restore/apply/accept-loss.ts';
 import { catchUpVault } from '../../../../src/features/restore/apply/catch-up.ts';
 import { appendSignedBackupGuardEntry } from '../../../../src/features/restore/records/entries.ts';
-import { findOpenFill, openFillJournal, readThroughOpenFill } from '../../../../src/features/restore/records/fills.ts';
+import {
+  findOpenFill,
+  openFillJournal,
+  readThroughCopy,
+  readThroughOpenFill,
+} from '../../../../src/features/restore/records/fills.ts';
 import { createSlowFillWarning } from '../../../../src/features/restore/run/fill.ts';
 import { chooseRecoveryVault } from '../../../../src/features/restore/run/vaults.ts';
 import { continueOpenFill } from '../../../../src/features/serve/fill.ts';
@@ -24,6 +29,7 @@ import { getLightningKey } from '../../../../src/vault/layout.ts';
 import { listKeys } from '../../../../src/vault/listing.ts';
 import { findNewestSetSeq } from '../../../../src/vault/manifests.ts';
 import { readRestoreLog } from '../../../../src/vault/sets/backup-guard.ts';
+import { VersionedVault } from '../../../fakes/versioned-vault.ts';
 import { buildToyRun, createToySteps, toyProtocol } from '../../../support/sets/toy-sets.ts';
 import { SET_NODE, useStatusFolder } from '../../../support/status-folder.ts';
 
@@ -90,6 +96,17 @@ describe('a recovery from a copy', () => {
     expect(await readRestoreLog(folder.openVault(), 'toy-1')).toMatchObject([{ act: 'begun' }, { act: 'ended' }]);
     expect(existsSync(folder.resolve('vault/forks'))).toBe(false);
     expect(await listKeys(copy, '')).toEqual(before);
+  });
+
+  test('reads a backup that was deleted in a versioned bucket', async () => {
+    await addLargeBackup();
+    const bucket = new VersionedVault();
+    for (const key of await listKeys(copy, '')) await bucket.putOnce(key, readFileSync(folder.resolve(`copy/${key}`)));
+    await bucket.removeAll(/\/large\/|manifests\/00000002/);
+
+    const vault = await (await readThroughCopy(ctx, bucket)).openVault();
+    expect([await countBackups(bucket), await countBackups(vault)]).toEqual([1, 2]);
+    expect(await vault.stat(LARGE_FILE)).toMatchObject({ size: 2 ** 20 + 1 });
   });
 
   test('takes a Lightning log before the node can continue it', async () => {

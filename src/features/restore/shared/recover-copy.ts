@@ -17,6 +17,7 @@ import { readLog } from '../../../vault/numbered.ts';
 import { resolveTrustedKeys } from '../../../vault/trust.ts';
 import { findVersions } from '../../../vault/versions.ts';
 import type { Context } from '../../shared/context.ts';
+import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 import { openVault } from '../../shared/vaults.ts';
 
 interface RecoveryOptions {
@@ -59,6 +60,34 @@ export async function recoverCopy(ctx: Context, given: Copy, { vault, publicKeys
   const hasEarlier = isNamed && restartedAt !== undefined;
   const earlier = hasEarlier ? { ...given, vault: viewVaultAsOf(bucket, restartedAt.toISOString()) } : undefined;
   return { copy, earlier, leftOut, ignored };
+}
+
+/** The keys of `--public-key` and of the config. */
+export async function readKeysForCopies(ctx: Context): Promise<string[]> {
+  const named = ctx.access.publicKey === undefined ? [] : await ctx.readTrustedKeys();
+  return [...named, ...(await readConfigPublicKeys(ctx))];
+}
+
+/** Shows a recovery the backups that the fill will take, including those that were deleted or overwritten in a bucket. */
+export async function viewCopyForRecovery(ctx: Context, copy: Vault): Promise<Vault> {
+  if (!(await hasHiddenVersions(copy))) return copy;
+
+  const vault = await openVault(ctx.config.vault, ctx);
+  const options = { vault, publicKeys: await readKeysForCopies(ctx), isNamed: false };
+  const recovered = await recoverCopy(ctx, { vault: copy, isMember: false }, options);
+
+  // The plan must see a backup with an unknown signer, so that it does not silently choose an older one.
+  const hasUnknownSigner = recovered.leftOut.some(({ reason }) => reason === 'unknown-key');
+  return hasUnknownSigner ? copy : recovered.copy.vault;
+}
+
+async function hasHiddenVersions(copy: Vault): Promise<boolean> {
+  const versions = await findVersions(unwrapAsOf(copy).bucket);
+  if (versions === undefined) return false;
+
+  for (const prefix of ['sets/', 'chain/', 'restores/'])
+    for await (const history of versions.list(prefix)) if (history.versions.length > 1) return true;
+  return false;
 }
 
 /** Its server may have a new address, so the name is enough unless the first vault has the same. */
