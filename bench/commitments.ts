@@ -1,5 +1,5 @@
 import { parseConnection } from '../src/io/postgres/connection.ts';
-import { startThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
 import { openSession } from '../src/io/postgres/sessions/session.ts';
 import { canton } from '../src/protocols/canton/canton.ts';
 import { createDirectReader } from '../src/protocols/database-reader.ts';
@@ -9,38 +9,88 @@ import { chooseSize } from './support/size.ts';
 
 const ROUNDS = chooseSize(5, 1);
 const COUNTERPARTIES = chooseSize(1000, 10);
-const PERIODS = chooseSize(1000, 10);
-const TABLE = 'par_outstanding_acs_commitments';
+const PERIODS = chooseSize(1500, 10);
 
-/** Times what a backup asks about a million ACS commitments. Every tenth counterparty differs in its last periods. */
+const OLD = 'par_outstanding_acs_commitments';
+const NEW = 'par_acs_commitment_period';
+const ID = `'participant::1220' || md5(party::text) || md5(party::text)`;
+const PERIOD = '1 AS synchronizer_idx, period - 1 AS from_exclusive, period AS to_inclusive';
+const ROWS = `generate_series(1::bigint, ${PERIODS}) period, generate_series(1, ${COUNTERPARTIES}) party`;
+const DIFFERS = `(party % 10 = 0 AND period > ${PERIODS - 6})`;
+
+interface Layout {
+  readonly protocol: number;
+  readonly largestTable: string;
+  /** Has only indexes that Canton has too. */
+  readonly sql: string;
+}
+
+const PROTOCOL_35: Layout = {
+  protocol: 35,
+  largestTable: OLD,
+  sql: `CREATE TABLE ${OLD} AS SELECT ${PERIOD}, (${ID})::varchar COLLATE "C" AS counter_participant,
+      (CASE WHEN ${DIFFERS} THEN 3 ELSE 2 END)::smallint AS matching_state FROM ${ROWS};
+    CREATE TABLE par_computed_acs_commitments AS TABLE ${OLD};
+    CREATE UNIQUE INDEX ON ${OLD} (synchronizer_idx, counter_participant, from_exclusive, to_inclusive);
+    CREATE UNIQUE INDEX ON par_computed_acs_commitments (synchronizer_idx, counter_participant, from_exclusive, to_inclusive);
+    CREATE TABLE par_commitment_pruning AS SELECT 1 AS synchronizer_idx, 0::bigint AS ts;
+    CREATE TABLE common_node_id AS SELECT 'own' AS identifier, '1220' AS namespace`,
+};
+
+const buildStateTableSql = (state: string, condition: string): string =>
+  `CREATE TABLE ${NEW}_${state} AS SELECT ${PERIOD}, party AS participant_id FROM ${ROWS} WHERE ${condition};
+    CREATE UNIQUE INDEX ON ${NEW}_${state} (synchronizer_idx, participant_id, to_inclusive)`;
+
+/** The earlier protocol's table remains, but pruning has emptied it. */
+const PROTOCOL_36: Layout = {
+  protocol: 36,
+  largestTable: `${NEW}_match`,
+  sql: `TRUNCATE ${OLD}, par_computed_acs_commitments;
+    ${buildStateTableSql('match', `NOT ${DIFFERS}`)};
+    ${buildStateTableSql('mismatch', DIFFERS)};
+    ${buildStateTableSql('outstanding', 'false')};
+    CREATE TABLE ${NEW}_pruning AS TABLE par_commitment_pruning;
+    CREATE TABLE lapi_string_interning (internal_id int PRIMARY KEY, external_string varchar COLLATE "C");
+    INSERT INTO lapi_string_interning SELECT party, 'n|' || ${ID} FROM generate_series(1, ${100 * COUNTERPARTIES}) party`,
+};
+
+/**
+ * Times what a backup asks about 1.5 million ACS commitments, before and after the upgrade to protocol version 36, and
+ * returns the slower result. Every tenth counterparty differs in its last periods.
+ */
 export async function run(): Promise<BenchResult> {
   const server = await startThrowawayPostgres();
   try {
-    const source = { url: server.url('postgres') };
-    await using session = await openSession(parseConnection(source), { environment: {} });
-    await session.run(`CREATE TABLE ${TABLE} AS SELECT 1 AS synchronizer_idx, period - 1 AS from_exclusive, period AS to_inclusive,
-        ('participant::1220' || md5(party::text) || md5(party::text))::varchar COLLATE "C" AS counter_participant,
-        (CASE WHEN party % 10 = 0 AND period > ${PERIODS - 6} THEN 3 ELSE 2 END)::smallint AS matching_state
-      FROM generate_series(1::bigint, ${PERIODS}) period, generate_series(1, ${COUNTERPARTIES}) party;
-      CREATE UNIQUE INDEX ON ${TABLE} (synchronizer_idx, counter_participant, from_exclusive, to_inclusive);
-      CREATE TABLE par_computed_acs_commitments (LIKE ${TABLE} INCLUDING INDEXES);
-      INSERT INTO par_computed_acs_commitments TABLE ${TABLE};
-      CREATE TABLE par_commitment_pruning AS SELECT 1 AS synchronizer_idx, 0::bigint AS ts;
-      CREATE TABLE common_node_id AS SELECT 'own' AS identifier, '1220' AS namespace`);
-    await session.run('VACUUM ANALYZE');
-    const ours = await measureSeconds(createDirectReader(source, canton, {}).readCommitments);
-    const scan = await measureSeconds(() => session.queryRows(`SELECT max(matching_state) FROM ${TABLE}`));
-    return {
-      name: 'commitments',
-      unit: 's',
-      ours,
-      peer: { name: 'one scan of the table', value: scan },
-      ratio: ours / scan,
-      limit: { name: '1 s a backup', value: 1 },
-    };
+    const before = await measureLayout(server, PROTOCOL_35);
+    const after = await measureLayout(server, PROTOCOL_36);
+    return before.ours > after.ours ? before : after;
   } finally {
     await server.stop();
   }
+}
+
+async function measureLayout(server: ThrowawayPostgres, { protocol, largestTable, sql }: Layout): Promise<BenchResult> {
+  const source = { url: server.url('postgres') };
+  await using session = await openSession(parseConnection(source), { environment: {} });
+  await session.run(sql);
+  await session.run('VACUUM ANALYZE');
+
+  const { readCommitments } = createDirectReader(source, canton, {});
+  const { counterparties, unread } = await readCommitments();
+  const differing = counterparties.filter(({ mismatch }) => mismatch !== undefined).length;
+  if (differing !== COUNTERPARTIES / 10) throw new Error(unread ?? `${differing} counterparties differ`);
+
+  const ours = await measureSeconds(readCommitments);
+  const scan = await measureSeconds(() => session.queryRows(`SELECT max(from_exclusive) FROM ${largestTable}`));
+  process.stderr.write(`protocol version ${protocol}: ${ours.toFixed(2)} s, one scan ${scan.toFixed(2)} s\n`);
+  return {
+    name: 'commitments',
+    unit: 's',
+    ours,
+    peer: { name: 'one scan of the table', value: scan },
+    ratio: ours / scan,
+    limit: { name: '1 s a backup', value: 1 },
+  };
 }
 
 async function measureSeconds(work: () => Promise<unknown>): Promise<number> {

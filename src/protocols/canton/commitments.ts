@@ -36,8 +36,10 @@ const HAS_KNOWN_COLUMNS_SQL = `(SELECT count(*) = ${NUMBERS.length + 1} FROM pg_
 
 /** The queries for one set of tables. */
 interface Source {
-  /** Has the columns of `TABLE`. */
-  readonly periods: string;
+  /** For each synchronizer and counterparty: the end of the last `matched` period, and any `other` state than the known ones. */
+  readonly totals: string;
+  /** The synchronizer, counterparty and end of each mismatched period. */
+  readonly mismatches: string;
   /**
    * Canton also calls a period mismatched if it could not compare it: because it has pruned the period, or has skipped it
    * to catch up, which it records as a commitment to itself. Both follow a recovery, and no match need come after them.
@@ -53,45 +55,47 @@ function toSingleTableSource([table, computed, pruning, node]: SqlRow): Source {
   const skipped = `SELECT int8range(from_exclusive, to_inclusive, '(]') FROM ${computed} WHERE ${OF_SYNCHRONIZER}
     AND counter_participant = (SELECT identifier || '::' || namespace FROM ${node})`;
   return {
-    periods: `SELECT synchronizer_idx, counter_participant, to_inclusive, matching_state FROM ${table}`,
+    totals: `SELECT synchronizer_idx, counter_participant,
+        max(to_inclusive) FILTER (WHERE matching_state = ${MATCHED}) AS matched,
+        max(matching_state) FILTER (WHERE matching_state NOT IN (${MATCHED}, ${MISMATCHED}, ${OUTSTANDING})) AS other
+      FROM ${table} GROUP BY 1, 2`,
+    mismatches: `SELECT synchronizer_idx, counter_participant, to_inclusive FROM ${table} WHERE matching_state = ${MISMATCHED}`,
     uncompared: computed && pruning && node ? [skipped, buildPrunedSql(pruning)] : [],
   };
 }
 
-/** A commitment that was not expected is a mismatch too: the counterparty has contracts that this participant lacks. */
+/** The table of mismatches may also hold unexpected commitments, but Canton 3.6 ignores those. */
 function toPeriodTablesSource([matched, mismatched, outstanding, strings, pruning]: SqlRow): Source {
-  const tables = [
-    [matched, MATCHED],
-    [mismatched, MISMATCHED],
-    [outstanding, OUTSTANDING],
-  ];
-  const rows = tables.map(
-    ([table, state]) => `SELECT synchronizer_idx, participant_id, to_inclusive, ${state} AS state FROM ${table}`,
-  );
+  // Group by the interned ids first: looking up and comparing a name for each period takes several times as long.
+  const groups = `SELECT synchronizer_idx, participant_id, max(to_inclusive) AS matched FROM ${matched} GROUP BY 1, 2
+    UNION ALL SELECT synchronizer_idx, participant_id, NULL FROM ${mismatched} GROUP BY 1, 2
+    UNION ALL SELECT synchronizer_idx, participant_id, NULL FROM ${outstanding} GROUP BY 1, 2`;
+  const key = `synchronizer_idx, substr(external_string, length('n|') + 1) AS counter_participant`;
+  const joinNames = `JOIN ${strings} ON internal_id = participant_id`;
+
   return {
-    periods: `SELECT synchronizer_idx, substr(external_string, length('n|') + 1) AS counter_participant, to_inclusive, state AS matching_state
-      FROM (${rows.join(' UNION ALL ')}) periods JOIN ${strings} ON internal_id = participant_id`,
+    totals: `SELECT ${key}, matched, NULL::int AS other FROM (${groups}) grouped ${joinNames}`,
+    mismatches: `SELECT ${key}, to_inclusive FROM ${mismatched} ${joinNames}`,
     uncompared: pruning ? [buildPrunedSql(pruning)] : [],
   };
 }
 
 /** Reads each table twice at most, whatever its indexes are. Its times are microseconds. */
 function buildSummarySql(sources: readonly Source[]): string {
-  const periods = `(${sources.map((each) => each.periods).join(' UNION ALL ')}) periods`;
+  const totals = sources.map((each) => each.totals).join(' UNION ALL ');
+  const mismatches = sources.map((each) => each.mismatches).join(' UNION ALL ');
   const spans = [`SELECT 'empty'::int8range AS span`, ...sources.flatMap((each) => each.uncompared)].join(
     ' UNION ALL ',
   );
+
   return `WITH latest AS (
-    SELECT synchronizer_idx, counter_participant,
-      max(to_inclusive) FILTER (WHERE matching_state = ${MATCHED}) AS matched,
-      max(matching_state) FILTER (WHERE matching_state NOT IN (${MATCHED}, ${MISMATCHED}, ${OUTSTANDING})) AS other
-    FROM ${periods} GROUP BY 1, 2),
+    SELECT synchronizer_idx, counter_participant, max(matched) AS matched, max(other) AS other
+    FROM (${totals}) totals GROUP BY 1, 2),
   uncompared AS MATERIALIZED (SELECT synchronizer_idx, (SELECT range_agg(span) FROM (${spans}) spans) AS times FROM latest GROUP BY 1),
   begun AS (
     SELECT synchronizer_idx, counter_participant, min(to_inclusive) AS since, max(to_inclusive) AS mismatched
-    FROM ${periods} JOIN latest USING (synchronizer_idx, counter_participant) JOIN uncompared USING (synchronizer_idx)
-    WHERE matching_state = ${MISMATCHED} AND to_inclusive > coalesce(matched, 0)
-      AND NOT times @> to_inclusive::bigint GROUP BY 1, 2)
+    FROM (${mismatches}) mismatches JOIN latest USING (synchronizer_idx, counter_participant) JOIN uncompared USING (synchronizer_idx)
+    WHERE to_inclusive > coalesce(matched, 0) AND NOT times @> to_inclusive::bigint GROUP BY 1, 2)
   SELECT counter_participant, synchronizer_idx, matched / 1000, since / 1000, mismatched / 1000, other
   FROM latest LEFT JOIN begun USING (synchronizer_idx, counter_participant)`;
 }
