@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { type LedgerHistory, LedgerHistoryJson } from '../../../core/history/json.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
+import { findDefaultLedgerNode } from '../../../features/status/history/default-node.ts';
 import { readChainHistory } from '../../../features/status/history/history.ts';
 import { HistoryJson, toHistoryJson } from '../../../features/status/history/json.ts';
 import { KaleidoHistoryJson, toKaleidoHistoryJson } from '../../../features/status/history/kaleido-json.ts';
@@ -20,7 +21,7 @@ interface Options extends Pick<VaultAccess, 'vault' | 'publicKey'> {
 
 export function define(command: Command, act: HandlerFactory): void {
   command
-    .option('--node <name>', 'a Canton or Splice node, or a chain (default: the only chain)')
+    .option('--node <name>', 'a Canton or Splice node, or a chain (default: the only chain, else the only such node)')
     .option('--offset <offset>', 'name the backup that has this offset of a participant')
     .addOption(
       new Option('--format <format>', 'print a chain’s files as JSON for other programs').choices(['kaleido', 'jsonl']),
@@ -31,12 +32,16 @@ export function define(command: Command, act: HandlerFactory): void {
 }
 
 export async function runHistory(cli: CliContext, options: Options): Promise<CommandResult> {
-  const { node, offset, format } = options;
+  const { offset, format } = options;
   const ctx = await loadVaultContext(cli, options);
+  const node = options.node ?? (await findDefaultLedgerNode(ctx, options));
   const ofLedger = node === undefined ? undefined : await readLedgerHistory(ctx, { node, offset });
   if (ofLedger !== undefined) return toLedgerResult(cli, ofLedger, options);
   if (offset !== undefined)
-    throw new UsageError('--offset needs the backups of a Canton or Splice node', 'Name such a node with --node.');
+    throw new UsageError(
+      '--offset needs the backups of a Canton or Splice node',
+      '`ledgerhold list` shows all backups.',
+    );
   const history = await readChainHistory(ctx, options);
   const common = { exit: 0, code: history.status, isDocument: format !== undefined } as const;
   if (format === 'kaleido') {

@@ -38,9 +38,9 @@ function requireNamedOrOnlyChain(
   const [only, another] = nodes;
   if (only !== undefined && another === undefined) return only;
   if (only === undefined) {
-    const remedy = 'Name a Canton or Splice node with --node. `ledgerhold list` shows all backups that there are.';
-    const wanted = requestedName === undefined ? 'a chain' : `a chain, participant or sequencer in ${requestedName}`;
-    throw new UsageError(`${vaultUrl} has no backup of ${wanted}`, remedy);
+    const remedy = '`ledgerhold list` shows all backups that there are.';
+    const where = requestedName === undefined ? '' : ` in ${requestedName}`;
+    throw new UsageError(`${vaultUrl} has no backup of a chain, participant or sequencer${where}`, remedy);
   }
   throw new UsageError(`${vaultUrl} has ${nodes.length} chains`, `Name one with --node: ${nodes.join(', ')}.`);
 }

@@ -51,6 +51,12 @@ test('history shows the ranges, the gaps, and up to where the node may prune', a
   });
 });
 
+test.each(['history', 'history --offset 15'])('%s needs no --node if only one node has a history', async (line) => {
+  const { run } = await backUp(WITH_GAP);
+  const { stdout } = await run(`${line} --node bank`);
+  expect(await run(line)).toMatchObject({ exit: 0, stdout });
+});
+
 test('--offset names the backup that has it, on each side of a recovery', async () => {
   const node = await backUp(WITH_GAP);
   expect(await node.run('history --node bank --offset 15')).toMatchObject({
@@ -70,14 +76,13 @@ test('--offset names the backup that has it, on each side of a recovery', async 
 
 test.each([
   '--node bank --offset 0x10',
-  '--offset 5',
+  '--format jsonl',
   '--node bank --format jsonl',
   '--node nobody',
   '--node ../A',
-  '',
 ])('history %s is wrong usage', async (options) => {
   const { run } = await backUp([[0, 10]]);
-  expect((await run(`history ${options}`.trim())).exit).toBe(2);
+  expect((await run(`history ${options}`)).exit).toBe(2);
 });
 
 test('in verify a gap is a note, and so is one that damage has made', async () => {
