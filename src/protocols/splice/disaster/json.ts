@@ -24,6 +24,8 @@ export const RecoverJson = z.object({
   partiesToMigrate: Lines.nullable(),
   /** The wallet users who must register again; null if the app's database could not be read. */
   walletUsers: Lines.nullable(),
+  /** What the operator must know before the first step. */
+  cautions: Lines,
   steps: Steps,
 });
 

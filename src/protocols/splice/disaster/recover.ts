@@ -23,6 +23,7 @@ import {
   reserveParticipantId,
 } from './participant-ids.ts';
 import { type PartyHint, resolvePartyHint } from './party-hint.ts';
+import { ONBOARDING_WARNINGS } from './warnings.ts';
 
 /** Brings a validator back when no database can be restored: a new participant, with the keys of the old one. */
 export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
@@ -199,6 +200,7 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
     valuesFile: valuesFile ?? null,
     partiesToMigrate: partiesToMigrate ?? null,
     walletUsers: walletUsers ?? null,
+    cautions: [...ONBOARDING_WARNINGS],
     steps,
   };
   const text = [
@@ -219,6 +221,9 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
     '',
     'This brings back Canton Coin and names. It does not bring back data of other applications, external parties, or',
     'parties that other participants host too. If a backup of databases is usable, restore that instead.',
+    '',
+    'Before you start:',
+    ...ONBOARDING_WARNINGS.map((warning) => `  - ${warning}`),
     '',
     ...formatSteps(steps),
   ];

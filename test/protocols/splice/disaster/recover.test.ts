@@ -79,6 +79,16 @@ describe('splice recover', () => {
       expect(lines + JSON.stringify(data)).not.toContain(keyPair);
   });
 
+  test('`splice recover` warns about external parties, traffic and other contracts before its first step', async () => {
+    const ports = fixture.ports({}, holding(buildIdentitiesDump('alice')));
+    const { data, text } = await recover.run(nodeWith(compose()), ports);
+
+    const warnings = [/external parties.*completely new validator/, /traffic.*is lost/, /export other applications/];
+    const [introduction] = text.join('\n').split('Stop the old node');
+    for (const warning of warnings) expect(introduction).toMatch(warning);
+    expect(data).toMatchObject({ cautions: warnings.map((warning) => expect.stringMatching(warning)) });
+  });
+
   test('`splice recover` prints the validator’s start command, and says which placeholder to fill in', async () => {
     const { text } = await recover.run(
       nodeWith(compose()),

@@ -1,0 +1,9 @@
+/**
+ * What an operator must know before onboarding again from identities. Sources: "Validator Disaster Recovery" and
+ * "Recovering Stuck Validators after the November 2026 LSU" in the Canton Network's documentation.
+ */
+export const ONBOARDING_WARNINGS: readonly string[] = [
+  'Do not recover external parties onto this validator: that can break it permanently. They need a completely new validator, with a new identity and empty databases.',
+  'Purchased traffic stays with the old participant’s id, and is lost. Buy traffic for the new id, and give that id to anyone who buys traffic for you.',
+  'If the old participant is still readable, export other applications’ contracts and packages from it first, while it is disconnected from the synchronizer: docs/protocols/splice-disasters.md#before-you-onboard-again',
+];
