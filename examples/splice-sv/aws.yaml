@@ -21,12 +21,36 @@ nodes:
         clientSecret: { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:put-your-secret-here-AbCdEf' }
         audience: https://canton.network.global
     # Identifiers of RDS instances. For Aurora, write rdsCluster instead of rds.
+    # `positions` is the login and the database that the archive dumps.
     components:
-      apps: { role: app, rds: put-your-apps-database-here }
-      participant: { rds: put-your-participant-database-here }
-      mediator: { rds: put-your-mediator-database-here }
-      sequencer: { rds: put-your-sequencer-database-here }
-    # Recommended, to detect an emptied database or a stalled node. Each component then needs `positions` (docs/probe.md).
+      apps:
+        role: app
+        rds: put-your-apps-database-here
+        positions:
+          url: { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:put-your-apps-login-here-AbCdEf' }
+          databaseName: put-your-scan-db-name-here
+      participant:
+        rds: put-your-participant-database-here
+        positions:
+          url: { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:put-your-participant-login-here-AbCdEf' }
+          databaseName: put-your-participant-db-name-here
+      mediator:
+        rds: put-your-mediator-database-here
+        positions:
+          url: { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:put-your-mediator-login-here-AbCdEf' }
+          databaseName: put-your-mediator-db-name-here
+      sequencer:
+        rds: put-your-sequencer-database-here
+        positions:
+          url: { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:put-your-sequencer-login-here-AbCdEf' }
+          databaseName: put-your-sequencer-db-name-here
+    # The network requires a super validator to keep its history from genesis, without gaps. Snapshots cannot, so this also
+    # stores dumps (docs/retention.md). `every` must be shorter than the pruning window, and `cdk deploy` needs Docker.
+    archive:
+      every: 7 days
+      retention: { keepLast: 2, history: forever }
+      vpc: { id: put-your-vpc-0a1b2c3d-here, subnets: [put-your-subnet-0a1b2c3d-here], securityGroups: [put-your-sg-0a1b2c3d-here] }
+    # Recommended, to detect an emptied database or a stalled node (docs/probe.md).
     # probe: { subnets: [subnet-…], securityGroups: [sg-…] }
     # If it is only reachable in a private network:
     # vpc: { id: vpc-…, subnets: [subnet-…], securityGroups: [sg-…] }

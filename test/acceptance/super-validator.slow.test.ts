@@ -67,6 +67,8 @@ nodes:
     const planned = await cli('restore', 'plan', '--out', 'plan.json');
     expect(planned).toMatchObject({ exit: 0, json: { code: 'PLANNED' } });
     expect(JSON.stringify(planned.json)).toContain('splice-sv');
+    expect(JSON.stringify(planned.json)).toContain('catches up from these peers');
+    expect(JSON.stringify(planned.json)).not.toContain('must be stopped before');
   });
 
   test('a Splice backup leaves out identity keys that belong to a different validator, and says so', async () => {

@@ -31,17 +31,19 @@ export interface ReadPart {
   readonly backTo?: { readonly at: number; readonly reading?: Reading | undefined } | undefined;
 }
 
-/** Returns one entry for each rolled-back component that other nodes read from. */
+/** Returns one entry for each rolled-back component that other nodes read from, unless it catches up from its peers. */
 export function findUncomparedMembersOfRestoredSources(
   parts: readonly ReadPart[],
   invariants: readonly Invariant[],
 ): OutsideMembers[] {
   const identities = new Set(parts.flatMap(listIdentities));
   return parts.flatMap((source) => {
-    const sourceInvariants = invariants.filter(
-      ({ upper, withinNode }) => withinNode !== true && upper.role === source.role,
-    );
+    const sourceInvariants = listRolledBackInvariants(source, invariants);
     if (source.backTo === undefined || sourceInvariants.length === 0) return [];
+
+    const canCatchUp = sourceInvariants.every(({ catchesUpFromPeers }) => catchesUpFromPeers === true);
+    if (canCatchUp && mayHaveSurvivingPeer(source, parts)) return [];
+
     const readers = parts.filter((part) =>
       sourceInvariants.some((invariant) => isReaderCoveredByInvariant(part, invariant)),
     );
@@ -63,6 +65,24 @@ export function findUncomparedMembersOfRestoredSources(
       unnamed: readers.filter((part) => listIdentities(part).length === 0).map(({ id }) => id),
     };
   });
+}
+
+/** The invariants by which other nodes depend on this component. None unless it is rolled back. */
+export function listRolledBackInvariants(
+  { role, backTo }: Pick<ReadPart, 'role' | 'backTo'>,
+  invariants: readonly Invariant[],
+): Invariant[] {
+  if (backTo === undefined) return [];
+  return invariants.filter(({ upper, withinNode }) => withinNode !== true && upper.role === role);
+}
+
+/** False if the source's readings show that it has no peers, or that all of them are rolled back too. */
+function mayHaveSurvivingPeer(source: ReadPart, parts: readonly ReadPart[]): boolean {
+  const listings = listKnownReadings(source).filter(({ members, peers }) => (members ?? peers) !== undefined);
+  if (listings.length === 0) return true;
+
+  const rolledBack = new Set(parts.filter(({ backTo }) => backTo !== undefined).flatMap(listIdentities));
+  return listings.flatMap(({ peers = [] }) => peers).some((peer) => !rolledBack.has(peer));
 }
 
 const listKnownReadings = ({ readings, backTo }: ReadPart): KnownReading[] =>

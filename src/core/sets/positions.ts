@@ -139,6 +139,8 @@ export interface Invariant {
   readonly withinNode?: true;
   /** At least one reader is the ledger's own, so they cannot all be `orderOnly`. */
   readonly needsPosition?: true;
+  /** A restored source fetches its later events from its peers, so other operators' readers need not go back. */
+  readonly catchesUpFromPeers?: true;
   /** Maps a scope to an id that stays the same across upgrades. Default: scopes are never upgraded. */
   readonly lineage?: (scope: string) => string;
   /** The pairs of components to compare. Default: all pairs with the two roles. */

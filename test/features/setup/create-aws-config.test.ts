@@ -22,11 +22,14 @@ test.each(['splice', 'splice-sv', 'canton', 'ethereum', 'multichain'])(
   async (protocol) => {
     await init(protocol);
     const config = parseConfigForCdkDeploy('c.yaml', read('c.yaml').replaceAll(/put-your-([\w-]+)-here/g, '$1'));
+    const archives = protocol === 'splice-sv' ? [{ archiveOf: 'sv-1', retention: { history: 'forever' } }] : [];
     expect(config).toMatchObject({
       aws: { account: '123456789012', region: 'us-east-2' },
-      nodes: [{ protocol, enabled: true }],
+      nodes: [{ protocol, enabled: true }, ...archives],
     });
-    expect(findAwsProblems(config, { isDeploying: true })).toMatchObject([{ id: 'notifies-nobody' }]);
+    // Whether to lock a history for years is the user's decision.
+    const warnings = [{ id: 'notifies-nobody' }, ...archives.map(() => ({ id: 'short-locks' }))];
+    expect(findAwsProblems(config, { isDeploying: true })).toMatchObject(warnings);
     expect(read('c.yaml')).not.toMatch(/111111111111|eu-central-1/);
     expect(JSON.parse(read('cdk.json'))).toMatchObject({
       app: 'node ledgerhold-app.cjs',

@@ -3,6 +3,7 @@ import { findComponentRestorePoint, type RestorePlan } from '../../../core/resto
 import { getReadingWithMembers } from '../../../core/sets/noted-members.ts';
 import {
   findUncomparedMembersOfRestoredSources,
+  listRolledBackInvariants,
   type OutsideMembers,
   type ReadPart,
 } from '../../../core/sets/outside-members.ts';
@@ -27,8 +28,8 @@ export async function readOutsideMembers(
   parts: readonly PlannedPart[],
   invariants: readonly Invariant[],
 ): Promise<OutsideMembers[]> {
-  const unread = parts.map((part) => ({ ...part, readings: [] }));
-  if (findUncomparedMembersOfRestoredSources(unread, invariants).length === 0) return [];
+  if (parts.every((part) => listRolledBackInvariants(part, invariants).length === 0)) return [];
+
   const read = await mapConcurrent(parts, async (part) => ({
     ...part,
     readings: [getReadingWithMembers(await tryReadNewestEndReceipt(vault, part))],
