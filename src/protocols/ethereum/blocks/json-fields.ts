@@ -47,12 +47,13 @@ export const HEADER: FieldCodecs = [
   ...defineData('extraData', 'mixHash', 'nonce'),
 ];
 
-/** Fields that London, Shanghai, Cancun and Prague have added, in order. */
+/** Fields that London, Shanghai, Cancun, Prague and Amsterdam have added, in order. */
 export const LATER_HEADER: FieldCodecs = [
   ...defineNumbers('baseFeePerGas'),
   ...defineData('withdrawalsRoot'),
   ...defineNumbers('blobGasUsed', 'excessBlobGas'),
-  ...defineData('parentBeaconBlockRoot', 'requestsHash'),
+  ...defineData('parentBeaconBlockRoot', 'requestsHash', 'blockAccessListHash'),
+  ...defineNumbers('slotNumber'),
 ];
 
 export const WITHDRAWAL: FieldCodecs = [

@@ -155,3 +155,24 @@ describeRecordedChains((chains) => {
     },
   );
 });
+
+test('a header with Amsterdam’s access list hash and slot number is rebuilt', async () => {
+  const [header, ...body] = RLP.decode((await oneOf({})).bytes) as Input[][];
+  const bytes = RLP.encode([[...(header ?? []), 7], ...body]);
+  const [london] = await shownOf([bytes]);
+  const emptyRoot = String(london?.json['transactionsRoot']);
+  const later = {
+    withdrawalsRoot: emptyRoot,
+    blobGasUsed: '0x1',
+    excessBlobGas: '0x2',
+    parentBeaconBlockRoot: `0x${'03'.repeat(32)}`,
+    requestsHash: `0x${'04'.repeat(32)}`,
+    blockAccessListHash: `0x${'00'.repeat(31)}05`,
+    slotNumber: '0x106',
+  };
+  const amsterdam = RLP.encode([[...(header ?? []), 7, ...Object.values(later)], ...body, []]);
+  const [indexed] = (await indexBlocks([amsterdam])).values();
+
+  const rebuilt = rebuild({ ...london?.json, ...later, withdrawals: [], hash: indexed?.hash() }, []);
+  expect(Buffer.from(rebuilt)).toEqual(Buffer.from(amsterdam));
+});
