@@ -1,6 +1,8 @@
+import { isSetNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { findSecretReferences, readSecret, SecretMissing } from '../../config/secrets.ts';
 import { pause } from '../../local/timers.ts';
+import { getSetLedger } from '../../protocols/registry.ts';
 import { type RestartReport, restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
 import { type AssessOptions, createAssessor } from '../checks/assess.ts';
 import { createCachedAssessor } from '../checks/cached-assessor.ts';
@@ -110,7 +112,11 @@ function createServeAssessor(
 /** Warns of missing secrets at the start, not at the first alarm or run that needs them. */
 async function warnOfMissingSecrets(ctx: Context): Promise<void> {
   const { config, secrets } = ctx;
+  const restored = config.nodes.filter(isSetNode).map((node) => getSetLedger(node.protocol).getRestoredSecret?.(node));
+
   for (const { path, secret } of findSecretReferences(config)) {
+    // The ledger reads such a secret from the node's own folder instead.
+    if (restored.includes(secret)) continue;
     // Secrets Manager is skipped, so that the start does not depend on another service.
     if (secret.secretsManager !== undefined) continue;
     try {

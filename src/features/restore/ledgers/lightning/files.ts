@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile, rename, rm } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { buffer } from 'node:stream/consumers';
 import { defineError, getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { quoteShellArg } from '../../../../core/shell-quote.ts';
@@ -23,9 +24,10 @@ import { restoreDatabase } from '../../../lightning/use-cases/restore.ts';
 import { parseWallet } from '../../../lightning/wallet/address.ts';
 import { readPostgresState } from '../../../lightning/wallet/read.ts';
 import { FileExists } from '../../../shared/new-file.ts';
+import { withRecording } from '../../../shared/recording.ts';
 import type { Run, RunState } from '../../contracts/recovery.ts';
 import { assertMaySetAside } from '../../shared/fresh-identity.ts';
-import { readPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';
+import { openPart, readPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';
 import {
   getArgs,
   getNodeId,
@@ -64,8 +66,18 @@ export async function restoreFiles(run: Run, target: LightningTarget): Promise<v
   if (target.isClosing) await leaveOldWallet(run, target);
   await setAside(run, await confirmFreshFiles(run, target), SIDE_FILE_SUFFIXES);
   if (run.root === undefined && !(await hasDatabase(run, target))) await replaceCertificates(run, target, files);
-  await writeMissingFiles(run, target.folder, { hsm_secret: await readPart(run, target, 'hsm-secret') });
+  await writeMissingFiles(run, target.folder, { hsm_secret: await readSecretWithEvidence(run, target) });
   run.notes['files for closing'] = String(target.isClosing);
+}
+
+/** Records that the decryption key has opened the backup. A restore test keeps its own record. */
+function readSecretWithEvidence(run: Run, target: LightningTarget): Promise<Buffer> {
+  const isTest = run.root !== undefined;
+  if (isTest) return readPart(run, target, 'hsm-secret');
+
+  return withRecording(run.ctx, 'restore run', async (ctx) =>
+    buffer(await openPart({ ...run, ctx }, target, 'hsm-secret')),
+  );
 }
 
 /**
