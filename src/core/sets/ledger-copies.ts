@@ -49,6 +49,15 @@ export function parseCopyNotes(facts: Readonly<Record<string, string>>): { copie
   return { copies, accepted: entries.find(([key]) => key.endsWith('.acceptLoss'))?.[1].split(',') ?? [] };
 }
 
+/** For a copy whose source could not be asked. Only an answer shows that a missing copy has been made since. */
+export function keepIfMissing(unasked: LedgerCopy, earlier: readonly LedgerCopy[]): LedgerCopy {
+  const wasMissing = earlier.some(({ part, state }) => part === unasked.part && state === 'missing');
+  if (!wasMissing || unasked.state !== 'unconfirmed') return unasked;
+
+  const { isUnchecked: _, ...copy } = unasked;
+  return { ...copy, state: 'missing', text: `${copy.text}; the last check found no copy on another machine` };
+}
+
 export const formatCopyRemedy = (part: string, { remedy }: OutsidePart, text = ''): string =>
   `${typeof remedy === 'string' ? remedy : remedy(text)} Or accept the loss: add \`acceptLoss: [${part}]\` to the node in the config.`;
 

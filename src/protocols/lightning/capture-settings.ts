@@ -3,7 +3,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 import * as z from 'zod';
 import { tryParseJson } from '../../core/json.ts';
 import { toInstant } from '../../core/names.ts';
-import { buildCopyNotes, type LedgerCopy } from '../../core/sets/ledger-copies.ts';
+import { buildCopyNotes, keepIfMissing, type LedgerCopy, parseCopyNotes } from '../../core/sets/ledger-copies.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { ignoreNodeError } from '../answers.ts';
 import type { LocalFetchPorts } from '../fetched.ts';
@@ -55,9 +55,16 @@ export async function captureSettings(
     args: toCommandLine(options),
     firstBlock: await ignoreNodeError(readFirstBlock(rpc)),
   };
-  const seen = (await ignoreNodeError(readChannelsCopy(rpc))) ?? (await inferChannelsCopy(settings, ports));
+  const answer = await ignoreNodeError(readChannelsCopy(rpc));
+  const seen = answer ?? (await inferChannelsCopy(settings, ports));
   const wallet = seen.isExternal && (await ports.readWallet?.(folder));
-  const copy = (seen === UNREAD_REPLICA ? await ports.readReplica?.(folder) : wallet?.copy) ?? seen;
+  const asked = seen === UNREAD_REPLICA ? await ports.readReplica?.(folder) : wallet?.copy;
+
+  const isUnanswered =
+    asked === undefined ? answer === undefined : asked.isUnchecked === true || asked.silent !== undefined;
+  const previous = isUnanswered ? await ports.readPreviousFacts?.() : undefined;
+  const copy = keepIfMissing(asked ?? seen, parseCopyNotes(previous ?? {}).copies);
+
   const bytes = Buffer.from(JSON.stringify(settings));
   const artifact = await ports.store(bytes, { name: '.json', content: SETTINGS_CONTENT });
   const replica = findReplicaPin(text);

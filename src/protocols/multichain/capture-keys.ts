@@ -2,14 +2,15 @@ import * as z from 'zod';
 import { toInstant } from '../../core/names.ts';
 import { buildCopyNotes } from '../../core/sets/ledger-copies.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
-import type { FetchPorts } from '../fetched.ts';
+import { ignoreNodeError } from '../answers.ts';
+import type { FetchPorts, LocalFetchPorts } from '../fetched.ts';
 import { readNodeFiles } from '../node-files.ts';
 import { readTip, selectMiners } from './chain.ts';
 import { CONF_FILES } from './conf.ts';
 import { ChainParameters, KEYS_CONTENT, KeysDocument, toKeysReading } from './document.ts';
 import { readHandshakeAddresses } from './fence/other-nodes.ts';
 import { findOwnAddressUsedByOtherActiveNode, type TwinNode } from './fence/twin.ts';
-import { Connection, type CopiedNode, readAllCopies, stripPort } from './health/copies.ts';
+import { buildKnownPeersNote, Connection, type CopiedNode, readAllCopies, stripPort } from './health/copies.ts';
 import { createWalletRpc, ignoreRefusedCall, type WalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
 import { listSubscribedStreamsAndAssets } from './subscriptions.ts';
@@ -29,7 +30,7 @@ type KeysNode = TwinNode & CopiedNode & Pick<MultiChainNode, 'walletPassphrase' 
  */
 export async function captureKeys(
   node: KeysNode,
-  ports: FetchPorts,
+  ports: FetchPorts & Pick<LocalFetchPorts, 'readPreviousFacts'>,
   copiedAddresses: readonly string[] = [],
   folder?: string,
 ): Promise<Captured> {
@@ -37,7 +38,10 @@ export async function captureKeys(
   const rpc = await createWalletRpc(node, ports);
   const document = await withUnlockedWallet(node, rpc, ports, () => fetchKeysDocument(node, rpc, copiedAddresses));
   const network = await fetchPeerNotes(node, rpc, document, ports);
-  const copies = buildCopyNotes(await readAllCopies(node, rpc, ports), node.acceptLoss);
+  // A damaged earlier backup must not cost this one.
+  const previous = ports.readPreviousFacts && (await ignoreNodeError(ports.readPreviousFacts()));
+  const found = await readAllCopies(node, rpc, ports, previous);
+  const copies = { ...buildCopyNotes(found, node.acceptLoss), ...buildKnownPeersNote(found) };
   const conf = folder === undefined ? undefined : await readNodeFiles(folder, CONF_FILES);
   const bytes = Buffer.from(JSON.stringify({ ...document, seeds: await listSeeds(rpc, document), files: conf?.files }));
   try {

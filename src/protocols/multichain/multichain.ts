@@ -12,7 +12,7 @@ export const OUTSIDE_PARTS = {
   },
   'off-chain-items': {
     remedy:
-      'Let a node on another machine `subscribe` to those streams, name it under `peers`, and run `ledgerhold backup`.',
+      'Let a node on another machine `subscribe` to those streams, let it answer this machine with `rpcallowip`, name it under `peers`, and run `ledgerhold backup`.',
   },
 } as const;
 

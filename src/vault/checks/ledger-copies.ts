@@ -7,7 +7,13 @@ import {
 } from '../../core/checks/results.ts';
 import type { Recovery } from '../../core/findings.ts';
 import type { CopyDrillRecord } from '../../core/sets/drill.ts';
-import { formatCopyRemedy, type LedgerCopy, type OutsidePart, parseCopyNotes } from '../../core/sets/ledger-copies.ts';
+import {
+  formatCopyRemedy,
+  keepIfMissing,
+  type LedgerCopy,
+  type OutsidePart,
+  parseCopyNotes,
+} from '../../core/sets/ledger-copies.ts';
 import type { CheckedNode, NodeBackups, VaultCheckPorts } from './ports.ts';
 
 export interface JudgedCopy extends LedgerCopy {
@@ -47,6 +53,7 @@ const toEarlier = ({ state, text, ...rest }: LedgerCopy): LedgerCopy => ({
 
 /** An outage neither loses a copy that the backup has seen, nor mends one that it has found unusable. */
 function weighOutage(then: LedgerCopy, now: LedgerCopy, isSilent: boolean, { mayLag }: OutsidePart): LedgerCopy {
+  if (now.isUnchecked) return keepIfMissing(now, [then]);
   if (then.state === 'missing' || then.state === 'failing')
     return isSilent && now.state !== 'missing' ? toEarlier(then) : now;
   return now.state === 'missing' && (isSilent || mayLag === true) ? { ...now, state: 'unconfirmed' } : now;

@@ -261,6 +261,26 @@ describe('a Core Lightning node', () => {
     expect(result()).toMatchObject({ step: { id: 'plugins', detail: `there is no ${other}` } });
     expect(await readFile(join(fresh, 'ca.pem'), 'utf8')).toBe('trusted');
     expect(stderr).toContain('ca.pem.set-aside-');
+    expect(await json('status', '--config', file)).toMatchObject({
+      assessment: { recovery: [{ keyConfirmed: { state: 'good' } }] },
+    });
+  });
+
+  test('a Lightning node without a copy stays unrestorable while its new PostgreSQL has never answered', async () => {
+    const unprotected = { plugin: { result: { plugins: [] } }, listconfigs: { result: { configs: {} } } };
+    await using own = await startLightningRpc({ ...node.answers, ...unprotected });
+    const config = (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8')).replace('./signing', `${cwd}/signing`);
+    const file = join(own.folder, 'ledgerhold.yaml');
+    await writeFile(file, config.replace(node.folder, own.folder));
+    await writeFile(join(own.folder, 'hsm_secret'), secret);
+    await json('backup', '--config', file);
+
+    const wallet = { value_str: `postgres://host=${own.folder} user=ln` };
+    own.answers['listconfigs'] = { result: { configs: { wallet } } };
+    const lost = { assessment: { recovery: [{ restorable: 'no', reason: expect.stringContaining('not checked') }] } };
+    expect(await json('status', '--config', file)).toMatchObject(lost);
+    expect(await json('backup', '--config', file)).toMatchObject({ code: 'SEALED' });
+    expect(await json('status', '--config', file)).toMatchObject(lost);
   });
 
   test('closing the channels starts lightningd with its old options, and never on an old database', async () => {

@@ -139,6 +139,51 @@ test('a MultiChain node that `init` found is restorable until a backup sees it w
   expect(await ask(...vaultOnly)).toEqual([0, 'yes']);
 });
 
+test('a silent MultiChain peer is named, and counts for off-chain items only if it had them at an earlier backup', async () => {
+  let isAllowed = false;
+  await using peer = await startNode({
+    chain: network.chain,
+    password,
+    also: { getruntimeparams: () => (isAllowed ? { handshakelocal: 'peer' } : 'forbidden') },
+  });
+  let slot = 0;
+  const backUp = async (answersNow: boolean) => {
+    isAllowed = answersNow;
+    slot += 1;
+    expect((await cli('backup', '--slot', `slot-${slot}`)).exit).toBe(0);
+    return Assessment.parse((await cli('status')).json()['assessment']).recovery[0]?.restorable;
+  };
+
+  await writeNodeFolder('chain-1');
+  await cli('init', 'data');
+  await writeFile(join(cwd, 'peer-password'), password, { mode: 0o600 });
+  const file = join(cwd, 'ledgerhold.yaml');
+  const peers = JSON.stringify([{ rpc: peer.origin, auth: { password: { file: './peer-password' } } }]);
+  await writeFile(file, (await readFile(file, 'utf8')).replace('    blockchain:', `    peers: ${peers}\n$&`));
+
+  expect(await backUp(false)).toBe('yes');
+  expect((await cli('doctor')).stdout).toMatch(
+    new RegExp(`peer ${new URL(peer.origin).host} cannot be asked.*rpcallowip`),
+  );
+
+  master.answer('subscribe', ['orders']);
+  answers.items = [{ offchain: true }];
+  expect([await backUp(false), await backUp(true), await backUp(false)]).toEqual(['no', 'no', 'no']);
+
+  peer.answer('subscribe', ['orders']);
+  expect([await backUp(true), await backUp(false), await backUp(false)]).toEqual(['yes', 'yes', 'yes']);
+});
+
+test('`serve` does not ask for a password file if the node’s folder has the password', async () => {
+  await writeNodeFolder('chain-1');
+  await cli('init', 'data');
+  await rm(join(cwd, 'ledgerhold-secrets'), { recursive: true });
+
+  const { stdout, stderr } = await cli('serve', '--once');
+  expect(stdout + stderr).toContain('chain-1/1');
+  expect(stdout + stderr).not.toContain('auth.password');
+});
+
 test('the plan, the runbook and `restore check` of a MultiChain node have the same steps', async () => {
   await writeNodeFolder('chain-1');
   await cli('init', 'data');

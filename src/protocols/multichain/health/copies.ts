@@ -1,12 +1,15 @@
 import * as z from 'zod';
+import { LedgerholdError } from '../../../core/errors.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { isLoopbackHost } from '../../../core/loopback.ts';
-import type { LedgerCopy } from '../../../core/sets/ledger-copies.ts';
+import { keepIfMissing, type LedgerCopy, parseCopyNotes } from '../../../core/sets/ledger-copies.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
 import { isThisMachine } from '../../../io/system/local-host.ts';
 import { ignoreNodeError } from '../../answers.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { checkBlockOnActiveChain, readTip } from '../chain.ts';
 import { readHandshakeAddresses } from '../fence/other-nodes.ts';
+import type { OtherNodeConfig } from '../fence/schema.ts';
 import { createWalletRpc, type MultiChainRpcNode, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { joinFirstTenNames, listSubscribedStreamsAndAssets } from '../subscriptions.ts';
@@ -45,17 +48,39 @@ function isRemote(node: CopiedNode, { addr, addrlocal = '?' }: Connection): bool
   return !isLoopbackHost(host) && host !== stripPort(addrlocal) && !isOnNodesMachine(node, host);
 }
 
+const listOtherNodes = (node: CopiedNode): OtherNodeConfig[] =>
+  [node.standby ?? [], node.peers ?? []].flat().filter((other) => other.rpc !== node.rpc);
+
+/** Without the path, which may hold a secret. */
+const getPeerAddress = ({ rpc }: OtherNodeConfig): string => new URL(rpc).host;
+
+/** Calls the peer once without retries, so that a silent one fails fast. */
+async function connectPeer({ blockchain }: CopiedNode, other: OtherNodeConfig, ports: NodePorts): Promise<WalletRpc> {
+  const peer = await createWalletRpc({ name: 'the peer', blockchain, ...other }, ports, RPC_TIMEOUT_MS);
+  await peer.callOnce('getblockcount', []);
+  return peer;
+}
+
+/** One line for each of the config's other nodes that cannot be asked, with the reason. */
+export async function describeSilentPeers(node: CopiedNode, ports: NodePorts): Promise<string[]> {
+  const ask = async (other: OtherNodeConfig): Promise<string[]> => {
+    try {
+      await readHandshakeAddresses(await connectPeer(node, other, ports));
+      return [];
+    } catch (error) {
+      if (!(error instanceof LedgerholdError)) throw error;
+      return [`its peer ${getPeerAddress(other)} cannot be asked: ${error.message}`];
+    }
+  };
+  return (await Promise.all(listOtherNodes(node).map(ask))).flat();
+}
+
 /** The node's connections, and those of the config's other nodes that answer from another machine. */
 async function surveyPeers(node: CopiedNode, rpc: WalletRpc, ports: NodePorts) {
   const connections = await rpc.call('getpeerinfo', [], z.array(Connection));
-  const others = [node.standby ?? [], node.peers ?? []].flat().filter((other) => other.rpc !== node.rpc);
-  const ask = async (other: (typeof others)[number]) => {
-    const peer = await createWalletRpc(
-      { name: node.name, blockchain: node.blockchain, ...other },
-      ports,
-      RPC_TIMEOUT_MS,
-    );
-    await peer.callOnce('getblockcount', []);
+  const others = listOtherNodes(node);
+  const ask = async (other: OtherNodeConfig) => {
+    const peer = await connectPeer(node, other, ports);
     const { identity } = await readHandshakeAddresses(peer);
     // Its RPC may be behind a tunnel, so its connection to the node says more.
     const host = new URL(other.rpc).hostname;
@@ -63,11 +88,11 @@ async function surveyPeers(node: CopiedNode, rpc: WalletRpc, ports: NodePorts) {
       handshake ? handshake === identity : stripPort(addr) === host,
     );
     const isElsewhere = own.length > 0 ? own.some((each) => isRemote(node, each)) : !isOnNodesMachine(node, host);
-    return isElsewhere ? [{ peer, own }] : [];
+    return isElsewhere ? [{ peer, own, address: getPeerAddress(other) }] : [];
   };
   const answers = await Promise.all(others.map((other) => ignoreNodeError(ask(other))));
-  const hasSilent = node.hasUnaskedPeers === true || answers.includes(undefined);
-  return { connections, named: answers.flatMap((each) => each ?? []), hasSilent };
+  const silent = others.filter((_, index) => answers[index] === undefined).map(getPeerAddress);
+  return { connections, named: answers.flatMap((each) => each ?? []), silent };
 }
 
 /** Whether a node on another machine has the blocks. */
@@ -91,33 +116,80 @@ export async function readChainCopy(node: CopiedNode, rpc: WalletRpc, ports: Nod
   );
 }
 
-/** Whether a node on another machine subscribes to each stream in which this one has published off-chain items. */
-export async function readOffChainCopy(node: CopiedNode, rpc: WalletRpc, ports: NodePorts): Promise<LedgerCopy> {
-  const answer = (state: LedgerCopy['state'], text: string) => ({ part: 'off-chain-items', state, text });
-  const { named, hasSilent } = await surveyPeers(node, rpc, ports);
-  const lists = await Promise.all(named.map(({ peer }) => listSubscribedStreamsAndAssets(peer)));
-  const copied = lists.flatMap(({ streams }) => streams).filter((stream) => stream['retrieve'] !== false);
-  const { found, isComplete } = await findOwnOffChainStreams(rpc, new Set(copied.map(({ createtxid }) => createtxid)));
+export interface PeerCopy extends LedgerCopy {
+  /** The peers that have listed their subscriptions from another machine, now or at an earlier backup. */
+  readonly knownPeers?: readonly string[];
+}
+
+const parseKnownPeers = (facts: Manifest['facts']): string[] => facts['keys.knownPeers']?.split(',') ?? [];
+
+/** Lets the next backup tell an outage from a peer that has never answered. */
+export function buildKnownPeersNote(copies: readonly PeerCopy[]): Record<string, string> {
+  const addresses = copies.flatMap(({ knownPeers = [] }) => knownPeers);
+  return addresses.length === 0 ? {} : { knownPeers: addresses.join() };
+}
+
+/** The streams whose items the config's nodes on other machines retrieve, and which of those nodes have answered. */
+async function surveySubscriptions(node: CopiedNode, rpc: WalletRpc, ports: NodePorts) {
+  const { named, silent } = await surveyPeers(node, rpc, ports);
+  const lists = await Promise.all(named.map(({ peer }) => ignoreNodeError(listSubscribedStreamsAndAssets(peer))));
+
+  const streams = lists.flatMap((list) => list?.streams ?? []).filter((stream) => stream['retrieve'] !== false);
+  const addresses = named.map(({ address }) => address);
+  return {
+    copied: new Set(streams.map(({ createtxid }) => createtxid)),
+    answering: addresses.filter((_, index) => lists[index] !== undefined),
+    silent: [...silent, ...addresses.filter((_, index) => lists[index] === undefined)],
+  };
+}
+
+/**
+ * Whether a node on another machine subscribes to each stream in which this one has published off-chain items.
+ * `previous` has the facts of the newest backup.
+ */
+export async function readOffChainCopy(
+  node: CopiedNode,
+  rpc: WalletRpc,
+  ports: NodePorts,
+  previous: Manifest['facts'],
+): Promise<PeerCopy> {
+  const { copied, answering, silent } = await surveySubscriptions(node, rpc, ports);
+  const inOutage = parseKnownPeers(previous).filter((address) => silent.includes(address));
+  const knownPeers = [...answering, ...inOutage];
+  const answer = (state: LedgerCopy['state'], text: string) => ({ part: 'off-chain-items', state, text, knownPeers });
+
+  const { found, isComplete } = await findOwnOffChainStreams(rpc, copied);
   if (found.length > 0) {
-    const text = `off-chain items are in streams that no node on another machine is known to subscribe to: ${joinFirstTenNames(found)}`;
-    return answer(hasSilent ? 'unconfirmed' : 'missing', text);
+    const unanswered = silent.length === 0 ? '' : ` (no answer from ${silent.join(', ')})`;
+    const text = `off-chain items are in streams that no node on another machine is known to subscribe to: ${joinFirstTenNames(found)}${unanswered}`;
+    const mayBeCopied = inOutage.length > 0 || node.hasUnaskedPeers === true;
+    return mayBeCopied
+      ? keepIfMissing(answer('unconfirmed', text), parseCopyNotes(previous).copies)
+      : answer('missing', text);
   }
   if (!isComplete) return answer('unconfirmed', 'not all of its streams could be searched for off-chain items');
   return answer('elsewhere', 'no off-chain item is only on the node');
 }
 
 /** For a backup, which a failure here must not cost. With `state`, the backup itself has everything. */
-export async function readAllCopies(node: CopiedNode, rpc: WalletRpc, ports: NodePorts): Promise<LedgerCopy[]> {
+export async function readAllCopies(
+  node: CopiedNode,
+  rpc: WalletRpc,
+  ports: NodePorts,
+  previous: Manifest['facts'] = {},
+): Promise<PeerCopy[]> {
   if (node.state !== undefined) return [];
-  const orUnchecked = async (part: string, copy: Promise<LedgerCopy>): Promise<LedgerCopy> =>
-    (await ignoreNodeError(copy)) ?? {
-      part,
-      state: 'unconfirmed',
-      text: `a copy of its ${part} could not be looked for`,
-    };
+
+  const toUnchecked = (part: string): LedgerCopy =>
+    keepIfMissing(
+      { part, state: 'unconfirmed', text: `a copy of its ${part} could not be looked for` },
+      parseCopyNotes(previous).copies,
+    );
+  const chain = await ignoreNodeError(readChainCopy(node, rpc, ports));
+  const items = await ignoreNodeError(readOffChainCopy(node, rpc, ports, previous));
   return [
-    await orUnchecked('chain', readChainCopy(node, rpc, ports)),
-    await orUnchecked('off-chain-items', readOffChainCopy(node, rpc, ports)),
+    chain ?? toUnchecked('chain'),
+    items ?? { ...toUnchecked('off-chain-items'), knownPeers: parseKnownPeers(previous) },
   ];
 }
 

@@ -8,21 +8,28 @@ import { createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { listWalletAddresses } from '../wallet.ts';
 import { readWalletInfoUnlessDamaged } from '../wallet-lock.ts';
-import { readOffChainCopy } from './copies.ts';
+import { describeSilentPeers, readOffChainCopy } from './copies.ts';
 import { describeBackupStopsMinerRisk } from './risks.ts';
 
-/** Searches for off-chain items that no peer holds, and that the newest backup has not noted yet. */
+const SILENT_PEER_REMEDY =
+  'Check its `rpc` and `auth`. MultiChain answers only its own machine by default: add `rpcallowip=ADDRESS` with this machine’s address to the peer’s multichain.conf, and restart the peer.';
+
+/** Names silent peers, and off-chain items that no peer holds and that the newest backup has not noted yet. */
 export const peersCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-peers',
   title: 'MultiChain peers',
   isProbe: true,
   run: async (node, ports) => {
+    const silent = await describeSilentPeers(node, ports);
+    const findings = silent.map((text) => toWarnFinding(`${node.name}: ${text}`, SILENT_PEER_REMEDY));
+
     const part = 'off-chain-items';
-    if (node.state !== undefined || node.acceptLoss?.includes(part) === true) return [];
-    const { state, text } = await readOffChainCopy(node, await createWalletRpc(node, ports), ports);
-    const noted = (await ports.newestSet())?.facts[`keys.copy.${part}`];
-    if (state === 'elsewhere' || noted?.endsWith(text) === true) return [];
-    return [toWarnFinding(`${node.name}: ${text}`, formatCopyRemedy(part, OUTSIDE_PARTS[part]))];
+    if (node.state !== undefined || node.acceptLoss?.includes(part) === true) return findings;
+
+    const facts = (await ports.newestSet())?.facts ?? {};
+    const { state, text } = await readOffChainCopy(node, await createWalletRpc(node, ports), ports, facts);
+    if (state === 'elsewhere' || facts[`keys.copy.${part}`]?.endsWith(text) === true) return findings;
+    return [...findings, toWarnFinding(`${node.name}: ${text}`, formatCopyRemedy(part, OUTSIDE_PARTS[part]))];
   },
 };
 
