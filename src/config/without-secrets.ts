@@ -14,7 +14,7 @@ const BARE_PROGRAM = /^[\w./-]+$/;
 
 /** The options of a chain's client that say how it stores the chain. A restore needs them, and chains are seldom encrypted. */
 const STORAGE_OPTION =
-  /^--(?:cache|data-storage-format|db\.engine|gcmode|network-?id|profile|state\.scheme|sync-?mode)(?:=[\w.-]+)?$/;
+  /^--(?:cache|data-storage-format|db\.engine|gcmode|history\.(?:logs|state|transactions|trienode)|network-?id|profile|state\.scheme|sync-?mode)(?:=[\w.-]+)?$/;
 const BARE_OPTION = /^--[\w.-]+(?:=(?:true|false))?$/;
 
 /** No path, or the one that Splice itself gives an API. */

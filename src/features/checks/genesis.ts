@@ -21,6 +21,7 @@ import { readStoredGenesis } from '../../vault/chain/genesis.ts';
 import { compareGenesisWithNodeRules, listNamedNodes, USE_CURRENT_GENESIS } from '../restore/ledgers/chain/survey.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { parseGenesisJson, readGenesisJson } from '../verify/genesis.ts';
+import { checkChainClient } from './chain-client.ts';
 import type { CheckContext } from './check.ts';
 
 const KEEP_GENESIS_REMEDY = advise`Keep the genesis file that the nodes run with, with all transitions, outside the nodes, and name it as ${setting('restore.genesis')}.${DEPLOY}`;
@@ -38,12 +39,15 @@ export async function checkGenesis(
   const named = restore?.genesis;
   const stored = named !== undefined && existsSync(ctx.path(named)) ? undefined : await tryReadStoredGenesis(ctx, name);
   const file = stored === undefined ? named : 'in the vault';
+  const checkClient = async (rules: unknown): Promise<CheckFinding[]> =>
+    ctx.isProbing ? checkChainClient(ctx, node, rules, monitor.getVersion?.()) : [];
   if (file === undefined)
     return [
       toWarnFinding(
         `${name}: a restore needs the genesis file, and neither the config nor the vault has one`,
         KEEP_GENESIS_REMEDY,
       ),
+      ...(await checkClient(undefined)),
     ];
   const toGenesisFileFailure = (problemText: string): CheckFinding => ({
     ...toFailFinding(`${name}: the genesis ${file} ${problemText}`, KEEP_GENESIS_REMEDY),
@@ -79,6 +83,7 @@ export async function checkGenesis(
       ...(stored !== undefined && named !== undefined
         ? [toWarnFinding(`${name}: the genesis ${named} is missing, so no change to it is backed up`, PUT_BACK_REMEDY)]
         : []),
+      ...(await checkClient(genesis)),
     ];
   });
 }

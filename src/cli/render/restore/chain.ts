@@ -2,7 +2,7 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { ChainPlanResult } from '../../../features/restore/ledgers/chain/plan.ts';
 import { describePlannedTime } from '../../../features/restore/ledgers/chain/recovery-time.ts';
-import { explainLateNode, LATE_NODE } from '../../../features/restore/ledgers/chain/steps.ts';
+import { LATE_NODE } from '../../../features/restore/ledgers/chain/steps.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
 import type { RenderAdvice } from '../advice.ts';
@@ -20,6 +20,7 @@ export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boole
   const version = plan.clientVersion === undefined ? '' : ` ${plan.clientVersion}`;
   const more = steps.length - MAX_STEPS;
   const hazards = plan.hazards.filter((each) => isVerbose || !CLIENT_COMMANDS[plan.client].hazards.includes(each));
+  const afterwards = (plan.start?.network ?? []).filter(({ run }) => run.includes(LATE_NODE));
   return [
     `Plan to restore ${plan.node} from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)})`,
     ...formatTable([
@@ -41,7 +42,10 @@ export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boole
       ? formatCommandSectionIfAny('The import, with the client’s own commands:', steps.slice(0, MAX_STEPS))
       : []),
     ...(isVerbose && more > 0 ? [`  … and ${more} more: \`steps\` in ${file} has them all`] : []),
-    ...formatBulletSectionIfAny('And afterwards:', [`${LATE_NODE}: ${render(explainLateNode(plan))}.`]),
+    ...formatBulletSectionIfAny(
+      'And afterwards:',
+      afterwards.map(({ why }) => `${LATE_NODE}: ${render(why)}.`),
+    ),
     '',
     `Written to ${file}, which also has the client’s commands for a restore by hand. Nothing has been changed.`,
   ];

@@ -16,7 +16,7 @@ import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-comm
 import { findGenesisDifferences } from '../../../protocols/ethereum/restore/genesis-check.ts';
 import { LAST_PRE_POS_GETH } from '../../../protocols/ethereum/restore/geth-versions.ts';
 import { findLiveRulesDifferingFromGenesis } from '../../../protocols/ethereum/restore/rules.ts';
-import { BESU_STORAGE_UNKNOWN } from '../../../protocols/ethereum/restore/storage.ts';
+import { listStorageHazards } from '../../../protocols/ethereum/restore/storage-hazards.ts';
 import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
 import { readListedValidators } from '../../../protocols/ethereum/seals/read-seals.ts';
 import { systemRetryTiming } from '../../../protocols/retry.ts';
@@ -57,7 +57,11 @@ export async function discoverChain(
       message: `${GENESIS} is a copy of the genesis: update it at each fork or transition.`,
     });
   const agreement = await chooseAgreement(ctx, node, validators.length);
-  const args = client === 'besu' ? await askBesuStorage(ctx) : [];
+  const args = client === 'besu' ? await askBesuStorage(ctx) : await askGethStorage(ctx);
+  // Most geth nodes run with the defaults, and `doctor` has a note for the others.
+  const mayDifferFromDefaults = client === 'besu' || args.length > 0;
+  const hazards = mayDifferFromDefaults ? listStorageHazards(client, args) : [];
+  for (const message of hazards) ctx.report({ type: 'warning', message });
   const restore = { ...(genesis && { genesis: GENESIS }), ...(args.length > 0 && { args }), storeState: true };
   const binary = CLIENT_COMMANDS[client].program;
   const found = genesis && requireCompatibleClientBinary(client, { binary, genesis: genesis.path }, ctx.childEnv);
@@ -112,9 +116,17 @@ async function askBesuStorage(ctx: DiscoveryContext): Promise<string[]> {
     'Besu’s storage format, BONSAI or FOREST (see DATABASE_METADATA.json in its data path): ',
   );
   const format = answer?.trim().toUpperCase() ?? '';
-  if (/^(?:BONSAI|FOREST|X_BONSAI_ARCHIVE)$/.test(format)) return [`--data-storage-format=${format}`];
-  ctx.report({ type: 'warning', message: BESU_STORAGE_UNKNOWN });
-  return [];
+  return /^(?:BONSAI|FOREST|X_BONSAI_ARCHIVE)$/.test(format) ? [`--data-storage-format=${format}`] : [];
+}
+
+const GETH_STORAGE_OPTION = /(--(?:gcmode|state\.scheme|db\.engine|history\.(?:state|trienode)))[=\s]+["']?(\w+)/g;
+
+/** The answer may be the node's whole command line. */
+async function askGethStorage(ctx: DiscoveryContext): Promise<string[]> {
+  const answer = await ctx.ask?.(
+    'The node’s storage options, such as --gcmode=archive --state.scheme=hash (Enter if it has none): ',
+  );
+  return Array.from((answer ?? '').matchAll(GETH_STORAGE_OPTION), ([, option, value]) => `${option}=${value}`);
 }
 
 async function inspectNode({ signal }: DiscoveryContext, url: string, fallback: string | undefined) {

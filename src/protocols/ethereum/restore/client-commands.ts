@@ -47,7 +47,7 @@ export interface ClientCommands {
    * Its options must have gone through `isolateArgs`.
    */
   readonly serve: (paths: ClientPaths, isolation: Isolation) => readonly string[];
-  /** Completes "start the node …" for an operator, so that it neither meets a peer nor commits a block with others. */
+  /** Completes "start the node …" for an operator, so that it meets no peer. */
   readonly withoutPeers: string;
   /** Path, within the data directory, of the node key that the client generates if none exists. */
   readonly nodeKey: string;
@@ -158,8 +158,7 @@ const geth: ClientCommands = {
   init: (paths) => [...buildGethArgv(paths), 'init', paths.genesis],
   importFile: (paths, file) => [...buildGethArgv(paths), 'import', file],
   isolation: LOOPBACK_P2P_CONFIG,
-  // A Clique signer needs no peer to seal a block.
-  withoutPeers: 'with --maxpeers 0 and without --mine',
+  withoutPeers: 'with --maxpeers 0',
   nodeKey: 'geth/nodekey',
   database: ['geth/chaindata', 'geth/lightchaindata', 'geth/triedb', 'geth/triecache'],
   ownFiles: ['geth/nodekey', 'geth/jwtsecret', 'geth/nodes', 'keystore'],

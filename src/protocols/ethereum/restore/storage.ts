@@ -17,9 +17,3 @@ export function describeDatabaseFormat(client: string, args: readonly string[]):
   const defaults = named.some((arg) => arg.startsWith('--profile')) ? [] : DEFAULT_ARGS;
   return [client, ...named.filter((arg) => !defaults.includes(arg)).toSorted()].join(' ');
 }
-
-export const setsBesuStorage = (args: readonly string[]): boolean =>
-  args.some((arg) => /^--(?:data-storage-format|profile|config-file)\b/.test(arg));
-
-export const BESU_STORAGE_UNKNOWN =
-  'Besu’s storage format is not set, so a restore makes a BONSAI database. A node that runs with FOREST, or with --profile=ENTERPRISE on its command line, does not start on it: for such a node, put --data-storage-format=FOREST into `restore.args`. Besu ignores `profile` in its config file.';

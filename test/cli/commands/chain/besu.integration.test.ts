@@ -163,3 +163,13 @@ test('`doctor` warns that no backup has a validator’s key, until the config sa
   writeFileSync(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
   expect((await run('doctor')).stdout).toContain('the key of node-1 is kept by you');
 });
+
+test('Besu’s plan starts the validators together, and names a missing parent of the data directory', async () => {
+  await init('qbft');
+  await run('backup');
+
+  const { stdout } = await run('restore', 'plan', '--datadir', 'unmounted/data');
+  expect(stdout).toContain('validators together');
+  expect(stdout).not.toContain('one by one');
+  expect(stdout).toContain('The parent folder of unmounted/data did not exist');
+});

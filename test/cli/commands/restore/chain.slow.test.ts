@@ -104,7 +104,7 @@ describe('restore plan of a chain', () => {
     );
     await rm(join(folder, `geth-${version}.json`), { force: true });
     const { hazards } = json()['plan'] as { readonly hazards: readonly string[] };
-    const reported = hazards.filter((each) => each.includes('proof of')).join();
+    const reported = hazards.filter((each) => each.includes('only proof of')).join();
     expect(reported).toEqual(hazard === undefined ? '' : expect.stringContaining(hazard));
   });
 

@@ -156,6 +156,10 @@ test.each<Case>([
   expect(readDatabase()?.number).toBeUndefined();
 });
 
+test('the checks refuse a directory whose parent is missing, before any node is stopped', async () => {
+  expect(await apply({ datadir: join(cwd, 'unmounted/data'), checksOnly: true })).toContain('DatadirUnusable');
+});
+
 test('no database is made without a folder, by the checks alone, or beside another restore', async () => {
   expect(await apply({ datadir: undefined })).toContain('needs a folder');
   expect(await apply({ checksOnly: true })).toBe('previewed');

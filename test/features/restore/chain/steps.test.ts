@@ -59,3 +59,22 @@ test('without a genesis, GoQuorum’s steps cover Raft too, and compare the node
     /With IBFT.*check --wait.*With Raft.*check --wait.*With IBFT.*with --mine/,
   );
 });
+
+test.each(['geth', 'besu'] as const)(
+  'under proof of stake, every %s node has the saved blocks before a beacon node starts',
+  (client) => {
+    const steps = listNetworkSteps(client, { terminalTotalDifficulty: 0 }).join('\n');
+
+    expect(steps).toMatch(/without a consensus client.*import .*saved\.rlp.*check --wait.*Start the beacon nodes/s);
+    expect(steps).not.toMatch(/--mine|miner\.start|validators together/);
+  },
+);
+
+test.each([undefined, { clique: {}, terminalTotalDifficulty: 500 }])(
+  'geth’s steps cover both cases if the rules %j leave the consensus open',
+  (config) => {
+    expect(listNetworkSteps('geth', config).join()).toMatch(
+      /Without proof of stake.*with --mine.*With proof of stake, instead.*Start the beacon nodes/,
+    );
+  },
+);

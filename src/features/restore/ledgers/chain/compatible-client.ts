@@ -1,7 +1,9 @@
 import { runProgram } from '../../../../io/process/program.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
+import { describeBesuIncompatibility } from '../../../../protocols/ethereum/restore/besu-versions.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import {
+  describeGethIncompatibility,
   isProofOfStakeOnlyGeth,
   LAST_PRE_POS_GETH,
   needsPreMergeGeth,
@@ -46,6 +48,16 @@ export const askClientIfInstalled = (
     if (error instanceof ClientMissing) return {};
     throw error;
   });
+
+/** Says why the installed client cannot, or may not, import a chain with this genesis. */
+export function describeIncompatibility(
+  client: Client,
+  genesis: unknown,
+  installed: InstalledClient,
+): string | undefined {
+  if (client === 'besu') return describeBesuIncompatibility(genesis, installed);
+  return client === 'geth' ? describeGethIncompatibility(genesis, installed) : undefined;
+}
 
 /** Rejects like `askClient`, or with `ClientTooNew` if the client does not support the chain. */
 export async function requireCompatibleClientBinary(

@@ -74,6 +74,9 @@ export async function readRestoredHead(datadir: string, plan: ChainRestorePlan):
   return mark.plan === getPlanId(plan) ? mark.head : undefined;
 }
 
+/** A restore does not create the parent, because its absence may mean that a disk is not mounted. */
+export const isParentMissing = (datadir: string): boolean => !existsSync(dirname(datadir));
+
 type Datadir = Pick<ChainClient, 'client' | 'places'>;
 
 /** Rejects with `DatadirNotEmpty` unless the directory is new or empty, or this plan may continue a restore in it. */

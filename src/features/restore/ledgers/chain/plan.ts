@@ -14,15 +14,15 @@ import { isOlderVersion } from '../../../../core/versions.ts';
 import { readTextFile } from '../../../../io/text-file.ts';
 import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { describeGethIncompatibility } from '../../../../protocols/ethereum/restore/geth-versions.ts';
 import { chooseImportMethod, type ImportMethod } from '../../../../protocols/ethereum/restore/import-method.ts';
 import { detectTesseraLinkSetting } from '../../../../protocols/ethereum/restore/private-state.ts';
-import { buildManualRestoreSteps } from '../../../../protocols/ethereum/restore/restore.ts';
 import {
-  BESU_STORAGE_UNKNOWN,
-  describeDatabaseFormat,
-  setsBesuStorage,
-} from '../../../../protocols/ethereum/restore/storage.ts';
+  CONSENSUS_CLIENT_ADVICE,
+  describeConsensusClientGap,
+} from '../../../../protocols/ethereum/restore/proof-of-stake.ts';
+import { buildManualRestoreSteps } from '../../../../protocols/ethereum/restore/restore.ts';
+import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
+import { listStorageHazards } from '../../../../protocols/ethereum/restore/storage-hazards.ts';
 import { getDownloadCommand } from '../../../../stores/kinds.ts';
 import type { ChainSet } from '../../../../vault/chain/chain-set.ts';
 import { readStoredGenesis } from '../../../../vault/chain/genesis.ts';
@@ -34,13 +34,14 @@ import { readGenesisJson } from '../../../verify/genesis.ts';
 import type { RestorePlanRequest } from '../../contracts/request.ts';
 import { pickAccessBeyondPlan } from '../../shared/commands.ts';
 import { writePlan } from '../../shared/plan-file.ts';
-import { askClientIfInstalled } from './compatible-client.ts';
+import { askClientIfInstalled, describeIncompatibility } from './compatible-client.ts';
 import { allowDamageInPlan } from './covered-damage.ts';
+import { isParentMissing } from './datadir.ts';
 import { findOwnNode, NO_DATADIR } from './job.ts';
 import { readRecoveryTime } from './recovery-time.ts';
 import { type ClientOverrides, type ClientSettings, provideGenesisFile, resolveClientSettings } from './settings.ts';
 import { explainPassingOver } from './state-source.ts';
-import { listChainSteps, toStartCommands } from './steps.ts';
+import { listChainSteps, listFilesOutsideBackup, toStartCommands } from './steps.ts';
 import { compareLiveNodesWithBackup, compareVaultCopiesWithBackup, findChainConfig } from './survey.ts';
 import { assertHistoryVerified, hasPayloadSets, readSoundHistory, type ValidHistory } from './valid-history.ts';
 
@@ -128,6 +129,8 @@ export async function planChainRestore(
     needsPrivateState: hasTessera,
   };
   const lastBlock = (saved?.last ?? described.head).number;
+  const network = { client, clientVersion: version };
+  const consensusGap = describeConsensusClientGap(network, genesis);
   const plan: ChainRestorePlan = {
     ...described,
     ...(set?.isEarlierBranch === true && { earlierBranch: true }),
@@ -145,12 +148,14 @@ export async function planChainRestore(
       ...(set?.isEarlierBranch === true ? [EARLIER_BRANCH] : []),
       ...listClientHazards(settings, installed, genesis),
       ...(await listGenesisHazards(settings, (await readStoredGenesis(vault, node, publicKeys))?.value.text)),
-      ...(client === 'besu' && !setsBesuStorage(args) ? [BESU_STORAGE_UNKNOWN] : []),
+      ...(consensusGap === undefined ? [] : [`${consensusGap}. ${CONSENSUS_CLIENT_ADVICE}`]),
+      ...listStorageHazards(client, args),
+      ...(isParentMissing(ctx.resolvePath(datadir)) ? [describeMissingParent(datadir)] : []),
       ...CLIENT_COMMANDS[client].hazards,
       ...(client === 'quorum' ? listImportMethodHazards(method) : []),
       ...(hasTessera ? [describeRestorePayloadsFirstHazard(toTesseraNodeName(node))] : []),
     ],
-    notInFiles: [...CLIENT_COMMANDS[client].notInFiles],
+    notInFiles: listFilesOutsideBackup(network, genesis),
     after: [...CLIENT_COMMANDS[client].after],
     survivors,
     ...(saved && { saved }),
@@ -222,7 +227,7 @@ function listClientHazards(
   genesis: unknown,
 ): string[] {
   if (problem !== undefined) return [problem];
-  const unfit = client === 'geth' ? describeGethIncompatibility(genesis, { binary, version }) : undefined;
+  const unfit = describeIncompatibility(client, genesis, { binary, version });
   if (unfit !== undefined) return [unfit];
   if (version === undefined || version === (network ?? version)) return [];
   const risk = isOlderVersion(version, network)
@@ -263,6 +268,9 @@ export function buildPlanFieldsFromHistory({ head, records, doubts }: ValidHisto
     files: records.map(toPlannedFile),
   };
 }
+
+const describeMissingParent = (datadir: string): string =>
+  `The parent folder of ${datadir} did not exist when this plan was made. Mount its disk, or create it, before the restore.`;
 
 const EARLIER_BRANCH =
   'The chain has left this branch. Keep the restored node without peers, unless the members have agreed to go back to it: docs/runbooks/blocks-replaced.md.';

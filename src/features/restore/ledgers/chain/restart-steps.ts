@@ -6,6 +6,7 @@ import {
   detectNonVotingValidatorSource,
   isQuorumWithoutConsensusEngine,
 } from '../../../../protocols/ethereum/restore/import-method.ts';
+import { detectProofOfStake } from '../../../../protocols/ethereum/restore/proof-of-stake.ts';
 import { formatShellLine } from '../../../../protocols/ethereum/restore/restore.ts';
 import type { Step } from '../../contracts/recovery.ts';
 import { commandsOrPerson } from '../../deployment/control.ts';
@@ -14,21 +15,97 @@ import { checkAllHaveLastBlock, checkNewBlock, checkOwnNode, isRunning, withLast
 
 /** The steps from a restored directory to a new block. */
 export function listRestartSteps(job: Job): Step[] {
+  const proofOfStake = detectProofOfStake(job.plan, job.genesis);
+  if (proofOfStake === 'yes') return listProofOfStakeSteps(job);
+  if (proofOfStake === 'no') return listSealingSteps(job);
+
+  return mergeAlternatives(
+    { label: byHand('Without proof of stake', 'the nodes have no consensus client'), steps: listSealingSteps(job) },
+    {
+      label: byHand('With proof of stake, instead', 'each node has a consensus client'),
+      steps: listProofOfStakeSteps(job),
+    },
+  );
+}
+
+/** For a chain whose client makes the blocks itself. */
+function listSealingSteps(job: Job): Step[] {
   const { client } = job.plan;
   if (client === 'besu') return listBesuSteps(job);
   if (client === 'geth' || job.genesis !== undefined)
     return isQuorumWithoutConsensusEngine(client, job.genesis) ? listRaftSteps(job) : listGethSteps(job);
-  const raft = listRaftSteps(job);
-  return listGethSteps(job).map(({ directions = [], ...step }) => {
-    const other = raft.find(({ id }) => id === step.id)?.directions;
-    const instead = other ? [byHand('With Raft, instead', 'the genesis names no consensus'), ...other] : [];
-    const label = byHand('With IBFT, QBFT or Clique', 'the genesis names one of them');
-    return { ...step, directions: [label, ...directions, ...instead] };
+
+  return mergeAlternatives(
+    { label: byHand('With IBFT, QBFT or Clique', 'the genesis names one of them'), steps: listGethSteps(job) },
+    { label: byHand('With Raft, instead', 'the genesis names no consensus'), steps: listRaftSteps(job) },
+  );
+}
+
+interface Alternative {
+  readonly label: Command;
+  readonly steps: readonly Step[];
+}
+
+/** For an unknown consensus: each step has the directions for both cases. */
+function mergeAlternatives(first: Alternative, second: Alternative): Step[] {
+  return first.steps.map((step) => {
+    // A deployment's commands are the same in both cases, and must run only once.
+    if (step.action === 'commands' || step.directions === undefined) return step;
+
+    const other = second.steps.find(({ id }) => id === step.id)?.directions;
+    const instead = other ? [second.label, ...other] : [];
+    return { ...step, directions: [first.label, ...step.directions, ...instead] };
   });
+}
+
+/** Completes "start the node …", so that it neither gets nor makes a block. */
+export function describeIsolatedStart({ plan, genesis }: Pick<Job, 'plan' | 'genesis'>): string {
+  const { withoutPeers } = CLIENT_COMMANDS[plan.client];
+  const proofOfStake = detectProofOfStake(plan, genesis);
+
+  // A Clique signer needs no peer to seal a block.
+  const maySeal = proofOfStake !== 'yes' && plan.client !== 'besu';
+  const conditions = [withoutPeers];
+  if (maySeal) conditions.push('without --mine');
+  if (proofOfStake !== 'no') conditions.push('without a consensus client');
+  return conditions.join(' and ');
 }
 
 export const isStartedByHand = (job: Job): boolean =>
   listRestartSteps(job).some(({ id, action }) => id === 'start-node' && action === 'person');
+
+/** Execution clients neither make blocks nor announce them to each other, so each one imports the saved blocks. */
+const listProofOfStakeSteps = (job: Job): Step[] => [
+  buildAlignStep(job, [
+    byHand(
+      'Stop every node, with its beacon node and validator client',
+      'keep every beacon database, because the chain cannot continue without one. A survivor that is behind the backup must be restored too',
+    ),
+    ...listOfflineImport(job),
+    byHand(
+      'Start every execution client with its usual options, but no consensus client',
+      'it stays at its newest block until a beacon node connects',
+    ),
+  ]),
+  buildResumeStep(
+    job,
+    byHand(
+      'Start the beacon nodes, the one with the newest database first. When they agree, start the validator clients',
+      'validators that start from an older beacon state fork the chain. Each needs its current slashing protection database',
+    ),
+  ),
+  buildStartStep(job, [START_WITH_PEERS]),
+  buildNewBlockStep(job, [
+    byHand(
+      'Start the node’s beacon node, with the same JWT secret as the execution client',
+      'no block arrives without it. If its database is lost, sync it from another beacon node of the network',
+    ),
+    byHand(
+      'Start the node’s validator client last, with its slashing protection database',
+      'make sure that the old one cannot run: a key that signs twice is slashed',
+    ),
+  ]),
+];
 
 /** Besu has no option that stops a validator from sealing, so every node needs all blocks before any has a peer. */
 const listBesuSteps = (job: Job): Step[] => [
@@ -50,7 +127,7 @@ const listBesuSteps = (job: Job): Step[] => [
       'a validator that waits for the others doubles its timeout in each round. If no block comes within a minute, restart all validators together',
     ),
   ),
-  buildStartStep(job, [JOIN]),
+  buildStartStep(job, [START_WITH_PEERS]),
   buildNewBlockStep(job, [RESTART_TOGETHER]),
 ];
 
@@ -134,6 +211,7 @@ function listRaftSteps(job: Job): Step[] {
   ];
 }
 
+const START_WITH_PEERS = byHand('Start the node with the options and peers of its network', 'it catches up with them');
 const JOIN = byHand(
   'Start the node with the options and peers of its network',
   'it gets newer blocks from them. If you restore several validators, start them one by one, each after the one before has caught up',

@@ -3,6 +3,11 @@ import { CHAIN_HAZARDS, type ChainRestorePlan } from '../../../../core/restore/c
 import type { Command } from '../../../../core/restore/plan.ts';
 import { byHand, DONE } from '../../../../core/restore/steps.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import {
+  CONSENSUS_CLIENT_FILES,
+  detectProofOfStake,
+  type NetworkClient,
+} from '../../../../protocols/ethereum/restore/proof-of-stake.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import type { Recovery, Run, Step, StepSource } from '../../contracts/recovery.ts';
 import { commandsOrPerson } from '../../deployment/control.ts';
@@ -14,7 +19,7 @@ import { checkSurvivingBlocks } from './late-blocks.ts';
 import { checkOwnNode, checkSurvivorsFound, withLastBlock } from './network.ts';
 import { putBackNodeFiles, putBackSettings, readMissingFiles } from './node-files.ts';
 import { describePlannedTime } from './recovery-time.ts';
-import { listRestartSteps } from './restart-steps.ts';
+import { describeIsolatedStart, listRestartSteps } from './restart-steps.ts';
 import { provideGenesisFile, resolveClientSettings } from './settings.ts';
 
 /** Recovers the operator's own node. The other nodes are their members' to restore, so they are only checked. */
@@ -36,19 +41,19 @@ export async function buildChainRecovery(source: StepSource, plan: ChainRestoreP
     ],
     loses: [`blocks after ${(saved?.last ?? head).number}, unless another node has them`],
     steps: listChainSteps(job),
-    after: [`${LATE_NODE}: ${explainLateNode(plan)}.`],
+    after: [`${LATE_NODE}: ${explainLateNode(job)}.`],
   };
 }
 
 export const LATE_NODE = 'If an old node turns up later, keep it off the network';
-export const explainLateNode = ({ client }: ChainRestorePlan): string =>
-  `start it ${CLIENT_COMMANDS[client].withoutPeers}, run \`ledgerhold backup\`, and compare it with \`ledgerhold restore plan --survivor URL\`. If that node has forked, restore the backup into a new data directory for it, and keep its old directory as the only copy of the fork`;
+const explainLateNode = (job: Pick<Job, 'plan' | 'genesis'>): string =>
+  `start it ${describeIsolatedStart(job)}, run \`ledgerhold backup\`, and compare it with \`ledgerhold restore plan --survivor URL\`. If that node has forked, restore the backup into a new data directory for it, and keep its old directory as the only copy of the fork`;
 
 /** The field `start` of a plan and of its result. */
 export function toStartCommands(job: Job): NonNullable<ChainRestorePlan['start']> {
   const steps = listChainSteps(job);
   const pick = (...ids: string[]) => steps.flatMap(({ id, directions = [] }) => (ids.includes(id) ? directions : []));
-  const late = byHand(LATE_NODE, explainLateNode(job.plan));
+  const late = byHand(LATE_NODE, explainLateNode(job));
   return { join: pick('start-node'), network: [...pick('find-survivors', 'align-nodes', 'restart-validators'), late] };
 }
 
@@ -96,7 +101,7 @@ function listImportSteps(job: Job): Step[] {
       id: 'find-survivors',
       title: 'Find the newest blocks, if the network has halted',
       action: 'person',
-      directions: listSurvivorDirections(plan),
+      directions: listSurvivorDirections(job),
       check: () => checkSurvivorsFound(job),
     },
     {
@@ -124,9 +129,14 @@ function listImportSteps(job: Job): Step[] {
   ];
 }
 
+export function listFilesOutsideBackup(network: NetworkClient, genesis: unknown): string[] {
+  const { notInFiles } = CLIENT_COMMANDS[network.client];
+  return detectProofOfStake(network, genesis) === 'yes' ? [...notInFiles, CONSENSUS_CLIENT_FILES] : [...notInFiles];
+}
+
 function listFileSteps(job: Job): Step[] {
   const { plan, paths, identity, hasFiles = false } = job;
-  const { nodeKey, notInFiles } = CLIENT_COMMANDS[plan.client];
+  const { nodeKey } = CLIENT_COMMANDS[plan.client];
   const stored: Step = {
     id: 'stored-files',
     title: 'Restore the node’s files from the vault',
@@ -138,7 +148,7 @@ function listFileSteps(job: Job): Step[] {
     title: 'Put the node’s key and other files in place',
     action: 'person',
     directions: [
-      ...notInFiles.map((each) =>
+      ...listFilesOutsideBackup(plan, job.genesis).map((each) =>
         byHand(`put back ${each}`, hasFiles ? 'unless the vault had that' : 'no backup has that'),
       ),
       byHand(
@@ -155,8 +165,9 @@ function listFileSteps(job: Job): Step[] {
 const NAME_DATADIR = 'Name it with --datadir FOLDER, or as `restore.datadir` in the config.';
 
 /** A crashed node drops the blocks that it does not show within seconds of meeting a peer, so these come first. */
-function listSurvivorDirections(plan: ChainRestorePlan): Command[] {
-  const { client, saved, survivors = [] } = plan;
+function listSurvivorDirections(job: Job): Command[] {
+  const { plan } = job;
+  const { saved, survivors = [] } = plan;
   const head = plan.head.number;
   const ahead = survivors.filter(({ kind, state }) => kind !== 'copy' && state === 'ahead');
   const [highest] = ahead.toSorted((one, other) => (other.head ?? 0) - (one.head ?? 0));
@@ -167,7 +178,7 @@ function listSurvivorDirections(plan: ChainRestorePlan): Command[] {
   );
   const save = byHand(
     'Save those blocks before any node connects to another, because a crashed node would drop them',
-    `start each surviving node ${CLIENT_COMMANDS[client].withoutPeers}, and run \`ledgerhold restore plan\` again, with --survivor URL for each node and --compare FOLDER for each backup`,
+    `start each surviving node ${describeIsolatedStart(job)}, and run \`ledgerhold restore plan\` again, with --survivor URL for each node and --compare FOLDER for each backup`,
   );
   const unsaved = byHand(
     `Stop here until the newest blocks of ${highest?.name} are saved`,

@@ -13,7 +13,8 @@ import { readGenesisJson } from '../../../verify/genesis.ts';
 import type { ChainPreviewed, ChainRestored } from '../../contracts/results.ts';
 import type { ApplyRequest, RestoreTarget } from '../../contracts/target.ts';
 import { applyChainPlan, type ChainApplyOptions, checkChainPlan } from './apply.ts';
-import { RestoreConflict } from './errors.ts';
+import { isParentMissing } from './datadir.ts';
+import { DatadirUnusable, RestoreConflict } from './errors.ts';
 import { requireGenesis } from './settings.ts';
 import { findStates } from './state-source.ts';
 import { toStartCommands } from './steps.ts';
@@ -82,6 +83,7 @@ async function checkChainJob(job: ChainJob) {
   const loaded = ctx.findConfig();
   const options = await prepareApplyOptions(job, loaded);
   const checked = await checkChainPlan(plan, options);
+  if (isParentMissing(options.places.datadir)) throw new DatadirUnusable(options.places.datadir, 'ENOENT');
   const genesis = await readGenesisJson(options.places.genesis);
   const takesSurvivors = request.chain?.takesSurvivors === true;
   const currentSurvey = await compareLiveNodesWithBackup(

@@ -1,0 +1,22 @@
+import { isOlderVersion } from '../../../core/versions.ts';
+import { getLowercasedGenesisConfig } from './rules.ts';
+
+/** From this version on, every command of Besu refuses a chain that still seals with Clique. */
+const FIRST_BESU_WITHOUT_CLIQUE = '26.4.0';
+
+export function sealsWithClique(genesis: unknown): boolean {
+  const rules = getLowercasedGenesisConfig(genesis);
+  return 'clique' in rules && !('terminaltotaldifficulty' in rules);
+}
+
+/** The warning for `doctor` and a restore plan. `version` is undefined if the program is not installed here. */
+export function describeBesuIncompatibility(
+  genesis: unknown,
+  { binary, version }: { readonly binary: string; readonly version: string | undefined },
+): string | undefined {
+  if (!sealsWithClique(genesis)) return undefined;
+  if (version !== undefined && isOlderVersion(version, FIRST_BESU_WITHOUT_CLIQUE)) return undefined;
+
+  const subject = version === undefined ? 'Current versions of Besu' : `${binary} is Besu ${version}, which`;
+  return `${subject} cannot import a Clique chain; use a Besu before ${FIRST_BESU_WITHOUT_CLIQUE}.`;
+}
