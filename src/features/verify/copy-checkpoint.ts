@@ -7,7 +7,7 @@ import type { Vault } from '../../core/vault.ts';
 import { ignoreMissingFile } from '../../io/file-errors.ts';
 import { preserveFile, readCopyCheckpoint, writeCopyCheckpoint } from '../../local/copy-checkpoint-file.ts';
 import { resolveRealPath } from '../../local/real-path.ts';
-import { verifyCopyUsingCheckpoint } from '../../vault/verify/copy-checkpoint.ts';
+import { markDamagedObjects, verifyCopyUsingCheckpoint } from '../../vault/verify/copy-checkpoint.ts';
 import type { VerifyOptions, VerifyReport } from '../../vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -51,8 +51,11 @@ export async function verifyWithCheckpointFile(
   const request = { previous, now: ctx.clock.now(), version: await readPackageVersion(), onMismatch };
   const { report, next } = await verifyCopyUsingCheckpoint(options, request);
 
-  const saveCheckpoint = async ({ status }: VerifyReport): Promise<CheckpointFileSummary> => {
-    const isIntact = status === 'proven' && next !== undefined;
+  const saveCheckpoint = async (final: VerifyReport): Promise<CheckpointFileSummary> => {
+    const marked = previous && markDamagedObjects(previous, final);
+    if (marked !== undefined) await tryWriteCheckpoint(ctx, file, marked, false);
+
+    const isIntact = final.status === 'proven' && next !== undefined;
     const written = isIntact && (await tryWriteCheckpoint(ctx, file, next, isUnrecognized));
     return { file, written, ...(ignored !== undefined && { ignored }) };
   };

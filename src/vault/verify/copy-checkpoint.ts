@@ -70,6 +70,21 @@ export async function verifyCopyUsingCheckpoint(
   return { report, next: buildCheckpoint(check, report, { logs: [], files: [], documents: [] }) };
 }
 
+/** No object has this time, so every check reads one that is listed with it. */
+const DAMAGED_TIME_MS = -1;
+
+/** Makes later checks read the objects that a report names as damaged, out of turn. Undefined if it names none. */
+export function markDamagedObjects(checkpoint: CopyCheckpoint, report: VerifyReport): CopyCheckpoint | undefined {
+  const findings = [report, ...report.chains].flatMap((each) => each.findings);
+  const damaged = new Set(findings.filter(({ level }) => level === 'violation').map(({ about }) => about));
+  const { files, documents } = checkpoint;
+  if (![...files, ...documents].some(({ key }) => damaged.has(key))) return undefined;
+
+  const mark = (object: VerifiedObject): VerifiedObject =>
+    damaged.has(object.key) ? { ...object, modifiedAtMs: DAMAGED_TIME_MS } : object;
+  return { ...checkpoint, files: files.map(mark), documents: documents.map(mark) };
+}
+
 function withSignatureDigests(vault: Vault, digests: Map<string, Sha256>): Vault {
   return {
     ...forwardVault(vault),

@@ -96,6 +96,20 @@ test.each([/run-02.*zst$/, /records\/run-02/, /00000002-.*sig$/])(
   },
 );
 
+test('rot that was found out of turn is reported until it is repaired', async () => {
+  const copy = await createCopy(3);
+  await copy.verify();
+  copy.flipBit(copy.findKey(/run-02.*zst$/));
+
+  copy.member.now += RECHECK_DAYS * DAY_MS;
+  expect((await copy.verify()).status).toBe('violated');
+  copy.member.now -= RECHECK_DAYS * DAY_MS;
+  expect(await copy.verify()).toMatchObject({ status: 'violated', checkpoint: expect.anything() });
+
+  copy.flipBit(copy.findKey(/run-02.*zst$/));
+  expect((await copy.verify()).status).toBe('proven');
+});
+
 test('every old file is read after a month without a check, or if it was written again', async () => {
   const copy = await createCopy(3);
   await copy.verify();
