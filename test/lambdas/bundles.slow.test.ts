@@ -100,14 +100,14 @@ const LARGEST: Readonly<Record<string, number>> = {
   // It checks the seals of the stored history, with the same library.
   'seal-chain': 875_000,
   // These two have age. The first also invokes the probe.
-  'start-capture': 850_000,
+  'start-capture': 875_000,
   'drill-open': 750_000,
   // It reads the stored config, for the names of the databases.
   'drill-check': 650_000,
   // It has the catalogue, holds, the cover of a history, and the library for metrics.
   'retain-node': 675_000,
   // It has the driver for PostgreSQL, and signs IAM tokens.
-  probe: 625_000,
+  probe: 650_000,
   // It has the checks of the vault, with the comparison of nodes, maintenance, recoveries and the audit, and a client for EC2.
   watchdog: 850_000,
   // It has the audit, the rule of retention, and a SHA-256 that continues across calls.

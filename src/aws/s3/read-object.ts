@@ -67,8 +67,9 @@ async function openRange(
   bucket: S3Bucket,
   key: string,
   { id, etag }: VersionSelector,
-  { from, to, version = etag, signal }: RangeRequest,
+  range: RangeRequest,
 ): ReturnType<RangeSource['open']> {
+  const { from, to, version = etag, signal } = range;
   const isWholeObject = from === 0 && to === Infinity;
   const request = new GetObjectCommand({
     ...getVersionParams(bucket, key, { id, etag: version }),
@@ -88,6 +89,12 @@ async function openRange(
   } catch (error) {
     if (hasErrorName(error, 'NoSuchKey', 'NoSuchVersion')) throw new NoSuchKey(key, { cause: error });
     if (hasErrorName(error, 'InvalidRange') || getHttpStatus(error) === 416) return 'past-end';
+
+    // Some servers lack If-Match, and a proxy may rewrite ETags. The reader still compares the ETags of the responses.
+    const isConditionRefused = getHttpStatus(error) === 412 || getHttpStatus(error) === 501;
+    if (isConditionRefused && range.version !== undefined)
+      return openRange(bucket, key, { id }, { ...range, version: undefined });
+
     if (getHttpStatus(error) === 412) return 'replaced';
     throw translateS3Error(bucket, error, id === undefined ? undefined : 's3:GetObjectVersion');
   }

@@ -46,6 +46,15 @@ test.each(['honors', 'ignores'])('a replaced object is reported if the server %s
   await expect(readsRightBytes()).rejects.toThrow('s3://vault/dump was replaced');
 });
 
+test('a proxy that rewrites ETags, so that If-Match always fails, gives the right bytes', async () => {
+  fake.onRequest = ({ headers }) => {
+    if (headers['if-match'] !== undefined) Object.assign(headers, { 'if-match': '"rewritten"' });
+  };
+
+  expect(await readsRightBytes()).toBe(true);
+  expect(listDownloads()).toHaveLength(3);
+});
+
 test('a server that ignores Range gives the right bytes, also after a broken connection', async () => {
   fake.onRequest = ({ headers }) => void Object.assign(headers, { range: undefined });
   fake.plan('GetObject', 'cut');
