@@ -14,8 +14,11 @@ export async function continueOpenFill(ctx: ServeContext, signal: AbortSignal): 
   if (fill === undefined) return true;
 
   const unfinished = new FillUnfinished(ctx.vault.url, fill);
-  const isHeld = isHolderVisible(fill.holder) && !isHolderProcessCertainlyDead(fill.holder);
-  if (!isHeld && fill.state === 'waiting') throw unfinished;
+  const hasEnded = isHolderProcessCertainlyDead(fill.holder);
+  const isHeld = isHolderVisible(fill.holder) && !hasEnded;
+  // A recovery that has failed must not block the other nodes' backups, but one on another machine may still run.
+  const mayContinue = fill.state === 'copying' || (fill.state === 'waiting' && hasEnded);
+  if (!isHeld && !mayContinue) throw unfinished;
 
   logProgress(ctx, unfinished.message);
   if (!isHeld) await finishOpenFill({ ...ctx, signal }, { onEstimate: createSlowFillWarning(ctx) });

@@ -6,6 +6,8 @@ import type { BaseContext } from './context.ts';
 /** Before this, opening the connections outweighs the transfer. */
 const FIRST_LINE_MS = 2_000;
 const LINE_EVERY_MS = 10_000;
+/** The first few documents show the latency of a link, but not its speed. */
+const MIN_SAMPLE_BYTES = 50_000;
 
 interface ProgressOptions {
   readonly onEstimate?: ((secondsLeft: number) => void) | undefined;
@@ -32,7 +34,7 @@ export function createCopyProgress(
     advance: (bytes) => {
       done += bytes;
       const elapsedMs = now() - startedAt;
-      if (elapsedMs < nextLineMs || done === 0) return;
+      if (elapsedMs < nextLineMs || done < MIN_SAMPLE_BYTES) return;
       nextLineMs = elapsedMs + LINE_EVERY_MS;
       if (done >= total) return report({ type: 'progress', message: `${verb} ${formatBytes(done)}` });
 

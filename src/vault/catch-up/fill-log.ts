@@ -12,8 +12,8 @@ export const FILL_PREFIX = 'canary/fill/';
 
 const FillRecord = z.strictObject({
   format: z.literal('ledgerhold/fill/1'),
-  /** `waiting`: for a recovery to start its nodes, or for an operator. `copying`: any process may continue it. */
-  state: z.enum(['waiting', 'copying', 'ended']),
+  /** `waiting`: for a recovery to start its nodes. `refused`: only an operator may continue the fill. */
+  state: z.enum(['waiting', 'copying', 'refused', 'ended']),
   at: Instant,
   /** The process that wrote the record. */
   holder: z.string(),
@@ -30,7 +30,7 @@ export type FillRecord = z.infer<typeof FillRecord>;
 /** A new backup or record would take a number that the copy has given to another one. */
 export const FillUnfinished = defineError('FillUnfinished', 'refused', (url: string, { request }: FillRecord) => [
   `${url} is not yet filled from ${request.from?.join(', ') ?? 'its copies'}, so backups and retention wait`,
-  'If the fill has stopped, run the unfinished `ledgerhold restore run` again, or else `ledgerhold catch-up`. If the copy is lost, run `ledgerhold catch-up --accept-loss`.',
+  'If the fill has stopped, run the unfinished `ledgerhold restore run` again, or else `ledgerhold catch-up`, with --skip-damaged if the copy has damaged files. Only if the whole copy is lost, run `ledgerhold catch-up --accept-loss`.',
 ]);
 
 /** The newest record, unless the fill has ended. Its signature is not verified. */

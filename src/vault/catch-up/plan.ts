@@ -58,6 +58,8 @@ export interface CatchUpPlan {
   readonly duplicate: readonly string[];
   /** What is wrong with the copy. Files that are missing or changed are not in `take`. */
   readonly damage: readonly string[];
+  /** Set if `damage` also names records, which `take` includes. */
+  readonly hasInvalidRecords?: boolean;
   /** The backups of which neither the vault nor the copy has all files. */
   readonly incomplete: readonly string[];
 }
@@ -116,6 +118,7 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
     remove: [...new Set([...replaced, ...checked.remove, ...repairs.remove])],
     duplicate: own.flatMap(({ duplicate }) => duplicate),
     damage: [...checked.damaged.map((key) => `${key} is missing or has changed`), ...damage],
+    hasInvalidRecords: damage.length > 0,
     incomplete: [...repairs.incomplete, ...checked.incomplete],
   };
 }

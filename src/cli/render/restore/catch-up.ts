@@ -50,7 +50,7 @@ const STATES = {
   empty: 'is empty, not mounted, or not readable',
   newer: 'has newer data',
   'old-branch': 'had the backups that were set aside, and now matches this vault',
-  failed: 'was not used',
+  failed: 'was not copied completely',
 } as const;
 
 function formatCopy(copy: Result['copies'][number], dryRun: boolean, render: RenderAdvice): string[] {

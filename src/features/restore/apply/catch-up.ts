@@ -109,7 +109,7 @@ async function concludeFill(ctx: Context, journal: FillJournal, outcomes: readon
   if (hasUsedCopy && failed.every(({ copy }) => copy.isMember)) return journal.end();
 
   const isRefused = failed.some(({ error }) => error?.kind !== 'external');
-  if (isRefused && (await findOpenFill(ctx)) !== undefined) await journal.record('waiting');
+  if (isRefused && (await findOpenFill(ctx)) !== undefined) await journal.record('refused');
 }
 
 async function takeCopies(ctx: Context, request: CatchUpRequest, journal: FillJournal): Promise<CatchUpResult> {
@@ -240,13 +240,13 @@ async function takeCopy(job: Job, target: Target, given: Copy): Promise<Omit<Out
   const damaged = plan?.incomplete.map((backup) => ({ backup, reason: 'damaged' }) as const) ?? [];
   const leftOut = [...damaged, ...skipped];
   const damage = [...(plan?.damage ?? [])];
-  if (damage.length > 0 && request.skipDamaged !== true)
-    return { ...toFailure(given, createDamageError(url, damage)), leftOut };
+  const skipsDamage = await maySkipDamage(job, plan);
+  if (damage.length > 0 && !skipsDamage) return { ...toFailure(given, createDamageError(url, damage)), leftOut };
 
   const onDamaged = ({ key, backup = key }: ObjectToTake): void => {
     damage.push(`${key} is missing or has changed`);
     leftOut.push({ backup, reason: 'damaged' });
-    if (request.skipDamaged !== true) throw createDamageError(url, damage);
+    if (!skipsDamage) throw createDamageError(url, damage);
   };
   const applied = await applyPlan(job, target, copy, plan, onDamaged).catch((error: unknown) => {
     if (error instanceof CatchUpRefused) return error;
@@ -258,6 +258,15 @@ async function takeCopy(job: Job, target: Target, given: Copy): Promise<Omit<Out
   const error = findLeftOutError(url, leftOut, request);
   if (error === undefined) return { result, leftOut, earlier };
   return { result: { ...result, error: describeError(error) }, error, leftOut, earlier };
+}
+
+/** New backups wait for the fill of a recovery, so a damaged old file must not stop it. The file's alarm follows. */
+async function maySkipDamage({ ctx, request }: Job, plan: CatchUpPlan | undefined): Promise<boolean> {
+  if (request.skipDamaged === true) return true;
+
+  const setsBackupsAside = plan?.branches.some(({ own }) => own.length > 0) === true;
+  const needsOperator = setsBackupsAside || plan?.hasInvalidRecords === true;
+  return request.isAutomatic === true && !needsOperator && (await findOpenFill(ctx)) !== undefined;
 }
 
 const createDamageError = (url: string, [first, ...more]: readonly string[]): LedgerholdError =>

@@ -29,7 +29,7 @@ export async function findOpenFill(ctx: Context): Promise<FillRecord | undefined
 
   const { answer: publicKeys } = await queryWithFallback(() => readConfigPublicKeys(ctx), []);
   const isTrusted = await isSignedByTrustedKey(vault, await resolveTrustedKeys(vault, publicKeys), fill);
-  return isTrusted ? fill.value : { ...fill.value, state: 'waiting', request: {} };
+  return isTrusted ? fill.value : { ...fill.value, state: 'refused', request: {} };
 }
 
 const ANSWER_SECONDS = 10;
@@ -42,7 +42,7 @@ export async function tryFindOpenFill(ctx: Context): Promise<FillRecord | undefi
 
 export interface FillJournal {
   /** Makes backups and retention wait. */
-  record(state: 'waiting' | 'copying'): Promise<void>;
+  record(state: Exclude<FillRecord['state'], 'ended'>): Promise<void>;
   /** Does nothing unless a fill is open. */
   end(): Promise<void>;
   /** Says that this process no longer works on the fill, although it may live on. */

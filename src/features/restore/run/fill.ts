@@ -153,6 +153,12 @@ export async function fillFirstVault(
   );
   first.signal.throwIfAborted();
 
+  for (const damage of answer?.copies.flatMap((copy) => copy.damage) ?? [])
+    first.report({
+      type: 'warning',
+      message: `not copied from ${address}: ${damage}. Run \`ledgerhold verify --all\`.`,
+    });
+
   const why = unasked ?? answer?.errors[0]?.message;
   return why && describeFailedFill(first, address, why);
 }

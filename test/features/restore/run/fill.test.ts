@@ -12,7 +12,7 @@ import {
   readThroughCopy,
   readThroughOpenFill,
 } from '../../../../src/features/restore/records/fills.ts';
-import { createSlowFillWarning } from '../../../../src/features/restore/run/fill.ts';
+import { createSlowFillWarning, fillFirstVault } from '../../../../src/features/restore/run/fill.ts';
 import { chooseRecoveryVault } from '../../../../src/features/restore/run/vaults.ts';
 import { continueOpenFill } from '../../../../src/features/serve/fill.ts';
 import { pruneBackups } from '../../../../src/features/serve/prune.ts';
@@ -134,22 +134,25 @@ describe('an unfinished fill', () => {
     expect(await findOpenFill(ctx)).toBeUndefined();
   });
 
-  test('is continued by `serve` once its process has ended, also after a mistyped --from', async () => {
-    const journal = openFillJournal(ctx, { from });
-    await journal.record('copying');
-    // Only Linux shows whether a process still runs.
-    if (process.platform === 'linux') expect([await continueInServe(), await countBackups()]).toEqual([false, 0]);
+  test.each(['waiting', 'copying'] as const)(
+    'that is %s is continued by `serve` once its process has ended, also after a mistyped --from',
+    async (state) => {
+      const journal = openFillJournal(ctx, { from });
+      await journal.record(state);
+      // Only Linux shows whether a process still runs.
+      if (process.platform === 'linux') expect([await continueInServe(), await countBackups()]).toEqual([false, 0]);
 
-    journal.release();
-    await expect(catchUpVault(ctx, { from: ['typo'] })).rejects.toThrow('is not a vault');
-    expect([await continueInServe(), await countBackups(), await findOpenFill(ctx)]).toEqual([true, 1, undefined]);
-  });
+      journal.release();
+      await expect(catchUpVault(ctx, { from: ['typo'] })).rejects.toThrow('is not a vault');
+      expect([await continueInServe(), await countBackups(), await findOpenFill(ctx)]).toEqual([true, 1, undefined]);
+    },
+  );
 
   test('names no copy unless its record is signed', async () => {
     await openFillJournal(ctx, { from }).record('copying');
     const [signature] = await listKeys(folder.openVault(), 'canary/fill/');
     rmSync(folder.resolve(`vault/${signature}`));
-    expect(await findOpenFill(ctx)).toEqual(expect.objectContaining({ state: 'waiting', request: {} }));
+    expect(await findOpenFill(ctx)).toEqual(expect.objectContaining({ state: 'refused', request: {} }));
   });
 });
 
@@ -178,6 +181,15 @@ describe('a large file', () => {
       readsOnce: true,
     });
     expect(reads.includes(LARGE_FILE)).toBe(isRead);
+  });
+
+  test('that has rotted is left out by the fill of a recovery, so that backups continue', async () => {
+    writeFileSync(folder.resolve(`copy/${LARGE_FILE}`), Buffer.alloc(2 ** 20 + 1, 2));
+    await openFillJournal(ctx, { from, isAutomatic: true }).record('waiting');
+
+    expect(await fillFirstVault(ctx, 'copy')).toBeUndefined();
+    expect(events).toContainEqual({ type: 'warning', message: expect.stringContaining(LARGE_FILE) });
+    expect([await countBackups(), await findOpenFill(ctx)]).toEqual([2, undefined]);
   });
 
   test('that has rotted stops the fill before its manifest, until the damage is skipped', async () => {
