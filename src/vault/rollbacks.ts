@@ -3,6 +3,7 @@ import { areAddressesKnownToDiffer } from '../core/restore/backup-guard.ts';
 import { findOrigin } from '../core/restore/rds.ts';
 import type { RestoreEntry } from '../core/restore/restore-log.ts';
 import { getSourceIds, isReplacementRecorded } from '../core/restore/source-ids.ts';
+import { listGenerations } from '../core/sets/generations.ts';
 import type { Manifest } from '../core/sets/manifest.ts';
 import { listEarlierIdentities, listIdentities } from '../core/sets/node-identities.ts';
 import { getReadingIfKnown, type Reading } from '../core/sets/positions.ts';
@@ -14,10 +15,13 @@ import {
   isObservedLater,
   PROBE_NOTE,
 } from '../core/sets/probed.ts';
-import { StartReceipt } from '../core/sets/receipts.ts';
+import { EndReceipt, StartReceipt } from '../core/sets/receipts.ts';
 import {
+  type GenerationPosition,
   getRollbackKind,
   hasMigrated,
+  isSucceeded,
+  listDropsAcrossGenerations,
   listPositionDrops,
   type PositionDrop,
   Rollback,
@@ -127,7 +131,7 @@ async function recordReplacedSources(ports: VaultPorts, backup: NewBackup, newes
   }
 }
 
-/** A restore or failover explains a new source, and so does the return to one that was replaced by mistake. */
+/** A restore, failover or upgrade explains a new source, and so does the return to one that was replaced by mistake. */
 async function isReplacementExplained(
   ports: VaultPorts,
   { component, to }: PositionDrop,
@@ -137,6 +141,11 @@ async function isReplacementExplained(
   const { vault } = ports;
   const open = await readOpenReplacements(vault, backup.node);
   if (open.some(({ drops }) => drops.some((each) => each.component === component && each.from === to))) return true;
+
+  const readPosition = async ({ components }: NewBackup) =>
+    (await readPositions(vault, components)).find((each) => each.component === component);
+  if (isSucceeded(await readPosition(earlier), await readPosition(backup))) return true;
+
   const [was, is] = await Promise.all([earlier, backup].map((each) => readStartReceipt(vault, each, component)));
   const since = Date.parse(was?.startedAt ?? earlier.sealedAt);
   return isReplacementRecorded(component, is?.source.at ?? '', await listMovesSince(ports, backup, since, earlier.seq));
@@ -210,18 +219,18 @@ async function recordFallenPositions(ports: VaultPorts, backup: NewBackup, newes
   const { node } = backup;
   // An imported dump may be of any age, so it says nothing about the node's present position.
   const captured = (await readPositions(vault, backup.components)).filter(({ isImported }) => !isImported);
-  const unchecked = new Map(captured.map(({ component, reading }) => [component, reading]));
+  const unchecked = new Map(captured.map((each) => [each.component, each]));
   if (unchecked.size === 0) return;
   for await (const earlier of readEarlierBackups(vault, node, newestSeqBefore)) {
     const unread = getProbeFailures(earlier.value);
     const shared = earlier.value.components.filter(
       ({ component }) => unchecked.has(component) && !unread.has(component),
     );
-    const positions = await readPositions(vault, shared);
-    if (positions.some(({ component, reading }) => hasMigrated(reading, unchecked.get(component)))) return;
+    const positions = await readPositions(vault, shared, earlier.value.components);
+    if (positions.some(({ component, reading }) => hasMigrated(reading, unchecked.get(component)?.reading))) return;
     const drops: PositionDrop[] = [];
-    for (const { component, reading } of positions) {
-      const fallen = listPositionDrops(component, reading, unchecked.get(component));
+    for (const { component, ...position } of positions) {
+      const fallen = listDropsAcrossGenerations(component, position, unchecked.get(component));
       if (fallen.length > 0 && !(await isLeftByMigration(vault, backup, component, earlier.value.seq)))
         drops.push(...fallen);
     }
@@ -266,9 +275,9 @@ async function isLeftByMigration(vault: Vault, backup: NewBackup, name: string, 
 }
 
 /** Leaves out components without counters, and those with damaged receipts: `verify` reports these. */
-async function readPositions(vault: Vault, components: Manifest['components']) {
+async function readPositions(vault: Vault, components: Manifest['components'], ofBackup = components) {
   const positions = await Promise.all(
-    components.map(async ({ component, start, end }) => {
+    components.map(async ({ component, role, reads, start, end }) => {
       const keys = { start: start.key, end: end.key };
       const receipts = await readOrAddFinding([], end.key, () => readReceipts(vault, keys));
       const reading = getReadingIfKnown(receipts?.end && getObservedReading(receipts.end.value));
@@ -276,10 +285,26 @@ async function readPositions(vault: Vault, components: Manifest['components']) {
       if (reading.counters.length === 0 && !reading.orderOnly) return [];
       const isImported = receipts.start?.value.source.kind === 'import';
       const mayBeAhead = isObservedLater(receipts.end.value);
-      return [{ component, reading, isImported, mayBeAhead, startedAt: receipts.end.value.startedAt }];
+      const generations = listGenerations(role === 'cantonbft' ? await readSequencer(vault, ofBackup, reads) : reading);
+      return [{ component, reading, generations, isImported, mayBeAhead, startedAt: receipts.end.value.startedAt }];
     }),
   );
   return positions.flat();
+}
+
+/** The reading of an orderer's sequencer, whose generation the orderer shares. Undefined if several are possible. */
+async function readSequencer(
+  vault: Vault,
+  components: Manifest['components'],
+  name: string | undefined,
+): Promise<Reading | undefined> {
+  const [only, another] = components.filter(
+    ({ component, role }) => role === 'sequencer' && component === (name ?? component),
+  );
+  if (only === undefined || another !== undefined) return undefined;
+
+  const end = await readIfIntact(vault, only.end.key, EndReceipt);
+  return end && getObservedReading(end.value);
 }
 
 async function isTakenOverSince({ vault, clock }: VaultPorts, node: string, time: number): Promise<boolean> {
@@ -290,7 +315,7 @@ async function isTakenOverSince({ vault, clock }: VaultPorts, node: string, time
 async function isBelowRestoredBackup(
   vault: Vault,
   { act, node, set = '', manifest, databases = [] }: MovingEntry,
-  present: ReadonlyMap<string, Reading>,
+  present: ReadonlyMap<string, GenerationPosition>,
 ): Promise<boolean> {
   const seq = Number(set.split('/')[1]);
   if (act !== 'restored' || !(seq > 0)) return false;
@@ -300,8 +325,8 @@ async function isBelowRestoredBackup(
   const fromBackup = restored.value.components.filter(({ component }) =>
     databases.some((each) => each.component === component && each.to === undefined),
   );
-  return (await readPositions(vault, fromBackup)).some(
-    ({ component, reading, mayBeAhead }) =>
-      !mayBeAhead && listPositionDrops(component, reading, present.get(component)).length > 0,
+  return (await readPositions(vault, fromBackup, restored.value.components)).some(
+    ({ component, mayBeAhead, ...position }) =>
+      !mayBeAhead && listDropsAcrossGenerations(component, position, present.get(component)).length > 0,
   );
 }

@@ -1,3 +1,4 @@
+import { hasLeftGeneration } from '../sets/generations.ts';
 import {
   type Counter,
   findLowestUnprunedPosition,
@@ -166,6 +167,7 @@ function createConflictFinder(
       );
     }
     for (const scopePositions of scopes) {
+      if (haveBothLeftGeneration(scopePositions.scope, readerState, sourceState)) continue;
       if (
         hasSourceUpgradedOutOfScope(scopePositions, upper, sourceIndex) &&
         upgrades.others.some((each) => isSurvivingSourceWithPositionInScope(each, scopePositions.scope))
@@ -184,6 +186,10 @@ function createConflictFinder(
     return undefined;
   };
 }
+
+/** A participant keeps its last position in an ended generation, of which the successor knows nothing. */
+const haveBothLeftGeneration = (scope: string, reader: State, source: State): boolean =>
+  hasLeftGeneration(reader.reading, scope) && hasLeftGeneration(source.reading, scope);
 
 const areFromOneSet = ({ choice: one }: State, { choice: other }: State): boolean =>
   one.kind === 'set' && other.kind === 'set' && one.set === other.set;

@@ -1,3 +1,4 @@
+import { hasLeftGeneration } from '../sets/generations.ts';
 import type { Invariant, KnownReading } from '../sets/positions.ts';
 
 /** What is known of a source at its point in time, before it is restored. */
@@ -22,6 +23,7 @@ export function compareSurvivor(
   const answers = reader.counters
     .filter(({ name }) => name === lower.counter)
     .filter(({ scope }) => scope === undefined || served.length === 0 || served.includes(lineage(scope)))
+    .filter(({ scope }) => !(hasLeftGeneration(reader, scope) && hasLeftGeneration(exact, scope)))
     .map(({ scope, unit, value }) => {
       const limit = listLimits(exact).find((each) => each.scope === scope);
       if (exact !== undefined && (limit === undefined || BigInt(value) > BigInt(limit.value))) return 'ahead';

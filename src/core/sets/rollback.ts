@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { formatSetId, Instant, NodeName, Seq, Sha256 } from '../names.ts';
+import { GENERATION_ROLES, type Generation, isLaterGeneration } from './generations.ts';
 import { getReadingIfKnown, type Reading } from './positions.ts';
 
 /** In place of a counter: the id of an RDS database or EBS volume that was replaced. */
@@ -56,6 +57,36 @@ export function listPositionDrops(
     if (was === undefined || BigInt(value) >= BigInt(was.value)) return [];
     return [{ component, counter: name, ...(scope !== undefined && { scope }), from: was.value, to: value }];
   });
+}
+
+/** A component's reading, with the generations of the synchronizers that it serves or reads from. */
+export interface GenerationPosition {
+  readonly reading: Reading;
+  readonly generations: readonly Generation[];
+}
+
+/** Whether a component's database was replaced by that of its successor, which counts its blocks from the start. */
+export function isSucceeded(earlier: GenerationPosition | undefined, later: GenerationPosition | undefined): boolean {
+  const role = getReadingIfKnown(later?.reading)?.role ?? '';
+  return GENERATION_ROLES.includes(role) && isLaterGeneration(later?.generations[0], earlier?.generations[0]);
+}
+
+/** Compares positions within one generation. A lower generation is a drop, whatever its counters are. */
+export function listDropsAcrossGenerations(
+  component: string,
+  earlier: GenerationPosition,
+  later: GenerationPosition | undefined,
+): PositionDrop[] {
+  if (later === undefined || isSucceeded(earlier, later)) return [];
+
+  const lower = later.generations.flatMap((now): PositionDrop[] => {
+    const before = earlier.generations.find((each) => isLaterGeneration(each, now));
+    if (before === undefined) return [];
+    return [
+      { component, counter: 'serial', scope: now.synchronizer, from: String(before.serial), to: String(now.serial) },
+    ];
+  });
+  return lower.length > 0 ? lower : listPositionDrops(component, earlier.reading, later.reading);
 }
 
 /** Whether the network has migrated between two readings of a component. All offsets of its node then start again. */

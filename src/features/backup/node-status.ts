@@ -74,14 +74,14 @@ async function readCaptureStartTimes(
   { value }: StoredManifest,
   damaged: Finding[],
 ): Promise<Record<string, string>> {
-  const times: Record<string, string> = {};
+  const receipts = new Map<string, EndReceipt>();
   for (const { component, end } of value.components) {
     const receipt = await readOrAddFinding(damaged, end.key, () => readDocument(vault, end.key, EndReceipt));
     // Missing identities have no capture time.
     if (receipt === undefined || receipt.value.artifacts.some(isAbsentIdentitiesArtifact)) continue;
-    times[component] = getStateTime(receipt.value);
+    receipts.set(component, receipt.value);
   }
-  return times;
+  return Object.fromEntries([...receipts].map(([component, end]) => [component, getStateTime(end, receipts.values())]));
 }
 
 /** Reads the runs under way, and the failures since the newest backup. Dates in the future hide neither. */

@@ -1,4 +1,5 @@
 import { isSetNode } from '../../config/order.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import type { Commitments } from '../../core/sets/commitments.ts';
 import { type LedgerCopy } from '../../core/sets/ledger-copies.ts';
 import { createCache } from '../../io/async/cache.ts';
@@ -23,6 +24,7 @@ import type { Context } from '../shared/context.ts';
 import { openLiveDatabases } from '../shared/database-readers.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
+import { omitNotStarted } from '../shared/successors.ts';
 import { readLiveCommitments } from './counterparties.ts';
 import { askLiveDatabases } from './live-answers.ts';
 
@@ -45,9 +47,12 @@ export interface LiveNodes {
 export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
   const cache = createCache(ctx.clock);
   const prepare = (node: SetNode) =>
-    cache.read(`prepare ${node.name}`, REUSE, () =>
-      withTimeLimit(timeoutSeconds, ctx.signal, () => prepareSetNode(ctx, node)),
-    );
+    cache.read(`prepare ${node.name}`, REUSE, async () => {
+      const prepared = await withTimeLimit(timeoutSeconds, ctx.signal, () => prepareSetNode(ctx, node));
+      // A silent database must leave the checks time for the node's other databases.
+      const started = withTimeLimit(timeoutSeconds / 4, ctx.signal, () => omitNotStarted(ctx, prepared));
+      return (await started.catch(ignoreError(LedgerholdError))) ?? prepared;
+    });
   const askedAt = new Map<string, number>();
   const read = () => readLivePositions(ctx, prepare, timeoutSeconds, askedAt);
   const briefly = { ...REUSE, maxAgeMs: REUSE.failureMs };

@@ -3,6 +3,7 @@ import { toRunComponent } from '../../config/order.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
 import { findStandstill } from '../../core/sets/ledger-time.ts';
+import type { ObservedCapture } from '../../core/sets/probed.ts';
 import { succeeds } from '../../io/async/succeeds.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { listNonDatabaseComponents } from '../../protocols/registry.ts';
@@ -10,6 +11,7 @@ import { readCurrentPosition, withDatabaseSnapshot } from '../restore/survey/par
 import type { Context } from '../shared/context.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
+import { omitNotStarted } from '../shared/successors.ts';
 
 const TIMEOUT_SECONDS = 20;
 
@@ -20,15 +22,18 @@ export const doDatabasesAnswer = (ctx: Context, node: SetNode): Promise<boolean>
   );
 
 /** The databases of a node that have had no new event for long. Rejects if one does not answer. */
-export async function queryStandstills({ childEnv, clock }: Context, prepared: PreparedNode): Promise<string[]> {
-  const still: string[] = [];
+export async function queryStandstills(ctx: Context, configured: PreparedNode): Promise<string[]> {
+  const { childEnv, clock } = ctx;
+  const prepared = await omitNotStarted(ctx, configured);
+
+  const captures: (ObservedCapture & { readonly component: string })[] = [];
   for (const part of prepared.components.map(toRunComponent)) {
     const source = prepared.databases.get(part.component);
     if (source === undefined) continue;
     const reading = await withDatabaseSnapshot(source, childEnv, (query) => readCurrentPosition(part, prepared, query));
-    if (findStandstill({ startedAt: toInstant(clock.now()), reading }) !== undefined) still.push(part.component);
+    captures.push({ component: part.component, startedAt: toInstant(clock.now()), reading });
   }
-  return still;
+  return captures.filter((each) => findStandstill(each, captures) !== undefined).map(({ component }) => component);
 }
 
 /** Why a backup would lack the node's identities now. */

@@ -24,9 +24,9 @@ import { runSetBackupLocally, SlotRunning } from '../backup/run-backup.ts';
 import { storeConfigOrWarn } from '../backup/store-config.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import { listNodeLogs, rememberNewestBackups } from '../shared/known-backups.ts';
-import { prepareSetNode } from '../shared/nodes.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { findConfigStateFolders } from '../shared/state.ts';
+import { prepareStartedNode } from '../shared/successors.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
 import { backUpInFreeSlot, hasBackupForDueSlot } from './due-slot.ts';
 import { continueOpenFill } from './fill.ts';
@@ -105,7 +105,7 @@ async function runScheduledSetBackup(
   await ensureDiskSpaceByRunningRetention(ctx, name, slot, signal);
   await warnOfSigningKeyProblems(ctx, name);
   // Prepared for each run, because a secret may have changed.
-  const prepared = await prepareSetNode(ctx, requireNamedOrOnlyNode(ctx.config, name));
+  const prepared = await prepareStartedNode(ctx, requireNamedOrOnlyNode(ctx.config, name));
   const onCapture = (component: string, { kind }: { readonly kind: string }) => {
     const message = `${name}: backup of ${component} ${kind}`;
     if (kind !== 'progress') ctx.report({ type: kind === 'failed' ? 'progress' : 'detail', message });

@@ -30,6 +30,8 @@ export interface PreparedNode {
   readonly plan: WavePlan;
   /** Each component's database connection. Contains passwords: never print it, or put it into a capture's handle. */
   readonly databases: ReadonlyMap<string, PostgresSource>;
+  /** Components of the config that were left out, because they belong to a successor that has not started. */
+  readonly notStarted?: readonly string[];
 }
 
 /** Databases' names by component. */

@@ -6,6 +6,7 @@ import { NODE_TABLE } from './positions.ts';
 import { isPruning, PRUNING_QUERIES } from './pruning.ts';
 import { readAppSourceParticipants } from './relations.ts';
 import { appReader, mediatorReader, ordererReader, participantReader, sequencerReader } from './roles.ts';
+import { readConfiguredGeneration } from './successors.ts';
 
 export interface Recognized {
   readonly role: string;
@@ -19,6 +20,10 @@ export interface Recognized {
   readonly schemas: readonly string[];
   /** Whether the node has pruned its history, or has a schedule for that. */
   readonly prunes?: boolean;
+  /** The serial of a mediator's or sequencer's generation. */
+  readonly serial?: number | undefined;
+  /** The newest block of an orderer or sequencer. */
+  readonly height?: number | undefined;
 }
 
 /** A sequencer's database may have an orderer's rows too, so the sequencer comes first. */
@@ -61,7 +66,11 @@ export function recognizeDatabase(facts: Facts): Recognized | undefined {
   const reading = canton.positions.read(role, facts);
   const { readsFrom = [] } = role === 'app' ? readAppSourceParticipants(facts) : {};
   const schemas = (facts[NODE_TABLE] ?? []).flatMap((each) => ('rows' in each && each.rows[0] ? each.schema : []));
-  if (reading.status !== 'known') return { role, identity: null, readsFrom, schemas, problem: reading.reason };
-  const recognized = { role, identity: reading.identity, readsFrom, schemas, problem: undefined };
+  const serial = readConfiguredGeneration(role, facts)?.serial;
+  if (reading.status !== 'known') return { role, identity: null, readsFrom, schemas, serial, problem: reading.reason };
+
+  const block = reading.counters.find(({ unit }) => unit === 'block');
+  const height = block && Number(block.value);
+  const recognized = { role, identity: reading.identity, readsFrom, schemas, serial, height, problem: undefined };
   return isPruning(facts) ? { ...recognized, prunes: true } : recognized;
 }

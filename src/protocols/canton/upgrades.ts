@@ -1,10 +1,10 @@
-/** The id of a physical synchronizer ends with its protocol version and its serial, which grows with each upgrade. */
-const PHYSICAL = /::\d+-(\d+)$/;
+import { parseGeneration } from '../../core/sets/generations.ts';
 
 /** Strips the version and serial, which leaves the id that is stable across upgrades. */
-export const toLogicalSynchronizerId = (physicalId: string): string => physicalId.replace(PHYSICAL, '');
+export const toLogicalSynchronizerId = (physicalId: string): string =>
+  parseGeneration(physicalId)?.synchronizer ?? physicalId;
 
-export const getSynchronizerSerial = (physicalId: string): number => Number(PHYSICAL.exec(physicalId)?.[1] ?? 0);
+export const getSynchronizerSerial = (physicalId: string): number => parseGeneration(physicalId)?.serial ?? 0;
 
 /** Describes a synchronizer whose serial is now higher than in the backup set. Undefined if none was upgraded. */
 export function describeSynchronizerUpgradeSinceSet(

@@ -38,6 +38,8 @@ import { type Candidates, getOldestTime, type JudgedSet, openCandidates, toUsabl
 
 /** Reads what the checks need of each node, and each thing once. Make a new one for each pass over the checks. */
 export interface Inspector extends InspectorPorts {
+  /** All nodes that the caller knows. */
+  readonly nodes: readonly CheckedNode[];
   readSchedule(node: CheckedNode): Promise<NodeSchedule | undefined>;
   readBackups(node: CheckedNode): Promise<NodeBackups>;
   /** The newest attempt at a scheduled run in the last two intervals. */
@@ -115,6 +117,7 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
   });
   const inspector: Inspector = {
     ...ports,
+    nodes,
     readSchedule,
     readBackups,
     readAttempt: memoize(async (node: CheckedNode) => {

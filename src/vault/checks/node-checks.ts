@@ -23,6 +23,7 @@ import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
 import { findLastFailure } from '../sets/newest-attempt.ts';
 import { commitmentsCheck } from './commitments.ts';
 import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
+import { checkLiveGenerations } from './generations.ts';
 import { identitiesCheck } from './identities.ts';
 import { getLossSeconds, type Inspector, NOT_SEEN_FROM_AWS, type VaultCheck } from './inspect.ts';
 import { toCopyFindings } from './ledger-copies.ts';
@@ -110,6 +111,7 @@ export const restorableCheck: VaultCheck = {
     const unfit = fitting === undefined ? rejections.find(({ cause }) => cause === 'not-fitting') : undefined;
     const ofLimit = Number.isFinite(limit) ? [`the limit is ${formatSeconds(limit)}`] : [];
     return [
+      ...(schedule?.enabled === false ? [] : await checkLiveGenerations(node, inspector)),
       isOverdue ? toProblem([text, ...ofLimit, ...listStandstills(newest)].join('; ')) : toOkFinding(text),
       ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(name, rejection.text)] : []),
       ...(rejection?.cause === 'archived' ? [toWarnFinding(rejection.text, remedy)] : []),

@@ -98,7 +98,7 @@ function judgeSet({ ageLimit }: CheckedNode, backup: Backup, { now, lookupProtoc
 }
 
 const getCaptureTimes = ({ receipts }: SetStatus): Map<string, Date> =>
-  new Map([...receipts].map(([component, end]) => [component, new Date(getStateTime(end))]));
+  new Map([...receipts].map(([component, end]) => [component, new Date(getStateTime(end, receipts.values()))]));
 
 function getRunSeconds({ receipts }: SetStatus): number {
   const times = [...receipts.values()].flatMap(({ startedAt, endedAt }) => [startedAt, endedAt].map(Date.parse));

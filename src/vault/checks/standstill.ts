@@ -8,8 +8,8 @@ export const STANDSTILL_REMEDY =
 
 /** Describes each source whose newest event was already old at the newest backup. */
 export const listStandstills = (newest: NodeBackups['newest']): string[] =>
-  [...(newest?.set?.receipts.values() ?? [])].flatMap((end) => {
-    const since = findStandstill(end)?.toISOString().replace(/\.\d+/, '');
+  [...(newest?.set?.receipts.values() ?? [])].flatMap((end, _, all) => {
+    const since = findStandstill(end, all)?.toISOString().replace(/\.\d+/, '');
     return since === undefined ? [] : `${end.node}/${end.component} stands still: its newest event is from ${since}`;
   });
 

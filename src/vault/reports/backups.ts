@@ -185,7 +185,7 @@ async function readSets(
     );
     const receipts = endReceipts.filter((each) => each !== undefined);
     if (manifest === undefined || receipts.length < endReceipts.length) return [{ ...backup, status: 'violated' }];
-    const dataAt = Math.min(sealedAt, ...receipts.map((end) => Date.parse(getStateTime(end))));
+    const dataAt = Math.min(sealedAt, ...receipts.map((end) => Date.parse(getStateTime(end, receipts))));
     const isScheduled = manifest.reason === 'schedule';
     return [{ ...backup, dataAt, status: report.status, isScheduled, set: { manifest, receipts } }];
   });

@@ -130,10 +130,11 @@ export function openCatalogue(node: string, ports: CataloguePorts): Catalogue {
 
 /** When the first capture of a set started, or one of its sources came to stand still. ISO 8601, UTC. */
 export function getEarliestCaptureStart({ manifest, proof }: NonNullable<SetStatus['documents']>): string {
+  const ends = [...proof.receipts.values()].flatMap(({ end }) => end?.value ?? []);
   const starts = [...proof.receipts.values()].flatMap(({ start, end }) => [
     ...(start === undefined ? [] : [start.value.startedAt]),
     // Includes the start time in the capture's end receipt: an imported dump was taken before it was imported.
-    ...(end === undefined ? [] : [getStateTime(end.value)]),
+    ...(end === undefined ? [] : [getStateTime(end.value, ends)]),
   ]);
   const { sealedAt } = manifest.value;
   return starts.reduce<string>((first, each) => (Date.parse(each) < Date.parse(first) ? each : first), sealedAt);

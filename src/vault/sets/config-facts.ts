@@ -1,5 +1,6 @@
 import { areAddressesKnownToDiffer } from '../../core/restore/backup-guard.ts';
 import type { BackupFacts } from '../../core/restore/faults.ts';
+import { listLackingComponents } from '../../core/sets/generations.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { StartReceipt } from '../../core/sets/receipts.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -18,7 +19,7 @@ export async function compareWithConfig(
   databases: readonly string[],
   configured: Addresses,
 ): Promise<Pick<BackupFacts, 'lacking' | 'moved'>> {
-  const lacking = databases.filter((name) => !value.components.some(({ component }) => component === name));
+  const lacking = listLackingComponents(value, databases);
   const captured = [...proof.receipts].flatMap(([name, { start }]) =>
     start === undefined ? [] : [[name, start.value.source.at] as const],
   );

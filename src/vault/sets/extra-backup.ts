@@ -1,5 +1,6 @@
 import { findMoveReplacingAddress } from '../../core/restore/backup-guard.ts';
 import { type BackupAttempts, EXTRA_FACT, type NewestBackup } from '../../core/sets/extra-backup.ts';
+import { listLackingComponents } from '../../core/sets/generations.ts';
 import { findStandstill } from '../../core/sets/ledger-time.ts';
 import type { Lease, Manifest } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
@@ -36,12 +37,14 @@ export async function compareBackup(
 ): Promise<ComparedBackup> {
   const read = await mapConcurrent(manifest.components, ({ end: { key } }) => readIfIntact(vault, key, EndReceipt));
   const receipts = read.flatMap((each) => each?.value ?? []);
-  const added = components.filter((name) => !manifest.components.some(({ component }) => component === name));
+  const added = listLackingComponents(manifest, components);
   const moved = describeMoves(await readSourceAddressesFromReceipts(vault, manifest), addresses);
   return {
     manifest,
     sources: [...added.map((name) => `the new ${name}`), ...moved],
-    standstill: receipts.filter((each) => findStandstill(each) !== undefined).map(({ component }) => component),
+    standstill: receipts
+      .filter((each) => findStandstill(each, receipts) !== undefined)
+      .map(({ component }) => component),
     capturedAt: Math.max(...receipts.map(({ startedAt }) => Date.parse(startedAt))),
   };
 }

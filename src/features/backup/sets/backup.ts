@@ -8,7 +8,8 @@ import { getSetLedger } from '../../../protocols/registry.ts';
 import { readOpenRollbacks } from '../../../vault/rollbacks.ts';
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledger-ports.ts';
-import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+import { describeNotStarted, prepareStartedNode } from '../../shared/successors.ts';
 import type { CaptureEvent } from '../capture/captures.ts';
 import type { Dumper } from '../capture/database-capture.ts';
 import { findErrorIfNodeHalted } from '../halted-nodes.ts';
@@ -80,9 +81,9 @@ export async function backUpSetNodeLocally(
 ): Promise<SetBackup> {
   const warn = createWarningReporter(ctx);
   const { node, omitted } = await omitUncapturable(ctx, configured);
-  const prepared = await prepareSetNode(ctx, node);
+  const prepared = await prepareStartedNode(ctx, node);
   assertLocalCaptureSupported(prepared, options.dumper !== undefined);
-  const configWarnings = [...(await listBackupWarnings(ctx, prepared)), ...omitted];
+  const configWarnings = [...(await listBackupWarnings(ctx, prepared)), ...omitted, ...describeNotStarted(prepared)];
   for (const warning of configWarnings) warn(warning);
   const result = await runBackupWithCaptureObserver(ctx, prepared, request, options);
   const missingFacts = result.outcome === 'sealed' ? listMissingFacts(node, result) : [];

@@ -112,8 +112,9 @@ export async function findBackupTimeAfter(
     ...getRestoreSettings(ctx, node),
   };
   const choice = await chooseRecovery(await surveyWholeNode(node, options)).catch(ignoreError(NoSafeSet));
-  const end = choice?.sets[0]?.backup.status.receipts.get(component);
-  const captured = end && Date.parse(getStateTime(end));
+  const receipts = choice?.sets[0]?.backup.status.receipts;
+  const end = receipts?.get(component);
+  const captured = end && Date.parse(getStateTime(end, receipts?.values() ?? []));
   if (captured !== undefined && captured > time) return captured;
   ctx.report({
     type: 'warning',

@@ -1,6 +1,8 @@
 import { formatIsoSeconds } from '../../../core/names.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
+import { isOutOfService } from '../../../core/sets/generations.ts';
+import type { Reading } from '../../../core/sets/positions.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';
@@ -13,6 +15,7 @@ export interface Position {
   readonly id: string;
   readonly role: string;
   readonly identity: string;
+  readonly reading: Reading;
   /** How many counters it has. */
   readonly counters: number;
   /** Of all counters, so it grows whenever one does. */
@@ -40,6 +43,7 @@ export async function readPositions(ctx: Context, node: RecoveredNode): Promise<
       id: `${node.name}/${component}`,
       role,
       identity: reading.identity ?? '',
+      reading,
       counters: counters.length,
       sum: counters.reduce((sum, { value }) => sum + BigInt(value), 0n),
       time: times.length === 0 ? undefined : Math.max(0, ...times.map(Number)) / 1000,
@@ -79,7 +83,9 @@ async function checkMoving(run: RunState, node: RecoveredNode, all: readonly Rec
   const positions = await readPositions(ctx, node);
   if (positions.length === 0) return cannotTell('its positions cannot be read');
   const since = getStartTime(run, node);
-  for (const { id, role, sum, time } of positions) {
+  const readings = positions.map(({ reading }) => reading);
+  for (const { id, role, reading, sum, time } of positions) {
+    if (isOutOfService(reading, readings)) continue;
     const before = notes[`position ${id}`];
     if (before === undefined) return cannotTell(`the position of ${id} before its start is not known`);
     if (time !== undefined && time > since) continue;

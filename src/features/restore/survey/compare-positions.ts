@@ -31,6 +31,7 @@ import {
   listInvariants,
   readCurrentPosition,
 } from './parts.ts';
+import { selectStartedParts } from './started-parts.ts';
 import { type PlannedWaits, queryWaitProgress, type WaitState } from './waits.ts';
 
 /** The state of a network during its restore. */
@@ -66,7 +67,8 @@ export async function compareNetworkPositions(
 ): Promise<NetworkComparison> {
   const planned = plan.parts.map((part) => ({ ...part, id: formatPartId(part) }));
   const moved = new Set(planned.filter(goesBack).map(({ id }) => id));
-  const configured = listConfiguredDatabasesWithInvariants(ctx, moved);
+  const listed = listConfiguredDatabasesWithInvariants(ctx, moved);
+  const configured = await selectStartedParts(ctx, listed);
   const invariants = listInvariants(configured);
   const nodes = new Map<string, PreparedNode>(plan.prepared && [[plan.prepared.node.name, plan.prepared]]);
   const inspected: InspectedPart[] = [];
@@ -109,7 +111,7 @@ export async function compareNetworkPositions(
       ? []
       : [`${parts[lower]?.id}: ${describeStateConflict(found, 'lower', parts[upper]?.id ?? '')}`];
   });
-  const known = new Set(configured.map(({ id }) => id));
+  const known = new Set(listed.map(({ id }) => id));
   const unknown = listAffectedPartsReadersFirst(
     planned.filter(({ choice }) => choice.kind !== 'repair'),
     invariants,

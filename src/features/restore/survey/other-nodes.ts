@@ -18,6 +18,7 @@ import { queryOrWarn } from '../../backup/warn.ts';
 import type { Context } from '../../shared/context.ts';
 import { compareNetworkPositions } from './compare-positions.ts';
 import { listAffectedDatabases, listConfiguredDatabasesWithInvariants, listInvariants } from './parts.ts';
+import { selectStartedParts } from './started-parts.ts';
 import { addCandidateStatesFromSets } from './stored-sets.ts';
 import { PositionUnread, surveyAffectedParts } from './survey-parts.ts';
 
@@ -50,7 +51,8 @@ export async function findConflictsWithUnrestoredDatabases(
   verify: Pick<VerifySetOptions, 'vault' | 'publicKeys'>,
   compared: ReadonlySet<string> = new Set(),
 ): Promise<NodeConflict[]> {
-  const configured = listConfiguredDatabasesWithInvariants(ctx, planned.keys());
+  const listed = listConfiguredDatabasesWithInvariants(ctx, planned.keys());
+  const configured = await selectStartedParts(ctx, listed);
   const invariants = listInvariants(configured);
   const moved = new Set(configured.flatMap(({ id }) => (planned.has(id) ? [id] : [])));
   if (listAffectedDatabases(configured, moved).every(({ id }) => moved.has(id) || compared.has(id))) return [];

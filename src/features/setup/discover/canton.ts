@@ -37,7 +37,7 @@ export async function discoverCanton(
     const name = `${kind}-${index + 1}`;
     const components = group.map((database) => {
       const component = isSplice && isSpliceApp(database) ? 'validator-app' : nameComponent(database, group);
-      const source = group.find(({ identity }) => database.readsFrom.includes(identity ?? ''));
+      const source = findDeclaredSource(database, group);
       const settings = {
         ...((database.isAddedApp || (!isSplice && component !== database.role)) && { role: database.role }),
         ...(!isSplice && source !== undefined && { reads: nameComponent(source, group) }),
@@ -100,6 +100,22 @@ function groupIntoNodes(databases: readonly DiscoveredDatabase[]): DiscoveredDat
   return [...Map.groupBy(databases, (_, at) => participants.find((each) => each === owners[at])).values()];
 }
 
+/** An orderer's database names no sequencer. Of several generations, its own has nearly the same newest block. */
+function findDeclaredSource(
+  { role, readsFrom, height = 0 }: DiscoveredDatabase,
+  group: readonly DiscoveredDatabase[],
+): DiscoveredDatabase | undefined {
+  if (role !== 'cantonbft') return group.find(({ identity }) => readsFrom.includes(identity ?? ''));
+
+  const sequencers = group.filter((each) => each.role === 'sequencer');
+  const getDistance = (sequencer: DiscoveredDatabase): number => Math.abs((sequencer.height ?? 0) - height);
+  return areGenerations(sequencers) ? sequencers.toSorted((a, b) => getDistance(a) - getDistance(b))[0] : undefined;
+}
+
+/** Whether there are several databases, and each has a serial of its own. */
+const areGenerations = (peers: readonly Pick<DiscoveredDatabase, 'serial'>[]): boolean =>
+  peers.length > 1 && new Set(peers.flatMap(({ serial }) => serial ?? [])).size === peers.length;
+
 const isSpliceApp = ({ role, isAddedApp }: DiscoveredDatabase): boolean => role === 'app' && !isAddedApp;
 
 function isValidator(databases: readonly DiscoveredDatabase[]): boolean {
@@ -125,6 +141,9 @@ function nameComponent(database: DiscoveredDatabase, group: readonly DiscoveredD
   const name = toAppName(database);
   const isFree = !RESERVED_NAME.test(name) && peers.filter((each) => toAppName(each) === name).length === 1;
   if (database.isAddedApp && isFree && ComponentName.safeParse(name).success) return name;
+
+  const findSerial = (each: DiscoveredDatabase) => ({ serial: each.serial ?? findDeclaredSource(each, group)?.serial });
+  if (areGenerations(peers.map(findSerial))) return `${database.role}-${findSerial(database).serial}`;
   return peers.length === 1 ? database.role : `${database.role}-${peers.indexOf(database) + 1}`;
 }
 

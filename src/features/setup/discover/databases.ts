@@ -86,7 +86,10 @@ export async function findDatabases(
     (each) => wanted.some((one) => areLinked(each, one)) && !wanted.some((one) => isSameNode(each, one)),
   );
   const unique = [...new Map([...wanted, ...linked].map((each) => [each.key, each])).values()];
-  const copies = Map.groupBy(unique, (each) => (each.identity === null ? each.key : `${each.role} ${each.identity}`));
+  // A successor has its predecessor's identity, but is no copy of it.
+  const copies = Map.groupBy(unique, (each) =>
+    each.identity === null ? each.key : `${each.role} ${each.identity} ${each.serial}`,
+  );
   const chosen = [...copies.values()].map(chooseCopyInUse);
   for (const { name, url, major, problem, schemas } of chosen) {
     await assertReadable(ctx, url, via, major);

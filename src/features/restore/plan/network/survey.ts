@@ -20,6 +20,7 @@ import {
   listInvariants,
   resolvePartIds,
 } from '../../survey/parts.ts';
+import { selectStartedParts } from '../../survey/started-parts.ts';
 import type { SurveyOptions } from '../../survey/stored-sets.ts';
 import { surveyAffectedParts } from '../../survey/survey-parts.ts';
 import type { PlanSurvey } from '../set-plan.ts';
@@ -39,8 +40,12 @@ export async function surveyNetwork(
   request: RestorePlanRequest,
   options: SurveyOptions,
 ): Promise<NetworkSurvey> {
-  const configured = listConfiguredDatabasesWithInvariants(ctx, request.lost);
-  const lost = resolvePartIds(configured, request.lost ?? []);
+  const all = listConfiguredDatabasesWithInvariants(ctx, request.lost);
+  const named = resolvePartIds(all, request.lost ?? []);
+  const started = await selectStartedParts(ctx, all, named);
+  // If only a successor is named, the planner reports that it has no backup.
+  const configured = started.some(({ id }) => named.has(id)) ? started : all;
+  const lost = new Set([...named].filter((id) => configured.some((part) => part.id === id)));
   const invariants = listInvariants(configured);
   const servers = request.at === undefined ? new Map<string, string>() : mapPartIdsToWalArchiveServers(configured);
   const moving = expandLostComponents(lost, servers, (ids) => addTransitiveReaders(configured, invariants, ids));
