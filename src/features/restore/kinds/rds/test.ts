@@ -96,7 +96,7 @@ async function planCopies(ctx: Context, { set, plan, options }: SetTest, second:
     return { ...part, target: { kind: 'rds', beside: getDrillCopyName(snapshot, sha256), snapshot } as const };
   });
   // The test sets a password of its own, so it gets none of the nodes' secrets.
-  return planRdsNeeds({ ...ctx, config: { ...config, nodes: [] } }, { ...plan, components }, {}, set.manifest);
+  return planRdsNeeds({ ...ctx, config: { ...config, nodes: [] } }, { ...plan, components }, {}, set.manifest.value);
 }
 
 function toTemporaryTarget({ snapshot, beside }: RdsTarget, { drillNetwork }: SecondAccount): RdsTarget {
