@@ -107,6 +107,7 @@ describeWithEmulator('ministack', 'the life of a team’s stack, from the exampl
           'verify',
           'probe-canton-1',
           'rds-clients-canton-1',
+          'other-databases',
           'permissions',
           'access-canton-1-app',
           'access-canton-1-participant',
