@@ -53,17 +53,22 @@ export function forecastBackups(load: ReadLoad, days: readonly number[], now: Da
   return [...listVault('first', inFirst), ...copies];
 }
 
-/** Each is like the newest backup. */
+/** A year of frequent backups would be millions, so those of one hour are forecast as one batch. */
+const getBatchSize = (everySeconds: number): number => Math.max(1, Math.floor(3600 / everySeconds));
+
+/** Each is a batch of backups like the newest one. */
 function listFutureBackups({ backups, everySeconds }: ReadLoad, days: number, now: Date): TrackedBackup[] {
   const newest = backups.first.at(-1);
   if (newest === undefined) return [];
 
-  const everyMs = everySeconds * 1000;
+  const batchSize = getBatchSize(everySeconds);
+  const bytes = newest.bytes * batchSize;
+  const everyMs = everySeconds * batchSize * 1000;
   const lastSlotMs = now.getTime() - ((now.getTime() - newest.createdMs) % everyMs);
   return Array.from({ length: Math.ceil((days * DAY_MS) / everyMs) }, (_, index) => {
     const seq = newest.to + index + 1;
     const createdMs = lastSlotMs + (index + 1) * everyMs;
-    return { ...newest, from: seq, to: seq, createdMs, sinceMs: createdMs, readMs: undefined };
+    return { ...newest, from: seq, to: seq, bytes, createdMs, sinceMs: createdMs, readMs: undefined };
   });
 }
 
@@ -85,14 +90,14 @@ function toDatedSet({ from, createdMs }: TrackedBackup): DatedSet {
 function forecastExpiry(
   present: readonly TrackedBackup[],
   future: readonly TrackedBackup[],
-  { policy, policies, maxGapHours, held = [], days, now }: Forecast,
+  { policy, policies, everySeconds, maxGapHours, held = [], days, now }: Forecast,
 ): Map<number, number> {
   const expiry = new Map([...present, ...future].map(({ from }) => [from, Infinity]));
   if (keepsAll(policy)) return expiry;
 
   const rules = { ...policy, ...createCalendar(policies.timeZone) };
-  const decide = (sets: readonly DatedSet[], ms: number) =>
-    decideRetention(sets, rules, new Date(ms), { inUse: new Map(), maxGapHours });
+  const decide = (sets: readonly DatedSet[], ms: number, keepLast = policy.keepLast) =>
+    decideRetention(sets, { ...rules, keepLast }, new Date(ms), { inUse: new Map(), maxGapHours });
 
   // An old backup that has outlived the policy is pinned or part of the history, and is expected to stay.
   let kept = decide(present.map(toDatedSet), now.getTime()).flatMap(({ set, keep }): DatedSet[] => {
@@ -102,11 +107,12 @@ function forecastExpiry(
     return outlivedDays > LONG_KEPT_DAYS ? [] : [set];
   });
 
+  const lastBatches = policy.keepLast && Math.ceil(policy.keepLast / getBatchSize(everySeconds));
   let previousMs = now.getTime();
   for (const day of days) {
     const ms = now.getTime() + day * DAY_MS;
     const added = future.filter(({ createdMs }) => createdMs > previousMs && createdMs <= ms);
-    const decisions = decide([...kept, ...added.map(toDatedSet)], ms);
+    const decisions = decide([...kept, ...added.map(toDatedSet)], ms, lastBatches);
 
     for (const { set, keep } of decisions) if (!keep) expiry.set(set.seq, ms);
     kept = decisions.flatMap(({ set, keep }) => (keep ? set : []));

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { toBudgetSetting } from '../../../src/core/read-back/advice.ts';
 import { findSufficientBudget, type ReadLimits } from '../../../src/core/read-back/estimate.ts';
+import { forecastBackups } from '../../../src/core/read-back/forecast.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 import { Bytes } from '../../../src/protocols/values.ts';
 
@@ -20,6 +21,19 @@ function estimate(first: RetentionPolicy, second: RetentionPolicy, limits: Parti
     NOW,
   );
 }
+
+test('frequent backups are forecast in hourly batches with all their bytes', () => {
+  const times = { createdMs: NOW.getTime(), sinceMs: NOW.getTime(), readMs: undefined };
+  const backups = { first: [{ from: 1, to: 1, storage: 'vault', bytes: 10, ...times } as const], second: [] };
+  const policies = { first: SHORT, timeZone: 'UTC' };
+
+  const [, ...future] = forecastBackups(
+    { kind: 'sets', backups, policies, everySeconds: 2, maxGapHours: 168 },
+    [1],
+    NOW,
+  );
+  expect(future.map(({ bytes }) => bytes)).toEqual(Array(24).fill(18_000));
+});
 
 test('the default budget suffices if every backup expires before it would be overdue', () => {
   expect(estimate(SHORT, SHORT)).toBe(100e9);
