@@ -17,6 +17,8 @@ import { VersionChoice, type VersionSource } from './versions.ts';
 export interface RecoveryRequest extends VersionSource {
   readonly network: string;
   readonly publicKeys: readonly string[];
+  /** The bucket is repaired from its own versions. */
+  readonly isOwn?: boolean;
   /** If given, expired backups are taken too: those whose files are visible, and from a second vault all that match. */
   readonly isSecondVault?: ((configs: readonly StoredConfig[]) => Promise<boolean>) | undefined;
 }
@@ -59,7 +61,7 @@ export async function recoverBucket(bucket: Vault, request: RecoveryRequest): Pr
     choice.choose(...choice.listInTime(FORMAT_KEY).slice(0, 1));
 
   const isSecond = await request.isSecondVault?.((await readStoredConfigs(choice.vault, context.trust)).verified);
-  const expired = await mapConcurrent(manifests, (each) => chooseBackup(context, each, isSecond), 4);
+  const expired = await mapConcurrent(manifests, (each) => chooseBackup(context, each, isSecond, request.isOwn), 4);
   const acceptances = await Array.fromAsync(choice.vault.list('losses/0'));
   const isAccepted = restartedAt !== undefined && acceptances.some(({ modifiedAt }) => modifiedAt >= restartedAt);
   const leftOut = [...logs.flatMap((log) => log.leftOut), ...expired.flat()];
@@ -81,6 +83,7 @@ async function chooseBackup(
   { choice, trust }: RecordContext,
   { value, version, signature, sha256 }: SignedManifest,
   isSecond: boolean | undefined,
+  isOwn = false,
 ): Promise<LeftOutBackup[]> {
   choice.choose(version, signature);
   const stored = choice.listStored(getTombstoneKey(value.node, value.seq));
@@ -91,7 +94,11 @@ async function chooseBackup(
   if (tombstone?.signature === undefined || !('components' in value)) return [];
   const artifacts = value.components.flatMap((each) => each.artifacts);
   const hasVersions = artifacts.every((each) => listFitting(choice, each).length > 0);
-  const isVisible = artifacts.every((each) => choice.listInTime(each.key)[0]?.isDeleteMarker === false);
+  const isVisible = artifacts.every(({ key, size }) => {
+    const [current] = choice.listInTime(key);
+    // Junk under the key of an expired file must not keep a repair from putting the tombstone back.
+    return current?.isDeleteMarker === false && (!isOwn || current.size === size);
+  });
   const isWanted = isSecond !== undefined && (isSecond || isVisible) && hasVersions && isAllInVault(value);
   if (isExpired && !(isWanted && (await chooseFiles(choice, value, { readsAll: true }))))
     choice.choose(tombstone.version, tombstone.signature);

@@ -52,6 +52,7 @@ export async function recoverCopy(ctx: Context, given: Copy, { vault, publicKeys
     time: asOf === undefined ? Infinity : Date.parse(asOf),
     network: ctx.config.network,
     publicKeys: [...publicKeys, ...(await resolveTrustedKeys(vault, publicKeys)).values()],
+    isOwn,
     signal: ctx.signal,
     onUnreadable: ({ remedy }) => warnOnce(remedy),
     isSecondVault: isNamed ? (configs) => isSecondVault(ctx, bucket, configs) : undefined,
