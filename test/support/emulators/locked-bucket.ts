@@ -58,7 +58,9 @@ export async function startLockingServer(name: ServerName = 'MinIO'): Promise<Lo
   }
   const hideAll = async (Bucket: string, keys: readonly string[]): Promise<void> => {
     await mapConcurrent(keys.entries(), async ([index, Key]) => {
-      if (index % 2 === 0) await client.send(new DeleteObjectCommand({ Bucket, Key }));
+      // Forks are not locked. Without a trace of one, the audit reports what it has set aside as lost.
+      const isDeleted = index % 2 === 0 && !Key.startsWith('forks/');
+      if (isDeleted) await client.send(new DeleteObjectCommand({ Bucket, Key }));
       else await client.send(new PutObjectCommand({ Bucket, Key, Body: 'pay us' }));
     });
   };
