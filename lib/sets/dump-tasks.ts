@@ -109,7 +109,7 @@ function grantDumpTaskPermissions(role: Role, storage: Storage, node: string, so
     ],
     writeOnce: [
       `leases/${node}/*`,
-      ...dumps.flatMap(({ name }) => [`sets/${node}/runs/*/${name}.dump*`, `sets/${node}/runs/*/tasks/${name}/*`]),
+      ...dumps.flatMap(({ name }) => [`sets/${node}/runs/*/${name}.dump*`, `sets/${node}/runs/*/*/tasks/${name}/*`]),
     ],
   });
   addRolePermission(role, {

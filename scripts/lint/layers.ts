@@ -158,7 +158,14 @@ const LAYERS: readonly Layer[] = [
   { files: 'lambdas/**', imports: [...VAULT, 'src/{aws,config}/**', 'lambdas/**'], allowsPackage: isOrdinaryOrSdk },
   {
     files: '{lib/**,bin/app.ts}',
-    imports: [...CORE, 'src/config/**', 'src/io/{age,digest}.ts', 'lambdas/{*/contract,deployed-chain}.ts', 'lib/**'],
+    imports: [
+      ...CORE,
+      'src/config/**',
+      'src/io/{age,digest}.ts',
+      'src/vault/lock-periods.ts',
+      'lambdas/{*/contract,deployed-chain}.ts',
+      'lib/**',
+    ],
     allowsPackage: (name) => isOrdinary(name) || isCdk(name),
   },
   // A new folder needs a layer of its own before it may import anything.

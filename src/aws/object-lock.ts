@@ -1,5 +1,6 @@
-import { getLockDays, type LockPolicy } from '../core/object-lock.ts';
+import { type LockPolicy } from '../core/object-lock.ts';
 import { DAY_MS } from '../core/time/day.ts';
+import { getLockDays } from '../vault/lock-periods.ts';
 import type { S3VaultOptions } from './s3/bucket.ts';
 
 /** Returns a function that computes a new object's Object Lock from the period that the policy sets for its key. */

@@ -1,6 +1,5 @@
 import * as z from 'zod';
 import { DAY_MS } from './time/day.ts';
-import { findFolder } from './vault-folders.ts';
 
 /** How long S3 Object Lock protects an object version from deletion and change, counted from its creation. */
 export const LockPolicy = z.strictObject({
@@ -36,22 +35,6 @@ export const toLockPolicy = (settings: LockSettings, place: 'deployed' | 'self-h
   ...(settings.renew === true && { renew: true }),
 });
 
-/**
- * Returns the Object Lock period for a key. Undefined for objects that verification does not need, such as leases and
- * heartbeats, which are numerous and short-lived.
- */
-export function getLockDays(key: string, policy: LockPolicy): number | undefined {
-  const { recordDays, artifactDays } = policy;
-  if (key.includes('/tasks/')) return undefined;
-  if (/^sets\/[^/]+\/runs\//.test(key)) return key.includes('/receipts/') ? recordDays : artifactDays;
-  // A deployment without renewals gives chunks the period of records, because later backups share them.
-  if (policy.coversRecovery === true && /^sets\/[^/]+\/pieces\//.test(key)) return artifactDays;
-  const folder = findFolder(key);
-  if (key === 'format.json' || folder?.isLocked === true) return recordDays;
-  const isRecord = ['node log', 'member log', 'files'].includes(folder?.kind ?? '') || key.startsWith('lightning/');
-  return policy.coversRecovery === true && isRecord ? recordDays : undefined;
-}
-
 /** How often a vault is searched for locks that are due: daily, or eight times in the shorter period. */
 export const getRenewalIntervalMs = ({ recordDays, artifactDays }: LockPolicy): number =>
   Math.min(DAY_MS, (Math.min(recordDays, artifactDays) * DAY_MS) / 8);
@@ -59,24 +42,6 @@ export const getRenewalIntervalMs = ({ recordDays, artifactDays }: LockPolicy): 
 /** Differs if the locks that an earlier renewal has set may not be those of this policy. */
 export const formatLockPolicy = ({ mode, recordDays, artifactDays }: LockPolicy): string =>
   `${mode.toLowerCase()}-${recordDays}-${artifactDays}`;
-
-/**
- * Whether another half of its period has passed for an object between the last complete renewal and `now`. So no lock
- * has to be read to know that it is due. Without an earlier renewal, every lock is due.
- */
-export function isRenewalDue(
-  { key, modifiedAt }: { readonly key: string; readonly modifiedAt: Date },
-  days: number,
-  last: Date | undefined,
-  now: Date,
-): boolean {
-  if (last === undefined || last > now) return true;
-  // A Lightning replica, and a person's command for a deployment, write without a lock. AWS dates in whole seconds.
-  if (!/^(sets|chain)\//.test(key) && modifiedAt.getTime() >= last.getTime() - 1000) return true;
-  const countHalves = (time: Date) =>
-    Math.max(0, Math.floor((time.getTime() - modifiedAt.getTime()) / ((days * DAY_MS) / 2)));
-  return countHalves(now) > countHalves(last);
-}
 
 export interface RenewalRequest {
   /** When the last complete renewal with this policy began, by the store's clock. */

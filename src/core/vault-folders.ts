@@ -83,9 +83,6 @@ const BY_NAME: ReadonlyMap<string, VaultFolder> = new Map(Object.entries(FOLDERS
 /** The top folder of a key or prefix. Undefined if a vault has no such folder. */
 export const findFolder = (key: string): VaultFolder | undefined => BY_NAME.get(key.split('/', 1).join());
 
-/** Whether a vault can lack this record without being behind its copy: it may have removed it, or it is the copy's own. */
-export const mayBeAbsent = (key: string): boolean => /^(forks|ledgers)\/|\/(tombstones|seen)\//.test(key);
-
 export const listFolders = <K extends VaultFolder['kind']>(...kinds: K[]): FolderOfKind<K>[] =>
   [...BY_NAME].flatMap(([name, { kind }]) => (kinds.includes(kind as K) ? [name as FolderOfKind<K>] : []));
 

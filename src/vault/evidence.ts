@@ -13,6 +13,7 @@ import { readAcceptedGaps } from './gaps.ts';
 import { getEvidenceKey, getManifestKey, getTombstoneKey, parseEvidenceNumber } from './layout.ts';
 import { NEWEST_KEYS } from './listing.ts';
 import { appendToLog, describeBlockedLog } from './numbered.ts';
+import { isKeyOfKind } from './parse-key.ts';
 import {
   type EvidenceReader,
   readIfTrusted,
@@ -129,7 +130,7 @@ async function omitDamageOfExpiredBackups(reader: EvidenceReader, node: string, 
   const isOver = await mapConcurrent(evidence.damage, async ({ vault: role, seq, file }) => {
     if (role !== 'first' || seq === undefined) return false;
     if (!(await exists(getTombstoneKey(node, seq))) && !(await isInGap(seq))) return false;
-    return !file.includes('/pieces/') || !(await exists(file));
+    return !isKeyOfKind(file, 'chunk') || !(await exists(file));
   });
   return { ...evidence, damage: evidence.damage.filter((_, index) => !isOver[index]) };
 }

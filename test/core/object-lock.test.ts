@@ -1,11 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import {
-  DEFAULT_LOCK,
-  getLockDays,
-  getRenewalIntervalMs,
-  isRenewalDue,
-  toLockPolicy,
-} from '../../src/core/object-lock.ts';
+import { DEFAULT_LOCK, getRenewalIntervalMs, toLockPolicy } from '../../src/core/object-lock.ts';
 import {
   FORMAT_KEY,
   getAttemptPrefix,
@@ -17,6 +11,7 @@ import {
   getSignatureKey,
   getTombstoneKey,
 } from '../../src/vault/layout.ts';
+import { getLockDays, isRenewalDue } from '../../src/vault/lock-periods.ts';
 
 const digest = 'a'.repeat(64);
 const run = { node: 'validator-1', slot: '2026-11-01T00:00:00Z', fence: 1 };

@@ -4,9 +4,10 @@ import {
   PutObjectRetentionCommand,
 } from '@aws-sdk/client-s3';
 import { formatCount } from '../../core/format-count.ts';
-import { getLockDays, isRenewalDue, type LockPolicy, type RenewLocks } from '../../core/object-lock.ts';
+import { type LockPolicy, type RenewLocks } from '../../core/object-lock.ts';
 import { type KeyHistory, type ObjectVersion, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { getLockDays, isLockWatched, isRenewalDue, mayStayUnlocked } from '../../vault/lock-periods.ts';
 import { createObjectLockResolver } from '../object-lock.ts';
 import { createS3BucketContext, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
@@ -75,19 +76,17 @@ const RENEWAL_CONCURRENCY = 16;
 const BATCH_SIZE = 500;
 const CLOCK_ERROR_MS = 60_000;
 
-/** The manifests and the data of backups. Receipts, signatures and tombstones are left out, because they are many. */
-const isWatched = (key: string): boolean =>
-  /^(sets|chain)\//.test(key) &&
-  !/\/(receipts|tombstones|records)\/|\.sig$|^chain\/[^/]+\/(runs|validators)\//.test(key);
-
 type Outcome = 'renewed' | 'waiting' | 'unlocked' | 'unchanged';
 
 /** Reads the lock of each file that is due or watched, and extends it if it is due. */
 export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, now: () => Promise<Date>): RenewLocks {
   const bucket = createS3BucketContext(options);
   const lockFor = createObjectLockResolver(policy, now);
-  const inspect = async ({ key, id }: ObjectVersion, isDue: boolean): Promise<Outcome> => {
+  const inspect = async (version: ObjectVersion, isDue: boolean, last: Date | undefined): Promise<Outcome> => {
+    const { key, id } = version;
     const stored = await readLock(bucket, key, id);
+    if (stored === 'none' && mayStayUnlocked(version, last)) return 'unchanged';
+
     const active = typeof stored === 'object' && stored.until > (await now()) ? stored : undefined;
     const lock = isDue ? await lockFor(key) : undefined;
     if (lock === undefined) return stored !== undefined && active === undefined ? 'unlocked' : 'unchanged';
@@ -117,7 +116,7 @@ export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, n
     const renew = async ([version, isDue]: readonly [ObjectVersion, boolean]) => {
       signal?.throwIfAborted();
       try {
-        const outcome = await inspect(version, isDue);
+        const outcome = await inspect(version, isDue, last);
         if (outcome === 'renewed') found.renewed += 1;
         if (outcome === 'waiting') found.isWaiting = true;
         if (outcome === 'unlocked') found.unlocked.push(version.key);
@@ -134,7 +133,7 @@ export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, n
       const days = getLockDays(history.key, policy);
       if (version !== undefined && days !== undefined) {
         const isDue = isRenewalDue(version, days, last, at);
-        if (isDue || isWatched(version.key)) batch.push([version, isDue]);
+        if (isDue || isLockWatched(version.key)) batch.push([version, isDue]);
       }
       if (batch.length === BATCH_SIZE) await mapConcurrent(batch.splice(0), renew, RENEWAL_CONCURRENCY);
       // One file must not hold up the others, but a store that refuses all is not asked for each.

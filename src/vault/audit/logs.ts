@@ -2,21 +2,30 @@
 
 import { hasNumber, joinRanges, type Loss, type Tally } from '../../core/audit.ts';
 import type { StoredObject } from '../../core/vault.ts';
+import { isKeyOfKind, parseKey, RUN_KINDS } from '../parse-key.ts';
 import { isVaultKey } from '../uncited.ts';
 
-/** What retention, a sweep or a command removes, and what only coordinates. */
-const DISPENSABLE =
-  /^(begun|canary|forks|leases|lightning|plans|renewals|states)\/|^ledgers\/(?!all\/)|^sets\/[^/]+\/(pieces|tombstones\/summaries)\/|^sets\/[^/]+\/runs\/(?![^/]+\/\d+\/receipts\/)/;
+/** What a sweep or a command removes, and what only coordinates. */
+const DISPENSABLE_FOLDERS = ['begun', 'canary', 'forks', 'leases', 'lightning', 'plans', 'renewals', 'states'];
 
-export const isPermanentKey = (key: string): boolean => !DISPENSABLE.test(key) && isVaultKey(key);
+export function isPermanentKey(key: string): boolean {
+  const { folder, kind } = parseKey(key);
+  const expiresWithBackup = kind === 'chunk' || (RUN_KINDS.includes(kind) && kind !== 'receipt');
+  const isDispensable = DISPENSABLE_FOLDERS.includes(folder) || kind === 'summary' || kind === 'ledger file';
+
+  return !expiresWithBackup && !isDispensable && isVaultKey(key);
+}
 
 const BLOCKS = /^(chain\/[^/]+\/(?:records\/)?)[^/]+-block-(\d+)-(\d+)/;
 const NUMBERED = /^(.+\/)(\d{8})(\.json|-[0-9a-f]{64}\.sig)$/;
-const SINGLE = /^(format\.json|(configs|keys|ledgers|reports)\/|chain\/[^/]+\/genesis\/|sets\/[^/]+\/tombstones\/gap-)/;
+
+const isSingleRecord = (key: string): boolean =>
+  isKeyOfKind(key, 'format', 'genesis', 'accepted gap') ||
+  ['configs', 'keys', 'ledgers', 'reports'].includes(parseKey(key).folder);
 
 /** A record's log, and its numbers there. `#` stands for the number. Receipts and the evidence are not remembered. */
 export function locateInLog(key: string): { log: string; from: number; to: number } | undefined {
-  if (SINGLE.test(key)) return { log: key, from: 0, to: 0 };
+  if (isSingleRecord(key)) return { log: key, from: 0, to: 0 };
   const [, chain, start, end] = BLOCKS.exec(key) ?? [];
   if (chain !== undefined) return { log: `${chain}*-block-#-*`, from: Number(start), to: Number(end) };
   const [, folder, n, suffix] = NUMBERED.exec(key) ?? [];

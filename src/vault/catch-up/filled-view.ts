@@ -4,6 +4,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { listNamesInFolders } from '../copies/copy-vault.ts';
 import { forwardVault } from '../forward.ts';
 import { compareLog, getNodeLogs } from '../members/compare-logs.ts';
+import { isKeyOfKind } from '../parse-key.ts';
 
 /**
  * Shows a vault together with what a fill from `copy` would add. Writes go to `vault`, under keys that are free in
@@ -12,7 +13,7 @@ import { compareLog, getNodeLogs } from '../members/compare-logs.ts';
 export async function viewAsFilled(vault: Vault, copy: Vault): Promise<Vault> {
   const forked = await listForkedPrefixes(vault, copy);
   const isShared = (key: string): boolean => {
-    const isLocal = findFolder(key)?.kind === 'local' || key.includes('/tombstones/summaries/');
+    const isLocal = findFolder(key)?.kind === 'local' || isKeyOfKind(key, 'summary');
     return !isLocal && !forked.some((prefix) => key.startsWith(prefix));
   };
 

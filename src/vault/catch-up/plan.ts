@@ -1,7 +1,6 @@
 import { formatSetId } from '../../core/names.ts';
 import { Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
-import { mayBeAbsent } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { HISTORY } from '../chain/history.ts';
@@ -13,6 +12,7 @@ import { forwardVault } from '../forward.ts';
 import { FORMAT_KEY, getChainPrefix, getTombstoneKey, getTombstonesPrefix } from '../layout.ts';
 import { listKeys } from '../listing.ts';
 import { type ManifestLog, SETS } from '../manifest-log.ts';
+import { isKeyOfKind, parseKey, RETENTION_KINDS } from '../parse-key.ts';
 import { resolveTrustedKeys } from '../trust.ts';
 import { verifyVault } from '../verify/verify.ts';
 import { SIGNER_UNTRUSTED } from '../verify-log.ts';
@@ -192,17 +192,23 @@ async function planOwnBranch(vault: Vault, branches: Branches, taken: readonly O
     if ('components' in value && canFollow) continue;
     duplicate.push(...cited.map(({ key }) => key));
     // Chunks may be shared with backups that stay. Retention removes those that nothing needs.
-    const isOwnOnly = ({ key, sha256 }: CitedObject) => !key.includes('/pieces/') && digests.get(key) !== sha256;
+    const isOwnOnly = ({ key, sha256 }: CitedObject) => !isKeyOfKind(key, 'chunk') && digests.get(key) !== sha256;
     // A record goes before its file. If an interruption left it alone, the file would count as lost.
     remove.push(...cited.toReversed().flatMap((each) => (isOwnOnly(each) ? [each.key] : [])));
   }
   if ('components' in ownHead) {
     const tombstones = await listKeys(vault, getTombstonesPrefix(node));
-    remove.push(...tombstones.filter((key) => key.includes('/summaries/')));
+    remove.push(...tombstones.filter((key) => isKeyOfKind(key, 'summary')));
     duplicate.push(...tombstones);
   } else if ('head' in theirHead && (ownHead.head?.number ?? -1) > (theirHead.head?.number ?? -1)) {
     // No other copy has the newest blocks, and they can be restored only with all blocks before them.
     duplicate.push(...(await listKeys(vault, getChainPrefix(node))));
   }
   return { remove, duplicate };
+}
+
+/** Whether a vault can lack this record without being behind its copy: it may have removed it, or it is the copy's own. */
+function mayBeAbsent(key: string): boolean {
+  const { folder, kind } = parseKey(key);
+  return folder === 'ledgers' || kind === 'fork' || kind === 'progress' || RETENTION_KINDS.includes(kind);
 }

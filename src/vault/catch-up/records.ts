@@ -14,6 +14,7 @@ import {
   parseKeyNumber,
 } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
+import { isKeyOfKind, RETENTION_KINDS } from '../parse-key.ts';
 import { type Branches, CatchUpRefused, type Copy, hasSameBytes } from './branches.ts';
 
 /** What must change in the vault besides its backups. */
@@ -51,7 +52,7 @@ export async function planRecordChanges(vault: Vault, copy: Copy, all: readonly 
     forkedMembers: new Set<string>(),
   };
   // Retention's summaries belong to one vault.
-  const folders = [...new Set([...ours.keys(), ...theirs.keys()])].filter((each) => !each.endsWith('/summaries/'));
+  const folders = [...new Set([...ours.keys(), ...theirs.keys()])].filter((each) => !isKeyOfKind(each, 'summary'));
   const planned: RecordChanges[] = [];
   for (const prefix of prefixes) {
     const changes = await mapConcurrent(
@@ -132,7 +133,7 @@ async function listConflicts(
     .map(({ key }) => key);
   for (const { key } of common.filter((each) => parseKeyNumber(each.key) !== undefined).toReversed()) {
     if (!(await hasSameBytes(vault, copy, key))) conflicts.push(key);
-    else if (!key.includes('/tombstones/')) break;
+    else if (!isKeyOfKind(key, ...RETENTION_KINDS)) break;
   }
   return conflicts;
 }

@@ -2,6 +2,7 @@ import type { ObjectVersion } from '../../core/vault.ts';
 import { findFolder } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { FORMAT_KEY, isGenesisKey } from '../layout.ts';
+import { isKeyOfKind, parseKey } from '../parse-key.ts';
 import type { Trust } from '../trust.ts';
 import type { VersionChoice } from './versions.ts';
 
@@ -14,17 +15,20 @@ export interface RecordContext {
 }
 
 /** We or the user delete these, so a deleted one stays deleted. */
-const REMOVABLE = /^(forks|states|canary)\/|^ledgers\/(?!all\/)|\/summaries\//;
+const isRemovable = (key: string): boolean =>
+  isKeyOfKind(key, 'fork', 'ledger file', 'summary') || ['states', 'canary'].includes(parseKey(key).folder);
+
 /** Its content is not a document, or does not matter to another vault. */
 const isOpaque = (key: string): boolean =>
-  /^(forks|states|reports|begun)\/|^ledgers\/(?!all\/)/.test(key) ||
+  isKeyOfKind(key, 'fork', 'ledger file') ||
+  ['states', 'reports', 'begun'].includes(parseKey(key).folder) ||
   !/\.(json|sig)$/.test(key) ||
   findFolder(key)?.kind === 'local';
 
 /** Whether a key is not a part of a backup. */
 export const isRecordKey = (key: string): boolean =>
   findFolder(key)?.kind === 'backups'
-    ? isGenesisKey(key) || /\/tombstones\/(gap-|summaries\/)/.test(key)
+    ? isGenesisKey(key) || isKeyOfKind(key, 'accepted gap', 'summary')
     : key === FORMAT_KEY || findFolder(key) !== undefined;
 
 /**
@@ -40,7 +44,7 @@ export async function chooseRecords(context: RecordContext, keys: readonly strin
     const [newest] = valid;
     if (newest === undefined && isVisible) invalid.push(key);
     const isOfEarlierLog = restartedAt !== undefined && newest !== undefined && newest.version.modifiedAt < restartedAt;
-    if (newest === undefined || (!isVisible && (isOfEarlierLog || REMOVABLE.test(key)))) continue;
+    if (newest === undefined || (!isVisible && (isOfEarlierLog || isRemovable(key)))) continue;
     choice.choose(newest.version, ...(newest.signature === undefined ? [] : [newest.signature]));
     // A number that was given twice starts another log, which the deleted records after it do not continue.
     if (/\/\d{8}\.\w+$/.test(key) && valid.some(({ sha256 }) => sha256 !== newest.sha256))
@@ -66,7 +70,8 @@ async function readValidVersions({ choice, trust, network }: RecordContext, key:
   const versions = new Set([...originals, ...(isVisible && !isOpaque(key) ? history.slice(0, 1) : [])]);
   const validate = async (version: ObjectVersion): Promise<ValidVersion[]> => {
     // A fork has copies of the format and of a chain's folder, which stay in the vault.
-    if (!/^(format|sets|chain)/.test(key) && (await choice.isSetAside(version))) return [];
+    const staysInVault = key === FORMAT_KEY || findFolder(key)?.kind === 'backups';
+    if (!staysInVault && (await choice.isSetAside(version))) return [];
     if (isOpaque(key)) return [{ version, sha256: originals.length > 1 ? await choice.hash(version) : undefined }];
     const document = await choice.readDocument(version, trust);
     if (document === undefined || (document.fields.network ?? network) !== network) return [];

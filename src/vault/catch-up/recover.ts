@@ -8,6 +8,7 @@ import { matchesKeyFingerprint, toCanonicalPem } from '../../io/signatures.ts';
 import { readStoredConfigs, type StoredConfig } from '../configs.ts';
 import { type CitedObject, listCitedObjects } from '../copies/cited-objects.ts';
 import { FORMAT_KEY, getFolder, getPublicKeyObjectKey, getTombstoneKey } from '../layout.ts';
+import { parseKey } from '../parse-key.ts';
 import { resolveTrustedKeys } from '../trust.ts';
 import type { AnyManifest, LeftOutBackup } from './branches.ts';
 import { recoverLog, type SignedManifest } from './recover-manifests.ts';
@@ -34,7 +35,10 @@ export interface Recovery {
   readonly restartedAt: Date | undefined;
 }
 
-const isManifestKey = (key: string): boolean => /^(sets|chain)\/[^/]+\/manifests\/\d{8}\.json$/.test(key);
+function isManifestKey(key: string): boolean {
+  const { kind, isSignature } = parseKey(key);
+  return kind === 'manifest' && !isSignature;
+}
 
 /** Chooses among a bucket's versions: manifests by their signatures and links, and the files that they cite by digest. */
 export async function recoverBucket(bucket: Vault, request: RecoveryRequest): Promise<Recovery> {

@@ -14,6 +14,7 @@ import { FORMAT_KEY, getSignatureKey, getTombstoneKey } from '../layout.ts';
 import type { ManifestLog } from '../manifest-log.ts';
 import { isAsSigned } from '../members/compare-logs.ts';
 import { findNewestNumber, toLog } from '../numbered.ts';
+import { isKeyOfKind } from '../parse-key.ts';
 import { isSignedByTrustedKey } from '../trust.ts';
 import { type AnyManifest, type BranchContext, listSignedKeys } from './branches.ts';
 import { isRecordKey } from './recover-records.ts';
@@ -97,7 +98,7 @@ export async function listRecordRepairs({ vault, copy, histories }: RepairContex
   const isOwn = copy.isRecovered === true && isSameVault(vault, copy.vault);
   const isLost = async ({ key, size }: StoredObject): Promise<boolean> => {
     const [current, earlier] = histories.get(key) ?? [];
-    if (!isRecordKey(key) || (!isOwn && (findFolder(key)?.kind === 'local' || key.includes('/summaries/'))))
+    if (!isRecordKey(key) || (!isOwn && (findFolder(key)?.kind === 'local' || isKeyOfKind(key, 'summary'))))
       return false;
     if (current === undefined || current.isDeleteMarker) return isOwn || key.startsWith(HOLD_STATEMENTS_PREFIX);
     if (earlier === undefined && current.size === size) return key === FORMAT_KEY;

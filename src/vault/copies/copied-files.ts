@@ -4,7 +4,7 @@ import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readLatestLease } from '../leases.ts';
 import { findSlotManifest, SETS } from '../manifest-log.ts';
-import { isArtifactKey } from '../sets/expire.ts';
+import { isKeyOfKind, parseAttempt } from '../parse-key.ts';
 
 /** The files of one backup that a second vault still has. */
 export interface CopiedFiles extends BackupCopy {
@@ -15,8 +15,10 @@ export interface CopiedFiles extends BackupCopy {
 
 /** Lists a node's backups whose files have all arrived after `since`. Backups that share chunks are left out. */
 export async function listCopiedFiles(vault: Vault, node: string, since: Date): Promise<CopiedFiles[]> {
-  const artifacts = (await Array.fromAsync(vault.list(`sets/${node}/runs/`))).filter(({ key }) => isArtifactKey(key));
-  const bySlot = Map.groupBy(artifacts, ({ key }) => key.split('/')[3] ?? '');
+  const artifacts = (await Array.fromAsync(vault.list(`sets/${node}/runs/`))).filter(({ key }) =>
+    isKeyOfKind(key, 'artifact'),
+  );
+  const bySlot = Map.groupBy(artifacts, ({ key }) => parseAttempt(key)?.slot ?? '');
   const backups = await mapConcurrent(bySlot, async ([slot, files]): Promise<CopiedFiles[]> => {
     if (files.some((file) => file.modifiedAt <= since || isChunked(file))) return [];
     const lease = await readLatestLease(vault, node, slot);

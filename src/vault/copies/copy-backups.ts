@@ -9,6 +9,7 @@ import { readAcceptedGaps } from '../gaps.ts';
 import { getGenesisPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
 import { SETS } from '../manifest-log.ts';
 import type { LogComparison } from '../members/compare-logs.ts';
+import { isKeyOfKind } from '../parse-key.ts';
 import { readAcceptedLosses } from '../sets/accepted-losses.ts';
 import { readRetentionSummary } from '../sets/summary.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../trust.ts';
@@ -53,7 +54,7 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
     const tombstone =
       backup.tombstone ??
       (absent.length === 0 ? undefined : await readOrMarkDamaged(context, getTombstoneKey(node, seq), Tombstone));
-    for (const key of absent) if (tombstone === undefined || key.includes('/receipts/')) context.damaged.add(key);
+    for (const key of absent) if (tombstone === undefined || isKeyOfKind(key, 'receipt')) context.damaged.add(key);
     const wasCopied = seq <= heads.theirs;
     // A summary does not show the tombstones that have arrived since it was written.
     if (tombstone !== undefined && wasCopied && (await pass.findCopy(tombstone.key)) === undefined) {

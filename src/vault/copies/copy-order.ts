@@ -2,6 +2,7 @@ import pLimit, { type LimitFunction } from 'p-limit';
 import { findFolder } from '../../core/vault-folders.ts';
 import { mapAbortable } from '../../io/async/map-concurrent.ts';
 import { getFolder } from '../layout.ts';
+import { isKeyOfKind, parseAttempt } from '../parse-key.ts';
 
 /** Enough to hide the latency of a distant bucket. */
 export const OBJECTS_AT_ONCE = 16;
@@ -36,12 +37,10 @@ export function createTransferLimit(): TransferLimit {
   };
 }
 
-const isChainRecord = (key: string): boolean => /^chain\/[^/]+\/records\//.test(key);
-
 /** Whether an object means nothing until a later one cites it, so that it may arrive at any time before that one. */
 export function mayArriveEarly(key: string): boolean {
   const isSignature = /-[0-9a-f]{64}\.sig$/.test(key);
-  const isBackupFile = /^sets\/[^/]+\/(runs|pieces)\/|^chain\/[^/]+\/(runs\/|[^/]+$)/.test(key);
+  const isBackupFile = parseAttempt(key) !== undefined || isKeyOfKind(key, 'chain file');
   return isSignature || isBackupFile;
 }
 
@@ -49,11 +48,11 @@ export function mayArriveEarly(key: string): boolean {
 function mustFollow(key: string, earlier: string): boolean {
   if (mayArriveEarly(key)) return false;
   // Without its file, a record would make that file count as lost.
-  if (isChainRecord(key)) return mayArriveEarly(earlier);
+  if (isKeyOfKind(key, 'chain record')) return mayArriveEarly(earlier);
 
   const folder = findFolder(key);
   const isSiblingLog = folder === findFolder(earlier) && getFolder(key) !== getFolder(earlier);
-  const hasIndependentLogs = folder?.kind !== 'backups' && !key.startsWith('forks/');
+  const hasIndependentLogs = folder?.kind !== 'backups' && !isKeyOfKind(key, 'fork');
   return !(isSiblingLog && hasIndependentLogs);
 }
 

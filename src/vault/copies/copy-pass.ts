@@ -7,6 +7,7 @@ import { verifySignature } from '../../io/signatures.ts';
 import { type Document, readIfIntact } from '../documents.ts';
 import { getLeasesPrefix, getPublicKeyObjectKey, getSignatureKey } from '../layout.ts';
 import { isAsSigned, type LogComparison } from '../members/compare-logs.ts';
+import { isKeyOfKind, parseAttempt } from '../parse-key.ts';
 import { type CitedObject, hashObject } from './cited-objects.ts';
 import {
   CopiesDiffer,
@@ -81,14 +82,14 @@ export async function copyCitedObjects(pass: Pass, { manifest, cited }: BackupTo
   const missing = await mapConcurrent(open, (object) => limit(object, () => compareOrSelect(object)));
 
   const absent = await copyObjects(pass, missing.flat());
-  for (const { key } of open) if (key.includes('/pieces/')) pass.visited.add(key);
+  for (const { key } of open) if (isKeyOfKind(key, 'chunk')) pass.visited.add(key);
   for (const key of absent) pass.visited.delete(key);
   return absent;
 }
 
 /** False for a chunk that a backup shares with an earlier one. */
 export const isOfSlot = ({ key }: CitedObject, slot: string): boolean =>
-  !key.includes('/pieces/') || key.includes(`/${slot}/`);
+  !isKeyOfKind(key, 'chunk') || parseAttempt(key)?.slot === slot;
 
 /**
  * A file that arrived without its manifest may be of another backup: a vault that comes back from an older image uses

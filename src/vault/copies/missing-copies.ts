@@ -6,6 +6,7 @@ import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getSnapshotCopyKey } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
+import { parseKey } from '../parse-key.ts';
 import { readManifestsNewestFirst } from '../sets/newest.ts';
 import { findCopyLag } from './copy-lag.ts';
 import { readLastCopyProgress } from './seen-progress.ts';
@@ -64,9 +65,9 @@ async function listUncopiedReferences(from: Vault, to: Vault, node: string): Pro
   const uncopied = new Map<string, string>();
   const runs = `sets/${node}/runs/`;
   for await (const { key } of from.list(runs)) {
-    const [, , , slot = '', fence = '', name = '', further] = key.split('/');
-    if (further !== undefined || !isSnapshotReferenceKey({ key })) continue;
-    uncopied.set(getSnapshotCopyKey({ node, slot, fence: Number(fence) }, parseComponentFromReferenceKey(name)), key);
+    const parsed = parseKey(key);
+    if (parsed.kind !== 'artifact' || !isSnapshotReferenceKey({ key })) continue;
+    uncopied.set(getSnapshotCopyKey(parsed.attempt, parseComponentFromReferenceKey(key)), key);
   }
   if (uncopied.size === 0) return new Set();
   for await (const { key } of to.list(runs)) uncopied.delete(key);

@@ -4,6 +4,7 @@ import { DAY_MS } from '../../core/time/day.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
 import { listKeys } from '../listing.ts';
 import type { StoredManifest } from '../manifests.ts';
+import { isKeyOfKind } from '../parse-key.ts';
 import {
   type AttemptContents,
   type ExternalSnapshot,
@@ -88,5 +89,7 @@ async function listPossibleLeftoverKeys({ request, summary }: Inventory, isSearc
   const { objects, start } = await listSlotObjectsSince(vault, prefix, since);
   const skipped = isSearchComplete && start !== undefined ? (await listAll()).filter(isArtifactKey) : [];
   // Expired sets keep the records of their snapshots' copies.
-  return [...new Set([...objects.map(({ key }) => key), ...skipped])].filter((key) => !key.includes('/copies/'));
+  return [...new Set([...objects.map(({ key }) => key), ...skipped])].filter(
+    (key) => !isKeyOfKind(key, 'snapshot copy'),
+  );
 }

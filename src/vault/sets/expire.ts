@@ -9,6 +9,7 @@ import { putSigned } from '../documents.ts';
 import { getAttemptPrefix, getTombstoneKey } from '../layout.ts';
 import { readLatestLease } from '../leases.ts';
 import type { StoredSet } from '../manifests.ts';
+import { isKeyOfKind, parseAttempt } from '../parse-key.ts';
 import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
@@ -101,7 +102,7 @@ export interface AttemptContents extends RunFolder {
 }
 
 /** Whether a key under `runs/` is that of an artifact. The other objects stay when a backup expires. */
-export const isArtifactKey = (key: string): boolean => key.split('/').length === 6;
+export const isArtifactKey = (key: string): boolean => isKeyOfKind(key, 'artifact');
 
 interface LeftoverSearch {
   readonly now: Date;
@@ -118,16 +119,16 @@ export async function findLeftoversOfUnsealedAttempts(
   node: string,
   { now, cited, keys, snapshots }: LeftoverSearch,
 ): Promise<Leftover<AttemptContents>[]> {
-  const removable = keys.filter((key) => !key.includes('/receipts/'));
+  const removable = keys.filter((key) => !isKeyOfKind(key, 'receipt'));
   const keysByRun = Map.groupBy(removable, (key) => `${key.split('/', 5).join('/')}/`);
   const snapshotsByRun = Map.groupBy(snapshots, ({ slot, fence }) => getAttemptPrefix(node, slot, fence));
   const uncited = [...new Set([...keysByRun.keys(), ...snapshotsByRun.keys()])].filter((run) => !cited.has(run));
   const runs = await mapConcurrent(uncited, async (prefix): Promise<AttemptContents> => {
-    const [, , , slot = '', fence = ''] = prefix.split('/');
+    const { slot = '', fence = 0 } = parseAttempt(prefix) ?? {};
     // An unreadable lease counts as none, so the files stay. `verify` reports it.
     const lease = await readOrAddFinding([], prefix, () => readLatestLease(vault, node, slot));
     const own = { keys: keysByRun.get(prefix) ?? [], snapshots: snapshotsByRun.get(prefix) ?? [] };
-    return { slot, fence: Number(fence), cited: false, lease: lease?.value, ...own };
+    return { slot, fence, cited: false, lease: lease?.value, ...own };
   });
   return classifyLeftoverRuns(runs, now);
 }

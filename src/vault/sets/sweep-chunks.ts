@@ -6,6 +6,7 @@ import { readChunkList } from '../artifact.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
 import { readLatestLease } from '../leases.ts';
 import { readAllSetsOrThrow } from '../manifests.ts';
+import { parseAttempt } from '../parse-key.ts';
 import { listOpenSeqs } from './kept.ts';
 
 /**
@@ -64,12 +65,12 @@ async function listChunksInUse(
 
 /** The prefix of the run that has stored a chunk. */
 export function getChunkRunPrefix(node: string, chunkKey: string): string {
-  const [slot = '', fence = ''] = chunkKey.slice(getChunksPrefix(node).length).split('/');
-  return getAttemptPrefix(node, slot, Number(fence));
+  const { slot = '', fence = 0 } = parseAttempt(chunkKey) ?? {};
+  return getAttemptPrefix(node, slot, fence);
 }
 
 async function isAttemptAbandoned(vault: Vault, node: string, attemptPrefix: string, now: Date): Promise<boolean> {
-  const [, , , slot = '', fence = ''] = attemptPrefix.split('/');
+  const { slot = '', fence = 0 } = parseAttempt(attemptPrefix) ?? {};
   const lease = (await readLatestLease(vault, node, slot))?.value;
-  return classifyLeftoverRuns([{ slot, fence: Number(fence), cited: false, lease }], now).some(({ sweep }) => sweep);
+  return classifyLeftoverRuns([{ slot, fence, cited: false, lease }], now).some(({ sweep }) => sweep);
 }

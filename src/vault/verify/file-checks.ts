@@ -4,6 +4,7 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import type { FileCheck, Vault } from '../../core/vault.ts';
 import { mapNodes } from '../concurrency.ts';
 import { getAttemptPrefix } from '../layout.ts';
+import { isKeyOfKind, RUN_KINDS } from '../parse-key.ts';
 import { readKeptSetsNewestFirst } from '../sets/kept.ts';
 import { readUndeletedSets } from '../sets/stored.ts';
 import { readChunksOrAddFinding } from '../verify-files.ts';
@@ -52,7 +53,7 @@ async function toSetResults(vault: Vault, role: VaultRole, node: string, checks:
   if (checks.length === 0) return [];
   const byFile = Map.groupBy(checks, ({ file }) => file);
   const byAttempt = Map.groupBy(checks, ({ file }) => `${file.split('/').slice(0, 5).join('/')}/`);
-  const unmatched = new Set([...byAttempt.keys()].filter((prefix) => prefix.includes('/runs/')));
+  const unmatched = new Set([...byAttempt.keys()].filter((prefix) => isKeyOfKind(prefix, ...RUN_KINDS)));
   const results: Result[] = [];
   for await (const { manifest } of (role === 'first' ? readKeptSetsNewestFirst : readUndeletedSets)(vault, node)) {
     const { value } = manifest;

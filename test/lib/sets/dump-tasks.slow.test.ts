@@ -146,7 +146,7 @@ describe('a node’s Fargate dump tasks', () => {
       'secretsmanager:GetSecretValue',
     ]);
     const text = JSON.stringify(statementsOf(child('TaskRole')));
-    for (const part of ['leases/sync-1/*', 'runs/*/participant.dump*', 'runs/*/tasks/sequencer/*', SECRET]) {
+    for (const part of ['leases/sync-1/*', 'runs/*/participant.dump*', 'runs/*/*/tasks/sequencer/*', SECRET]) {
       expect(text).toContain(part);
     }
     expect(text).toContain('restores/sync-1/*.json');
