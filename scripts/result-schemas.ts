@@ -41,6 +41,8 @@ export {
   InvitationJson as InvitationResult,
   MemberPolicyJson as MemberPolicyResult,
 } from '../src/features/members/policy/json.ts';
+export { HoldJson as HoldResult, HoldReleaseJson as HoldReleaseResult } from '../src/features/prune/hold.ts';
+export { PruneJson as PruneResult } from '../src/features/prune/prune.ts';
 export { WrittenReport as WrittenReportResult } from '../src/features/report/report.ts';
 export { VerifiedReport as VerifiedReportResult } from '../src/features/report/verify-report.ts';
 export { AcceptedLossJson as AcceptedLossResult } from '../src/features/restore/apply/accept-loss.ts';
@@ -62,10 +64,8 @@ export {
 } from '../src/features/restore/run/json.ts';
 export { ResumedBackupsJson as ResumedBackupsResult } from '../src/features/restore/run/resume.ts';
 export { RecoveryWorkflowJson as RecoveryWorkflowResult } from '../src/features/restore/run/workflow/client.ts';
-export { HoldJson as HoldResult, HoldReleaseJson as HoldReleaseResult } from '../src/features/serve/hold.ts';
 export { ServeJson as ServeResult } from '../src/features/serve/json.ts';
 export { NotifyTestJson as NotifyTestResult } from '../src/features/serve/notifications/send-test.ts';
-export { PruneJson as PruneResult } from '../src/features/serve/prune.ts';
 export { NewAwsConfigJson as NewAwsConfigResult } from '../src/features/setup/create-aws-config.ts';
 export { ChartProjectJson as ChartProjectResult } from '../src/features/setup/create-chart-project.ts';
 export { WorkingConfigJson as WorkingConfigResult } from '../src/features/setup/create-working-config.ts';

@@ -25,6 +25,7 @@ export const FEATURES = [
   'status',
   'doctor',
   'report',
+  'prune',
   'serve',
   'console',
 ] as const;

@@ -4,10 +4,11 @@ import { withoutV8NewSpaceGrowth } from '../../io/new-space.ts';
 import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
 import { AUDIT_INTERVAL_MS, recordAudit } from '../../vault/audit/schedule.ts';
 import { openSigner } from '../shared/config.ts';
+import { logWarning } from '../shared/log.ts';
 import { openAuditedVaults } from '../shared/losses.ts';
 import { createStateStore } from '../shared/state.ts';
 import { formatVaultLocation } from '../shared/vaults.ts';
-import { logWarning, type ServeContext } from './context.ts';
+import type { ServeContext } from './context.ts';
 import type { FailureRecorder } from './failures.ts';
 
 /** While a loss is open, the checks audit the vault by themselves, so an hourly record is enough. */

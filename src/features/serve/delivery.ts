@@ -13,7 +13,7 @@ import { deliverLocally, listMembersServedByThisMachine } from '../members/local
 import type { OpenRegistry } from '../members/registry.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
-import { logProgress } from './context.ts';
+import { logProgress } from '../shared/log.ts';
 import { type FailureRecorder, MemberFaultError, type ServeFailure } from './failures.ts';
 
 interface RoundPorts {

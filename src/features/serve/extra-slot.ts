@@ -22,9 +22,10 @@ import {
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { listAllSourceAddresses } from '../backup/source-addresses.ts';
 import { queryLiveInventories } from '../restore/survey/inventories.ts';
+import { logProgress } from '../shared/log.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
 import { findIdentitiesError, queryStandstills } from './ask-node.ts';
-import { logProgress, type ServeContext } from './context.ts';
+import type { ServeContext } from './context.ts';
 import type { ExtraSlot } from './node-schedule.ts';
 
 const TIMEOUT_SECONDS = 60;

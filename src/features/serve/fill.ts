@@ -3,7 +3,8 @@ import { FillUnfinished } from '../../vault/catch-up/fill-log.ts';
 import { finishOpenFill } from '../restore/apply/catch-up.ts';
 import { findOpenFill } from '../restore/records/fills.ts';
 import { createSlowFillWarning } from '../restore/run/fill.ts';
-import { logProgress, type ServeContext } from './context.ts';
+import { logProgress } from '../shared/log.ts';
+import type { ServeContext } from './context.ts';
 
 /**
  * Continues a fill of the vault whose process has ended. Resolves to false while that process runs, and rejects with

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { getRequestListener } from '@hono/node-server';
 import { getErrorCode, getErrorMessage } from '../../core/errors.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { logProgress, logWarning } from './context.ts';
+import { logProgress, logWarning } from '../shared/log.ts';
 
 export interface ListenAddress {
   /** Absent: all interfaces. */

@@ -2,8 +2,9 @@ import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { describeUnlocked, getRenewalIntervalMs } from '../../core/object-lock.ts';
 import { listRenewedVaults, openRenewalStates, type RenewalState, type RenewedVault } from '../shared/locks.ts';
+import { logProgress, logWarning } from '../shared/log.ts';
 import { openStore } from '../shared/vaults.ts';
-import { logProgress, logWarning, type ServeContext } from './context.ts';
+import type { ServeContext } from './context.ts';
 
 /** After a failure, the next backup or visit tries again. The visits of several nodes count as one. */
 const RETRY_MS = 300_000;

@@ -9,13 +9,14 @@ import { readVaultFormat } from '../../vault/format.ts';
 import { type ReadBackReport, type ReadBackRequest, readBackNode } from '../../vault/read-back/read-back.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { getNodeOutlook } from '../backup/outlook.ts';
+import { BackupDamaged } from '../prune/outcome.ts';
 import { openSigner, selectNamedOrEnabledNodes } from '../shared/config.ts';
+import { logProgress, logWarning } from '../shared/log.ts';
 import { openRepositoryReader } from '../shared/repository-reads.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
-import { logProgress, logWarning, type ServeContext } from './context.ts';
+import type { ServeContext } from './context.ts';
 import type { FailureRecorder } from './failures.ts';
-import { BackupDamaged } from './slot-work.ts';
 
 /** Reads back what is due of a served node, and logs the result. Resolves to true if it has learned anything. */
 export async function readBackServedNode(

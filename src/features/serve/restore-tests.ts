@@ -9,7 +9,8 @@ import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { createTestKey, type TestKey, testRestore } from '../restore/drill/keyless-test.ts';
 import { getTestParentFolder, removeInterruptedTests } from '../restore/shared/drill-folder.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
-import { logProgress, logWarning, type ServeContext } from './context.ts';
+import { logProgress, logWarning } from '../shared/log.ts';
+import type { ServeContext } from './context.ts';
 import type { FailureRecorder } from './failures.ts';
 
 export const RestoreTestFailed = defineError('RestoreTestFailed', 'violation', (set: string, reason: string) => [

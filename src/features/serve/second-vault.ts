@@ -7,6 +7,7 @@ import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
 import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
 import { CopyDamaged, CopyRefused, copyMissingVaultObjects } from '../../vault/copies/copy-vault.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
+import { expireBackupsInSecondVault } from '../prune/retention.ts';
 import { findOpenFill } from '../restore/records/fills.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import { createCopyProgress } from '../shared/copy-progress.ts';
@@ -15,7 +16,6 @@ import { createStateStore } from '../shared/state.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openJanitor, openVault, openWritableVault } from '../shared/vaults.ts';
 import type { ServeContext } from './context.ts';
-import { expireBackupsInSecondVault } from './retention.ts';
 import type { SlotSteps } from './slot-work.ts';
 
 /** Creates the step that copies to the second vault. Undefined if the config has none. */

@@ -13,10 +13,11 @@ import { readMaintenanceIfAny } from '../../vault/maintenance.ts';
 import { assertLocalCaptureSupported } from '../backup/snapshot-sources.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/survey/parts.ts';
 import type { LoadedConfig } from '../shared/config.ts';
+import { logProgress } from '../shared/log.ts';
 import { prepareSetNode } from '../shared/nodes.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { doDatabasesAnswer } from './ask-node.ts';
-import { logProgress, type ServeContext } from './context.ts';
+import type { ServeContext } from './context.ts';
 import { createExtraSlotFinder, LOOK_AGAIN_MS } from './extra-slot.ts';
 import type { CurrentSchedule, ServedNode } from './node-schedule.ts';
 

@@ -1,11 +1,11 @@
 import type { ServeAlarm } from '../../core/alarms/alarms.ts';
-import { defineError } from '../../core/errors.ts';
 import type { HealthFinding } from '../../core/findings.ts';
 import type { IdentitiesState } from '../../core/sets/absent-identities.ts';
 import type { ExtraCause } from '../../core/sets/extra-backup.ts';
 import { ORDER_WORDS } from '../../core/sets/order-words.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { formatAlarmReason, getAlarmForRunError, RUN_ALARMS } from '../../vault/checks/node-checks.ts';
+import { BackupDamaged, type RetentionOutcome } from '../prune/outcome.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 import type { FailureRecorder } from './failures.ts';
 import type { OutageWatch } from './outages.ts';
@@ -27,12 +27,6 @@ export type RunResult =
   | { readonly outcome: 'running' }
   /** The node is in maintenance. Its end starts the backup. */
   | { readonly outcome: 'postponed' };
-
-/** The result of retention: lines for the log, and damaged sets. */
-export interface RetentionOutcome {
-  readonly done: readonly string[];
-  readonly damaged: readonly string[];
-}
 
 /** The steps of a slot's work. Each can be repeated, and then does only the remaining work. */
 export interface SlotSteps {
@@ -80,12 +74,6 @@ export const hasRaised = ({ node, end }: ServedSlot, { subject, alarm }: HealthF
   end.state === 'failed' &&
   end.run === undefined &&
   end.errors.some((error) => error instanceof Error && getAlarmForRunError(error.name) === alarm);
-
-/** Retention has found kept backups whose files are missing or incomplete. */
-export const BackupDamaged = defineError('BackupDamaged', 'violation', (damaged: readonly string[]) => [
-  damaged.join('; '),
-  'Run `ledgerhold verify --all`, and put back what it names from another copy. If that is impossible, as for a snapshot, take a newer backup and run `ledgerhold prune --damaged`.',
-]);
 
 /** `, in order`. Empty for a chain, which has no order: only its runs have `unfinished`. */
 export const describeOrder = ({ verdict, unfinished }: Extract<RunResult, { outcome: 'sealed' }>): string =>

@@ -7,7 +7,7 @@ import type { Reading } from '../../../src/core/sets/positions.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { readPageDeadlines } from '../../../src/features/checks/page-deadlines.ts';
-import { pruneBackups } from '../../../src/features/serve/prune.ts';
+import { pruneBackups } from '../../../src/features/prune/prune.ts';
 import { serveOnce } from '../../../src/features/serve/serve.ts';
 import { openHeartbeat, tryRecordSchedules } from '../../../src/features/shared/schedules.ts';
 import { sha256 } from '../../../src/io/digest.ts';

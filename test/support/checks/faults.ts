@@ -8,7 +8,7 @@ import { Captured } from '../../../src/core/sets/receipts.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { Spool } from '../../../src/features/lightning/plugin/spool.ts';
-import { applyNodeRetention } from '../../../src/features/serve/retention.ts';
+import { applyNodeRetention } from '../../../src/features/prune/retention.ts';
 import { tryRecordResults } from '../../../src/features/shared/evidence.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { sha256 } from '../../../src/io/digest.ts';

@@ -3,7 +3,7 @@ import { ComponentName, formatSetId, NodeName, toInstant } from '../../../src/co
 import type { Reason } from '../../../src/core/sets/manifest.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 import type { Vault, VaultJanitor } from '../../../src/core/vault.ts';
-import { planRetentionWithReads } from '../../../src/features/serve/history.ts';
+import { planRetentionWithReads } from '../../../src/features/prune/history.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { recordResults } from '../../../src/vault/evidence.ts';

@@ -2,7 +2,7 @@ import { readFile, rename, writeFile } from 'node:fs/promises';
 import * as z from 'zod';
 import { Assessment } from '../../../src/core/findings.ts';
 import { parseSetSeq } from '../../../src/core/names.ts';
-import { PruneJson } from '../../../src/features/serve/prune.ts';
+import { PruneJson } from '../../../src/features/prune/prune.ts';
 import type { KindSite, Sabotage } from '../../conformance/behaves-like-a-backup-kind.ts';
 import { type CliOptions, runCli } from '../cli/cli.ts';
 

@@ -3,10 +3,10 @@
 import { LedgerholdError } from '../../../src/core/errors.ts';
 import { createSchedule } from '../../../src/core/time/schedule.ts';
 import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
+import { pruneBackups } from '../../../src/features/prune/prune.ts';
 import { acceptVaultLoss } from '../../../src/features/restore/apply/accept-loss.ts';
 import { catchUpVault } from '../../../src/features/restore/apply/catch-up.ts';
 import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
-import { pruneBackups } from '../../../src/features/serve/prune.ts';
 import { serveOnce, serveUntilAborted } from '../../../src/features/serve/serve.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import { verifyBackups } from '../../../src/features/verify/verify-backups.ts';

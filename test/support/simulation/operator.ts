@@ -3,11 +3,11 @@ import { NetworkName, NodeName, Sha256, toInstant } from '../../../src/core/name
 import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
 import { addCheckedMember } from '../../../src/features/members/add.ts';
 import { runDelivery } from '../../../src/features/members/deliver.ts';
+import { pruneBackups } from '../../../src/features/prune/prune.ts';
 import { acceptVaultLoss } from '../../../src/features/restore/apply/accept-loss.ts';
 import { type CatchUpRequest, catchUpVault } from '../../../src/features/restore/apply/catch-up.ts';
 import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
 import { acceptRollback } from '../../../src/features/restore/records/accept-rollback.ts';
-import { pruneBackups } from '../../../src/features/serve/prune.ts';
 import { openSigner } from '../../../src/features/shared/config.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import { verifyBackups } from '../../../src/features/verify/verify-backups.ts';

@@ -3,7 +3,7 @@ import { listProtectedBackups } from '../../../lambdas/prune-copies/protected-ba
 import { listHistoryGaps } from '../../../src/core/history/gaps.ts';
 import { describeKeepReason } from '../../../src/core/retention/keep-reasons.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
-import { describeHistoryOfPlan } from '../../../src/features/serve/history.ts';
+import { describeHistoryOfPlan } from '../../../src/features/prune/history.ts';
 import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { readNewGaps, recordNewGaps } from '../../../src/vault/history/new-gaps.ts';

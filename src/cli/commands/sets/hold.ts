@@ -6,7 +6,7 @@ import {
   type HoldRequest,
   holdBackup,
   releaseHolds,
-} from '../../../features/serve/hold.ts';
+} from '../../../features/prune/hold.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';

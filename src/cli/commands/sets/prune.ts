@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { PruneJson, type PruneRequest, pruneBackups, toPruneJson } from '../../../features/serve/prune.ts';
+import { PruneJson, type PruneRequest, pruneBackups, toPruneJson } from '../../../features/prune/prune.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { getExitCode, pickWorstExitCode } from '../../exit-codes.ts';

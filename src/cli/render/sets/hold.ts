@@ -1,5 +1,5 @@
 import { formatCount } from '../../../core/format-count.ts';
-import type { HoldJson, HoldRelease } from '../../../features/serve/hold.ts';
+import type { HoldJson, HoldRelease } from '../../../features/prune/hold.ts';
 import type { Json } from '../../../features/shared/json.ts';
 import type { RenderAdvice } from '../advice.ts';
 

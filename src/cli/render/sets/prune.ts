@@ -1,6 +1,6 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import type { PrunedNode, PruneResult } from '../../../features/serve/prune.ts';
+import type { PrunedNode, PruneResult } from '../../../features/prune/prune.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import type { RenderAdvice } from '../advice.ts';
 

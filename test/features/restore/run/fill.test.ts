@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import { NodeName } from '../../../../src/core/names.ts';
 import type { Vault } from '../../../../src/core/vault.ts';
 import { backUpNode } from '../../../../src/features/backup/back-up-node.ts';
+import { pruneBackups } from '../../../../src/features/prune/prune.ts';
 import { acceptVaultLoss } from '../../../../src/features/restore/apply/accept-loss.ts';
 import { catchUpVault } from '../../../../src/features/restore/apply/catch-up.ts';
 import { appendSignedBackupGuardEntry } from '../../../../src/features/restore/records/entries.ts';
@@ -15,7 +16,6 @@ import {
 import { createSlowFillWarning, fillFirstVault } from '../../../../src/features/restore/run/fill.ts';
 import { chooseRecoveryVault } from '../../../../src/features/restore/run/vaults.ts';
 import { continueOpenFill } from '../../../../src/features/serve/fill.ts';
-import { pruneBackups } from '../../../../src/features/serve/prune.ts';
 import { askForScheduler } from '../../../../src/features/setup/scheduler-advice.ts';
 import type { Context, ProgressEvent } from '../../../../src/features/shared/context.ts';
 import { createCopyProgress } from '../../../../src/features/shared/copy-progress.ts';

@@ -88,7 +88,7 @@ await replace('survey/other-nodes', { findConflictsWithUnrestoredDatabases: asyn
 await replace('steps/write-marks', { readWriteMark: async () => ({ position: '1', rows: 1, eventAt: lastEvent }) });
 await replace('kinds/points', { resolveRestorePoints: async () => chosen });
 await replace('plan/plan', { planRestore: async () => ({ kind: 'network', folder: null, plan: { parts: [] } }) });
-const { pruneBackups } = await import('../../../../src/features/serve/prune.ts');
+const { pruneBackups } = await import('../../../../src/features/prune/prune.ts');
 const { buildLogEndSteps } = await import('../../../../src/features/restore/kinds/pgbackrest/steps.ts');
 const { appendSignedBackupGuardEntry } = await import('../../../../src/features/restore/records/entries.ts');
 const { takeClosingBackup } = await import('../../../../src/features/restore/run/closing-backup.ts');

@@ -25,14 +25,15 @@ import { describeError } from '../shared/describe-error.ts';
 import { ErrorJson } from '../shared/error-json.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
 import type { Json } from '../shared/json.ts';
+import { logProgress, logWarning } from '../shared/log.ts';
 import { tryRecordSchedules } from '../shared/schedules.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { logProgress, logWarning, type ServeContext } from './context.ts';
+import type { PruneContext } from './context.ts';
 import { findDamage } from './find-damage.ts';
 import { describeHistoryOfPlan } from './history.ts';
+import { BackupDamaged } from './outcome.ts';
 import { endPolicyWaits } from './policy-wait.ts';
 import { prepareNodeRetention, sweepUnfinishedFiles } from './retention.ts';
-import { BackupDamaged } from './slot-work.ts';
 
 export interface PruneRequest {
   /** Default: all enabled nodes. May name one that has left the config. */
@@ -104,7 +105,7 @@ export async function pruneBackups(base: Context, request: PruneRequest): Promis
 
 /** Leaves records, because retention on AWS and in the second vault must learn of it too. Resolves to the backups' nodes. */
 async function giveUpBackups(
-  ctx: ServeContext,
+  ctx: PruneContext,
   selectors: readonly string[],
   { node, dryRun }: PruneRequest,
 ): Promise<string[]> {
@@ -128,7 +129,7 @@ async function giveUpBackups(
 }
 
 /** A name must match a whole gap, so that nobody accepts more than they have seen. One wrong name accepts nothing. */
-async function acceptGaps(ctx: ServeContext, names: readonly string[], { dryRun }: PruneRequest): Promise<void> {
+async function acceptGaps(ctx: PruneContext, names: readonly string[], { dryRun }: PruneRequest): Promise<void> {
   if (dryRun === true) throw new UsageError('--accept-gap cannot be used with --dry-run', 'Leave one of them out.');
   const gaps: Gap[] = [];
   for (const node of await listNamesInFolders([ctx.vault], ['sets'])) gaps.push(...(await listGaps(ctx.vault, node)));
@@ -152,7 +153,7 @@ interface SelectedNode {
   readonly node?: AnyNode;
 }
 
-async function selectNodes({ config, vault }: ServeContext, name: string | undefined): Promise<SelectedNode[]> {
+async function selectNodes({ config, vault }: PruneContext, name: string | undefined): Promise<SelectedNode[]> {
   try {
     return selectNamedOrEnabledNodes(config, name).map((node) => ({ name: node.name, node }));
   } catch (error) {
@@ -161,7 +162,7 @@ async function selectNodes({ config, vault }: ServeContext, name: string | undef
   }
 }
 
-async function pruneNode(ctx: ServeContext, { name, node }: SelectedNode, request: PruneRequest): Promise<PrunedNode> {
+async function pruneNode(ctx: PruneContext, { name, node }: SelectedNode, request: PruneRequest): Promise<PrunedNode> {
   const { dryRun = false } = request;
   // No manifest will say that this node's schedule has ended.
   if (node?.enabled !== true && !dryRun)
@@ -178,7 +179,7 @@ async function pruneNode(ctx: ServeContext, { name, node }: SelectedNode, reques
 
 /** Only the stack's own role can delete on AWS. There a signed record gives up a backup, and that role removes it. */
 async function pruneByPlan(
-  ctx: ServeContext,
+  ctx: PruneContext,
   name: string,
   request: PruneRequest,
   isOnAws: boolean,
@@ -223,7 +224,7 @@ function describeGivenUp({ set, keep, reasons }: Decision): string {
   return `${set.stored.id} is damaged, but stays (${needs.join('; ')}). Its loss is accepted, which ends the alarm`;
 }
 
-async function acceptLosses(ctx: ServeContext, sets: readonly LiveSet[]): Promise<void> {
+async function acceptLosses(ctx: PruneContext, sets: readonly LiveSet[]): Promise<void> {
   for (const { row } of sets.filter((set) => !set.row.isGivenUp))
     await acceptLoss({ ...ctx, signer: await openSigner(ctx) }, row, await readCallerName(ctx));
 }

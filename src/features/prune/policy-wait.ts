@@ -10,11 +10,12 @@ import type { RetentionPlan } from '../../vault/retention/retain.ts';
 import { listUnwantedBackups, recordReadBackWait } from '../../vault/retention/waits.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { openSigner } from '../shared/config.ts';
+import { logProgress, logWarning } from '../shared/log.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
-import { logProgress, logWarning, type ServeContext } from './context.ts';
+import type { PruneContext } from './context.ts';
 
 /** Opens what retention remembers about a node. It can be written on a full disk, because it precedes any deletion. */
-async function openOwnRetentionLog(ctx: ServeContext, node: string): Promise<RetentionLog> {
+async function openOwnRetentionLog(ctx: PruneContext, node: string): Promise<RetentionLog> {
   const { network, vault: location } = ctx.config;
   const signer = await openSigner(ctx);
   const trust = await resolveTrustedKeys(ctx.vault, await readConfigPublicKeys(ctx, signer));
@@ -30,7 +31,7 @@ interface Prepared {
 
 /** Prepares a scheduled pass, in which a shortened policy waits. Its `apply` also records the waits for a read-back. */
 export async function prepareScheduled<Pass extends Prepared>(
-  ctx: ServeContext,
+  ctx: PruneContext,
   node: string,
   role: VaultRole,
   keep: RetentionPolicy,
@@ -54,7 +55,7 @@ export async function prepareScheduled<Pass extends Prepared>(
  * Ends the waits for a shortened policy that were announced. `applied` is the policy that `prune` now applies itself:
  * it gets no wait later, nor in a second vault that follows it. A failure only leaves the wait as it is.
  */
-export async function endPolicyWaits(ctx: ServeContext, node: string, applied?: RetentionPolicy): Promise<void> {
+export async function endPolicyWaits(ctx: PruneContext, node: string, applied?: RetentionPolicy): Promise<void> {
   const end = (state: VaultState, keep: RetentionPolicy | undefined): VaultState =>
     keep === undefined ? { ...state, earlier: [] } : changePolicy(state, keep);
   const { secondVault } = ctx.config;

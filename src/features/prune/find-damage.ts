@@ -4,15 +4,16 @@ import { FORMAT_KEY } from '../../vault/layout.ts';
 import { putBackFile } from '../../vault/read-back/put-back.ts';
 import type { RetentionPlan } from '../../vault/retention/retain.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
+import { logProgress } from '../shared/log.ts';
 import { assertDiskStillMounted, openJanitor, openVault } from '../shared/vaults.ts';
-import { logProgress, type ServeContext } from './context.ts';
+import type { PruneContext } from './context.ts';
 
 /**
  * Reads every byte of the backups in a plan, because a record of damage may be outdated or missing. Puts back what the
  * second vault has whole.
  */
 export async function findDamage(
-  ctx: ServeContext,
+  ctx: PruneContext,
   { node, sets }: RetentionPlan,
   dryRun: boolean,
 ): Promise<ReadonlyMap<number, InspectedFiles>> {
@@ -36,7 +37,7 @@ export async function findDamage(
   return inspected;
 }
 
-async function putBackFiles(ctx: ServeContext, { damaged }: InspectedFiles): Promise<void> {
+async function putBackFiles(ctx: PruneContext, { damaged }: InspectedFiles): Promise<void> {
   const second = await openSecondVault(ctx);
   const first = { vault: ctx.vault, janitor: await openJanitor(ctx.config.vault, ctx) };
   for (const file of damaged) {
@@ -45,7 +46,7 @@ async function putBackFiles(ctx: ServeContext, { damaged }: InspectedFiles): Pro
   }
 }
 
-async function openSecondVault(ctx: ServeContext) {
+async function openSecondVault(ctx: PruneContext) {
   const { secondVault } = ctx.config;
   if (secondVault === undefined) return undefined;
   const second = await openVault(secondVault, ctx);

@@ -27,12 +27,13 @@ import { buildRetentionRequest, type RetentionSubject } from '../backup/retentio
 import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
+import { logWarning } from '../shared/log.ts';
 import { openRepositoryReader, readBudgetLeft } from '../shared/repository-reads.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
-import { logWarning, type ServeContext } from './context.ts';
+import type { PruneContext } from './context.ts';
 import { planRetentionWithReads } from './history.ts';
+import type { RetentionOutcome } from './outcome.ts';
 import { prepareScheduled } from './policy-wait.ts';
-import type { RetentionOutcome } from './slot-work.ts';
 
 /** What retention would remove. Nothing is written before `apply`. */
 export interface PreparedRetention {
@@ -46,7 +47,7 @@ const MAX_BYTES_READ_BETWEEN_RUNS = 20e9;
 
 /** Applies retention to a node in the first vault, and to its snapshots. */
 export async function applyNodeRetention(
-  ctx: ServeContext,
+  ctx: PruneContext,
   node: string,
   signal: AbortSignal,
 ): Promise<RetentionOutcome> {
@@ -79,7 +80,7 @@ interface RetentionOptions {
 
 /** `node` may have left the config. pgBackRest verifies its repositories before a full or damaged backup expires. */
 export async function prepareNodeRetention(
-  ctx: ServeContext,
+  ctx: PruneContext,
   node: string,
   { inspect, maxReadBytes = Infinity, keep = findRetentionPolicy(ctx.config, node) }: RetentionOptions = {},
 ): Promise<PreparedRetention> {
@@ -107,7 +108,7 @@ export async function prepareNodeRetention(
  * one without a rule of its own does not wait for new backups to replace old ones. Resolves to lines for the log.
  */
 export async function expireBackupsInSecondVault(
-  ctx: ServeContext,
+  ctx: PruneContext,
   second: Vault,
   location: VaultLocation,
   signal: AbortSignal,
@@ -132,7 +133,7 @@ export async function expireBackupsInSecondVault(
 }
 
 /** Removes what interrupted writes have left in a vault. Resolves to lines for the log. */
-export async function sweepUnfinishedFiles(ctx: ServeContext, location: VaultLocation): Promise<string[]> {
+export async function sweepUnfinishedFiles(ctx: PruneContext, location: VaultLocation): Promise<string[]> {
   // Writers of chains need no permission to delete in a bucket. Its lifecycle rule ends unfinished uploads.
   if (location.folder === undefined) return [];
   const vault = await openVault(location, ctx);
@@ -151,7 +152,7 @@ interface RetentionTarget extends RetentionSubject {
 }
 
 async function prepareRetention(
-  ctx: ServeContext,
+  ctx: PruneContext,
   { location, maxReadBytes, ...subject }: RetentionTarget,
   reads: FreshReads = {},
 ): Promise<PreparedRetention> {

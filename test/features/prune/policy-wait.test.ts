@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { pruneBackups } from '../../../src/features/serve/prune.ts';
-import { applyNodeRetention, expireBackupsInSecondVault } from '../../../src/features/serve/retention.ts';
+import { pruneBackups } from '../../../src/features/prune/prune.ts';
+import { applyNodeRetention, expireBackupsInSecondVault } from '../../../src/features/prune/retention.ts';
 import { previewRetention } from '../../../src/features/status/plan/node-plan.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../vault/retention/retain.ts';
 import { isReadBack } from '../../vault/retention/waits.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { logProgress, logWarning } from './context.ts';
+import { logProgress, logWarning } from '../shared/log.ts';
 import { toReadResults } from './find-damage.ts';
 
 /**
