@@ -124,6 +124,8 @@ export function createS3ClientAndVaultOptions(address: BucketAddress): S3VaultOp
   return {
     client: createS3Client({ region, endpoint, pathStyle, credentials }),
     bucket,
+    region,
+    endpoint,
     ...(prefix === undefined ? {} : { prefix }),
     ...(account === undefined ? {} : { account }),
     ...(lock === undefined ? {} : { lockFor: createObjectLockResolver(lock, () => new Date()) }),

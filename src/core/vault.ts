@@ -1,3 +1,4 @@
+import { explainThaw, type Thaw } from './cold.ts';
 import { defineError } from './errors.ts';
 import type { Sha256 } from './names.ts';
 import type { Clock } from './ports.ts';
@@ -7,8 +8,12 @@ export interface StoredObject {
   readonly key: string;
   readonly size: number;
   readonly modifiedAt: Date;
-  /** It is in an archive class, and cannot be read until somebody brings it back. */
+  /** The object is cold: it is in an archive class, and cannot be read until it is thawed. */
   readonly isArchived?: boolean;
+  /** A listing cannot show whether an object in S3 Intelligent-Tiering is cold. `Vault.stat` can. */
+  readonly mayBeArchived?: boolean;
+  /** Only a cold object has it. */
+  readonly thaw?: Thaw;
 }
 
 /** Bytes `start` to `end`, both included, counted from 0. */
@@ -26,7 +31,8 @@ export interface ReadOptions {
  * The bucket or folder that stores all backups. Keys are relative, have `/` between segments, only printable ASCII, and
  * no `.` or `..` segments; any other key is `InvalidKey` (`src/vault/keys.ts`). No key is also the folder of others (`a`
  * beside `a/b`), because file systems do not allow that. Every method rejects with `VaultUnavailable` if the store
- * cannot be reached or refuses us, and with other errors only where stated here.
+ * cannot be reached or refuses us, and with other errors only where stated here. Reading a cold object rejects with the
+ * subclass `ColdObject`.
  * `test/conformance/behaves-like-a-vault.ts` tests every implementation against this text.
  */
 export interface Vault {
@@ -163,6 +169,18 @@ export const ObjectTooLarge = defineError('ObjectTooLarge', 'violation', (key: s
 
 export const VaultUnavailable = defineError('VaultUnavailable', 'external');
 export type VaultUnavailable = InstanceType<typeof VaultUnavailable>;
+
+/** An object exists, but cannot be read until it is thawed. This is neither damage nor an outage. */
+export class ColdObject extends defineError('ColdObject', 'external', undefined, VaultUnavailable) {
+  readonly key: string;
+  readonly thaw: Thaw;
+
+  constructor(url: string, key: string, thaw: Thaw, options?: ErrorOptions) {
+    super(`${key} in ${url} is in cold storage`, explainThaw([thaw]), options);
+    this.key = key;
+    this.thaw = thaw;
+  }
+}
 
 /** The store does not support a feature that every write needs. Sets could be lost there, or never be sealed. */
 export const VaultUnfit = defineError('VaultUnfit', 'refused');

@@ -3,7 +3,15 @@ import { Readable } from 'node:stream';
 import pLimit from 'p-limit';
 import { defineError, getErrorMessage, ignoreError, LedgerholdError } from '../core/errors.ts';
 import { normalizeServerUrl } from '../core/normalize-url.ts';
-import { KeyTaken, NoSuchKey, type StoredObject, type Vault, VaultUnavailable, VaultUnfit } from '../core/vault.ts';
+import {
+  ColdObject,
+  KeyTaken,
+  NoSuchKey,
+  type StoredObject,
+  type Vault,
+  VaultUnavailable,
+  VaultUnfit,
+} from '../core/vault.ts';
 import { hashStream } from '../io/hash-stream.ts';
 import { awaitAnswer, awaitEachAnswer, listErrorCodes, retryDuringOutage } from '../io/outages.ts';
 import { withAbortSignal } from '../vault/blocks.ts';
@@ -169,6 +177,7 @@ export function createObjectStore(
     async *read(key, range, options) {
       const object = await vault.stat(key);
       if (object === undefined) throw new NoSuchKey(key);
+      if (object.thaw !== undefined) throw new ColdObject(url, key, object.thaw);
 
       yield* readInRanges({ url, key, size: object.size, open: (request) => openRange(key, request) }, range, options);
     },

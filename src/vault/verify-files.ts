@@ -4,6 +4,7 @@ import type { ChunkList } from '../core/sets/chunks.ts';
 import type { Artifact } from '../core/sets/receipts.ts';
 import type { Vault } from '../core/vault.ts';
 import { ArtifactDamaged, readChunkList } from './artifact.ts';
+import { toColdFindings } from './cold.ts';
 import { getChunksPrefix } from './layout.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
@@ -82,11 +83,16 @@ export async function verifyStoredSha256(
   options: BytesOptions,
 ): Promise<Finding[]> {
   const hash = createHash('sha256');
-  for await (const chunk of options.vault.read(key, undefined, { reuseBuffer: true })) {
-    options.signal?.throwIfAborted();
-    hash.update(chunk);
-    options.onBytes?.(chunk.length, key);
+  try {
+    for await (const chunk of options.vault.read(key, undefined, { reuseBuffer: true })) {
+      options.signal?.throwIfAborted();
+      hash.update(chunk);
+      options.onBytes?.(chunk.length, key);
+    }
+  } catch (error) {
+    return toColdFindings(error);
   }
+
   const text = `the bytes of ${key} have changed since they were stored`;
   const isWhole = hash.digest('hex') === sha256;
   options.vault.onFileCheck?.(isWhole ? { file: key, outcome: 'whole' } : { file: key, outcome: 'damaged', text });

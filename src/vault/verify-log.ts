@@ -1,10 +1,12 @@
 import type * as z from 'zod';
 import type { KnownLog } from '../core/checkpoint.ts';
+import { isColdFinding } from '../core/cold.ts';
 import { tryParseJson } from '../core/json.ts';
 import { createUnknownFinding, createViolation, type Finding } from '../core/proof.ts';
 import { ChainDamaged, type Tombstone } from '../core/sets/manifest.ts';
 import { ObjectTooLarge, type Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
+import { toColdFindings } from './cold.ts';
 import { type Document, listRequiredFeatures, NotADocument, readDocument, UnknownFormat } from './documents.ts';
 import { findAcceptedGap, toAcceptedGapNote } from './gaps.ts';
 import { getManifestKey, getManifestsPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from './layout.ts';
@@ -200,7 +202,8 @@ async function verifyTombstone(
       own.push(createViolation('TOMBSTONE_FOREIGN', key, `${key} is about another manifest`));
     }
   }
-  return { tombstone: own.some(({ level }) => level === 'violation') ? undefined : tombstone, ofTombstone: own };
+  const isUnusable = own.some((finding) => finding.level === 'violation' || isColdFinding(finding));
+  return { tombstone: isUnusable ? undefined : tombstone, ofTombstone: own };
 }
 
 /** Code of findings about a signer whose key was not given, and that no given key endorses. */
@@ -212,7 +215,8 @@ export async function verifyDocumentSignature(
   signer: string,
 ): Promise<Finding[]> {
   const { key } = document;
-  const checked = await checkTrustedSignature(vault, trust, document, signer);
+  const checked = await checkTrustedSignature(vault, trust, document, signer).catch(toColdFindings);
+  if (Array.isArray(checked)) return checked;
   if (checked === 'good') return [];
   if (checked === 'missing')
     return [createViolation('SIGNATURE_MISSING', key, `${key} has no signature over its bytes`)];
@@ -266,7 +270,7 @@ export async function readOrAddFinding<T>(
       findings.push(createViolation('DOCUMENT_DAMAGED', about, error.message));
     } else if (error instanceof UnknownFormat) {
       findings.push(createUnknownFinding('FORMAT_UNKNOWN', about, error.message));
-    } else throw error;
+    } else findings.push(...toColdFindings(error));
     return undefined;
   }
 }

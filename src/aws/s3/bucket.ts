@@ -16,6 +16,9 @@ export interface S3VaultOptions {
   readonly prefix?: string;
   /** The 12 digits of the account that must own the bucket; sent with every call. */
   readonly account?: string;
+  /** Those of the client, for printed commands. */
+  readonly region?: string | undefined;
+  readonly endpoint?: string | undefined;
   /** The lock for a new object; undefined for none. */
   readonly lockFor?: (key: string) => ObjectLock | undefined | Promise<ObjectLock | undefined>;
   /** Size in bytes of part `index` (from 0) of a large object; S3 wants 5 MiB at least and 10,000 parts at most. */

@@ -41,7 +41,6 @@ const remedies: Readonly<Record<string, string>> = {
   EntityTooLarge: 'Give this server smaller objects, or use one that takes 50 TB as S3 does.',
   NoSuchUpload: 'Run again. A sweep removed this upload while it was being written: let sweeps remove only older ones.',
   InvalidRequest: 'See what the message names; a vault on AWS needs a bucket with versioning and Object Lock.',
-  InvalidObjectState: 'Bring the object back from its archive class (`aws s3api restore-object`), and run again.',
   KMSInvalidStateException: 'Enable the KMS key of the vault.',
   ENOTFOUND: NETWORK_REMEDY,
   EAI_AGAIN: NETWORK_REMEDY,
@@ -120,6 +119,7 @@ export function getHttpStatus(error: unknown): number | undefined {
 const DOCUMENTED_STATUS: Readonly<Record<string, number>> = {
   AccessDenied: 403,
   ConditionalRequestConflict: 409,
+  InvalidObjectState: 403,
   InvalidRequest: 400,
   NoSuchKey: 404,
   NoSuchUpload: 404,

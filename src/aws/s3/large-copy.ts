@@ -19,6 +19,7 @@ import {
   type S3Bucket,
   type S3VaultOptions,
 } from './bucket.ts';
+import { createColdError, isColdRefusal } from './cold.ts';
 import { tryCommitConditionalWrite } from './commit.ts';
 import { awaitS3AndTranslateErrors, callS3IgnoringError, hasErrorName } from './errors.ts';
 import {
@@ -123,7 +124,8 @@ async function computeDigests({ bucket, key }: CopySource, signal: AbortSignal):
 async function copyPart(source: CopySource, target: S3Bucket, upload: Upload, part: PartRange, signal: AbortSignal) {
   const request = { ...upload, PartNumber: part.number, ...getCopySourceParams(source, part) };
   const sent = target.client.send(new UploadPartCopyCommand(request), { abortSignal: signal });
-  const response = sent.catch((error) => {
+  const response = sent.catch(async (error) => {
+    if (isColdRefusal(error)) throw await createColdError(source.bucket, source, error);
     throw hasErrorName(error, 'NoSuchKey') ? new NoSuchKey(source.key, { cause: error }) : error;
   });
   const { CopyPartResult: { ETag, ChecksumCRC32 } = {} } = await awaitS3AndTranslateErrors(target, response, signal);

@@ -6,6 +6,7 @@ import { createIncompleteReadError } from '../../vault/transfer/object-reader.ts
 import { destroyOnAbort, type RangeRequest, type RangeSource } from '../../vault/transfer/range-source.ts';
 import { readInOneRequest, readInRanges } from '../../vault/transfer/read-ranges.ts';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
+import { createColdError, isColdRefusal } from './cold.ts';
 import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
 import { encodeCrc32AsBase64 } from './multipart.ts';
 
@@ -88,6 +89,7 @@ async function openRange(
     };
   } catch (error) {
     if (hasErrorName(error, 'NoSuchKey', 'NoSuchVersion')) throw new NoSuchKey(key, { cause: error });
+    if (isColdRefusal(error)) throw await createColdError(bucket, { key, id }, error);
     if (hasErrorName(error, 'InvalidRange') || getHttpStatus(error) === 416) return 'past-end';
 
     // Some servers lack If-Match, and a proxy may rewrite ETags. The reader still compares the ETags of the responses.

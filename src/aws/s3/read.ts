@@ -2,12 +2,14 @@ import { type _Object, ListObjectsV2Command } from '@aws-sdk/client-s3';
 import type { StoredObject } from '../../core/vault.ts';
 import { isValidKey } from '../../vault/keys.ts';
 import { getListPrefix, getObjectParams, type S3Bucket } from './bucket.ts';
+import { getListedColdness, WITH_RESTORE_STATUS } from './cold.ts';
 import { awaitS3AndTranslateErrors } from './errors.ts';
 
 /** Uses a listing instead of HeadObject, which cannot distinguish a missing object from a missing bucket. */
 export async function statObject(bucket: S3Bucket, key: string): Promise<StoredObject | undefined> {
   const { Bucket, Key, ...owner } = getObjectParams(bucket, key);
-  const response = bucket.client.send(new ListObjectsV2Command({ Bucket, ...owner, Prefix: Key, MaxKeys: 1 }));
+  const request = { Bucket, ...owner, ...WITH_RESTORE_STATUS, Prefix: Key, MaxKeys: 1 };
+  const response = bucket.client.send(new ListObjectsV2Command(request));
   const { Contents: [first] = [] } = await awaitS3AndTranslateErrors(bucket, response);
   return first?.Key === Key ? toStoredObject(bucket, first) : undefined;
 }
@@ -23,8 +25,7 @@ export async function* listObjects(
   const request = {
     ...bucket.at,
     Prefix: getListPrefix(bucket, prefix),
-    // Says whether an archived object was brought back.
-    OptionalObjectAttributes: ['RestoreStatus' as const],
+    ...WITH_RESTORE_STATUS,
     ...(startAfter === '' ? {} : { StartAfter: bucket.prefix + startAfter }),
   };
   let next: string | undefined;
@@ -43,17 +44,10 @@ export async function* listObjects(
   } while (next !== undefined);
 }
 
-/** A missing size or date becomes NaN, so that every comparison with it fails. */
-export function toStoredObject(
-  bucket: S3Bucket,
-  { Key = '', Size = Number.NaN, LastModified = new Date(Number.NaN), StorageClass, RestoreStatus }: _Object,
-): StoredObject {
-  const isArchived =
-    (StorageClass === 'GLACIER' || StorageClass === 'DEEP_ARCHIVE') && RestoreStatus?.RestoreExpiryDate === undefined;
-  return {
-    key: Key.slice(bucket.prefix.length),
-    size: Size,
-    modifiedAt: LastModified,
-    ...(isArchived && { isArchived }),
-  };
+/** A missing size or date becomes NaN, so that every comparison with it fails. `id`: that of a noncurrent version. */
+export function toStoredObject(bucket: S3Bucket, listed: _Object, id?: string): StoredObject {
+  const { Key = '', Size = Number.NaN, LastModified = new Date(Number.NaN) } = listed;
+  const key = Key.slice(bucket.prefix.length);
+
+  return { key, size: Size, modifiedAt: LastModified, ...getListedColdness(bucket, { key, id }, listed) };
 }

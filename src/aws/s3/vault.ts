@@ -7,6 +7,7 @@ import {
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { readSmallObject } from '../../vault/get-small.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
+import { resolveColdness } from './cold.ts';
 import { awaitS3AndTranslateErrors, callS3IgnoringError } from './errors.ts';
 import { guessFolders } from './folders.ts';
 import { listObjects, statObject } from './read.ts';
@@ -24,7 +25,10 @@ export function createS3Vault(options: S3VaultOptions): Vault {
     writeOnce: (key, body, signal) => streamObjectOnce(bucket, key, body, signal),
     get: (key, limit) => readSmallObject((at) => readDocument(bucket, at), key, limit),
     read: (...args) => readObject(bucket, ...args),
-    stat: (key) => statObject(bucket, key),
+    async stat(key) {
+      const listed = await statObject(bucket, key);
+      return listed && resolveColdness(bucket, listed);
+    },
     list: (...args) => listObjects(bucket, ...args),
     guessFolders: (prefix) => guessFolders(bucket, prefix),
   };

@@ -9,6 +9,7 @@ import type { KeyHistory, ObjectVersion, StoredLock, VaultVersions } from '../..
 import { isValidKey } from '../../vault/keys.ts';
 import { inspectLifecycle } from '../bucket-state.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
+import { WITH_RESTORE_STATUS } from './cold.ts';
 import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
 import { guessFolders } from './folders.ts';
 import { listObjects, toStoredObject } from './read.ts';
@@ -55,7 +56,7 @@ async function probeVersionSupport(bucket: S3Bucket, hasObjects = false): Promis
 }
 
 export async function* listHistories(bucket: S3Bucket, prefix: string, startAfter = '', expected?: number) {
-  const request = { ...bucket.at, Prefix: getListPrefix(bucket, prefix) };
+  const request = { ...bucket.at, ...WITH_RESTORE_STATUS, Prefix: getListPrefix(bucket, prefix) };
   let position: object = { MaxKeys: expected, ...(startAfter !== '' && { KeyMarker: bucket.prefix + startAfter }) };
   // The versions of a page's last key may continue on the next page.
   let unfinished: readonly ObjectVersion[] = [];
@@ -76,7 +77,11 @@ export async function* listHistories(bucket: S3Bucket, prefix: string, startAfte
 
 function toVersions(bucket: S3Bucket, { Versions = [], DeleteMarkers = [] }: ListObjectVersionsCommandOutput) {
   const toVersion = (entry: ListedVersion & DeleteMarkerEntry, isDeleteMarker: boolean): ObjectVersion => ({
-    ...toStoredObject(bucket, { ...entry, LastModified: parseUlidTime(entry.VersionId) ?? entry.LastModified }),
+    ...toStoredObject(
+      bucket,
+      { ...entry, LastModified: parseUlidTime(entry.VersionId) ?? entry.LastModified },
+      entry.IsLatest === true ? undefined : entry.VersionId,
+    ),
     id: entry.VersionId ?? 'null',
     etag: entry.ETag,
     isCurrent: entry.IsLatest === true,

@@ -1,5 +1,6 @@
 import type * as Identity from '@azure/identity';
 import type * as Sdk from '@azure/storage-blob';
+import { quoteShellArg } from '../../core/shell-quote.ts';
 import { destroyOnAbort } from '../../vault/transfer/range-source.ts';
 import { uploadParts } from '../../vault/transfer/upload-parts.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
@@ -40,8 +41,18 @@ async function* nameBrokenConnection(body: AsyncIterable<Uint8Array>): AsyncGene
   }
 }
 
+function formatThawCommand({ account, container, endpoint, credentials }: AzureSettings): string {
+  const hasKey = credentials !== undefined || Boolean(process.env['AZURE_STORAGE_KEY']);
+  const words = ['az', 'storage', 'blob', 'set-tier', '--tier', 'Hot', '--auth-mode', hasKey ? 'key' : 'login'];
+
+  words.push('--account-name', account, '--container-name', container);
+  if (endpoint !== undefined) words.push('--blob-endpoint', endpoint);
+  return [...words, '--name'].map(quoteShellArg).join(' ');
+}
+
 async function connect(settings: AzureSettings, sources: StoreSources): Promise<ObjectClient> {
   let container = await openContainer(settings, sources);
+  const thawCommand = formatThawCommand(settings);
   return {
     async create(key, body, writeId, upload) {
       const send = (
@@ -87,8 +98,10 @@ async function connect(settings: AzureSettings, sources: StoreSources): Promise<
     async *list(prefix, _from, maxPageSize) {
       for await (const { segment } of container.listBlobsFlat({ prefix }).byPage({ maxPageSize }))
         for (const { name: key, properties } of segment.blobItems) {
-          const { contentLength: size = 0, lastModified: modifiedAt, accessTier } = properties;
-          yield { key, size, modifiedAt, ...(accessTier === 'Archive' && { isArchived: true }) };
+          const { contentLength: size = 0, lastModified: modifiedAt, accessTier, archiveStatus } = properties;
+          const thaw = { command: thawCommand, name: key, isUnderWay: archiveStatus !== undefined };
+          // Azure's tier named Cold is read like any other.
+          yield { key, size, modifiedAt, ...(accessTier === 'Archive' && { isArchived: true, thaw }) };
         }
     },
     remove: async (key) => void (await container.getBlobClient(key).deleteIfExists()),

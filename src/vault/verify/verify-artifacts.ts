@@ -1,6 +1,7 @@
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Artifact, Encoding } from '../../core/sets/receipts.ts';
 import { ArtifactDamaged, openDecodedArtifactStream } from '../artifact.ts';
+import { toColdFindings } from '../cold.ts';
 import { type BytesOptions, verifyStoredSha256 } from '../verify-files.ts';
 
 /** Whether an encoding can be undone without an identity. */
@@ -33,6 +34,6 @@ export async function verifyArtifactWithoutDecrypting(artifact: Artifact, option
     return [];
   } catch (error) {
     if (error instanceof ArtifactDamaged) return [createViolation('BYTES_CHANGED', key, error.message)];
-    throw error;
+    return toColdFindings(error);
   }
 }
