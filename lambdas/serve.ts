@@ -2,6 +2,7 @@ import { defineError } from '../src/core/errors.ts';
 import type { Journal, LogFields } from '../src/core/ports.ts';
 import {
   type AnyStep,
+  ENCRYPTION_ENV,
   type EnvOf,
   type InputOf,
   type OutputOf,
@@ -50,7 +51,8 @@ export function serve<S extends AnyStep, Ports>(
 function readStepEnvironment<S extends AnyStep>(step: S, environment: NodeJS.ProcessEnv): EnvOf<S> {
   const missing = step.env.filter((name) => environment[name] === undefined);
   if (missing.length === 0) {
-    return Object.fromEntries(step.env.map((name) => [name, environment[name]])) as EnvOf<S>;
+    const optional = ENCRYPTION_ENV.filter((name) => environment[name] !== undefined);
+    return Object.fromEntries([...step.env, ...optional].map((name) => [name, environment[name]])) as EnvOf<S>;
   }
   throw new EnvironmentIncomplete(
     `the environment of ${step.name} is missing ${missing.join(', ')}`,

@@ -3,11 +3,14 @@ import type { S3VaultOptions } from '../src/aws/s3/bucket.ts';
 import { createS3Client } from '../src/aws/s3/client.ts';
 import { createS3Vault } from '../src/aws/s3/vault.ts';
 import { LockPolicy } from '../src/core/object-lock.ts';
+import { parseEncryption } from '../src/core/server-side-encryption.ts';
 import type { LeasePorts } from '../src/vault/leases.ts';
 
 /** `VAULT_LOCK`: how objects are locked, as JSON. Absent for steps that write only leases. */
 type VaultEnv = Readonly<Record<'VAULT_BUCKET' | 'VAULT_PREFIX' | 'VAULT_ACCOUNT', string>> & {
   readonly VAULT_LOCK?: string;
+  readonly VAULT_SSE?: string;
+  readonly SECOND_SSE?: string;
 };
 
 const clock = { now: () => new Date() };
@@ -17,6 +20,8 @@ export const buildVaultOptions = (env: VaultEnv): S3VaultOptions => ({
   bucket: env.VAULT_BUCKET,
   prefix: env.VAULT_PREFIX,
   account: env.VAULT_ACCOUNT,
+  region: process.env['AWS_REGION'],
+  serverSideEncryption: parseEncryption(env.VAULT_SSE),
   ...(env.VAULT_LOCK !== undefined && {
     lockFor: createObjectLockResolver(LockPolicy.parse(JSON.parse(env.VAULT_LOCK)), clock.now),
   }),
@@ -31,6 +36,8 @@ export const buildSecondVaultOptions = (env: VaultEnv & SecondVaultEnv): S3Vault
   bucket: env.SECOND_BUCKET,
   prefix: env.SECOND_PREFIX,
   account: env.SECOND_ACCOUNT,
+  region: env.SECOND_REGION,
+  serverSideEncryption: parseEncryption(env.SECOND_SSE),
 });
 
 /** `isHolderGone` is always false, because a Lambda cannot tell whether a lease holder's process is alive. */

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { Sha256 } from '../../src/core/names.ts';
+import { ServerSideEncryption } from '../../src/core/server-side-encryption.ts';
 import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
@@ -21,7 +22,13 @@ export const ReadBackSettings = z.strictObject({
     })
     .optional(),
   second: z
-    .strictObject({ bucket: z.string(), prefix: z.string(), account: z.string(), region: z.string() })
+    .strictObject({
+      bucket: z.string(),
+      prefix: z.string(),
+      account: z.string(),
+      region: z.string(),
+      serverSideEncryption: ServerSideEncryption.optional(),
+    })
     .optional(),
 });
 export type ReadBackSettings = z.infer<typeof ReadBackSettings>;

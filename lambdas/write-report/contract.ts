@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { PERIOD_UNITS } from '../../src/core/report/period.ts';
 import { Report, ReportPolicy } from '../../src/core/report/report.ts';
+import { ServerSideEncryption } from '../../src/core/server-side-encryption.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
@@ -8,7 +9,13 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
 export const ReportSettings = z.strictObject({
   policy: ReportPolicy,
   second: z
-    .strictObject({ bucket: z.string(), prefix: z.string(), account: z.string(), region: z.string() })
+    .strictObject({
+      bucket: z.string(),
+      prefix: z.string(),
+      account: z.string(),
+      region: z.string(),
+      serverSideEncryption: ServerSideEncryption.optional(),
+    })
     .optional(),
 });
 export type ReportSettings = z.infer<typeof ReportSettings>;

@@ -31,6 +31,7 @@ export interface BucketAddress {
   readonly endpoint?: string | undefined;
   readonly pathStyle?: boolean | undefined;
   readonly readCredentials?: S3Connection['credentials'];
+  readonly serverSideEncryption?: S3VaultOptions['serverSideEncryption'];
   /** How new objects are locked. Default: not at all. */
   readonly lock?: LockPolicy | undefined;
 }
@@ -68,8 +69,8 @@ export interface MemberAddress {
   /** Time limit in milliseconds for copying all parts of one object. Default: none. */
   readonly copyWithin?: number;
   /**
-   * The vault's bucket. If it is on the same server as the member's, S3 copies the bytes. `kmsKey`: full ARN of its
-   * key.
+   * The vault's bucket. If it is on the same server as the member's, S3 copies the bytes. `kmsKey`: the full ARNs of its
+   * keys, separated by spaces.
    */
   readonly source?: BucketAddress & { readonly kmsKey?: string };
 }
@@ -126,6 +127,7 @@ export function createS3ClientAndVaultOptions(address: BucketAddress): S3VaultOp
     bucket,
     region,
     endpoint,
+    serverSideEncryption: address.serverSideEncryption,
     ...(prefix === undefined ? {} : { prefix }),
     ...(account === undefined ? {} : { account }),
     ...(lock === undefined ? {} : { lockFor: createObjectLockResolver(lock, () => new Date()) }),

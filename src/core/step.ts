@@ -26,6 +26,9 @@ export const VAULT_ENV = ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT'] as co
 /** Like `VAULT_ENV`, for a step that locks the objects that it writes. */
 export const LOCKING_VAULT_ENV = [...VAULT_ENV, 'VAULT_LOCK'] as const;
 
+/** Any step may get these. They are set only if uploads to that vault need an encryption header. */
+export const ENCRYPTION_ENV = ['VAULT_SSE', 'SECOND_SSE'] as const;
+
 export function defineStep<
   const Name extends string,
   const Env extends string,

@@ -68,7 +68,7 @@ export function buildSessionPolicy(session: DeliverySession) {
       // The vault may be in another Region than the member's bucket.
       ...(source?.kmsKey === undefined
         ? []
-        : [buildAllowStatement(['kms:Decrypt'], [source.kmsKey], buildViaS3Condition('*'))]),
+        : [buildAllowStatement(['kms:Decrypt'], source.kmsKey.split(' '), buildViaS3Condition('*'))]),
     ],
   };
 }

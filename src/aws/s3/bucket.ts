@@ -1,4 +1,5 @@
 import type { ObjectLockMode, S3Client } from '@aws-sdk/client-s3';
+import type { ServerSideEncryption } from '../../core/server-side-encryption.ts';
 import { assertValidKey, assertValidPrefix } from '../../vault/keys.ts';
 import { getUploadPartSize, type PartRange } from './part-sizes.ts';
 
@@ -19,6 +20,10 @@ export interface S3VaultOptions {
   /** Those of the client, for printed commands. */
   readonly region?: string | undefined;
   readonly endpoint?: string | undefined;
+  /** Default: uploads have no encryption header, and the bucket's default applies. */
+  readonly serverSideEncryption?: ServerSideEncryption | undefined;
+  /** Finds the key for `aws:kms`. Without a key, S3 uses its AWS managed key, and not the bucket's. */
+  readonly findBucketKey?: () => Promise<string | undefined>;
   /** The lock for a new object; undefined for none. */
   readonly lockFor?: (key: string) => ObjectLock | undefined | Promise<ObjectLock | undefined>;
   /** Size in bytes of part `index` (from 0) of a large object; S3 wants 5 MiB at least and 10,000 parts at most. */

@@ -1,6 +1,7 @@
 import { HeadObjectCommand } from '@aws-sdk/client-s3';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
-import { callS3IgnoringError, getAttemptCount, getHttpStatus, translateS3Error } from './errors.ts';
+import { getEncryptionParams, translateUploadError } from './encryption.ts';
+import { callS3IgnoringError, getAttemptCount, getHttpStatus } from './errors.ts';
 
 /** The metadata key that identifies which write created an object, even if two writes have the same content. */
 const WRITE_ID_METADATA = 'ledgerhold-write';
@@ -10,6 +11,7 @@ export async function getNewObjectParams(bucket: S3Bucket, key: string, writeId:
   const lock = await bucket.lockFor?.(key);
   return {
     ...getObjectParams(bucket, key),
+    ...(await getEncryptionParams(bucket)),
     Metadata: { [WRITE_ID_METADATA]: writeId },
     ...(lock === undefined ? {} : { ObjectLockMode: lock.mode, ObjectLockRetainUntilDate: lock.retainUntil }),
   };
@@ -33,7 +35,7 @@ export async function tryCommitConditionalWrite(
     const certain = taken && getAttemptCount(error) === 1;
     if (!certain && mayHaveSucceeded(error) && (await readWriteId(bucket, key)) === writeId) return true;
     if (taken) return false;
-    throw translateS3Error(bucket, error);
+    throw translateUploadError(bucket, error);
   }
 }
 

@@ -116,6 +116,10 @@ export function getHttpStatus(error: unknown): number | undefined {
   return status === 503 ? (DOCUMENTED_STATUS[name] ?? status) : status;
 }
 
+/** Whether the server denies or lacks the request. */
+export const isDeniedOrUnsupported = (error: unknown): boolean =>
+  [400, 403, 404, 405, 501].includes(getHttpStatus(error) ?? 0);
+
 const DOCUMENTED_STATUS: Readonly<Record<string, number>> = {
   AccessDenied: 403,
   ConditionalRequestConflict: 409,

@@ -4,7 +4,7 @@ import { KeyTaken } from '../../core/vault.ts';
 import { uploadParts } from '../../vault/transfer/upload-parts.ts';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
 import { getNewObjectParams } from './commit.ts';
-import { awaitS3AndTranslateErrors } from './errors.ts';
+import { translateUploadError } from './encryption.ts';
 import { statObject } from './read.ts';
 
 /** Parameters of the call that sends a part. */
@@ -76,7 +76,10 @@ export async function beginUpload(
     ChecksumType: 'FULL_OBJECT',
   } as const;
   const response = bucket.client.send(new CreateMultipartUploadCommand(request), { abortSignal: signal });
-  const { UploadId } = await awaitS3AndTranslateErrors(bucket, response, signal);
+  const { UploadId } = await response.catch((error: unknown) => {
+    signal.throwIfAborted();
+    throw translateUploadError(bucket, error);
+  });
   return { ...getObjectParams(bucket, key), UploadId };
 }
 

@@ -10,7 +10,7 @@ import { isValidKey } from '../../vault/keys.ts';
 import { inspectLifecycle } from '../bucket-state.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { WITH_RESTORE_STATUS } from './cold.ts';
-import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
+import { getHttpStatus, hasErrorName, isDeniedOrUnsupported, translateS3Error } from './errors.ts';
 import { guessFolders } from './folders.ts';
 import { listObjects, toStoredObject } from './read.ts';
 import { readObject } from './read-object.ts';
@@ -33,9 +33,6 @@ export function createS3Versions(options: S3VaultOptions): VaultVersions {
   };
 }
 
-/** A server that denies or lacks the request answers with one of these. */
-const REFUSALS: readonly (number | undefined)[] = [400, 403, 404, 405, 501];
-
 /** `denied` may change, and an `empty` vault does not show what its server supports. */
 type VersionSupport = 'listed' | 'unsupported' | 'denied' | 'empty';
 
@@ -46,7 +43,7 @@ async function probeVersionSupport(bucket: S3Bucket, hasObjects = false): Promis
     if (Versions.length + DeleteMarkers.length > 0) return 'listed';
   } catch (error) {
     if (getHttpStatus(error) === 403 || hasErrorName(error, 'ExpiredToken', 'NoSuchBucket')) return 'denied';
-    if (REFUSALS.includes(getHttpStatus(error))) return 'unsupported';
+    if (isDeniedOrUnsupported(error)) return 'unsupported';
     throw translateS3Error(bucket, error);
   }
   // A server that ignores the request's kind lists no version of the objects that it has.
@@ -121,7 +118,7 @@ export async function readLock(bucket: S3Bucket, key: string, id?: string): Prom
   } catch (error) {
     // A bucket without Object Lock answers `InvalidRequest`.
     if (hasErrorName(error, 'NoSuchObjectLockConfiguration', 'InvalidRequest')) return 'none';
-    if (REFUSALS.includes(getHttpStatus(error))) return undefined;
+    if (isDeniedOrUnsupported(error)) return undefined;
     throw translateS3Error(bucket, error);
   }
 }

@@ -1,5 +1,6 @@
 import { getKeyAlias } from '../../core/deployed-names.ts';
 import { getRegionPartition } from '../../core/partitions.ts';
+import { getAlgorithm } from '../../core/server-side-encryption.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { findSecretReferences } from '../secrets.ts';
@@ -13,13 +14,21 @@ export function moveToSecondAccount(config: Pick<Config, 'network' | 'aws' | 'se
   const { account, region, endpoint } = secondVault?.s3 ?? {};
   if (aws === undefined || account === undefined || region === undefined || endpoint !== undefined) return undefined;
   if (account === aws.account && region === aws.region) return undefined;
-  const { retained: _, ...settings } = aws;
+  const { retained: _, serverSideEncryption: ofFirst, ...settings } = aws;
+  // A key of the first vault is lost with its account or Region.
+  const serverSideEncryption = secondVault?.s3?.serverSideEncryption ?? (ofFirst && getAlgorithm(ofFirst));
   const toKey = (purpose: string) => ({
     kms: `arn:${getRegionPartition(region)}:kms:${region}:${account}:${getKeyAlias(network, purpose)}`,
   });
   return {
     // Roles belong to the account, so those of the lost Region still have their names.
-    aws: { ...settings, account, region, ...(account === aws.account && { regionInNames: true }) },
+    aws: {
+      ...settings,
+      account,
+      region,
+      ...(account === aws.account && { regionInNames: true }),
+      ...(serverSideEncryption && { serverSideEncryption }),
+    },
     signing: toKey('Signing'),
     encryption: encryption !== 'none' && encryption.recipients !== undefined ? encryption : toKey('Backups'),
   };

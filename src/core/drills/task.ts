@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { NetworkName, NodeName } from '../names.ts';
+import { ServerSideEncryption } from '../server-side-encryption.ts';
 import { MAX_TASK_DISK_GIB } from './limits.ts';
 
 /** What a Fargate task needs to test one node. Its definition has it as JSON in `DRILL_ORDER`. */
@@ -17,7 +18,13 @@ export const DrillOrder = z.strictObject({
     })
     .optional(),
   everyDays: z.int().min(1),
-  vault: z.strictObject({ bucket: z.string(), prefix: z.string(), account: z.string(), region: z.string() }),
+  vault: z.strictObject({
+    bucket: z.string(),
+    prefix: z.string(),
+    account: z.string(),
+    region: z.string(),
+    serverSideEncryption: ServerSideEncryption.optional(),
+  }),
   account: z.union([
     z.strictObject({
       signing: z.strictObject({ kms: z.string(), earlier: z.array(z.string()) }),

@@ -100,7 +100,7 @@ interface AddressContext extends Pick<VaultSources, 'convertFileTime' | 'filledV
   readonly resolvePath: (path: string) => string;
 }
 
-/** Opens the vault at an address. If the config has credentials for it, and this machine has their secrets, uses them. */
+/** Opens the vault at an address, with the config's encryption for it, and its credentials if this machine has them. */
 export async function openVaultAt(ctx: AddressContext, address: string): Promise<Vault> {
   const location = parseVaultLocation(address, ctx.resolvePath('.'));
   const { convertFileTime, filledView, report } = ctx;
@@ -108,14 +108,20 @@ export async function openVaultAt(ctx: AddressContext, address: string): Promise
   const loaded = location.folder === undefined ? findValidConfig(ctx) : undefined;
   if (loaded === undefined) return named;
   for (const each of [loaded.config.vault, loaded.config.secondVault]) {
-    const credentials = each && getBucketSettings(each)?.credentials;
-    if (!each || !credentials || !isSameVault(await openVault(each, loaded), named)) continue;
-    const reads = [...findSecretReferences(credentials)].map(({ secret }) => readSecret(secret, loaded.secrets));
-    if ((await Promise.allSettled(reads)).every(({ status }) => status === 'fulfilled'))
-      return openVault(withBucketSettings(location, { credentials, objectLock: each.s3?.objectLock }), {
-        ...loaded,
-        report,
-      });
+    if (each === undefined) continue;
+    const credentials = getBucketSettings(each)?.credentials;
+    const serverSideEncryption = location.s3?.serverSideEncryption ?? each.s3?.serverSideEncryption;
+    const hasSettings = credentials !== undefined || serverSideEncryption !== undefined;
+    if (!hasSettings || !isSameVault(await openVault(each, loaded), named)) continue;
+
+    const reads = [...findSecretReferences(credentials ?? {})].map(({ secret }) => readSecret(secret, loaded.secrets));
+    const hasSecrets = (await Promise.allSettled(reads)).every(({ status }) => status === 'fulfilled');
+    const login = credentials !== undefined && hasSecrets ? { credentials, objectLock: each.s3?.objectLock } : {};
+    return openVault(withBucketSettings(location, { ...login, serverSideEncryption }), {
+      ...loaded,
+      filledView: loaded.filledView ?? filledView,
+      report,
+    });
   }
   return named;
 }
@@ -149,6 +155,9 @@ export const hasBucketSettings = (address: string): boolean =>
 const findKindOfAddress = (address: string) =>
   VAULT_KINDS.find(([, { scheme }]) => address.toLowerCase().startsWith(`${scheme}:`));
 
+const ENCRYPTION_FORMS =
+  's3://bucket/prefix with serverSideEncryption=AES256, serverSideEncryption=aws:kms or kmsKey=ARN';
+
 /** Reads the address of a vault: a path, or a URL such as `s3://bucket/prefix?region=…&endpoint=…`. */
 export function parseVaultLocation(text: string, cwd: string): VaultLocation {
   // Anything that starts with a kind's scheme is a URL, so that a typo like `s3:/bucket` is not taken for a folder.
@@ -156,8 +165,10 @@ export function parseVaultLocation(text: string, cwd: string): VaultLocation {
   if (kind === undefined && !/^[a-z0-9]+:\/\//i.test(text)) return { folder: resolveUserPath(cwd, text) };
   // Undefined if it is no URL, or has a `%` that stands for no character of a path.
   const settings: unknown = tryOrUndefined(() => kind?.parseAddress(new URL(text)));
-  if (name === undefined || settings === undefined)
-    throw new UsageError(`"${text}" is not the address of a vault`, `Give ${ADDRESS_FORMS}.`);
+  if (name === undefined || settings === undefined) {
+    const remedy = /[?&](serverSideEncryption|kmsKey)=/.test(text) ? ENCRYPTION_FORMS : ADDRESS_FORMS;
+    throw new UsageError(`"${text}" is not the address of a vault`, `Give ${remedy}.`);
+  }
   const location = { [name]: settings } as VaultLocation;
   const asOf = getAsOf(location);
   if (asOf === undefined) return location;

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { getAlgorithm, getKmsKey, ServerSideEncryption } from '../../core/server-side-encryption.ts';
 import { Period, Seconds, Secret } from '../../protocols/values.ts';
 import { formatBucketAddress, parseBucketSettings } from '../address.ts';
 import { AsOf, type VaultKind } from '../kind.ts';
@@ -27,6 +28,10 @@ export const ObjectLockSettings = z
   .optional()
   .describe('How long nobody can remove or change files. With compliance, not even the account’s root user can');
 
+export const EncryptionSetting = ServerSideEncryption.optional().describe(
+  'For a policy that demands server-side encryption in each upload: AES256, aws:kms for the bucket’s key, or { kmsKey }. Default: no such header',
+);
+
 export const S3Settings = z.strictObject({
   bucket: z
     .string()
@@ -53,6 +58,7 @@ export const S3Settings = z.strictObject({
     .optional()
     .describe('Default: those that the AWS SDK finds'),
   objectLock: ObjectLockSettings,
+  serverSideEncryption: EncryptionSetting,
   asOf: AsOf,
 });
 export type S3Settings = z.infer<typeof S3Settings>;
@@ -64,17 +70,25 @@ export const s3: VaultKind<S3Settings> = {
   example: 's3://bucket/prefix',
   parseAddress(url) {
     if (url.hostname === '') return undefined;
-    const { region, endpoint, pathStyle } = Object.fromEntries(url.searchParams);
+    const { region, endpoint, pathStyle, serverSideEncryption, kmsKey } = Object.fromEntries(url.searchParams);
+
+    const encryption = EncryptionSetting.safeParse(kmsKey === undefined ? serverSideEncryption : { kmsKey });
+    const isContradictory = kmsKey !== undefined && (serverSideEncryption ?? 'aws:kms') !== 'aws:kms';
+    if (!encryption.success || isContradictory) return undefined;
+
     return {
       bucket: url.hostname,
       ...parseBucketSettings(url, url.pathname),
       ...(region !== undefined && { region }),
       ...(endpoint !== undefined && { pathStyle: pathStyle !== 'false' }),
+      ...(encryption.data !== undefined && { serverSideEncryption: encryption.data }),
     };
   },
-  formatAddress: ({ bucket, region, pathStyle, ...settings }) =>
+  formatAddress: ({ bucket, region, pathStyle, serverSideEncryption, ...settings }) =>
     formatBucketAddress(`s3://${bucket}`, settings, {
       region,
+      serverSideEncryption: serverSideEncryption && getAlgorithm(serverSideEncryption),
+      kmsKey: getKmsKey(serverSideEncryption),
       ...(settings.endpoint && pathStyle === false && { pathStyle: 'false' }),
     }),
 };

@@ -1,5 +1,6 @@
 import { createObjectLockResolver } from '../../aws/object-lock.ts';
 import { type BucketAddress, createS3ClientAndVaultOptions } from '../../aws/open.ts';
+import { findBucketKey } from '../../aws/s3/bucket-key.ts';
 import { testCompatibilityIfNotAws } from '../../aws/s3/compatibility.ts';
 import { withCrc64Fallback } from '../../aws/s3/crc64.ts';
 import { createLockClock, createLockRenewer } from '../../aws/s3/locks.ts';
@@ -7,13 +8,18 @@ import { createS3Janitor, createS3Vault } from '../../aws/s3/vault.ts';
 import { createS3Versions } from '../../aws/s3/versions.ts';
 import { normalizeServerUrl } from '../../core/normalize-url.ts';
 import { toLockPolicy } from '../../core/object-lock.ts';
+import { memoizeSuccesses } from '../../io/async/memoize.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
 import type { S3Settings } from './kind.ts';
 
 export const openStore: StoreOpener<S3Settings> = (settings, sources) => {
   const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL } = process.env;
   const server = normalizeServerUrl(settings.endpoint ?? AWS_ENDPOINT_URL_S3 ?? AWS_ENDPOINT_URL ?? '');
-  const plain = createS3ClientAndVaultOptions({ ...settings, ...toCredentialsReader(settings, sources) });
+  const connected = createS3ClientAndVaultOptions({ ...settings, ...toCredentialsReader(settings, sources) });
+  const plain = {
+    ...connected,
+    findBucketKey: memoizeSuccesses<void, string | undefined>(() => findBucketKey(connected)),
+  };
   const unlocked = server === undefined ? plain : withCrc64Fallback(plain);
   const lock = settings.objectLock && toLockPolicy(settings.objectLock, 'self-hosted');
   const now = createLockClock(unlocked, settings.endpoint);

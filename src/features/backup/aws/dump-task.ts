@@ -6,6 +6,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { LockPolicy } from '../../../core/object-lock.ts';
 import type { Clock, Encryption, Progress } from '../../../core/ports.ts';
 import { assertBackupAllowed, deriveBackupRestrictions } from '../../../core/restore/backup-guard.ts';
+import { parseEncryption } from '../../../core/server-side-encryption.ts';
 import { ARCHIVE_NOTE } from '../../../core/sets/archive.ts';
 import { DumpOrder, DumpOrderUnusable, ORDER_VARIABLE } from '../../../core/sets/dump-task.ts';
 import { LEASE_SECONDS, StaleFence } from '../../../core/sets/slot.ts';
@@ -168,6 +169,7 @@ function openTaskFromEnvironment(env: Environment, clock: Clock): Omit<DumpTask,
     bucket: requireVariable('VAULT_BUCKET'),
     prefix: requireVariable('VAULT_PREFIX'),
     account: requireVariable('VAULT_ACCOUNT'),
+    serverSideEncryption: parseEncryption(env['VAULT_SSE']),
     lock: parseVariable(LockPolicy, requireVariable('VAULT_LOCK'), 'VAULT_LOCK is not valid in this version'),
   });
   const encryption = openDeployedEncryption(
