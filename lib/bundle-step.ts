@@ -14,7 +14,7 @@ const PREBUILT = join(import.meta.dirname, 'lambdas');
 const bundledDirs = new Set<string>();
 
 /**
- * The folder with a step's bundle, `index.mjs`. The first call bundles all steps in about half a second; the published
+ * The folder with a step's bundle, `index.mjs`. The first call bundles all steps in a few seconds; the published
  * package has them already.
  */
 export function ensureStepBundleFolder(stepName: string, outdir: string = join(ROOT, 'cdk.out/bundles')): string {
@@ -54,5 +54,5 @@ export function bundleTask(task: TaskName, outdir: string = join(ROOT, `cdk.out/
 /** Each folder in `lambdas` is a step. */
 export const listStepNames = (): string[] =>
   readdirSync(join(ROOT, 'lambdas'), { withFileTypes: true })
-    .filter((entry) => entry.isDirectory() && entry.name !== 'sdk-parts')
+    .filter((entry) => entry.isDirectory())
     .map(({ name }) => name);

@@ -1,45 +1,8 @@
-import { copyFile, readFile } from 'node:fs/promises';
+import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 
 const ROOT = join(import.meta.dirname, '..');
-
-/** Parts of the SDK that no step needs: the search for credentials (118 KB) and event streams (21 KB). */
-const SDK_MODULE_REPLACEMENTS = {
-  '@aws-sdk/credential-provider-node': join(ROOT, 'lambdas/sdk-parts/credentials.ts'),
-  '@smithy/core/event-streams': join(ROOT, 'lambdas/sdk-parts/event-streams.ts'),
-};
-
-/** Patterns in the SDK's generated schema modules: an error class registration, and a type definition. */
-const REGISTRATION = /^n0_registry\.registerError\(.*\);\n/gm;
-const SHAPE = /^(export )?var (\w+\$?) = (\[[\s\S]*?\]);$/gm;
-
-/**
- * Removes the parts of an SDK client that no step uses, a quarter of the largest bundle. Each client registers all its
- * errors and types in one module, which esbuild cannot tree-shake by itself. As a result, every error in a bundle has
- * the service's base class, and its name is the error code from the response.
- */
-const treeShakeSdkPlugin: Plugin = {
-  name: 'only-what-is-called',
-  setup: ({ onLoad }) =>
-    onLoad({ filter: /@aws-sdk\/client-[\w-]+\/dist-es\/schemas\/schemas_0\.js$/ }, async ({ path }) => {
-      const text = await readFile(path, 'utf8');
-      return {
-        contents: text.replace(REGISTRATION, '').replace(SHAPE, '$1var $2 = /* @__PURE__ */ (() => $3)();'),
-        loader: 'js',
-      };
-    }),
-};
-
-/** Reduces each SDK client's 2 KB `package.json` to its version, the only field that the client reads. */
-const sdkVersionOnlyPlugin: Plugin = {
-  name: 'only-the-version',
-  setup: ({ onLoad }) =>
-    onLoad({ filter: /@aws-sdk\/client-[\w-]+\/package\.json$/ }, async ({ path }) => {
-      const { version } = JSON.parse(await readFile(path, 'utf8')) as { version: string };
-      return { contents: JSON.stringify({ version }), loader: 'json' };
-    }),
-};
 
 /** Options for a self-contained ES module. It also targets the previous Node release, as apps can choose a runtime. */
 const ESM_BUNDLE_OPTIONS = {
@@ -75,8 +38,6 @@ export async function bundleSteps(steps: readonly string[], outdir: string): Pro
       ...extraOptions,
       entryPoints: stepNames.map((step) => ({ in: join(ROOT, 'lambdas', step, 'handler.ts'), out: `${step}/index` })),
       outdir,
-      alias: SDK_MODULE_REPLACEMENTS,
-      plugins: [treeShakeSdkPlugin, sdkVersionOnlyPlugin],
       minify: true,
     });
   const [postgresSteps, others] = [true, false].map((wanted) =>
@@ -105,10 +66,7 @@ function bundleProgram(entry: string, options: BuildOptions) {
   });
 }
 
-/**
- * Writes a task's Dockerfile, and its program as `index.mjs`. It keeps the SDK's full credential chain, because a task
- * gets its credentials from the ECS container endpoint.
- */
+/** Writes a task's Dockerfile, and its program as `index.mjs`. */
 export async function bundleTaskProgram(task: string, outdir: string): Promise<void> {
   await bundleProgram(`bin/${task}-task.ts`, { outdir });
   await copyFile(join(ROOT, `lib/${task}-image/Dockerfile`), join(outdir, 'Dockerfile'));
