@@ -72,7 +72,7 @@ export async function bundleTaskProgram(task: string, outdir: string): Promise<v
   await copyFile(join(ROOT, `lib/${task}-image/Dockerfile`), join(outdir, 'Dockerfile'));
 }
 
-/** Writes the Lambda of the recovery workflow as `index.mjs`. It runs the use cases of the CLI, so it is no lean step. */
+/** Writes the Lambda of the recovery workflow as `index.mjs`. Unlike a step, it contains the use cases of the CLI. */
 export async function bundleRecoveryLambda(outdir: string): Promise<void> {
   await bundleProgram('bin/recovery-lambda.ts', { outdir, minify: true });
 }

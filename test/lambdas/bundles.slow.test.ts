@@ -9,6 +9,8 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { ensureStepBundleFolder, listStepNames } from '../../lib/bundle-step.ts';
 import { startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
+import { createFakeRds } from '../fakes/snapshots/rds.ts';
+import { serve } from '../support/loopback.ts';
 
 // Each starts programs, on a machine that may have others to do.
 
@@ -40,6 +42,8 @@ const environment = {
   AWS_ACCESS_KEY_ID: 'key',
   AWS_SECRET_ACCESS_KEY: 'secret',
   AWS_SESSION_TOKEN: 'token',
+  AWS_ENDPOINT_URL: 'http://127.0.0.1:9',
+  AWS_EC2_METADATA_DISABLED: 'true',
   VAULT_BUCKET: 'bucket',
   VAULT_PREFIX: 'acme',
   VAULT_ACCOUNT: '111111111111',
@@ -94,31 +98,12 @@ const lastLine = (stdout: string): unknown => JSON.parse(stdout.trim().split('\n
 
 const catchClause = 'catch (e) { return [e.name, e.constructor.name, e.message] }';
 
-/** Larger: it also has libsecp256k1 in WebAssembly, to check the validators' seals. */
-const LARGEST: Readonly<Record<string, number>> = {
-  'export-range': 800_000,
-  // It checks the seals of the stored history, with the same library.
-  'seal-chain': 875_000,
-  // These two have age. The first also invokes the probe.
-  'start-capture': 875_000,
-  'drill-open': 750_000,
-  // It reads the stored config, for the names of the databases.
-  'drill-check': 650_000,
-  // It has the catalogue, holds, the cover of a history, and the library for metrics.
-  'retain-node': 675_000,
-  // It has the driver for PostgreSQL, and signs IAM tokens.
-  probe: 650_000,
-  // It has the checks of the vault, with the comparison of nodes, maintenance, recoveries and the audit, and a client for EC2.
-  watchdog: 850_000,
-  // It has the audit, the rule of retention, and a SHA-256 that continues across calls.
-  'read-back': 825_000,
-  // It has the whole verifier and the page, and starts once a day at most.
-  'write-report': 775_000,
-};
+/** About three times the largest step. Only a mistake reaches it, such as an import of the whole CLI. */
+const MAX_BUNDLE_BYTES = 5_000_000;
 
-test.each(steps)('the bundled Lambda %s loads without other packages, and is within its size limit', async (step) => {
+test.each(steps)('the bundled Lambda %s loads without other packages, and is within the size limit', async (step) => {
   expect(await inNode(step, 'return typeof (await bundle()).handler')).toBe('function');
-  expect(statSync(fileOf(step)).size).toBeLessThanOrEqual(LARGEST[step] ?? 600_000);
+  expect(statSync(fileOf(step)).size).toBeLessThanOrEqual(MAX_BUNDLE_BYTES);
 });
 
 const run = {
@@ -185,6 +170,76 @@ describe('a Lambda’s bundle', () => {
     } finally {
       server.close();
     }
+  });
+});
+
+// The workflows retry by our names, and an execution that outlasts a deployment keeps its definition. So these are literals.
+describe('an error of AWS in a Lambda’s bundle', () => {
+  /** Invokes a step. Resolves to the name of its error, and to the class of the SDK's error behind it. */
+  function invokeFailingStep(step: string, input: object, env: Record<string, string>): Promise<unknown> {
+    const code = `const { handler } = await bundle();
+      const findOrigin = (error) => (error.cause ? findOrigin(error.cause) : error);
+      return handler(${JSON.stringify(input)}).catch((error) => [error.name, findOrigin(error).constructor.name]);`;
+    return inNode(step, code, { ...environment, AWS_MAX_ATTEMPTS: '1', ...env });
+  }
+
+  const serveJsonError = (code: string) =>
+    serve((_, response) => void response.writeHead(400).end(JSON.stringify({ __type: code })));
+
+  test.each([
+    ['InvalidDBInstanceState', 'instance', 'DatabaseBusy', 'InvalidDBInstanceStateFault'],
+    ['InvalidDBClusterStateFault', 'cluster', 'DatabaseBusy', 'InvalidDBClusterStateFault'],
+    ['DBInstanceNotFound', 'instance', 'RdsRefused', 'DBInstanceNotFoundFault'],
+    ['ServiceUnavailable', 'instance', 'RdsUnavailable', 'RDSServiceException'],
+  ])('RDS’s %s for a snapshot (%s) reaches the workflow as %s', async (code, kind, ...expected) => {
+    const rds = createFakeRds({ now: () => new Date() });
+    rds.addInstance('ledger');
+    rds.addCluster('ledger');
+    // Before that, the step must recognize that RDS has no such snapshot yet.
+    rds.onCall(({ action }) => (action.startsWith('Create') ? { code } : undefined));
+    await using server = await rds.serve();
+    const s3 = await startFaultyS3();
+    await using _ = { [Symbol.asyncDispose]: s3.stop };
+
+    const env = {
+      AWS_ENDPOINT_URL_S3: s3.endpoint,
+      AWS_ENDPOINT_URL_RDS: server.origin,
+      CAPTURES: JSON.stringify({ [run.node]: { participant: { rds: { [kind]: 'ledger' } } } }),
+    };
+    const components = [{ component: 'participant', role: 'participant' }];
+    const claim = JSON.stringify({ run: { ...run, protocol: 'canton', components }, holder: 'execution-1' });
+    await inNode('claim-slot', `return (await bundle()).handler(${claim})`, { ...environment, ...env });
+
+    const { network, node, slot, pollSeconds } = run;
+    const ticket = { network, node, slot, pollSeconds, protocol: 'canton', fence: 1, ...components[0] };
+    expect(await invokeFailingStep('start-capture', { ticket, components }, env)).toEqual(expected);
+  });
+
+  test.each([
+    ['KMSInternalException', 'KmsUnavailable'],
+    ['NotFoundException', 'KmsKeyUnusable'],
+  ])('KMS’s %s reaches the workflow as %s', async (code, name) => {
+    const rds = createFakeRds({ now: () => new Date() });
+    rds.addInstance('ledger');
+    await using server = await rds.serve();
+    await using kms = await serveJsonError(code);
+
+    const env = {
+      AWS_ENDPOINT_URL_RDS: server.origin,
+      AWS_ENDPOINT_URL_KMS: kms.origin,
+      SNAPSHOTS: JSON.stringify({ [run.node]: [{ instance: 'ledger' }] }),
+      COPIED_ELSEWHERE: 'yes',
+    };
+    expect(await invokeFailingStep('preflight', { run }, env)).toEqual([name, code]);
+  });
+
+  test.each([
+    ['ExecutionLimitExceeded', 'StepFunctionsUnavailable'],
+    ['ValidationException', 'StepFunctionsRefused'],
+  ])('Step Functions’ %s reaches the workflow as %s', async (code, name) => {
+    await using sfn = await serveJsonError(code);
+    const env = { AWS_ENDPOINT_URL_SFN: sfn.origin };
+    expect(await invokeFailingStep('start-deliveries', { page: ['bank-a'] }, env)).toEqual([name, code]);
   });
 });
 

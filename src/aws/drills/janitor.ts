@@ -17,7 +17,7 @@ import { callRds, RdsRefused } from '../snapshots/errors.ts';
  * RDS cannot delete the copy yet: it is being created or deleted, or it is a cluster that still has instances. The next
  * sweep tries again.
  */
-const BUSY_CODES = ['InvalidDBInstanceState', 'InvalidDBClusterStateFault', 'InvalidDBClusterState'];
+const BUSY_CODES = ['InvalidDBInstanceState', 'InvalidDBClusterState'];
 const NOT_FOUND_CODES = ['DBInstanceNotFound', 'DBClusterNotFound'];
 
 interface DrillCopy {
