@@ -120,6 +120,12 @@ export interface LedgerholdProps extends ResourceProps {
    */
   readonly rolePath?: string;
   /**
+   * For a policy that demands server-side encryption in each upload: `aws:kms` for each vault's own key, `AES256`, or
+   * the fixed ARN of another KMS key for the first vault.
+   * @default - no such header, and each bucket encrypts with its own key
+   */
+  readonly serverSideEncryption?: string;
+  /**
    * Any other key of `ledgerhold.yaml`, such as `{ aws: { reports: { every: 'month' } } }`.
    * @default - none
    */
@@ -360,6 +366,11 @@ export interface SecondVaultProps {
    * @default - none
    */
   readonly testRestore?: CopyTestProps;
+  /**
+   * `aws:kms`, `AES256`, or the ARN of a KMS key in its account and Region.
+   * @default - the algorithm of the network's `serverSideEncryption`
+   */
+  readonly serverSideEncryption?: string;
 }
 
 /** The second account's restore tests. */

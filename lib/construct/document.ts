@@ -3,6 +3,7 @@ import { CfnDBCluster, CfnDBInstance } from 'aws-cdk-lib/aws-rds';
 import { type ISecret, SecretTargetAttachment } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
 import type { SetNode } from '../../src/config/nodes.ts';
+import { parseEncryption } from '../../src/core/server-side-encryption.ts';
 import { toDeploymentConfig } from '../operator/ecs-deployment.ts';
 import type {
   ChainProps,
@@ -94,6 +95,7 @@ export function toConfigDocument(
       recoveryWorkflow: props.recoveryWorkflow,
       retained,
       rolePath,
+      serverSideEncryption: parseEncryption(props.serverSideEncryption),
     },
     nodes,
   };
@@ -236,7 +238,7 @@ const toSecondVault = (
   { retention, testRestore, ...s3 }: NonNullable<LedgerholdProps['secondVault']>,
   prefix: string,
 ) => ({
-  s3: { ...s3, prefix },
+  s3: { ...s3, prefix, serverSideEncryption: parseEncryption(s3.serverSideEncryption) },
   drills: testRestore,
   retention: toRetention(retention),
 });

@@ -20,10 +20,18 @@ export function assertKnownProps(props: LedgerholdProps): void {
     nodes: 0,
     notify: 0,
     rolePath: 0,
+    serverSideEncryption: 0,
     settings: 0,
   });
   if (props.secondVault)
-    assertKeys('secondVault.', props.secondVault, { bucket: 0, account: 0, region: 0, retention: 0, testRestore: 0 });
+    assertKeys('secondVault.', props.secondVault, {
+      bucket: 0,
+      account: 0,
+      region: 0,
+      retention: 0,
+      testRestore: 0,
+      serverSideEncryption: 0,
+    });
   if (props.testRestoreInFargate !== undefined && props.testRestoreEvery === undefined)
     throw new PropsInvalid('`testRestoreInFargate` has no schedule', 'Give `testRestoreEvery` too.');
   for (const [index, node] of props.nodes.entries()) {

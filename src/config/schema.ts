@@ -10,7 +10,8 @@ import { Objectives } from '../protocols/objectives.ts';
 import { Retention } from '../protocols/retention.ts';
 import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
 import { LOCATION_SCHEMAS } from '../stores/kinds.ts';
-import { AwsAccount, Days, ObjectLockSettings, S3Settings } from '../stores/s3/kind.ts';
+import { AwsAccount, Days, EncryptionSetting, ObjectLockSettings, S3Settings } from '../stores/s3/kind.ts';
+import { findEncryptionProblems, inheritEncryption } from './bucket-encryption.ts';
 import { ConsoleConfig } from './console.ts';
 import { Node } from './nodes.ts';
 import { explainAwsUnsupported } from './not-on-aws.ts';
@@ -192,6 +193,7 @@ const Aws = z.strictObject({
     .optional()
     .describe('Tags for everything that is deployed'),
   objectLock: ObjectLockSettings,
+  serverSideEncryption: EncryptionSetting,
   drills: z
     .strictObject({
       every: Days,
@@ -338,6 +340,7 @@ export const Config = Parts.superRefine(({ network, aws, vault, secondVault, nod
       'a deployment on AWS cannot write to Google or Azure: use `s3`, or remove `aws` and run `ledgerhold serve`';
     addIssue({ code: 'custom', path: [name], message });
   }
+  for (const problem of findEncryptionProblems({ aws, vault, secondVault })) addIssue({ code: 'custom', ...problem });
   const s3 = secondVault?.s3;
   for (const [name, each] of Object.entries({ vault: vault.s3, secondVault: s3 })) {
     const isDeployed = aws !== undefined && (name === 'vault' || each?.endpoint === undefined);
@@ -358,5 +361,5 @@ export const Config = Parts.superRefine(({ network, aws, vault, secondVault, nod
     const message = `write the ${name} of the second vault's bucket: with \`aws\` the bucket is deployed there`;
     if (s3[name] === undefined) addIssue({ code: 'custom', path: ['secondVault', 's3'], message });
   }
-});
+}).overwrite(inheritEncryption);
 export type Config = z.infer<typeof Config>;
