@@ -96,6 +96,18 @@ const BODY = Buffer.from('a backup');
     expect(locks).toEqual({ '': [5], '.expired': [2], '.longer': [9], '.overwritten': ['none', 5], '.unlocked': [5] });
   });
 
+  test('a node named `tasks` has its new files locked and renewed, and its earlier ones left alone', async () => {
+    const bucket = await server.createBucket('named-tasks');
+    const key = DUMP.replace('bank', 'tasks');
+    await open(bucket).vault.putOnce(`${key}.earlier`, BODY);
+    await open(bucket, {}).vault.putOnce(key, BODY);
+
+    const renewal = await open(bucket, { artifacts: 5, renew: true }).renewLocks?.({ last: undefined });
+
+    expect(renewal).toMatchObject({ renewed: 1, unlocked: [] });
+    expect([await readDays(bucket, key), await readDays(bucket, `${key}.earlier`)]).toEqual([5, 'none']);
+  });
+
   test.each([
     ['governance', 'compliance', { mode: 'governance', days: 5, isWaiting: false }],
     ['compliance', 'governance', { mode: 'compliance', days: 2, isWaiting: true }],
